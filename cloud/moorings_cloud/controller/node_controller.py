@@ -11,13 +11,14 @@ from moorings_cloud.engine.errors import CloudError
 from moorings_cloud.engine.provider import ListsSomeMachines
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import NODES
+from moorings_core.component_helpers.node_conditions import is_ready
 from moorings_core.log import RepeatFilter, get_logger
 from moorings_core.ports.client import Delete, Patch, Write
 from moorings_core.ports.errors import ApiError, Conflict, NotFound
 from moorings_core.ports.objects import Object
 
 from .context import Cloud
-from .node_plan import Machines, WrongAddress, address_patch, fate, is_believable, is_ready, is_uninitialized, node_patch, shutdown_patch
+from .node_plan import Machines, WrongAddress, address_patch, fate, is_believable, is_uninitialized, node_patch, shutdown_patch
 
 log = get_logger(__name__)
 SOON = 5.0

@@ -12,6 +12,7 @@ from ipaddress import ip_address
 from typing import Literal
 
 from moorings_cloud.engine.provider import Instance
+from moorings_core.component_helpers.node_conditions import is_ready
 from moorings_core.ports.cloud import PROVIDED_IP, UNINITIALIZED
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.objects import Object
@@ -67,12 +68,6 @@ def is_uninitialized(node: Object) -> bool:
 def has_taint(node: Object, key: str) -> bool:
     """Whether a node has a taint."""
     return any(taint["key"] == key for taint in node["spec"].get("taints") or ())
-
-
-def is_ready(node: Object) -> bool:
-    """Whether a node's condition Ready is True."""
-    conditions = (node.get("status") or {}).get("conditions") or ()
-    return any(each["type"] == "Ready" and each["status"] == "True" for each in conditions)
 
 
 def address_patch(node: Object, instance: Instance) -> Object | None:

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, PODS, SERVICES
+from moorings_core.component_helpers.node_conditions import is_ready
 from moorings_core.ports.client import Create, Update
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object, key_of
@@ -249,7 +250,7 @@ def _service_of_slice(view: View, old: Object | None, new: Object | None) -> Ite
 def _services_of_node(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     """Of a node only its zone matters, and to Services with hints by zones' CPUs whether it is ready."""
     zones = [((node or {}).get("metadata", {}).get("labels") or {}).get(ZONE) for node in (old, new)]
-    if zones[0] != zones[1] or [node is not None and topology_hints.is_ready(node) for node in (old, new)] in (
+    if zones[0] != zones[1] or [node is not None and is_ready(node) for node in (old, new)] in (
         [False, True],
         [True, False],
     ):

@@ -14,6 +14,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from moorings_core.component_helpers.node_conditions import is_ready
 from moorings_core.ports.objects import Object
 from moorings_core.values.quantity import to_milli
 
@@ -93,12 +94,6 @@ def shares(nodes: Iterable[Object]) -> Mapping[str, float]:
         raise HintsNotPossible(NODES_UNKNOWN)
     total = sum(cpus.values())
     return {zone: cpus[zone] / total for zone in sorted(cpus)}
-
-
-def is_ready(node: Object) -> bool:
-    """Whether a Node says that it is ready."""
-    conditions = (node.get("status") or {}).get("conditions") or ()
-    return next((c.get("status") == "True" for c in conditions if c.get("type") == "Ready"), False)
 
 
 def allocations(parts: Mapping[str, float], ready: int) -> dict[str, Allocation]:

@@ -1,0 +1,10 @@
+"""Conditions of a Node."""
+
+from __future__ import annotations
+
+from moorings_core.ports.objects import Object
+
+
+def is_ready(node: Object) -> bool:
+    """Whether a Node has the condition Ready."""
+    return any(c["type"] == "Ready" and c["status"] == "True" for c in (node.get("status") or {}).get("conditions") or ())
