@@ -80,7 +80,7 @@ async def remove(layout: Layout, state: State) -> None:
 
 async def remove_port(layout: Layout, address: str) -> None:
     """Remove the link to a node at once; with its namespace alone it would go a little later."""
-    port = f"p{position(address)}"
+    port = port_name(address)
     if (NETNS / layout.switch).exists() and port in (await asyncio.to_thread(_view, str(NETNS / layout.switch))).links:
         await _apply(Batch(layout.switch, (f"link delete {port}",)))
 
@@ -120,6 +120,11 @@ def plan(layout: Layout, state: State, nodes: Collection[str], actual: Mapping[s
         if not needed <= actual.get(layout.namespace(node), View()).addresses:
             batches.append(Batch(layout.namespace(node), _node(layout, address, six=six)))
     return [batch for batch in batches if batch.lines]
+
+
+def port_name(address: str) -> str:
+    """Return the name of the switch's port for the node with an address."""
+    return f"p{position(address)}"
 
 
 def position(address: str) -> int:

@@ -6,6 +6,7 @@ import asyncio
 import os
 import signal
 import time
+from contextlib import suppress
 from pathlib import Path
 
 from moorings_core import atomic_files
@@ -21,7 +22,7 @@ def end_unknown(layout: Layout, node: str) -> list[int]:
     end = time.monotonic() + KILL_SECONDS
     while (left := cgroups.members(layout.cgroup, node)) and time.monotonic() < end:
         for pid in left:
-            _kill(pid)
+            send(pid)
         time.sleep(0.005)
     return left
 
@@ -55,10 +56,15 @@ def program_of(layout: Layout, node: str, program: str) -> int:
     first = first_process(layout, node)
     mark = b"containerd\0--config\0" if program == "containerd" else b"\0-m\0moorings_core.cli\0%b\0" % program.encode()
     for pid in _read(f"/proc/{first}/task/{first}/children").split():
-        command = _read(f"/proc/{int(pid)}/cmdline")
+        command = command_line(int(pid))
         if mark in command and not command.startswith(b"sh\0"):
             return int(pid)
     return 0
+
+
+def command_line(pid: int | None) -> bytes:
+    """Return the arguments of a process, each ended by a NUL; nothing if it has ended."""
+    return _read(f"/proc/{pid}/cmdline")
 
 
 def _read(file: str) -> bytes:
@@ -73,8 +79,7 @@ async def power_off(layout: Layout, node: str) -> None:
     """Kill a node at once, as a power cut does, and wait until it is gone."""
     first, holder = first_process(layout, node), pid_of(layout, node)
     for pid in (first, holder):
-        if pid:
-            _kill(pid)
+        send(pid)
     cgroups.thaw(layout.cgroup, node)  # frozen processes of cgroup v1 do not end
     async with asyncio.timeout(KILL_SECONDS):
         while _start_time(first) or pid_of(layout, node):
@@ -98,11 +103,11 @@ def _start_time(pid: int) -> str:
     return "" if fields[0] in ("Z", "X") or pid == 0 else fields[19]
 
 
-def _kill(pid: int) -> None:
-    try:
-        os.kill(pid, signal.SIGKILL)
-    except ProcessLookupError:
-        return
+def send(pid: int | None, number: signal.Signals = signal.SIGKILL) -> None:
+    """Send a signal to a process that may have ended; without a process nothing is sent."""
+    if pid:
+        with suppress(ProcessLookupError):
+            os.kill(pid, number)
 
 
 def _reap(pid: int) -> None:

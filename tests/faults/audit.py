@@ -28,7 +28,7 @@ def _of_node(place: layout.Layout, node: str) -> dict[str, int]:
     with connect(f"/run/netns/{place.namespace(node)}") as connection:
         links = len(connection.links())
     mounts = Path(f"/proc/{node_processes.first_process(place, node)}/mounts").read_text()
-    commands = [_command(pid) for pid in cgroups.members(place.cgroup, node)]
+    commands = [node_processes.command_line(pid).decode() for pid in cgroups.members(place.cgroup, node)]
     return {
         "links": links,
         "addresses": _addresses(agent / "cni/attachments.journal"),
@@ -44,10 +44,3 @@ def _addresses(journal: Path) -> int:
     entries = Journal(journal).load()
     added = {tuple(entry["add"]["key"]) for entry in entries if "add" in entry}
     return len(added - {tuple(entry["delete"]) for entry in entries if "delete" in entry})
-
-
-def _command(pid: int) -> str:
-    try:
-        return Path(f"/proc/{pid}/cmdline").read_text()
-    except OSError:
-        return ""

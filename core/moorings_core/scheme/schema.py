@@ -158,7 +158,7 @@ def is_clean(value: Any, schema: Schema) -> bool:
 
 def _all_clean(values: Iterable[Any], schema: Schema) -> bool:
     any_text = schema.type == "string" and not schema.format
-    for value in values:  # noqa: SIM110 - all() with a generator takes twice as long for the few values that are usual
+    for value in values:  # noqa: SIM110 - every write comes here, and a generator is a frame more
         if not (type(value) is str if any_text else is_clean(value, schema)):
             return False
     return True

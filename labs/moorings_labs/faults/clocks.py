@@ -13,7 +13,7 @@ from moorings_core import atomic_files
 from moorings_labs import node_processes
 from moorings_labs.lab import Lab, LabError
 
-from .processes import FaultError, kill, process_of, programs, require_running
+from .processes import FaultError, kill, process_of, programs, require_running, wait_until
 
 LIBRARIES = ("lib/*/faketime", "lib*/faketime", "local/lib/faketime")
 
@@ -25,11 +25,12 @@ def shift(lab: Lab, node: str, seconds: int) -> None:
         raise FaultError("libfaketime is not installed, and clock needs it: apt-get install libfaketime")
     require_running(lab, node)
     variables = {"LD_PRELOAD": str(library), "FAKETIME": f"{seconds:+d}", "FAKETIME_DONT_FAKE_MONOTONIC": "1", "NO_FAKE_STAT": "1"}
-    variables["FAKETIME_FORCE_MONOTONIC_FIX"] = "0"  # with it timed waits on the monotonic clock, such as Python's locks, end at once
+    variables["FAKETIME_FORCE_MONOTONIC_FIX"] = "0"
     for program in _shifted(lab, node):
         atomic_files.write(lab.plan(node).environment_file(program), json.dumps(variables).encode())
         kill(lab, node, program)
-        if b"FAKETIME=" not in Path(f"/proc/{process_of(lab, node, program)}/environ").read_bytes():
+        environment = Path(f"/proc/{process_of(lab, node, program)}/environ")
+        if b"FAKETIME=" not in wait_until(environment.read_bytes, f"{program} of {node} has not started"):  # empty during execve
             raise LabError(f"{node} was started by an earlier release: `moorings node poweroff {node}`, `moorings node start {node}`")
 
 

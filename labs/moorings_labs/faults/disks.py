@@ -14,8 +14,9 @@ from pathlib import Path
 
 from moorings_labs import cgroups
 from moorings_labs.lab import Lab, LabError
+from moorings_labs.node_processes import command_line, send
 
-from .processes import FaultError, process_of, require_running, send, wait_until
+from .processes import FaultError, process_of, require_running, wait_until
 
 SYNCS = "fsync,fdatasync,syncfs"
 WRITES = f"{SYNCS},pwrite64,pwritev,pwritev2,fallocate"
@@ -38,7 +39,7 @@ def heal(lab: Lab, kind: str, node: str) -> None:
     members = cgroups.members(lab.layout.cgroup, node)
     ours = {tracer for tracer in {_tracer(Path(f"/proc/{pid}")) for pid in members} if _title(tracer) == TITLE.format(kind)}
     for tracer in ours:
-        send(tracer or 0, signal.SIGTERM)
+        send(tracer, signal.SIGTERM)
     wait_until(lambda: not any(map(_title, ours)), f"strace has not left {node}")
 
 
@@ -76,7 +77,4 @@ def _tracer(process: Path) -> int | None:
 
 
 def _title(pid: int | None) -> str:
-    try:
-        return Path(f"/proc/{pid}/cmdline").read_text().partition("\0")[0]
-    except OSError:
-        return ""
+    return command_line(pid).partition(b"\0")[0].decode(errors="replace")

@@ -35,7 +35,7 @@ def heal(lab: Lab, kind: str, node: str) -> None:
 
 
 def _port(lab: Lab, node: str) -> str:
-    return f"p{network.position(lab.plan(node).address)}"
+    return network.port_name(lab.plan(node).address)
 
 
 def _table(lab: Lab, kind: str, node: str) -> str:

@@ -6,12 +6,14 @@ import os
 import signal
 import time
 from collections.abc import Callable
-from contextlib import suppress
 from pathlib import Path
+from typing import TypeVar
 
 from moorings_labs import cgroups, node_processes
 from moorings_labs.lab import Lab, LabError, LabTimeout, NoSuchNode
+from moorings_labs.node_processes import send
 
+T = TypeVar("T")
 WAIT_SECONDS, POLL_SECONDS = 20.0, 0.01
 
 
@@ -41,7 +43,7 @@ def process_of(lab: Lab, node: str, program: str) -> int:
     return wait_until(lambda: node_processes.program_of(lab.layout, node, program), f"{program} does not run on {node}")
 
 
-def wait_until(condition: Callable[[], int], problem: str) -> int:
+def wait_until(condition: Callable[[], T], problem: str) -> T:
     """Return the first true result of a condition. Raises LabTimeout."""
     end = time.monotonic() + WAIT_SECONDS
     while not (found := condition()):
@@ -87,10 +89,3 @@ def truncate(lab: Lab, node: str, program: str, file: str) -> None:
         os.truncate(path, path.stat().st_size // 2)
     finally:
         kill(lab, node, program)
-
-
-def send(pid: int, number: signal.Signals) -> None:
-    """Send a signal to a process that may have ended; 0 is none."""
-    if pid:
-        with suppress(ProcessLookupError):
-            os.kill(pid, number)
