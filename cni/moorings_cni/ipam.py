@@ -15,6 +15,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict
 from ipaddress import ip_address, ip_network
 
+from moorings_core import release
 from moorings_core.ports.network import Attachment, AttachmentKey, Bandwidth, NetworkError, NotReady, PortMapping
 
 from .journal import Entry, Journal
@@ -52,6 +53,7 @@ class Ipam:
     def _recover(self) -> None:
         for entry in self._journal.load():
             if "boot" in entry:
+                release.require_format("cni", entry.get("format"), self._journal.path)
                 self.fresh = entry["boot"] != self._boot
                 blocks = entry.get("blocks", {"0": entry["cidrs"]})
                 self._blocks = {int(base): tuple(block) for base, block in blocks.items() if block}
@@ -72,7 +74,7 @@ class Ipam:
         self._compact()
 
     def _compact(self) -> None:
-        head: Entry = {"boot": self._boot, "cidrs": list(self.cidrs), "next": self._next}
+        head: Entry = {"boot": self._boot, "cidrs": list(self.cidrs), "next": self._next, "format": release.FORMATS["cni"]}
         head |= {"blocks": {str(base): list(block) for base, block in self._blocks.items()}}
         head |= {"names": self._names} if self.sticky else {}
         self._journal.rewrite([head, *map(entry_of, self._known.values())])

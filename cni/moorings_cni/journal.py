@@ -22,7 +22,7 @@ class Journal:
 
     def __init__(self, path: Path, copy: Path | None = None) -> None:
         """copy: a file in memory, below /run, from which a journal that was cut short or deleted is completed until the next boot."""
-        self._path, self._copy = path, copy
+        self.path, self._copy = path, copy
         self._write, self._sync = threading.Lock(), threading.Lock()
         self._fd = -1
         self._written = self._durable = 0
@@ -30,9 +30,9 @@ class Journal:
 
     def load(self) -> list[Entry]:
         """Return the entries, oldest first. A line that does not parse ends them: it was being written in a crash."""
-        text, copied = _read(self._path), _read(self._copy)
+        text, copied = _read(self.path), _read(self._copy)
         if len(copied) > len(text) and copied.startswith(text):  # any other copy is stale, as after an earlier release has run
-            log.warning("the address journal has lost its end, restoring it", file=str(self._path))
+            log.warning("the address journal has lost its end, restoring it", file=str(self.path))
             text = copied
         entries: list[Entry] = []
         for line in text.split(b"\n")[:-1]:
@@ -44,18 +44,18 @@ class Journal:
 
     def rewrite(self, entries: Iterable[Entry]) -> None:
         """Replace the file by entries, atomically and durably, and go on appending to it."""
-        self._path.parent.mkdir(parents=True, exist_ok=True)
-        new = self._path.with_suffix(".new")
+        self.path.parent.mkdir(parents=True, exist_ok=True)
+        new = self.path.with_suffix(".new")
         lines = [json.dumps(entry) + "\n" for entry in entries]
         with self._write, self._sync:
             with new.open("w") as file:
                 file.writelines(lines)
                 file.flush()
                 os.fsync(file.fileno())
-            new.replace(self._path)
-            sync_directory(self._path.parent)
+            new.replace(self.path)
+            sync_directory(self.path.parent)
             self.close()
-            self._fd = os.open(self._path, os.O_WRONLY | os.O_APPEND | os.O_CLOEXEC)
+            self._fd = os.open(self.path, os.O_WRONLY | os.O_APPEND | os.O_CLOEXEC)
             self._write_copy("".join(lines).encode(), "wb")
             self.lines = len(lines)
             self._durable = self._written
@@ -70,7 +70,7 @@ class Journal:
             written = os.write(self._fd, data)
             if written < len(data):
                 os.ftruncate(self._fd, os.fstat(self._fd).st_size - written)
-                raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC), str(self._path))
+                raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC), str(self.path))
             self._write_copy(data, "ab")
             self.lines += 1
             self._written += 1

@@ -11,6 +11,8 @@ from functools import wraps
 from pathlib import Path
 from typing import Concatenate, Literal, ParamSpec, Protocol, TextIO, TypeVar
 
+from moorings_core import release
+
 from .errors import PoolFull, StorageError
 from .journal import Journal
 from .pool import Pool
@@ -33,6 +35,8 @@ class Ledger:
         parts = () if shared else ("controller", "node") if role == "both" else (role,)
         self._held = [_lock(root / f"lock.{part}") for part in parts]
         owned, meta = role != "node" and not shared, root / "meta"
+        meta.mkdir(exist_ok=True, mode=0o700)
+        release.require_directory_format("csi", meta)
         self.volumes = Journal(meta / "volumes", VolumeRecord, owned=owned)
         self.snapshots = Journal(meta / "snapshots", SnapshotRecord, owned=owned)
         self.groups = Journal(meta / "groups", GroupRecord, owned=owned)

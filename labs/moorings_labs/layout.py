@@ -10,7 +10,7 @@ from dataclasses import asdict, dataclass
 from ipaddress import IPv4Network, IPv6Address
 from pathlib import Path
 
-from moorings_core import atomic_files
+from moorings_core import atomic_files, release
 from moorings_core.ports.cluster import LabNode
 from moorings_core.ports.errors import MooringsError
 
@@ -148,7 +148,7 @@ class State:
 
     def save(self, layout: Layout) -> None:
         """Make the intent durable."""
-        atomic_files.write(layout.root / "state.json", json.dumps(asdict(self)).encode())
+        atomic_files.write(layout.root / "state.json", json.dumps(asdict(self) | {"format": release.FORMATS["lab"]}).encode())
 
 
 def load(name: str) -> State | None:
@@ -158,13 +158,16 @@ def load(name: str) -> State | None:
     file = root() / name / "state.json"
     try:
         raw = json.loads(file.read_text())
+        release.require_format("lab", raw.get("format"), file)
         nodes = tuple((n, a) for n, a in raw["nodes"])
         state = State(raw["name"], raw["number"], nodes, raw.get("unnamed", False), raw.get("incomplete", False))
     except (FileNotFoundError, NotADirectoryError):
         return None
     except PermissionError:
         raise NotRoot(f"{file} is for root to read: try sudo") from None
-    except (OSError, ValueError, LookupError, TypeError) as error:
+    except release.UnknownFormat as error:
+        raise BrokenState(str(error)) from None
+    except (OSError, ValueError, LookupError, TypeError, AttributeError) as error:
         raise BrokenState(f"{file} cannot be read ({error}): restore it, or remove what `moorings verify` lists of this lab") from None
     if state.name != name:
         raise BrokenState(f"{file} is that of lab {state.name!r}, not {name!r}: a copied directory is not a lab; remove it by hand")

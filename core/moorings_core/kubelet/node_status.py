@@ -16,6 +16,7 @@ from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path
 
+from moorings_core import release
 from moorings_core.client.events import EventRecorder, EventType
 from moorings_core.client.resources import LEASES, NODES
 from moorings_core.component_helpers.node_features import RESIZE_INITIAL, RESIZE_POD, RESTART_ALL
@@ -233,7 +234,7 @@ class NodeStatus:
             "nodeInfo": {
                 **machine(),
                 "containerRuntimeVersion": f"{self._version[0]}://{self._version[1]}",
-                "kubeletVersion": "v1.37.2+moorings",
+                "kubeletVersion": f"v1.37.2+moorings.{release.VERSION}",
                 "kubeProxyVersion": "",
                 "operatingSystem": "linux",
                 "architecture": ARCHITECTURES.get(platform.machine(), platform.machine()),

@@ -17,10 +17,10 @@ from typing import IO, Any
 
 import orjson
 
-from moorings_core import atomic_files
+from moorings_core import atomic_files, release
 from moorings_core.ports.store import Page, Record, Store, StoreError, StoreEvent
 
-FORMAT, KEYS = "moorings-backup/1", "pki"
+FORMAT, KEYS = f"moorings-backup/{release.FORMATS['backup']}", "pki"
 MARGIN = 1_000_000
 """Revisions that writes after the backup may have used"""
 CHUNK = 2000

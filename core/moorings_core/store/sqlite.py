@@ -18,6 +18,7 @@ from contextlib import aclosing, contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
+from moorings_core import release
 from moorings_core.ports.store import (
     Batches,
     Compacted,
@@ -215,6 +216,9 @@ class SqliteStore:
 
     def _load(self) -> None:
         with self._connected("opening") as connection:
+            release.require_format("sqlite", connection.execute("PRAGMA user_version").fetchone()[0] or None, self._path)
+            if not connection.execute("PRAGMA schema_version").fetchone()[0]:  # a store that exists has to open without a write
+                connection.execute(f"PRAGMA user_version = {release.FORMATS['sqlite']}")
             connection.executescript(SCHEMA)
             self._read_revisions(connection)
 

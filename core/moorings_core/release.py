@@ -1,0 +1,40 @@
+"""This release: its version, and the version of each format that it stores.
+
+Release 0.1.0 wrote no versions but that of backups: data without one is of version 1. A change that an earlier release can't read raises
+the number, and comes with a migration from the numbers before.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from pathlib import Path
+
+from moorings_core import atomic_files
+from moorings_core.ports.errors import MooringsError
+
+VERSION, FIRST_VERSION = "0.2.0", "0.1.0"
+FORMATS = dict.fromkeys(("sqlite", "etcd", "backup", "pki", "cni", "csi", "lab"), 1)
+FORMAT_FILE = "format"
+
+
+class UnknownFormat(MooringsError):
+    """Data was written by a later release; it is left as it is."""
+
+    exit_code = 2
+
+
+def require_format(name: str, found: object, where: object) -> None:
+    """Raise UnknownFormat unless this release reads the version that was found; None: the data has none."""
+    if found is not None and str(found).strip() not in map(str, range(1, FORMATS[name] + 1)):
+        known = f"moorings {VERSION} reads up to {FORMATS[name]}"
+        raise UnknownFormat(f"{where} has the {name} format {str(found).strip()[:20]!r}, and {known}: install the release that wrote it")
+
+
+def require_directory_format(name: str, directory: Path) -> None:
+    """Check the version in a directory's file `format`, and write that file if there is none. Blocks. Raises UnknownFormat, OSError."""
+    file = directory / FORMAT_FILE
+    found = file.read_text(errors="replace").strip() if file.exists() else ""
+    require_format(name, found or None, file)
+    if not found:
+        with suppress(OSError):  # data has to open on a full or read-only disk, too
+            atomic_files.write(file, f"{FORMATS[name]}\n".encode())
