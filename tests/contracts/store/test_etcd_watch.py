@@ -8,7 +8,7 @@ import pytest
 
 from moorings_core.ports.store import PutRecord, StoreUnavailable
 from moorings_core.store.etcd.store import EtcdStore
-from moorings_core.store.etcd.watch_progress import is_reliable
+from moorings_core.store.etcd.versions import is_reliable
 from tests.etcd_process import CURRENT, Etcd, program
 from tests.relay import Relay
 

@@ -17,7 +17,9 @@ from aetcd import rpc
 
 from moorings_core.text_files import pem
 
+from . import versions
 from .connection import ConnectionSettings
+from .member_health import PROBE_SECONDS, MemberHealth, is_cancelling
 
 OPTIONS = (
     ("grpc.max_receive_message_length", -1),
@@ -51,21 +53,30 @@ class EtcdClient:
         self._channels = {endpoint: self._channel(endpoint, BALANCED) for endpoint in place.endpoints}
         self._stubs: dict[str, Any] = {endpoint: rpc.KVStub(channel) for endpoint, channel in self._channels.items()}
         self._asked, self._watched = itertools.count(), itertools.count()
+        self.health = MemberHealth(place.endpoints, self._answers)
+        self._checking: asyncio.Task[None] | None = None
+        self._closed = False
 
-    async def request(self, call: str, request: Any, *, wait: bool = False) -> Any:
-        """Return the response to a request of etcd's KV service; wait: until a member is connected. Raises grpc.aio.AioRpcError.
+    async def start(self) -> None:
+        """Wait until a member is connected, and begin to check their health. Raises UnsupportedEtcd."""
+        await self._reached()
+        found = await asyncio.gather(*(versions.version_of(channel, PROBE_SECONDS) for channel in self._channels.values()))
+        for endpoint, version in zip(self._channels, found, strict=True):
+            versions.require_durable(endpoint, version)
+        if len(self._channels) > 1:
+            self._checking = asyncio.create_task(self.health.run())
+
+    async def request(self, call: str, request: Any) -> Any:
+        """Return the response to a request of etcd's KV service. Raises grpc.aio.AioRpcError.
 
         Where that is safe, it is retried on the next member; while there is no leader, until the members have elected one.
         """
-        if wait:
-            await self._reached()
         clock = asyncio.get_running_loop().time
         end, tried = clock() + SECONDS, 0
         while True:
             tried += 1
             try:
-                stub = self._stubs[self._next(self._asked)]
-                return await getattr(stub, call)(request, timeout=max(end - clock(), 0.1), metadata=HAS_LEADER)
+                return await self._call(self._next(self._asked), call, request, max(end - clock(), 0.1))
             except grpc.aio.AioRpcError as error:
                 electing = error.details() == NO_LEADER and clock() < end
                 again = error.code() == grpc.StatusCode.UNAVAILABLE and (call == "Range" or is_not_started(error))
@@ -74,20 +85,43 @@ class EtcdClient:
             if tried >= len(self._stubs):
                 await asyncio.sleep(PAUSE)
 
-    def open_watch_channel(self) -> grpc.aio.Channel:
-        """Return a channel of its own to one member; the caller closes it. The next one may lead to another member."""
-        return self._channel(self._next(self._watched), ONE_MEMBER)
+    async def _call(self, endpoint: str, name: str, request: Any, seconds: float) -> Any:
+        call = getattr(self._stubs[endpoint], name)(request, timeout=seconds, metadata=HAS_LEADER)
+        try:
+            with self.health.cancelling(endpoint, call):
+                return await call
+        except asyncio.CancelledError:
+            if self._closed or is_cancelling():
+                raise
+        nothing = grpc.aio.Metadata()
+        raise grpc.aio.AioRpcError(grpc.StatusCode.UNAVAILABLE, nothing, nothing, f"the member at {endpoint} does not answer")
+
+    async def _answers(self, endpoint: str) -> bool:
+        try:
+            await self._call(endpoint, "Range", rpc.RangeRequest(key=self._place.prefix.encode(), count_only=True), PROBE_SECONDS)
+        except grpc.aio.AioRpcError:
+            return False
+        return True
+
+    def open_watch_channel(self) -> tuple[str, grpc.aio.Channel]:
+        """Return a member's endpoint and a channel of its own to it; the caller closes it. The next one may lead to another member."""
+        endpoint = self._next(self._watched)
+        return endpoint, self._channel(endpoint, ONE_MEMBER)
 
     async def close(self) -> None:
         """Close the channels; calls under way fail."""
+        self._closed = True
+        if self._checking is not None:
+            self._checking.cancel()
+            await asyncio.gather(self._checking, return_exceptions=True)
         await asyncio.gather(*(channel.close() for channel in self._channels.values()))
 
     def _next(self, turn: Iterator[int]) -> str:
-        """Return the endpoint whose turn it is, of those that are connected if there are any."""
+        """Return the endpoint whose turn it is, of those that are connected and healthy if there are any."""
         if len(self._channels) == 1:
             return self._place.endpoints[0]
         ready = [e for e, c in self._channels.items() if c.get_state(try_to_connect=True) == grpc.ChannelConnectivity.READY]
-        endpoints = ready or self._place.endpoints
+        endpoints = list(filter(self.health.is_healthy, ready)) or ready or self._place.endpoints
         return endpoints[next(turn) % len(endpoints)]
 
     async def _reached(self) -> None:

@@ -17,6 +17,8 @@ from .transactions import Commit, failures, request, revisions
 
 MAX_IN_FLIGHT = 4
 """Transactions in flight at a time: while etcd syncs one, the next are on their way"""
+STALL_SECONDS = 0.5
+"""After which a transaction no longer counts as in flight: one that was sent to a leader that is gone fails only seconds later"""
 MAX_TRANSACTION_BYTES = 1 << 20
 """etcd refuses requests over 1.5 MiB (--max-request-bytes); a single commit over this goes alone"""
 
@@ -40,6 +42,7 @@ class GroupCommitter:
         self.numbers = RevisionMapping()
         self._waiting: deque[Job] = deque()
         self._flights: set[asyncio.Task[None]] = set()
+        self._recent: dict[asyncio.Task[None], asyncio.TimerHandle] = {}
         self.problem = ""
         """Why etcd refused the newest transaction, "" when it answered it"""
 
@@ -56,13 +59,19 @@ class GroupCommitter:
             await asyncio.gather(*self._flights, return_exceptions=True)
 
     def _pump(self) -> None:
-        while self._waiting and len(self._flights) < MAX_IN_FLIGHT:
-            flight = asyncio.create_task(self._fly(self._gather()))
-            self._flights.add(flight)
-            flight.add_done_callback(self._landed)
+        while self._waiting and len(self._recent) < MAX_IN_FLIGHT:
+            self._send(self._gather())
 
-    def _landed(self, flight: asyncio.Task[None]) -> None:
-        self._flights.discard(flight)
+    def _send(self, jobs: list[Job]) -> None:
+        flight = asyncio.create_task(self._fly(jobs))
+        self._flights.add(flight)
+        self._recent[flight] = asyncio.get_running_loop().call_later(STALL_SECONDS, self._make_room, flight)
+        flight.add_done_callback(self._flights.discard)
+        flight.add_done_callback(self._make_room)
+
+    def _make_room(self, flight: asyncio.Task[None]) -> None:
+        if (timer := self._recent.pop(flight, None)) is not None:
+            timer.cancel()
         self._pump()
 
     def _gather(self) -> list[Job]:
@@ -109,9 +118,7 @@ class GroupCommitter:
     def _refused(self, jobs: Sequence[Job], error: grpc.aio.AioRpcError) -> None:
         if error.code() == grpc.StatusCode.INVALID_ARGUMENT and len(jobs) > 1:
             for job in jobs:  # which of them is too big, only etcd knows
-                flight = asyncio.create_task(self._fly([job]))
-                self._flights.add(flight)
-                flight.add_done_callback(self._landed)
+                self._send([job])
             return
         failure = failure_of(error)
         if not isinstance(failure, ValueTooLarge):

@@ -13,6 +13,7 @@ import grpc
 import orjson
 from aetcd import rpc
 
+from moorings_core import release
 from moorings_core.log import get_logger
 from moorings_core.ports.store import (
     Batches,
@@ -31,6 +32,7 @@ from .bulk_copy import COPYING, BulkCopy, revision_mapping_note
 from .client import EtcdClient
 from .connection import ConnectionSettings, parse_settings
 from .group_commit import GroupCommitter, failure_of
+from .member_health import is_cancelling
 from .revisions import RevisionMapping
 from .transactions import commit_of
 from .watch import EtcdWatch, key_range, progress_key
@@ -89,8 +91,14 @@ class EtcdStore:
         create.success.add().request_put.key = self._meta.encode()
         create.success[0].request_put.value = revision_mapping_note(RevisionMapping())
         create.failure.add().request_range.key = self._meta.encode()
-        answer = await self._ask("Txn", create, wait=True)
+        key = f"{self._place.prefix}format"  # a key of its own: release 0.1.0 refuses a note with more fields
+        create.success.add(request_put=rpc.PutRequest(key=key.encode(), value=b"%d" % release.FORMATS["etcd"]))
+        create.failure.add().request_range.key = key.encode()
+        await self._members.start()
+        answer = await self._ask("Txn", create)
         if not answer.succeeded:
+            for stored in answer.responses[1].response_range.kvs:
+                release.require_format("etcd", stored.value.decode(errors="replace"), f"etcd's key {key}")
             known = answer.responses[0].response_range.kvs[0].value
             self._copy = BulkCopy(self._ask, self._prefix, self._meta, known)
             found = orjson.loads(known)
@@ -121,7 +129,7 @@ class EtcdStore:
     @property
     def problem(self) -> str:
         """Why etcd refused the newest request of its kind, "" when it answered."""
-        return self._sender.problem or self._problem
+        return self._members.health.problem or self._sender.problem or self._problem
 
     async def latest(self) -> int:
         """Return etcd's newest revision, by a linearizable read. Raises StoreUnavailable."""
@@ -249,18 +257,17 @@ class EtcdStore:
         await self._sender.close()
         await self._members.close()
 
-    async def _ask(self, call: str, request: Any, *, wait: bool = False) -> Any:
-        """Send a request to etcd; wait: for a member to be connected, not only for its response. Raises StoreUnavailable."""
+    async def _ask(self, call: str, request: Any) -> Any:
+        """Send a request to etcd. Raises StoreUnavailable."""
         try:
-            answer = await self._members.request(call, request, wait=wait)
+            answer = await self._members.request(call, request)
         except grpc.aio.AioRpcError as error:
             failure = failure_of(error)
             if error.code() != grpc.StatusCode.OUT_OF_RANGE and not isinstance(failure, ValueTooLarge):
                 self._problem = str(failure)
             raise failure from error
         except asyncio.CancelledError as error:  # a channel that is closed cancels its calls: that must not cancel the caller
-            task = asyncio.current_task()
-            if not self._closed or (task is not None and task.cancelling()):
+            if not self._closed or is_cancelling():
                 raise
             raise StoreUnavailable("the store is closed") from error
         self._problem = ""

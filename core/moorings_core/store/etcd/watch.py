@@ -14,8 +14,9 @@ from moorings_core.log import get_logger
 from moorings_core.ports.store import Batches, Compacted, StoreEvent
 
 from .client import HAS_LEADER, EtcdClient
+from .member_health import is_cancelling
 from .revisions import RevisionMapping
-from .watch_progress import answers_reliably
+from .versions import answers_reliably
 
 log = get_logger(__name__)
 PAUSE, LONGEST_PAUSE = 0.05, 2.0
@@ -70,7 +71,9 @@ class EtcdWatch:
             except asyncio.CancelledError:
                 if self._closed.is_set():  # grpc ends a call that was cancelled here with the same error
                     return
-                raise
+                if is_cancelling():
+                    raise
+                log.warning("etcd member of the watch does not answer, retrying", retry=pause)
             await asyncio.sleep(pause)
             pause = min(2 * pause, LONGEST_PAUSE)
 
@@ -79,20 +82,21 @@ class EtcdWatch:
         create = rpc.WatchCreateRequest(start_revision=max(self._numbers.to_etcd_revision(after), self._numbers.first))
         create.key = key_range(self._prefix)[0]
         create.range_end = progress_key(self._prefix) + b"\0"
-        channel = self._members.open_watch_channel()
+        endpoint, channel = self._members.open_watch_channel()
         self._call = rpc.WatchStub(channel).Watch(metadata=HAS_LEADER)
         try:
-            if not await self._written(rpc.WatchRequest(create_request=create)):
-                return
-            while (answer := await self._call.read()) is not grpc.aio.EOF:
-                if answer.compact_revision:
-                    raise Compacted(after, self._numbers.to_port_revision(answer.compact_revision))
-                if answer.canceled:
-                    log.warning("etcd cancelled a watch", reason=answer.cancel_reason)
+            with self._members.health.cancelling(endpoint, self._call):
+                if not await self._written(rpc.WatchRequest(create_request=create)):
                     return
-                if answer.created:  # a member that is upgraded ends the watch: the next one is asked again
-                    self._reliable = await answers_reliably(channel)
-                yield answer
+                while (answer := await self._call.read()) is not grpc.aio.EOF:
+                    if answer.compact_revision:
+                        raise Compacted(after, self._numbers.to_port_revision(answer.compact_revision))
+                    if answer.canceled:
+                        log.warning("etcd cancelled a watch", reason=answer.cancel_reason)
+                        return
+                    if answer.created:  # a member that is upgraded ends the watch: the next one is asked again
+                        self._reliable = await answers_reliably(channel)
+                    yield answer
         finally:
             self._reliable = False
             self._call.cancel()
