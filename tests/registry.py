@@ -31,6 +31,19 @@ auth:
 """
 KNOWN = "me:$2b$04$8rVbtfZ9ciZukRqnMBEfbuBGaOq0MbDZHiwjByzfBvy4jrB8YMiWq"
 """USER and PASSWORD as a line of an htpasswd file (bcrypt, 16 rounds)"""
+TOKENS_FOR_NODES = """
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata: {name: registry-tokens}
+rules: [{apiGroups: [""], verbs: [request-serviceaccounts-token-audience], resources: [registry]}]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata: {name: registry-tokens}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: registry-tokens}
+subjects: [{apiGroup: rbac.authorization.k8s.io, kind: Group, name: "system:nodes"}]
+"""
+"""Lets nodes request their pods' tokens for the audience `registry`, for credential provider plugins"""
 HOSTS = """
 server = "http://{address}"
 [host."http://{address}"]
@@ -41,10 +54,10 @@ server = "http://{address}"
 class Registry:
     """A registry that the nodes of one lab take for another, say registry.k8s.io."""
 
-    def __init__(self, lab: Cluster, name: str) -> None:
+    def __init__(self, lab: Cluster, name: str, port: int) -> None:
         self._lab, self._name = lab, name
         self._layout = layouts.find(lab.name)
-        self.address = f"{self._layout.address(254)}:{PORT}"
+        self.address = f"{self._layout.address(254)}:{port}"
 
     @property
     def nodes(self) -> list[str]:
@@ -82,14 +95,14 @@ class Registry:
 
 
 @contextmanager
-def serving(lab: Cluster, name: str, directory: Path, *, private: bool = False) -> Iterator[Registry]:
+def serving(lab: Cluster, name: str, directory: Path, *, private: bool = False, port: int = PORT) -> Iterator[Registry]:
     """Run a registry, and let the lab's nodes take it for the one of that name; its images are in the directory.
 
     private: it answers only who shows USER and PASSWORD.
     """
     program = shutil.which("docker-registry", path=HERE / "build/bin")
     assert program, "docker-registry is missing: run scripts/setup.sh tests"
-    registry = Registry(lab, name)
+    registry = Registry(lab, name, port)
     file, log = directory / "registry.yaml", directory / "registry.log"
     (directory / "htpasswd").write_text(f"{KNOWN}\n")
     access = PRIVATE.format(file=directory / "htpasswd") if private else ""

@@ -11,7 +11,7 @@ import os
 import re
 import time
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Hashable, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple, cast
 
@@ -20,9 +20,12 @@ import yaml
 from moorings_core.config import yaml_documents
 from moorings_core.kernel.open_file_limit import with_initial_limit
 from moorings_core.limits import MAX_CREDENTIAL_PROVIDER_BYTES
-from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.client import Client
+from moorings_core.ports.errors import ApiError, MooringsError
+from moorings_core.ports.objects import Object
 from moorings_core.ports.runtime import Credentials
 
+from .credential_provider_tokens import NODE, Identity, PodIdentities, TokenAttributes
 from .image_pull_secrets import matching, repository
 
 PLUGIN_SECONDS = 60.0
@@ -43,6 +46,7 @@ class Provider(NamedTuple):
     cache_seconds: float
     args: tuple[str, ...]
     env: Mapping[str, str]
+    tokens: TokenAttributes | None
 
 
 def read_config(path: Path) -> list[Provider]:
@@ -65,10 +69,9 @@ def _provider(given: Any) -> Provider:
         raise ValueError(f"the name {name!r} is not that of a file in imageCredentialProviderBinDir")
     if not isinstance(patterns, list):
         raise ValueError(f"matchImages of {name} has to be a list")
-    if (given.get("tokenAttributes") or {}).get("requireServiceAccount"):
-        raise ValueError(f"{name} requires service account tokens (tokenAttributes), which agents do not pass")
     args, env = tuple(map(str, given.get("args") or ())), {str(each["name"]): str(each["value"]) for each in given.get("env") or ()}
-    return Provider(name, tuple(map(str, patterns)), str(given["apiVersion"]), _seconds(given["defaultCacheDuration"]), args, env)
+    tokens = TokenAttributes.parse(given["tokenAttributes"]) if given.get("tokenAttributes") else None
+    return Provider(name, tuple(map(str, patterns)), str(given["apiVersion"]), _seconds(given["defaultCacheDuration"]), args, env, tokens)
 
 
 def _seconds(text: object) -> float:
@@ -81,12 +84,12 @@ def _seconds(text: object) -> float:
 class CredentialProviders:
     """The plugins of one node. Their configuration is read at each pull, so it may come after the agent."""
 
-    def __init__(self, config: Path, directory: Path) -> None:
-        self._config, self._directory = config, directory
-        self._cache: dict[tuple[str, str], tuple[float, Mapping[str, Credentials]]] = {}
+    def __init__(self, config: Path, directory: Path, client: Client) -> None:
+        self._config, self._directory, self._identities = config, directory, PodIdentities(client)
+        self._cache: dict[tuple[str, Hashable, str], tuple[float, Mapping[str, Credentials]]] = {}
         self._calls: dict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
 
-    async def credentials(self, image: str) -> tuple[list[Credentials], list[str]]:
+    async def credentials(self, image: str, pod: Object) -> tuple[list[Credentials], list[str]]:
         """Return what the plugins for an image answer, and what went wrong: a pull goes on without, as upstream."""
         found, problems = [], []
         try:
@@ -96,19 +99,21 @@ class CredentialProviders:
         for provider in providers:
             if matching(image, [dict.fromkeys(provider.patterns, Credentials("", ""))]):
                 try:
-                    found.append(await self._cached(provider, repository(image)))
-                except ProviderError as error:
+                    identity = await self._identities.of(pod, provider.tokens) if provider.tokens else NODE
+                    if identity is not None:
+                        found.append(await self._cached(provider, repository(image), identity))
+                except (ProviderError, ApiError) as error:
                     problems.append(f"credential provider {provider.name}: {error}")
         return matching(image, found), problems
 
-    async def _cached(self, provider: Provider, image: str) -> Mapping[str, Credentials]:
+    async def _cached(self, provider: Provider, image: str, identity: Identity) -> Mapping[str, Credentials]:
         keys = {"Image": image, "Registry": image.partition("/")[0], "Global": ""}
         async with self._calls[provider.name]:  # pods that start together share one call
             self._cache = {key: entry for key, entry in self._cache.items() if entry[0] > time.monotonic()}
             for key in keys.values():
-                if (provider.name, key) in self._cache:
-                    return self._cache[provider.name, key][1]
-            output = await self._execute(provider, image)
+                if (provider.name, identity.scope, key) in self._cache:
+                    return self._cache[provider.name, identity.scope, key][1]
+            output = await self._execute(provider, {"image": image, **identity.fields})
             try:
                 answer = json.loads(output)
                 if (answer["apiVersion"], answer["kind"]) != (provider.api_version, "CredentialProviderResponse"):
@@ -117,13 +122,17 @@ class CredentialProviders:
                     place: Credentials(str(each["username"]), str(each["password"])) for place, each in (answer.get("auth") or {}).items()
                 }
                 seconds = provider.cache_seconds if answer.get("cacheDuration") is None else _seconds(answer["cacheDuration"])
-                self._cache[provider.name, keys[answer["cacheKeyType"]]] = (time.monotonic() + seconds, auth)
+                key = keys[answer["cacheKeyType"]]
             except (ValueError, LookupError, TypeError, AttributeError):  # their texts might have a password
                 raise ProviderError(f"its output is not a CredentialProviderResponse of {provider.api_version}") from None
+            passwords = {each.password for each in auth.values()}
+            if provider.tokens and not provider.tokens.by_token and identity.fields.get("serviceAccountToken") in passwords:
+                raise ProviderError("it returns a pod's token as the password, which other pods would get, too: set cacheType to Token")
+            self._cache[provider.name, identity.scope, key] = (time.monotonic() + seconds, auth)
             return auth
 
-    async def _execute(self, provider: Provider, image: str) -> bytes:
-        request = json.dumps({"apiVersion": provider.api_version, "kind": "CredentialProviderRequest", "image": image}).encode()
+    async def _execute(self, provider: Provider, fields: Object) -> bytes:
+        request = json.dumps({"apiVersion": provider.api_version, "kind": "CredentialProviderRequest", **fields}).encode()
         program, run = self._directory / provider.name, _PluginRun()
         if not os.access(program, os.X_OK):
             raise ProviderError(f"{program} is missing or not executable")

@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
+from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import KubeletConfig, Timing
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.objects import Object
@@ -54,14 +55,16 @@ class ImageNotReady(MooringsError):
 class ImageManager:
     """Brings images to this node."""
 
-    def __init__(self, runtime: Runtime, timing: Timing, config: KubeletConfig | None = None) -> None:
+    def __init__(self, runtime: Runtime, timing: Timing, config: KubeletConfig | None = None, client: Client | None = None) -> None:
+        """client: for the tokens of credential providers; without one there are none of these."""
         config = config or KubeletConfig()
-        self._runtime, self._timing, self._puller, self._providers = runtime, timing, ImagePuller(runtime, config), _providers(config)
+        self._runtime, self._timing, self._puller = runtime, timing, ImagePuller(runtime, config)
+        self._providers = _providers(config, client) if client else None
         self._failures: dict[tuple[str, str], _Failure] = {}
         """by pod's uid and image"""
 
-    async def ensure(self, container: Object, tell: Tell, pod: str = "", shown: Shown = _nothing) -> ImageInfo:
-        """Return the container's image, fetching it where its policy says so. pod: the uid of who has its own back-off.
+    async def ensure(self, container: Object, tell: Tell, pod: Object, shown: Shown = _nothing) -> ImageInfo:
+        """Return the container's image, fetching it where its policy says so. Each pod has its own back-off.
 
         Raises ImageNotReady, RuntimeUnreachable, and what `shown` raises.
         """
@@ -74,13 +77,14 @@ class ImageManager:
             text = f'Container image "{name}" is not present with pull policy of Never'
             tell("Warning", "ErrImageNeverPull", text)
             raise ImageNotReady("ErrImageNeverPull", text, 5)
-        self._wait((pod, name), tell)
-        return await self._pull((pod, name), tell, [*await shown(), *await self._provided(name, tell)])
+        key = pod["metadata"]["uid"], name
+        self._wait(key, tell)
+        return await self._pull(key, tell, [*await shown(), *await self._provided(name, pod, tell)])
 
-    async def _provided(self, name: str, tell: Tell) -> Sequence[Credentials]:
+    async def _provided(self, name: str, pod: Object, tell: Tell) -> Sequence[Credentials]:
         if self._providers is None:
             return ()
-        found, problems = await self._providers.credentials(name)
+        found, problems = await self._providers.credentials(name, pod)
         for problem in problems:
             tell("Warning", "FailedToRetrieveImageCredentials", problem)
         return found
@@ -133,9 +137,9 @@ class ImageManager:
                     raise
 
 
-def _providers(config: KubeletConfig) -> CredentialProviders | None:
+def _providers(config: KubeletConfig, client: Client) -> CredentialProviders | None:
     if not config.image_credential_provider_config:
         return None
     from .credential_providers import CredentialProviders  # here: most nodes have none
 
-    return CredentialProviders(Path(config.image_credential_provider_config), Path(config.image_credential_provider_bin_dir))
+    return CredentialProviders(Path(config.image_credential_provider_config), Path(config.image_credential_provider_bin_dir), client)

@@ -109,7 +109,7 @@ class PodStarter:
         try:
             shown = partial(self._secrets.credentials, pod, container["image"])
             record = partial(container_event, self._events, pod, name)
-            image = await look.state.unless_unwanted(self._images.ensure(container, record, pod["metadata"]["uid"], shown))
+            image = await look.state.unless_unwanted(self._images.ensure(container, record, pod, shown))
             if image is None:
                 return None
             container_id = await self._create(look, container, operation.attempt, image, prepared)

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import datetime
 import time
-from typing import NamedTuple
+from typing import ClassVar, NamedTuple
+from weakref import WeakSet
 
 from moorings_core.client.resources import SERVICE_ACCOUNTS
 from moorings_core.ports.client import Client
@@ -24,9 +25,18 @@ class Token(NamedTuple):
 class TokenManager:
     """The tokens of this node's pods."""
 
+    _all: ClassVar[WeakSet[TokenManager]] = WeakSet()
+
     def __init__(self, client: Client) -> None:
         self._client = client
         self._known: dict[tuple[str, str, str, int], tuple[Token, float]] = {}
+        self._all.add(self)
+
+    @classmethod
+    def expire_all(cls) -> None:
+        """Have every token of this process requested again at its next use: the key that signs them has changed."""
+        for manager in cls._all:
+            manager._known.clear()
 
     async def get(self, pod: Object, audience: str = "", seconds: int = SECONDS) -> Token:
         """Return a token for an audience ("": the API's own) that lives that long when it is new. Raises ApiError."""
@@ -44,6 +54,10 @@ class TokenManager:
         end = datetime.datetime.fromisoformat(token.expires).timestamp()
         self._known[key] = (token, time.time() + (end - time.time()) * RENEW_AT)
         return token
+
+    def drop_expired(self) -> None:
+        """Drop the tokens that would be requested again anyway, for callers that do not learn when pods are gone."""
+        self._known = {key: known for key, known in self._known.items() if known[1] > time.time()}
 
     def forget(self, pod_uid: str) -> None:
         """Drop the tokens of a pod that is gone."""

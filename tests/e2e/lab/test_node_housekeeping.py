@@ -6,6 +6,7 @@ import shutil
 import signal
 import socket
 import threading
+import time
 from contextlib import contextmanager, suppress
 
 import pytest
@@ -24,6 +25,9 @@ NODE = "node-1"
 CLUSTER = """
 kubelet:
   evictionHard: {{memory.available: 1200Mi, pid.available: 500, imagefs.available: 20Mi, imagefs.inodesFree: 500}}
+  evictionSoft: {{pid.available: 1000}}
+  evictionSoftGracePeriod: {{pid.available: 8s}}
+  evictionMaxPodGracePeriod: 2
   evictionPressureTransitionPeriod: 3s
   imageMinimumGCAge: 0s
   seccompDefault: true
@@ -117,23 +121,41 @@ def test_under_pid_pressure_the_pod_with_the_most_processes_is_evicted(small, po
     group = (ROOT if is_unified() else ROOT / "pids") / places.layout(small).cgroup / NODE
     pods.apply(pod("few"))
     pods.ready("few")
-    (group / "pids.max").write_text(str(int((group / "pids.current").read_text()) + 700))
+    (group / "pids.max").write_text(str(int((group / "pids.current").read_text()) + 1100))
     try:
-        pods.apply(pod("many", container(script="for i in $(seq 300); do sleep 3600 & done; wait")))
+        pods.apply(pod("many", container(script="for i in $(seq 700); do sleep 3600 & done; wait")))
         evicted(pods, "many", "pids")
     finally:
         (group / "pids.max").write_text("max")
     assert pods.get("few")["status"]["phase"] == "Running"
 
 
+def test_a_soft_threshold_evicts_after_its_grace_period_and_gives_the_pod_time_to_end(small, pods, directory):
+    group = (ROOT if is_unified() else ROOT / "pids") / places.layout(small).cgroup / NODE
+    script = "trap 'sleep 1; touch /out/ended; exit' TERM; for i in $(seq 20); do sleep 3600 & done; wait"
+    main = container(script=script, volumeMounts=[{"name": "out", "mountPath": "/out"}])
+    pods.apply(pod("polite", main, volumes=[{"name": "out", "hostPath": {"path": str(directory)}}], terminationGracePeriodSeconds=30))
+    pods.ready("polite")
+    begun = time.monotonic()
+    (group / "pids.max").write_text(str(int((group / "pids.current").read_text()) + 800))
+    try:
+        small.wait_for("the pressure", lambda: "PIDPressure" in true_conditions(small))
+        evicted(pods, "polite", "pids")
+    finally:
+        (group / "pids.max").write_text("max")
+    assert time.monotonic() - begun > 8 and (directory / "ended").exists()
+
+
 def test_a_private_image_comes_through_a_mirror_with_a_plugin_s_credentials_and_reports_progress(small, pods, directory):
     image, at = "private.example/large:1", places.layout(small).address(254)
     auth = {"private.example": {"username": registry.USER, "password": registry.PASSWORD}}
     answer = {"apiVersion": PROTOCOL, "kind": "CredentialProviderResponse", "cacheKeyType": "Registry", "auth": auth}
-    (directory / "plugin").write_text(f"#!/bin/sh\necho '{json.dumps(answer)}'\n")
+    (directory / "plugin").write_text(f"#!/bin/sh\ncat > {directory}/request\necho '{json.dumps(answer)}'\n")
     (directory / "plugin").chmod(0o755)
     provider = {"name": "plugin", "apiVersion": PROTOCOL, "matchImages": ["private.example"], "defaultCacheDuration": "1h"}
+    provider["tokenAttributes"] = {"serviceAccountTokenAudience": "registry", "cacheType": "Token", "requireServiceAccount": True}
     (directory / "providers.yaml").write_text(json.dumps({"providers": [provider]}))
+    small.apply(registry.TOKENS_FOR_NODES)
     with registry.serving(small, "private.example", directory, private=True) as images, holding(at, registry.PORT) as (port, go_on):
         load(small, directory, image, 4 << 20)
         images.push(image)
@@ -148,6 +170,10 @@ def test_a_private_image_comes_through_a_mirror_with_a_plugin_s_credentials_and_
         go_on.set()
         pods.ready("pulling")
     small.wait_for("its log", lambda: "content" in pods.logs("pulling"))
+    spec = {"token": json.loads((directory / "request").read_text())["serviceAccountToken"], "audiences": ["registry"]}
+    review = json.dumps({"apiVersion": "authentication.k8s.io/v1", "kind": "TokenReview", "spec": spec})
+    user = json.loads(small.kubectl("create", "-f", "-", "-o", "json", stdin=review).stdout)["status"]["user"]
+    assert user["extra"]["authentication.kubernetes.io/pod-name"] == ["pulling"]
 
 
 def _is_loaded(lab, name):

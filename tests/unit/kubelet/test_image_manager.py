@@ -31,7 +31,9 @@ class Registry:
 async def ensure(images, policy="IfNotPresent"):
     told = []
     try:
-        found = await images.ensure(container(imagePullPolicy=policy), lambda kind, reason, text: told.append(reason))
+        found = await images.ensure(
+            container(imagePullPolicy=policy), lambda kind, reason, text: told.append(reason), {"metadata": {"uid": "u"}}
+        )
     except ImageNotReady as error:
         return error.reason, str(error), error.after, told
     return found, told

@@ -34,7 +34,7 @@ class ImageVolumes:
             return str(path)
         wanted = {"image": source["reference"], "imagePullPolicy": source.get("pullPolicy", "IfNotPresent")}
         shown = partial(self._secrets.credentials, pod, source["reference"])
-        image = await self._images.ensure(wanted, partial(self._events.event, pod), pod["metadata"]["uid"], shown)
+        image = await self._images.ensure(wanted, partial(self._events.event, pod), pod, shown)
         path.mkdir(parents=True, exist_ok=True)
         await self._runtime.mount_image(image.id, path)
         return str(path)
