@@ -15,13 +15,13 @@ from .component import ProxyComponent
 class Backend:
     """A `ports.proxy.StandaloneProxy` with a `ports.backend.Preflight`. No proxy of this package takes parameters."""
 
-    def __init__(self, proxy: Callable[[ProxySettings], Proxy], missing: Callable[[], None]) -> None:
-        """missing raises ProxyError where this machine lacks what the proxy needs."""
-        self._proxy, self._missing = proxy, missing
+    def __init__(self, proxy: Callable[[ProxySettings], Proxy], missing: Callable[[], None], mode: str = "") -> None:
+        """missing raises ProxyError where this machine lacks what the proxy needs. mode: its name, for kube-proxy's page /proxyMode."""
+        self._proxy, self._missing, self._mode = proxy, missing, mode
 
     def create(self, context: NodeContext, parameters: Mapping[str, Any]) -> ProxyComponent:
         """Return the proxy of this node."""
-        return ProxyComponent(context, self._proxy, health_port=node_health.PORT)
+        return ProxyComponent(context, self._proxy, health_port=node_health.PORT, mode=self._mode)
 
     def check(self, parameters: Mapping[str, Any]) -> None:
         """Raise ProxyError where this machine lacks what the proxy needs."""

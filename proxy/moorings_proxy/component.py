@@ -65,9 +65,14 @@ class ProxyComponent:
     """Keeps the proxy backend of one node in sync with the API."""
 
     def __init__(
-        self, context: NodeContext, make: Callable[[ProxySettings], Proxy], observer: ProxyObserver | None = None, health_port: int = 0
+        self,
+        context: NodeContext,
+        make: Callable[[ProxySettings], Proxy],
+        observer: ProxyObserver | None = None,
+        health_port: int = 0,
+        mode: str = "",
     ) -> None:
-        """health_port: where the node's own health is served on each of its addresses; 0: nowhere."""
+        """health_port: where the node's own health is served on each of its addresses; 0: nowhere. mode: what /proxyMode says."""
         self._context, self._make = context, make
         self._observer = observer or NullObserver()
         self.serving = asyncio.Event()
@@ -91,7 +96,7 @@ class ProxyComponent:
         """Whether changes are noted: from the first start on, also when it runs again after a failure"""
         self._keeping_up = ProxyHealth()
         self._health = HealthServers(context.addresses, self._keeping_up)
-        self._node_health = NodeHealthServers(context.addresses if health_port else (), health_port, self._health_of_node)
+        self._node_health = NodeHealthServers(context.addresses if health_port else (), health_port, self._health_of_node, mode)
 
     async def run(self) -> None:
         """Serve until cancelled. Raises what the backend raises when it cannot work at all."""

@@ -17,10 +17,10 @@ from moorings_core.log import get_logger
 from moorings_core.ports.objects import Object
 
 from .healthcheck import ProxyHealth
-from .http_pages import Page, listen
+from .http_pages import PLAIN, Page, listen
 
 log = get_logger(__name__)
-PORT = 10256
+PORT, STATUS_PORT, LOOPBACK = 10256, 10249, "127.0.0.1"
 FAMILIES = ("IPv4", "IPv6")
 Health = Callable[[bool], tuple[int, bytes]]
 """Returns code and body, by whether only the proxy's own health is asked for."""
@@ -49,23 +49,27 @@ def _stamp(when: float) -> str:
 
 
 class NodeHealthServers:
-    """The servers of the node's own health, one an address. Ports may be shared: while one backend takes over from another."""
+    """The servers of the node's health and of the proxy's mode. Ports are shared while one backend takes over from another."""
 
-    def __init__(self, addresses: Sequence[str], port: int, answer: Health) -> None:
-        self._addresses, self._port = addresses, port
-        self._pages: dict[str, Page] = {path: partial(_page, answer, live) for path, live in (("/healthz", False), ("/livez", True))}
+    def __init__(self, addresses: Sequence[str], port: int, answer: Health, mode: str = "") -> None:
+        """mode: the backend's name; without one nothing is served on loopback."""
+        pages: dict[str, Page] = {path: partial(_page, answer, live) for path, live in (("/healthz", False), ("/livez", True))}
+        self._places = {(address, port): pages for address in addresses}
+        if mode:
+            status: dict[str, Page] = {"/proxyMode": lambda: (200, PLAIN, mode.encode()), "/healthz": lambda: (200, PLAIN, b"ok")}
+            self._places |= {(LOOPBACK, port): pages, (LOOPBACK, STATUS_PORT): status}
         self._servers: list[asyncio.Server] = []
 
     async def start(self) -> None:
         """Listen. An address that can't be bound is logged: another program may serve there."""
-        for address in self._addresses:
+        for (address, port), pages in self._places.items():
             family = socket.AF_INET6 if ":" in address else socket.AF_INET
             try:
-                bound = socket.create_server((address, self._port), family=family, reuse_port=True)
+                bound = socket.create_server((address, port), family=family, reuse_port=True)
             except OSError as error:
-                log.warning("listening for health checks of the node failed", address=address, port=self._port, error=str(error))
+                log.warning("listening for health checks of the node failed", address=address, port=port, error=str(error))
                 continue
-            self._servers.append(await listen(self._pages, sock=bound))
+            self._servers.append(await listen(pages, sock=bound))
 
     async def close(self) -> None:
         """Stop listening."""

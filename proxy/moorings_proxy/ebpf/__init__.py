@@ -17,4 +17,4 @@ def check() -> None:
         raise ProxyError(f"the proxy backend ebpf can't work here: {problem}")
 
 
-backend = Backend(EbpfProxy, check)
+backend = Backend(EbpfProxy, check, "ebpf")

@@ -17,4 +17,4 @@ def check() -> None:
         raise ProxyError(f"the proxy backend ipvs can't work here: {ipvs.MISSING}")
 
 
-backend = Backend(IpvsProxy, check)
+backend = Backend(IpvsProxy, check, "ipvs")

@@ -25,4 +25,4 @@ def check() -> None:
         raise ProxyError(f"the proxy backend nftables can't work here: this kernel has no nf_tables ({error.strerror})") from error
 
 
-backend = Backend(NftablesProxy, check)
+backend = Backend(NftablesProxy, check, "nftables")
