@@ -70,6 +70,7 @@ VXLAN = Declaration(
         ),
     ),
     meaning="tunnels over any network between nodes that passes UDP",
+    filters_pods=True,
 )
 ROUTED = Declaration(
     (
@@ -77,8 +78,10 @@ ROUTED = Declaration(
         Parameter("bgp", "{asn, hold, peers: [{address, asn, password}]}", "routers that learn the pods' ranges from bird2", "", _bgp),
     ),
     "routes between nodes, without tunnels",
+    filters_pods=True,
 )
 UNDERLAY = Declaration(
     (*COMMON, Parameter("outside", parameter_types.TRUE_OR_FALSE, "the network itself routes to the pods", "false", parameter_types.flag)),
     meaning="pods in the nodes' own network",
+    filters_pods=True,
 )

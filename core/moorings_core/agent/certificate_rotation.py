@@ -12,12 +12,13 @@ from moorings_core.client import kubeconfig
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.http import HttpClient
 from moorings_core.client.signing_requests import certificate_for
+from moorings_core.http.server import HttpServer
 from moorings_core.kubelet.node_events import reference
 from moorings_core.log import get_logger
 from moorings_core.metrics import Metric, register_source
 from moorings_core.pki import file_set
 from moorings_core.pki.node_credentials import NodeCredentials
-from moorings_core.pki.validity import validity
+from moorings_core.pki.validity import names_as_issuer, validity
 from moorings_core.ports.errors import ApiError
 
 log = get_logger(__name__)
@@ -29,12 +30,39 @@ BY_HAND = (
 )
 
 
-class CertificateRotation:
-    """A component of the agent. serving: the TLS context of its own port."""
+def serving_context(files: NodeCredentials) -> ssl.SSLContext:
+    """Return the TLS context of the agent's own port. Raises OSError."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.minimum_version = ssl.TLSVersion.TLSv1_2
+    context.load_cert_chain(files.certificate, files.key)
+    context.load_verify_locations(files.authority)
+    context.verify_mode = ssl.CERT_OPTIONAL
+    return context
 
-    def __init__(self, node: str, files: NodeCredentials, client: HttpClient, serving: ssl.SSLContext, events: EventRecorder) -> None:
-        self._node, self._files, self._client, self._serving, self._events = node, files, client, serving, events
-        self._validity = validity(files.certificate.read_bytes())
+
+class CertificateRotation:
+    """A component of the agent. server: of its own port."""
+
+    def __init__(self, node: str, files: NodeCredentials, client: HttpClient, server: HttpServer, events: EventRecorder) -> None:
+        self._node, self._files, self._client, self._server, self._events = node, files, client, server, events
+        self._validity, self._trusted = validity(files.certificate.read_bytes()), files.authority.read_bytes()
+        self._writing = asyncio.Lock()
+
+    async def trust(self, bundle: bytes) -> None:
+        """Trust other CAs from now on. Raises OSError, ValueError."""
+        async with self._writing:
+            if bundle != self._files.authority.read_bytes():
+                ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_verify_locations(cadata=bundle.decode())
+                await asyncio.to_thread(self._files.trust, bundle)
+        await self._load()
+
+    async def renew_unless_issued_by(self, ca: bytes) -> None:
+        """Renew a certificate of another CA than the first of a bundle. Raises ApiError, OSError, TimeoutError, ValueError."""
+        if not names_as_issuer(self._files.certificate.read_bytes(), ca):
+            await self._renew()
+            await self._load()
+        if not names_as_issuer(self._files.certificate.read_bytes(), ca):
+            raise ValueError("the renewed certificate is not of the new CA")
 
     async def run(self) -> None:
         """Renew whenever it is due, until cancelled."""
@@ -52,13 +80,14 @@ class CertificateRotation:
                 await asyncio.sleep(pause)
 
     async def _load(self) -> None:
-        await asyncio.to_thread(file_set.finish, self._files.directory)
-        found = validity(self._files.certificate.read_bytes())
-        if found != self._validity:
-            file_set.load_pair(self._serving, self._files.certificate, self._files.key)
-            self._client.use_certificate(kubeconfig.load(self._files.kubeconfig))
-            self._validity = found
-            log.info("certificate rotated", expires=found.end.isoformat())
+        async with self._writing:
+            await asyncio.to_thread(file_set.finish, self._files.directory)
+            found, trusted = validity(self._files.certificate.read_bytes()), self._files.authority.read_bytes()
+            if (found, trusted) != (self._validity, self._trusted):
+                self._server.use_tls(serving_context(self._files))
+                self._client.use_certificates(kubeconfig.load(self._files.kubeconfig))
+                self._validity, self._trusted = found, trusted
+                log.info("certificates loaded", expires=found.end.isoformat())
 
     async def _try_to_renew(self) -> None:
         try:
@@ -76,7 +105,8 @@ class CertificateRotation:
         async with asyncio.timeout(ANSWER_SECONDS):
             certificate = await certificate_for(self._client, request)
         renewal.check_pair(certificate, key)
-        await asyncio.to_thread(self._files.replace, certificate, key)
+        async with self._writing:
+            await asyncio.to_thread(self._files.replace, certificate, key)
 
     def _measures(self) -> Iterator[Metric]:
         left = (self._validity.end - datetime.now(UTC)).total_seconds()

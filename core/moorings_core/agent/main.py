@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import ssl
 from asyncio import sslproto
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -11,6 +10,7 @@ from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
 
+from moorings_core import release
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import CONFIG_MAPS
@@ -56,12 +56,14 @@ from moorings_core.supervise import Run, run_all, supervise, until
 from moorings_core.volume_mover.mover_pods import MoverPods
 from moorings_core.volume_mover.node import MoverNode
 
-from .certificate_rotation import BY_HAND, CertificateRotation
+from .ca_rotation import CaRotation
+from .certificate_rotation import BY_HAND, CertificateRotation, serving_context
 from .cloud_swap import CloudSwap
 from .housekeeping import housekeeping
 from .network_swap import NetworkSwap
 from .passwords import read_passwords
 from .proxy_swap import ProxySwap
+from .server_failover import ServerFailover
 from .storage_swap import StorageSwap
 
 log = get_logger(__name__)
@@ -107,9 +109,19 @@ async def run_agent(options: AgentOptions) -> None:
     options.run.mkdir(parents=True, exist_ok=True)
     directories.make(options.root, options.root / "pods", options.root / log_paths.LOGS)
     _show_logs(options.root)
+    release.require_directory_format("pki", options.credentials.directory)
     file_set.finish(options.credentials.directory)
     _report_expiry(options)
     client = HttpClient.from_kubeconfig(options.credentials.kubeconfig, user_agent=USER_AGENT)
+    failover = asyncio.create_task(supervise("server failover", ServerFailover(client, options.root / "servers.json").run))
+    try:
+        await _run_with(client, options)
+    finally:
+        failover.cancel()
+        await asyncio.gather(failover, return_exceptions=True)
+
+
+async def _run_with(client: HttpClient, options: AgentOptions) -> None:
     config = await read_config(client)
     runtime = create("runtime", config.runtime.backend, RuntimeContext(options.runtime_socket), config.runtime.parameters)
     features = await _wait_for_runtime(runtime, config.kubelet.registry_mirrors)
@@ -181,7 +193,7 @@ class Agent:
             sysctls.allowed(config.runtime.parameters.get("allowedUnsafeSysctls") or ()),
             config.kubelet,
         )
-        images = ImageManager(runtime, config.timing, config.kubelet)
+        images = ImageManager(runtime, config.timing, config.kubelet, client)
         volumes = VolumeManager(
             options.pods_root, self._csi, ImageVolumes(runtime, images, PullSecrets(client, self._events), self._events)
         )
@@ -201,10 +213,10 @@ class Agent:
         name, cgroup = self._options.node_name, NodeCgroup(self._options.cgroup)
         usage = StatsProvider(self._runtime, cgroup, lambda: self._pods.pods.items.values(), name)
         server = AgentServer(self._pods, self._runtime, RequestAuthorizer(self._client, name), usage, self._cadvisor)
-        tls = self._tls()
-        rotation = CertificateRotation(name, self._options.credentials, self._client, tls, self._events)
-        await server.http.start(None, PORT, tls)
-        await until(self._shutdown.done, self._serve({"certificate rotation": rotation.run, "shutdown": self._shutdown.run}))
+        rotation = CertificateRotation(name, self._options.credentials, self._client, server.http, self._events)
+        await server.http.start(None, PORT, serving_context(self._options.credentials))
+        keys = {"certificate rotation": rotation.run, "CA rotation": CaRotation(name, self._client, rotation).run}
+        await until(self._shutdown.done, self._serve({**keys, "shutdown": self._shutdown.run}))
 
     async def _serve(self, more: Mapping[str, Run]) -> None:
         async with asyncio.TaskGroup() as tasks:
@@ -244,15 +256,6 @@ class Agent:
 
     def _network_state(self, problem: str) -> None:
         self._network_problem = f"the pod network failed: {problem}" if problem else ""
-
-    def _tls(self) -> ssl.SSLContext:
-        credentials = self._options.credentials
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.minimum_version = ssl.TLSVersion.TLSv1_2
-        context.load_cert_chain(credentials.certificate, credentials.key)
-        context.load_verify_locations(credentials.authority)
-        context.verify_mode = ssl.CERT_OPTIONAL
-        return context
 
 
 def initializes_nodes(cloud: str) -> bool:

@@ -1,4 +1,4 @@
-"""API server identity: a Lease in kube-system that each server renews. The Service `kubernetes` gets the addresses of all live servers.
+"""API server identity: a Lease in kube-system that each server renews, with its address and what it says of itself.
 
 Source: KEP-1965, the labels and names of kube-apiserver.
 """
@@ -7,13 +7,16 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
+import json
 import socket
-import time
 from collections.abc import Sequence
+from contextlib import suppress
 from datetime import UTC, datetime
 from pathlib import Path
+from typing import Any
 
-from moorings_core.client.resources import API_SERVER_LEASES, ENDPOINT_SLICES, ENDPOINTS, LEASES, SERVICES
+from moorings_core import release
+from moorings_core.client.resources import LEASES
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, NotFound
@@ -22,11 +25,11 @@ from moorings_core.ports.objects import Object
 log = get_logger(__name__)
 NAMESPACE = "kube-system"
 LABELS = {"apiserver.kubernetes.io/identity": "kube-apiserver", "kubernetes.io/hostname": ""}
-DURATION, RENEW = 3600, 10.0
-ADDRESS = "moorings.dev/address"
+DURATION = 3600
+ADDRESS, STATUS = "moorings.dev/address", "moorings.dev/server-status"
 DEAD_AFTER = 40.0
-"""Seconds without a renewal after which a server is removed from the Service"""
-SERVICE, SERVICE_NAMESPACE = "kubernetes", "default"
+"""Seconds without a renewal after which a server is taken for gone, by whoever has looked at its Lease only once"""
+OF_FIRST_RELEASE = {"version": release.FIRST_VERSION, "period": 10.0, "formats": dict.fromkeys(release.FORMATS, 1), "caRotation": 0}
 
 
 def identity_of(data: Path) -> str:
@@ -34,64 +37,67 @@ def identity_of(data: Path) -> str:
     return f"apiserver-{hashlib.sha256(f'{socket.gethostname()} {data.resolve()}'.encode()).hexdigest()[:26]}"
 
 
-async def keep_identity(client: Client, name: str, address: str) -> None:
-    """Renew the lease of the server at `address` until cancelled, and delete it then."""
-    try:
-        while True:
-            try:
-                await _renew(client, name, address)
-                await _lead_to(client, live_servers((await client.list(LEASES, NAMESPACE, labels=API_SERVER_LEASES)).items, time.time()))
-            except ApiError as error:
-                log.warning("renewing the identity lease failed", lease=name, error=str(error))
-            await asyncio.sleep(RENEW)
-    finally:
+class IdentityLease:
+    """The Lease of the server at an address."""
+
+    def __init__(self, client: Client, name: str, address: str) -> None:
+        self._client, self.name, self.address = client, name, address
+        self._status: dict[str, Any] = {"version": release.VERSION, "formats": release.FORMATS}
+        self._changed = asyncio.Event()
+
+    def report(self, **status: Any) -> None:
+        """Add to the status, which is written at once."""
+        self._status |= status
+        self._changed.set()
+
+    async def wait(self, seconds: float) -> None:
+        """Wait until the next renewal is due."""
+        with suppress(TimeoutError):
+            async with asyncio.timeout(seconds):
+                await self._changed.wait()
+
+    async def renew(self, period: float) -> None:
+        """Renew or create it. period: seconds until the next time. Raises ApiError."""
+        self._changed.clear()
+        now = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+        marks = {ADDRESS: self.address, STATUS: json.dumps(self._status | {"period": period, "renewTime": now})}
+        try:
+            await self._client.patch(LEASES, self.name, NAMESPACE, {"metadata": {"annotations": marks}, "spec": {"renewTime": now}})
+        except NotFound:
+            labels = {**LABELS, "kubernetes.io/hostname": socket.gethostname()}
+            metadata: Object = {"name": self.name, "namespace": NAMESPACE, "labels": labels, "annotations": marks}
+            spec = {"holderIdentity": self.name, "leaseDurationSeconds": DURATION, "renewTime": now}
+            await self._client.create(LEASES, {"apiVersion": LEASES.api_version, "kind": LEASES.kind, "metadata": metadata, "spec": spec})
+
+    async def delete(self) -> None:
+        """Delete it, if that can be done within a second."""
         try:
             async with asyncio.timeout(1):
-                await client.delete(LEASES, name, NAMESPACE)
+                await self._client.delete(LEASES, self.name, NAMESPACE)
         except (ApiError, TimeoutError) as error:
-            log.info("deleting the identity lease failed", lease=name, error=str(error))
+            log.info("deleting the identity lease failed", lease=self.name, error=str(error))
+
+
+def address_of(lease: Object) -> str:
+    """Return the address of a Lease's server, "" where it is not one of moorings."""
+    return str((lease["metadata"].get("annotations") or {}).get(ADDRESS, ""))
+
+
+def status_of(lease: Object) -> dict[str, Any]:
+    """Return what a server says of itself. Release 0.1.0 says nothing, and leaves the annotation of a later one as it is."""
+    with suppress(LookupError, TypeError, ValueError):
+        found = json.loads(lease["metadata"]["annotations"][STATUS])
+        if found["renewTime"] == lease["spec"]["renewTime"]:
+            return OF_FIRST_RELEASE | dict(found)
+    return OF_FIRST_RELEASE
+
+
+def is_live(lease: Object, now: float) -> bool:
+    """Whether a server has renewed its Lease lately. Pure."""
+    renewed = datetime.fromisoformat(lease.get("spec", {}).get("renewTime", "1970-01-01T00:00:00Z"))
+    return bool(address_of(lease)) and now - renewed.timestamp() < DEAD_AFTER
 
 
 def live_servers(leases: Sequence[Object], now: float) -> list[str]:
     """Return the addresses of the servers with a recent lease, sorted. Pure."""
-    found = set()
-    for lease in leases:
-        address = (lease["metadata"].get("annotations") or {}).get(ADDRESS)
-        renewed = datetime.fromisoformat(lease.get("spec", {}).get("renewTime", "1970-01-01T00:00:00Z"))
-        if address and now - renewed.timestamp() < DEAD_AFTER:
-            found.add(address)
-    return sorted(found)
-
-
-async def _lead_to(client: Client, addresses: Sequence[str]) -> None:
-    """Set the endpoints of the Service to these servers, as far as they are of its address family."""
-    piece = await client.get(ENDPOINT_SLICES, SERVICE, SERVICE_NAMESPACE)
-    service = await client.get(SERVICES, SERVICE, SERVICE_NAMESPACE)
-    family = "IPv6" if ":" in service["spec"]["clusterIP"] else "IPv4"
-    wanted = [address for address in addresses if (":" in address) == (family == "IPv6")]
-    if not wanted:
-        return
-    if piece["addressType"] != family:  # which can't be changed: a server was started with an address of the wrong family
-        await client.delete(ENDPOINT_SLICES, SERVICE, SERVICE_NAMESPACE)
-        metadata = {part: piece["metadata"][part] for part in ("name", "namespace", "labels")}
-        piece = await client.create(ENDPOINT_SLICES, {**piece, "metadata": metadata, "addressType": family, "endpoints": []})
-    if [e["addresses"][0] for e in piece.get("endpoints") or ()] == wanted:
-        return
-    log.info("endpoints of the Service kubernetes changed", addresses=wanted)
-    endpoints = [{"addresses": [address], "conditions": {"ready": True}} for address in wanted]
-    await client.patch(ENDPOINT_SLICES, SERVICE, SERVICE_NAMESPACE, {"endpoints": endpoints})
-    old = await client.get(ENDPOINTS, SERVICE, SERVICE_NAMESPACE)
-    subset = {**old["subsets"][0], "addresses": [{"ip": address} for address in wanted]}
-    await client.patch(ENDPOINTS, SERVICE, SERVICE_NAMESPACE, {"subsets": [subset]})
-
-
-async def _renew(client: Client, name: str, address: str) -> None:
-    now = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
-    marks = {ADDRESS: address}
-    try:
-        await client.patch(LEASES, name, NAMESPACE, {"metadata": {"annotations": marks}, "spec": {"renewTime": now}})
-    except NotFound:
-        labels = {**LABELS, "kubernetes.io/hostname": socket.gethostname()}
-        metadata: Object = {"name": name, "namespace": NAMESPACE, "labels": labels, "annotations": marks}
-        spec = {"holderIdentity": name, "leaseDurationSeconds": DURATION, "renewTime": now}
-        await client.create(LEASES, {"apiVersion": LEASES.api_version, "kind": LEASES.kind, "metadata": metadata, "spec": spec})
+    return sorted({address_of(lease) for lease in leases if is_live(lease, now)})

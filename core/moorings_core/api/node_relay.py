@@ -58,6 +58,10 @@ class NodeRelay:
         self._tls = tls
         self._confirmed: dict[tuple[str, str], float] = {}
 
+    def use_tls(self, tls: ssl.SSLContext) -> None:
+        """Use another context for new connections."""
+        self._tls = tls
+
     @property
     def has_agent_certificate(self) -> bool:
         """Whether there is a client certificate that agents accept."""

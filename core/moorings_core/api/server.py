@@ -96,7 +96,7 @@ class ApiServer:
         self._tasks: list[asyncio.Task[None]] = []
         self._ready = self._closing = False
         cache = self.core.cache
-        accounts = ServiceAccountTokens(cache, options.signer, (AUDIENCE,))
+        accounts = self._accounts = ServiceAccountTokens(cache, options.signer, (AUDIENCE,))
         self._last_used = TokenLastUsed(self.core.writer, self.core.kind(SECRETS))
         accounts.on_legacy_token_use = self._last_used.note
         issuers = [OidcIssuer(config) for config in options.config.server.oidc]
@@ -109,7 +109,7 @@ class ApiServer:
         readiness = health.readiness(self._write_problem, self._follow_problem, lambda: "process is shutting down" if self._closing else "")
         checks = Health(health.checks(self._store_problem, self._start_problem), readiness)
         non_resource_urls = NonResourceUrls(self.core.scheme, options.signer, self._metrics, checks)
-        relay = NodeRelay(options.agent_tls)
+        relay = self._relay = NodeRelay(options.agent_tls)
         self._identity = options.proxy_identity or ProxyIdentity.create()
         core = self.core
         self._aggregator = Aggregator(core.cache, core.scheme, core.writer, core.resolver, self._identity, non_resource_urls.forget)
@@ -187,6 +187,15 @@ class ApiServer:
             self._tasks.append(asyncio.create_task(self._retry_bootstrap(wanted)))
         self._ready = True
         return bound
+
+    async def use_keys(self, tls: ssl.SSLContext, agent_tls: ssl.SSLContext, proxy_identity: ProxyIdentity, token_keys: bytes) -> None:
+        """Use and publish the keys of a CA rotation. Raises ApiError."""
+        self._http.use_tls(tls)
+        self._relay.use_tls(agent_tls)
+        self._accounts.use_keys(token_keys)
+        self._aggregator.use_identity(proxy_identity)
+        wanted = proxy_identity.config_map()
+        await self.client("system:apiserver").patch(CONFIG_MAP, wanted["metadata"]["name"], "kube-system", {"data": wanted["data"]})
 
     def register_metrics(self, collector: Collector) -> None:
         """Add to /metrics."""

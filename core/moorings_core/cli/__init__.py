@@ -23,6 +23,8 @@ BUILT_IN = {
     "token": ("moorings_core.cli.token", "Create, list and delete the tokens with which nodes join."),
     "cluster": ("moorings_core.cli.cluster", "Show what needs attention in a running cluster."),
     "cis": ("moorings_core.cli.cis", "Check the security of a running cluster."),
+    "ca": ("moorings_core.cli.ca", "Rotate the cluster's CA and the key of service account tokens."),
+    "upgrade": ("moorings_core.cli.upgrade", "Show what an upgrade to this release would change, and what is in its way."),
     "rekey": ("moorings_core.cli.rekey", "Rotate the key that encrypts stored objects."),
     "credentials": ("moorings_core.cli.credentials", "Create the credentials with which a node joins."),
 }

@@ -43,7 +43,7 @@ ROWS: tuple[tuple[str, Check | str], ...] = (
     ("file modes", settings.file_modes),
     ("source code", "no shell, pickle or unsafe YAML on input: moorings' lint checks that, a cluster does not show it"),
 )
-"""A check, or why there is none"""
+"""A check, or the reason for skipping the row"""
 
 
 class Row(NamedTuple):

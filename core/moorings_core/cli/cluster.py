@@ -12,7 +12,7 @@ import click
 from prometheus_client.parser import text_string_to_metric_families
 
 from moorings_core.client.http import HttpClient
-from moorings_core.client.resources import API_SERVER_LEASES, EVENTS, LEASES, NODES
+from moorings_core.client.resources import API_SERVER_LEASES, CONFIG_MAPS, EVENTS, LEASES, NODES
 from moorings_core.ports.errors import MooringsError, ServerTimeout, ServiceUnavailable
 
 from . import cluster_findings as findings
@@ -20,6 +20,7 @@ from .admin_connection import KUBECONFIG, cluster_config, with_client
 from .cluster_findings import SERVER_LOG, Finding
 
 CERTIFICATES, BACKUP = "moorings_certificate_expiration_timestamp_seconds", "moorings_backup_last_success_timestamp_seconds"
+OUTPUT = click.option("-o", "--output", type=click.Choice(["text", "json"]), default="text", show_default=True)
 
 
 class NoMetrics(MooringsError):
@@ -33,10 +34,14 @@ def command() -> None:
 
 @command.command()
 @KUBECONFIG
-@click.option("-o", "--output", type=click.Choice(["text", "json"]), default="text", show_default=True)
+@OUTPUT
 def status(kubeconfig: Path, output: str) -> None:
     """Show what needs attention, and the command for it; the exit code is 1 if anything does."""
-    found = with_client(kubeconfig, _look)
+    report(with_client(kubeconfig, _look), output)
+
+
+def report(found: list[Finding], output: str) -> None:
+    """Print findings and exit, with 1 if any has advice."""
     if output == "json":
         click.echo(json.dumps([finding._asdict() for finding in found], indent=2))
     else:
@@ -65,6 +70,7 @@ async def _read(client: HttpClient, server: str, now: datetime) -> list[Finding]
         *findings.store(config.server.store.backend, readiness, server),
         *findings.nodes((await client.list(NODES)).items),
         *findings.certificates(ends, (await client.list(EVENTS, fields="reason=CertificateExpiring")).items, server, now),
+        *findings.ca_rotation(await client.get(CONFIG_MAPS, "moorings", "kube-system")),
         *findings.backups(config.server.backups, next((value for name, _, value in samples if name == BACKUP), None), server, now),
     ]
 

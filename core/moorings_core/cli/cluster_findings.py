@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import NamedTuple
 
-from moorings_core.api.identity_lease import ADDRESS, live_servers
+from moorings_core import release
+from moorings_core.api.identity_lease import address_of, live_servers
+from moorings_core.pki.trust_bundle import RETIRE, TRUST, TrustBundle
 from moorings_core.pki.validity import WARNING
 from moorings_core.ports.cluster import BackupsConfig
 from moorings_core.ports.objects import Object
 
 AGENT_LOG, SERVER_LOG = "journalctl -u moorings-agent, on {}", "journalctl -u moorings-server, on {}"
+NAMED = 5
 PRESSURES = ("MemoryPressure", "DiskPressure", "PIDPressure")
 ERRORS = tuple(f"moorings.dev/{part}-error" for part in ("network", "proxy", "storage"))
 
@@ -24,12 +27,23 @@ class Finding(NamedTuple):
     advice: str = ""
 
 
+def some(names: Collection[str]) -> str:
+    """Return the first of some names, and how many more there are."""
+    return ", ".join(sorted(names)[:NAMED]) + f" and {len(names) - NAMED} more" * (len(names) > NAMED)
+
+
+def version_of(node: Object) -> str:
+    """Return the release of a node's agent, "" for a node of another kind."""
+    _, ours, version = ((node.get("status") or {}).get("nodeInfo") or {}).get("kubeletVersion", "").partition("+moorings")
+    return str(version.removeprefix(".") or release.FIRST_VERSION) if ours else ""
+
+
 def servers(leases: Sequence[Object], now: datetime) -> Iterator[Finding]:
     """Yield the servers by their Leases. One that was stopped in order has none."""
     live = live_servers(leases, now.timestamp())
     yield Finding("servers", f"{len(live)} running: {', '.join(live)}")
     for lease in leases:
-        address = (lease["metadata"].get("annotations") or {}).get(ADDRESS)
+        address = address_of(lease)
         if address and address not in live:
             forget = f"if it is gone for good: kubectl -n kube-system delete lease {lease['metadata']['name']}"
             yield Finding(
@@ -67,12 +81,21 @@ def certificates(ends: Mapping[str, float], events: Sequence[Object], server: st
     if ends:
         file = min(ends, key=lambda name: ends[name])
         end = datetime.fromtimestamp(ends[file], UTC)
-        yield Finding("certificates", f"the next to expire is {file}, on {end:%Y-%m-%d}", SERVER_LOG.format(server) * (end - now < WARNING))
+        advice = "moorings ca rotate" if file == "ca.crt" else SERVER_LOG.format(server)
+        yield Finding("certificates", f"the next to expire is {file}, on {end:%Y-%m-%d}", advice * (end - now < WARNING))
     latest = {(event["involvedObject"]["kind"], event["involvedObject"]["name"]): event["message"] for event in events}
     for (kind, name), message in sorted(latest.items()):
         yield Finding(
             "certificates", f"{name}: {message}", f"moorings token create --node {name}" if kind == "Node" else SERVER_LOG.format(name)
         )
+
+
+def ca_rotation(config_map: Object) -> Iterator[Finding]:
+    """Yield a CA rotation that is not finished."""
+    found = TrustBundle.of(config_map)
+    if found is not None and found.phase != RETIRE:
+        verb = "rotate" if found.phase == TRUST else "finish"
+        yield Finding("certificates", f"a CA rotation is in the phase {found.phase}: the old keys are still trusted", f"moorings ca {verb}")
 
 
 def backups(config: BackupsConfig, newest: float | None, server: str, now: datetime) -> Iterator[Finding]:

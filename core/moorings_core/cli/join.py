@@ -36,11 +36,13 @@ class JoinFailed(MooringsError):
 def has_joined(files: NodeCredentials, token: JoinToken, node: str, addresses: Sequence[str]) -> bool:
     """Whether the credentials are valid ones of this cluster for this name and these addresses."""
     try:
-        own, authority = (x509.load_pem_x509_certificate(pem) for pem in (files.read().cert_pem, files.authority.read_bytes()))
+        own = x509.load_pem_x509_certificate(files.read().cert_pem)
+        bundle = b"".join(file.read_bytes() for file in (files.authority, files.former_authorities) if file.exists())
+        authorities = x509.load_pem_x509_certificates(bundle)
         hosts = {str(host.value) for host in own.extensions.get_extension_for_class(x509.SubjectAlternativeName).value}
     except (OSError, ValueError, x509.ExtensionNotFound):
         return False
-    is_ours = fingerprint(authority.public_key()) == token.fingerprint
+    is_ours = token.fingerprint in {fingerprint(authority.public_key()) for authority in authorities}
     return is_ours and {node, *addresses} <= hosts and datetime.now(UTC) < own.not_valid_after_utc
 
 

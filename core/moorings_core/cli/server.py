@@ -16,13 +16,15 @@ from typing import Any
 
 import click
 
+from moorings_core import release
 from moorings_core.addresses import url_host
 from moorings_core.api.aggregator.proxy_identity import ProxyIdentity
 from moorings_core.api.audit.audit_log import AuditLog, LogFile
 from moorings_core.api.audit.policy import PolicyRuleEvaluator, default_policy
 from moorings_core.api.config_passwords import keep_passwords
 from moorings_core.api.context import User
-from moorings_core.api.identity_lease import identity_of, keep_identity
+from moorings_core.api.endpoint_reconciler import reconcile_endpoints
+from moorings_core.api.identity_lease import IdentityLease, identity_of
 from moorings_core.api.server import ApiServer, ServerOptions
 from moorings_core.api.watch_cache import store_key
 from moorings_core.client.events import EventRecorder
@@ -35,7 +37,7 @@ from moorings_core.config.backends import create
 from moorings_core.config.validation import validate
 from moorings_core.kernel import open_file_limit
 from moorings_core.log import get_logger, setup_logging
-from moorings_core.pki.authority import Authority
+from moorings_core.pki import file_set
 from moorings_core.pki.csr_signing import sign
 from moorings_core.pki.encryption_keys import BadKeyring, Keyring
 from moorings_core.pki.jwt_keys import TokenSigner
@@ -54,8 +56,9 @@ from moorings_core.text_files import read_text
 
 from .addon_access import AddonTokens, reconcile_access, user_of
 from .backup_schedule import BackupSchedule
+from .ca_rotation_follower import CaRotationFollower
 from .cloud_swap import CloudSwap
-from .server_certificates import ServerCertificates, prepare_pki, signing_authority
+from .server_certificates import ServerCertificates, prepare_pki
 
 log = get_logger(__name__)
 ISSUER = "https://kubernetes.default.svc.cluster.local"
@@ -123,6 +126,8 @@ def configuration(text: str, source: str, *, is_new: bool) -> ClusterConfig:
 async def serve(config: ClusterConfig, text: str, paths: Paths, advertise: str, bind: str) -> None:
     """Serve until SIGTERM."""
     prepare_pki(paths.pki, config, advertise)
+    release.require_directory_format("pki", paths.pki)
+    file_set.finish(paths.pki)
     if (":" in advertise) != (":" in config.services.cidrs[0]):
         log.warning("pods cannot reach the API: --advertise has to be of the family of the first Services range", advertise=advertise)
     choice = choices.load(paths.data, config.server.store)
@@ -131,8 +136,7 @@ async def serve(config: ClusterConfig, text: str, paths: Paths, advertise: str, 
     store = EncryptedStore(exchangeable, keyring, [stored_under(resource) for resource in config.server.encryption.resources])
     signer = TokenSigner.load_or_create(paths.pki / "sa.key", ISSUER)
     front_proxy = ProxyIdentity.load_or_create(paths.pki / "front-proxy", (paths.pki / "ca.crt").read_bytes())
-    authority = signing_authority(paths.pki)
-    certificates = ServerCertificates(paths.pki, authority)
+    certificates = ServerCertificates(paths.pki)
     audit = audit_log(config.server.audit, paths.data)
     addon_tokens = AddonTokens.create(config)
     tokens = static_tokens(paths.pki) | addon_tokens.users
@@ -144,6 +148,7 @@ async def serve(config: ClusterConfig, text: str, paths: Paths, advertise: str, 
     tune_interpreter()
     log.info("serving", address=advertise, port=port, store=choice.backend)
     identity = identity_of(paths.data)
+    own_lease = IdentityLease(server.client("system:apiserver"), identity, advertise)
     await reconcile_access(server.client("system:apiserver"), config)
     url = f"https://{url_host(bind or '127.0.0.1')}:{port}"
     own = Credentials(url, Pem(str(paths.pki / "ca.crt")), server_name=advertise)
@@ -151,14 +156,17 @@ async def serve(config: ClusterConfig, text: str, paths: Paths, advertise: str, 
     keeper = StoreSwapController(server.client("system:apiserver"), exchangeable, paths.data, choice, open_store, identity)
     events = EventRecorder(server.client("system:apiserver"), "kube-apiserver")
     lease = {"apiVersion": LEASES.api_version, "kind": "Lease", "metadata": {"name": identity, "namespace": "kube-system"}}
+    rotation = CaRotationFollower(paths.pki, keyring, certificates, server, own_lease)
+    controllers = partial(rotation.with_present_keys, partial(controller_manager, server, config, paths.pki, certificates, signer))
     background: dict[str, Run] = {
+        "CA rotation": rotation.run,
         "events": events.run,
         "certificates": partial(certificates.run, events, lease),
         "encryption": partial(reencrypt_on_key_change, store, keyring),
-        "identity": partial(keep_identity, server.client("system:apiserver"), identity, advertise),
+        "identity": partial(reconcile_endpoints, server.client("system:apiserver"), own_lease, lambda: exchangeable.shared),
         "store": keeper.run,
         "passwords": partial(keep_passwords, server.client("system:apiserver")),
-        **components(server, config, paths.pki, authority, signer, election),
+        **components(server, config, controllers, election),
         **addon_components(server, config, election, partial(addon_tokens.client, server=own)),
     }
     if config.server.backups.to:
@@ -273,22 +281,24 @@ def import_components(config: ClusterConfig) -> None:
         from moorings_core.scheduler import scheduler  # noqa: F401
 
 
-def components(
-    server: ApiServer, config: ClusterConfig, pki: Path, authority: Authority | None, signer: TokenSigner, turn: ComponentElection
-) -> dict[str, Run]:
+def controller_manager(server: ApiServer, config: ClusterConfig, pki: Path, certificates: ServerCertificates, signer: TokenSigner) -> Run:
+    """Return all controllers, with the keys that the server has now."""
+    from moorings_core.controllers.manager import Manager
+    from moorings_core.controllers.node_certificate_renewal import NodeCertificateRenewal
+    from moorings_core.controllers.node_join import NodeJoin
+    from moorings_core.controllers.volumes import volume_controllers
+
+    client, authority = server.client("system:kube-controller-manager"), certificates.authority
+    certify = partial(sign, authority) if authority else None
+    extra = [*volume_controllers(), *((NodeCertificateRenewal(authority), NodeJoin(certify, config)) if authority and certify else ())]
+    return Manager(client, config, ca=(pki / "ca.crt").read_text(), sign=signer.sign, certify=certify, extra=extra).run
+
+
+def components(server: ApiServer, config: ClusterConfig, controllers: Run, turn: ComponentElection) -> dict[str, Run]:
     """Return controllers and scheduler by name; each runs in one server at a time."""
     found: dict[str, Run] = {}
     if "controllers" in config.server.run:
-        from moorings_core.controllers.manager import Manager
-        from moorings_core.controllers.node_certificate_renewal import NodeCertificateRenewal
-        from moorings_core.controllers.node_join import NodeJoin
-        from moorings_core.controllers.volumes import volume_controllers
-
-        client = server.client("system:kube-controller-manager")
-        certify = partial(sign, authority) if authority else None
-        extra = [*volume_controllers(), *((NodeCertificateRenewal(authority), NodeJoin(certify, config)) if authority and certify else ())]
-        manager = Manager(client, config, ca=(pki / "ca.crt").read_text(), sign=signer.sign, certify=certify, extra=extra)
-        found["controllers"] = turn.of(client, "kube-controller-manager", manager.run)
+        found["controllers"] = turn.of(server.client("system:kube-controller-manager"), "kube-controller-manager", controllers)
     if "scheduler" in config.server.run:
         from moorings_core.scheduler.scheduler import Scheduler
 

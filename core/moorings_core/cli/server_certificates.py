@@ -16,9 +16,10 @@ from moorings_core import atomic_files
 from moorings_core.addresses import url_host
 from moorings_core.client.events import EventRecorder
 from moorings_core.log import get_logger
-from moorings_core.pki import file_set, renewal
+from moorings_core.pki import ca_rotation, file_set, renewal
 from moorings_core.pki.authority import ADMINISTRATORS, KUBELET_CLIENT, Authority
 from moorings_core.pki.kubeconfig import embedded_certificate, kubeconfig, with_certificate
+from moorings_core.pki.trust_bundle import RETIRE
 from moorings_core.pki.validity import Validity, validity
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.objects import Object
@@ -49,7 +50,9 @@ def signing_authority(pki: Path) -> Authority | None:
     if not (pki / "ca.key").exists():
         return None
     try:
-        return Authority.load_or_create(pki, "")
+        rotation = ca_rotation.load(pki)
+        former = rotation.old.ca.encode() if rotation and rotation.phase != RETIRE else b""
+        return Authority(Authority.load_or_create(pki, "").certificate, former)
     except ValueError as error:
         log.warning("certificates are neither signed nor renewed: reading the CA failed", error=str(error))
         return None
@@ -58,11 +61,16 @@ def signing_authority(pki: Path) -> Authority | None:
 class ServerCertificates(Collector):
     """serving and to_agents are the server's TLS contexts; they stay the same objects when certificates are renewed."""
 
-    def __init__(self, pki: Path, authority: Authority | None) -> None:
+    def __init__(self, pki: Path) -> None:
         """Renews what is due: a server that was off for a year comes back by itself."""
-        self._pki, self._authority = pki, authority
+        self._pki, self.writing = pki, asyncio.Lock()
         self._validities: dict[str, Validity] = {}
         self._problems: dict[str, str] = {}
+        self.reload()
+
+    def reload(self) -> None:
+        """Read the CA again and make new contexts: OpenSSL can't take a CA out of one."""
+        pki, self.authority = self._pki, signing_authority(self._pki)
         self.serving, self.to_agents = _serving_context(pki), ssl.create_default_context(cafile=str(pki / AUTHORITY))
         self._renew_due()
         self._load()
@@ -78,8 +86,9 @@ class ServerCertificates(Collector):
                     events.event(about, "Warning", "CertificateExpiring", text)
             due = [(found.due - now).total_seconds() for name, found in self._validities.items() if name not in self._problems]
             await asyncio.sleep(max(min([*due, CHECK_SECONDS]), 1))
-            await asyncio.to_thread(self._renew_due)
-            self._load()
+            async with self.writing:
+                await asyncio.to_thread(self._renew_due)
+                self._load()
 
     def collect(self) -> Iterator[GaugeMetricFamily]:
         """Yield when each certificate expires."""
@@ -111,21 +120,22 @@ class ServerCertificates(Collector):
         return embedded_certificate(text) if name == ADMIN else text
 
     def _renew(self, name: str) -> None:
-        if name == AUTHORITY or self._authority is None:
-            raise renewal.NotRenewable("it is the cluster's authority" if name == AUTHORITY else "this server has no ca.key")
-        new = renewal.renew(self._authority, self._read(name), datetime.now(UTC))
+        if name == AUTHORITY or self.authority is None:
+            raise renewal.NotRenewable("a CA is replaced by `moorings ca rotate`" if name == AUTHORITY else "this server has no ca.key")
+        new = renewal.renew(self.authority, self._read(name), datetime.now(UTC))
         if name == ADMIN:
             atomic_files.write(self._pki / name, with_certificate((self._pki / name).read_bytes(), new))
         else:
-            file_set.replace(self._pki, {name: new.cert_pem, _key_of(name): new.key_pem})
+            file_set.replace(self._pki, {name: new.cert_pem, key_of(name): new.key_pem})
 
     def _load(self) -> None:
         file_set.finish(self._pki)
         for context, name in ((self.serving, SERVING), (self.to_agents, AGENT_CLIENT)):
-            file_set.load_pair(context, self._pki / name, self._pki / _key_of(name))
+            file_set.load_pair(context, self._pki / name, self._pki / key_of(name))
 
 
-def _key_of(name: str) -> str:
+def key_of(name: str) -> str:
+    """Return the file of a certificate's key."""
     return name.replace(".crt", ".key")
 
 

@@ -68,12 +68,7 @@ class HttpClient:
     ) -> None:
         self.credentials, self._timeout = credentials, timeout
         self._options = options or ClientOptions()
-        url = urlsplit(credentials.server)
-        secure = url.scheme != "http"
-        self._host, self._prefix = url.netloc, url.path.rstrip("/")
-        port = url.port or (443 if secure else 80)
-        endpoint = Endpoint(url.hostname or "", port, self._tls if secure else None, credentials.server_name)
-        self._pool = Pool(endpoint, connections)
+        self._pool = Pool(self._endpoint(), connections)
         self._context: ssl.SSLContext | None = None
         self._context_stamp: object = None
         self._token, self._token_stamp = credentials.token, (0, 0)
@@ -83,10 +78,24 @@ class HttpClient:
         """Return a client for a kubeconfig's context. Raises kubeconfig.KubeconfigError."""
         return cls(kubeconfig.load(path, context), options=ClientOptions(user_agent), timeout=timeout)
 
-    def use_certificate(self, renewed: Credentials) -> None:
-        """Show the client certificate of other credentials on new connections; open ones stay."""
-        self.credentials = replace(self.credentials, certificate=renewed.certificate, key=renewed.key)
+    def _endpoint(self) -> Endpoint:
+        url = urlsplit(self.credentials.server)
+        secure = url.scheme != "http"
+        self._host, self._prefix = url.netloc, url.path.rstrip("/")
+        return Endpoint(
+            url.hostname or "", url.port or (443 if secure else 80), self._tls if secure else None, self.credentials.server_name
+        )
+
+    def use_certificates(self, renewed: Credentials) -> None:
+        """Use the CA and the client certificate of other credentials from the next request on; those under way go on."""
+        self.credentials = replace(self.credentials, ca=renewed.ca, certificate=renewed.certificate, key=renewed.key)
         self._context = None
+        self._pool.retire()
+
+    def move_to(self, other: Credentials) -> None:
+        """Use the server of other credentials; requests and watches under way end with ServiceUnavailable."""
+        self.credentials = replace(self.credentials, server=other.server, server_name=other.server_name)
+        self._pool.move_to(self._endpoint())
 
     async def get(self, resource: Resource, name: str, namespace: str = "", *, subresource: str = "") -> Object:
         """Return one object. Raises NotFound."""

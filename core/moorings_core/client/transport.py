@@ -106,7 +106,7 @@ class Connection:
 
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self.reader, self.writer = reader, writer
-        self.used = False
+        self.used = self.retired = False
         self.idle_since = 0.0
         self._response: Response | None = None
 
@@ -256,6 +256,7 @@ class Pool:
         self.slots = asyncio.Semaphore(limit)
         self._idle: list[Connection] = []
         self._open: set[Connection] = set()
+        self._attempts: set[asyncio.Timeout] = set()
         self._closed = False
         self._trimming: asyncio.TimerHandle | None = None
 
@@ -269,14 +270,45 @@ class Pool:
             if connection.alive and now - connection.idle_since < MAX_IDLE_SECONDS:
                 return connection
             self.drop(connection)
-        connection = await Connection.open(self.endpoint)
+        connection = await self._connect()
         self._open.add(connection)
         return connection
+
+    async def _connect(self) -> Connection:
+        """Open a connection; that begins again if the pool is retired or moved meanwhile: a frozen server answers no handshake."""
+        while True:
+            try:
+                async with asyncio.timeout(None) as attempt:
+                    self._attempts.add(attempt)
+                    connection = await Connection.open(self.endpoint)
+                    connection.retired = attempt not in self._attempts
+                    return connection
+            except TimeoutError:
+                if not attempt.expired():
+                    raise
+            finally:
+                self._attempts.discard(attempt)
+
+    def retire(self) -> None:
+        """Use none of the present connections for another request."""
+        while self._attempts:
+            self._attempts.pop().reschedule(0)
+        for connection in self._open:
+            connection.retired = True
+        while self._idle:
+            self.drop(self._idle.pop())
+
+    def move_to(self, endpoint: Endpoint) -> None:
+        """Close all connections, and make new ones to another endpoint."""
+        self.endpoint = endpoint
+        self.retire()
+        for connection in list(self._open):
+            self.drop(connection)
 
     def give(self, response: Response) -> None:
         """Keep the connection of a finished response, or close it."""
         connection = response.connection
-        if self._closed or not response.reusable:
+        if self._closed or connection.retired or not response.reusable:
             self.drop(connection)
             return
         connection.used, connection.idle_since = True, asyncio.get_running_loop().time()

@@ -122,6 +122,11 @@ class Connection(asyncio.Protocol):
         """Whether a request is being answered."""
         return self._task is not None
 
+    @property
+    def issuer(self) -> Any:
+        """The issuer of the client's certificate as the ssl module gives it, None without one."""
+        return (self._transport.get_extra_info("peercert") or {}).get("issuer") if self._transport is not None else None
+
     def drop(self) -> None:
         """Close the connection at once, in the middle of its TLS handshake, too."""
         if self._transport is not None:

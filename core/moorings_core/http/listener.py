@@ -36,7 +36,7 @@ class Listener:
     def __init__(
         self, sock: socket.socket, tls: ssl.SSLContext | None, clients: ConnectionLimits, make: Callable[[socket.socket], Connection]
     ) -> None:
-        self._socket, self._tls, self._clients, self._make = sock, tls, clients, make
+        self._socket, self.tls, self._clients, self._make = sock, tls, clients, make
         self._loop = asyncio.get_running_loop()
         self._opening: set[asyncio.Task[None]] = set()
         self._paused: asyncio.TimerHandle | None = None
@@ -105,9 +105,9 @@ class Listener:
         task.add_done_callback(self._opening.discard)
 
     async def _connect(self, sock: socket.socket, connection: Connection) -> None:
-        seconds = MAX_UNAUTHENTICATED_SECONDS if self._tls else None
+        seconds = MAX_UNAUTHENTICATED_SECONDS if self.tls else None
         try:
-            await self._loop.connect_accepted_socket(lambda: connection, sock, ssl=self._tls, ssl_handshake_timeout=seconds)
+            await self._loop.connect_accepted_socket(lambda: connection, sock, ssl=self.tls, ssl_handshake_timeout=seconds)
         except OSError as error:  # ssl.SSLError and TimeoutError among them
             log.debug("TLS handshake failed", error=str(error) or type(error).__name__)
             self._clients.gone(connection)

@@ -45,8 +45,9 @@ class Certificate:
 class Authority:
     """A certificate authority held in memory."""
 
-    def __init__(self, certificate: Certificate) -> None:
-        self.certificate = certificate
+    def __init__(self, certificate: Certificate, former: bytes = b"") -> None:
+        """certificate: its own is the first, others that are trusted may follow. former: CAs whose certificates it renews, too."""
+        self.certificate, self.former = certificate, former
         self._cert = x509.load_pem_x509_certificate(certificate.cert_pem)
         key = serialization.load_pem_private_key(certificate.key_pem, None)
         if not isinstance(key, ec.EllipticCurvePrivateKey):

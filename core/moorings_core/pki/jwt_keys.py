@@ -8,6 +8,7 @@ from __future__ import annotations
 import base64
 import hashlib
 import json
+import re
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -26,6 +27,7 @@ Claims = Mapping[str, Any]
 LEGACY_ISSUER = "kubernetes/serviceaccount"
 """The issuer of the tokens in Secrets, which never expire"""
 ACCOUNT = "kubernetes.io/serviceaccount/"
+PRIVATE_KEY = re.compile(rb"-----BEGIN (?:EC )?PRIVATE KEY-----[^-]+-----END (?:EC )?PRIVATE KEY-----")
 
 
 class InvalidToken(MooringsError):
@@ -37,16 +39,24 @@ class ExpiredToken(InvalidToken):
 
 
 class TokenSigner:
-    """Signs and verifies tokens of one issuer with one key."""
+    """Signs and verifies tokens of one issuer. key_pem: the first key signs, all of them verify."""
 
     def __init__(self, key_pem: bytes, issuer: str) -> None:
-        key = serialization.load_pem_private_key(key_pem, None)
-        if not isinstance(key, ec.EllipticCurvePrivateKey):
-            raise ValueError("the token key is not an elliptic-curve key")
         self.issuer = issuer
-        self._private, self._public = key, key.public_key()
-        spki = self._public.public_bytes(serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo)
-        self.key_id = base64.urlsafe_b64encode(hashlib.sha256(spki).digest()).rstrip(b"=").decode()
+        self.use_keys(key_pem)
+
+    def use_keys(self, key_pem: bytes) -> None:
+        """Replace the keys. Raises ValueError."""
+        keys = [_private_key(pem) for pem in PRIVATE_KEY.findall(key_pem) or [key_pem]]
+        self._private, self._public = keys[0], {_id_of(key.public_key()): key.public_key() for key in keys}
+        self.key_id = next(iter(self._public))
+
+    def has_signed(self, token: bytes) -> bool:
+        """Whether a token names one of the keys; it is not verified."""
+        return _key_id(token) in self._public
+
+    def _key_for(self, token: str) -> ec.EllipticCurvePublicKey:
+        return self._public.get(_key_id(token) if len(self._public) > 1 else "") or self._public[self.key_id]
 
     @classmethod
     def load_or_create(cls, path: Path, issuer: str) -> TokenSigner:
@@ -67,7 +77,7 @@ class TokenSigner:
         try:
             claims: dict[str, Any] = jwt.decode(
                 token,
-                self._public,
+                self._key_for(token),
                 [ALGORITHM],
                 options=options,
                 issuer=self.issuer,
@@ -84,15 +94,34 @@ class TokenSigner:
         """Return the claims of a token of a Secret: it has neither audience nor expiry. Raises InvalidToken."""
         try:
             options: Any = {"require": ["iss", "sub"], "verify_aud": False}
-            claims: dict[str, Any] = jwt.decode(token, self._public, [ALGORITHM], options=options, issuer=LEGACY_ISSUER)
+            claims: dict[str, Any] = jwt.decode(token, self._key_for(token), [ALGORITHM], options=options, issuer=LEGACY_ISSUER)
         except jwt.InvalidTokenError as error:
             raise InvalidToken(str(error)) from error
         return claims
 
     def jwks(self) -> bytes:
-        """Return the public key as the JSON Web Key Set served at /openid/v1/jwks."""
-        key = json.loads(jwt.algorithms.ECAlgorithm.to_jwk(self._public))
-        return json.dumps({"keys": [key | {"use": "sig", "alg": ALGORITHM, "kid": self.key_id}]}).encode()
+        """Return the public keys as the JSON Web Key Set served at /openid/v1/jwks."""
+        keys = {name: json.loads(jwt.algorithms.ECAlgorithm.to_jwk(key)) for name, key in self._public.items()}
+        return json.dumps({"keys": [key | {"use": "sig", "alg": ALGORITHM, "kid": name} for name, key in keys.items()]}).encode()
+
+
+def _private_key(pem: bytes) -> ec.EllipticCurvePrivateKey:
+    key = serialization.load_pem_private_key(pem, None)
+    if not isinstance(key, ec.EllipticCurvePrivateKey):
+        raise ValueError("the token key is not an elliptic-curve key")
+    return key
+
+
+def _id_of(key: ec.EllipticCurvePublicKey) -> str:
+    spki = key.public_bytes(serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo)
+    return base64.urlsafe_b64encode(hashlib.sha256(spki).digest()).rstrip(b"=").decode()
+
+
+def _key_id(token: str | bytes) -> str:
+    try:
+        return str(jwt.get_unverified_header(token).get("kid"))
+    except jwt.InvalidTokenError:
+        return ""
 
 
 def legacy_claims(account: Mapping[str, Any], secret: str) -> dict[str, str]:

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import base64
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import yaml
 
-from .authority import Certificate
+if TYPE_CHECKING:
+    from .authority import Certificate
 
-CERTIFICATE = "client-certificate-data"
+CERTIFICATE, AUTHORITY = "client-certificate-data", "certificate-authority-data"
 
 
 def kubeconfig(name: str, server: str, ca_pem: bytes, user: str, certificate: Certificate) -> bytes:
@@ -17,7 +18,7 @@ def kubeconfig(name: str, server: str, ca_pem: bytes, user: str, certificate: Ce
     document = {
         "apiVersion": "v1",
         "kind": "Config",
-        "clusters": [{"name": name, "cluster": {"server": server, "certificate-authority-data": _base64(ca_pem)}}],
+        "clusters": [{"name": name, "cluster": {"server": server, AUTHORITY: _base64(ca_pem)}}],
         "users": [{"name": user, "user": _user(certificate)}],
         "contexts": [{"name": name, "context": {"cluster": name, "user": user}}],
         "current-context": name,
@@ -34,6 +35,15 @@ def with_certificate(text: bytes, certificate: Certificate) -> bytes:
     """Return such a kubeconfig with another certificate and key; what users have changed in it stays. Raises ValueError."""
     document = _parse(text)
     document["users"][0]["user"] |= _user(certificate)
+    return yaml.safe_dump(document, sort_keys=False).encode()
+
+
+def with_authority(text: bytes, bundle: bytes) -> bytes:
+    """Return such a kubeconfig that trusts other CAs; one that names a file for them stays as it is. Raises ValueError."""
+    document = _parse(text)
+    for entry in document.get("clusters") or ():
+        if AUTHORITY in entry.get("cluster", ()):
+            entry["cluster"][AUTHORITY] = _base64(bundle)
     return yaml.safe_dump(document, sort_keys=False).encode()
 
 

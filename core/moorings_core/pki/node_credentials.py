@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from . import file_set
+from .trust_bundle import certificates_of
 
 if TYPE_CHECKING:  # an agent reads these files and issues none: importing cryptography would cost each of them 5 MB
     from .authority import Authority, Certificate
@@ -39,6 +40,11 @@ class NodeCredentials:
         """The CA whose certificates may call the agent."""
         return self.directory / "ca.crt"
 
+    @property
+    def former_authorities(self) -> Path:
+        """The CAs that it has trusted before a rotation: the token that the node has joined with names one of them."""
+        return self.directory / "ca.former.crt"
+
     def exist(self) -> bool:
         """Whether all files exist; the kubeconfig is written last."""
         return self.kubeconfig.exists()
@@ -55,6 +61,7 @@ class NodeCredentials:
         from .kubeconfig import kubeconfig
 
         file_set.discard(self.directory)
+        self.former_authorities.unlink(missing_ok=True)
         certificate.write(self.directory, "node")
         atomic_files.write(self.authority, authority)
         atomic_files.write(self.kubeconfig, kubeconfig(cluster, url, authority, node, certificate))
@@ -76,3 +83,11 @@ class NodeCredentials:
 
         config = with_certificate(self.kubeconfig.read_bytes(), Certificate(certificate, key))
         file_set.replace(self.directory, {self.certificate.name: certificate, self.key.name: key, self.kubeconfig.name: config})
+
+    def trust(self, bundle: bytes) -> None:
+        """Replace the CAs, also in the kubeconfig. Blocks. Raises OSError, ValueError."""
+        from .kubeconfig import with_authority
+
+        former = b"".join(file.read_bytes() for file in (self.former_authorities, self.authority) if file.exists())
+        files = {self.authority.name: bundle, self.kubeconfig.name: with_authority(self.kubeconfig.read_bytes(), bundle)}
+        file_set.replace(self.directory, files | {self.former_authorities.name: b"".join(dict.fromkeys(certificates_of(former)))})

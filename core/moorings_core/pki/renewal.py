@@ -19,6 +19,7 @@ from cryptography.x509.oid import NameOID
 from moorings_core.ports.objects import Object
 
 from .authority import CLOCK_SKEW, LEAF_DAYS, Authority, Certificate, key_pem
+from .trust_bundle import certificates_of
 
 SIGNER = "moorings.dev/node-renewal"
 PRESENT, PROOF = "moorings.dev/present-certificate", "moorings.dev/present-key-signature"
@@ -83,13 +84,19 @@ def _proven_key(present: x509.Certificate, encoded: str, proof: str) -> Certific
         raise NotRenewable("the request is not signed by its own key and by that of the present certificate") from None
 
 
-def _issued_by(authority: Authority, pem: bytes) -> x509.Certificate:
+def is_issued_by(ca: bytes, pem: bytes) -> bool:
+    """Whether a certificate is signed by the first CA of a bundle."""
     try:
-        found = x509.load_pem_x509_certificate(pem)
-        found.verify_directly_issued_by(x509.load_pem_x509_certificate(authority.cert_pem))
+        x509.load_pem_x509_certificate(pem).verify_directly_issued_by(x509.load_pem_x509_certificate(ca))
     except (ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm, x509.InvalidVersion):
-        raise NotRenewable("the present certificate is not from the cluster's authority") from None
-    return found
+        return False
+    return True
+
+
+def _issued_by(authority: Authority, pem: bytes) -> x509.Certificate:
+    if not any(is_issued_by(ca, pem) for ca in (authority.cert_pem, *certificates_of(authority.former))):
+        raise NotRenewable("the present certificate is not from the cluster's authority")
+    return x509.load_pem_x509_certificate(pem)
 
 
 def _successor(authority: Authority, present: x509.Certificate, key: CertificatePublicKeyTypes, now: datetime) -> bytes:
@@ -99,5 +106,5 @@ def _successor(authority: Authority, present: x509.Certificate, key: Certificate
         if isinstance(extension.value, KEPT):
             builder = builder.add_extension(extension.value, extension.critical)
     if x509.load_pem_x509_certificate(authority.cert_pem).not_valid_after_utc <= max(now, present.not_valid_after_utc):
-        raise NotRenewable("the cluster's authority does not outlast it")
+        raise NotRenewable("the cluster's authority does not outlast it: run `moorings ca rotate`")
     return authority.sign(builder, now - CLOCK_SKEW, now + timedelta(days=LEAF_DAYS)).public_bytes(serialization.Encoding.PEM)

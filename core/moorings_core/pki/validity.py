@@ -36,17 +36,34 @@ class Validity(NamedTuple):
 
 def validity(pem: bytes) -> Validity:
     """Return the validity of the first certificate in PEM text. Raises ValueError where there is none."""
+    found = _fields(pem)
+    return Validity(found.begin, found.end, found.begin + (found.end - found.begin) * (0.7 + 0.2 * zlib.crc32(found.der) / 2**32))
+
+
+def names_as_issuer(pem: bytes, ca: bytes) -> bool:
+    """Whether a certificate names the first CA of a bundle as its issuer; no signature is verified. Raises ValueError."""
+    return _fields(pem).issuer == _fields(ca).subject
+
+
+class _Fields(NamedTuple):
+    der: bytes
+    issuer: bytes
+    subject: bytes
+    begin: datetime
+    end: datetime
+
+
+def _fields(pem: bytes) -> _Fields:
     block = BLOCK.search(pem)
     if block is None:
         raise ValueError("no certificate in PEM")
     der = base64.b64decode(block[1])
     try:
-        signed = _sequences(_sequences(der)[0])[0]
-        _algorithm, _issuer, period, *_ = _sequences(signed)
+        _algorithm, issuer, period, subject, *_ = _sequences(_sequences(_sequences(der)[0])[0])
         begin, end = (_time(tag, text) for tag, text in _elements(period))
     except (IndexError, ValueError) as error:
         raise ValueError("not an X.509 certificate") from error
-    return Validity(begin, end, begin + (end - begin) * (0.7 + 0.2 * zlib.crc32(der) / 2**32))
+    return _Fields(der, issuer, subject, begin, end)
 
 
 def _sequences(data: bytes) -> list[bytes]:

@@ -44,6 +44,7 @@ class Declaration:
 
     csi_driver: of a storage backend: the fields of its CSIDriver's spec that differ from those of volumes on one node.
     initializes_nodes: a cloud that tells Nodes their machine and zone. They register with a taint that keeps pods away until then.
+    filters_pods: a network that enforces NetworkPolicies, and keeps pods from the metadata service without the parameter cloudMetadata.
     """
 
     parameters: Sequence[Parameter] = ()
@@ -52,3 +53,4 @@ class Declaration:
     node_rules: Sequence[Object] = ()
     csi_driver: Object = field(default_factory=dict)
     initializes_nodes: bool = False
+    filters_pods: bool = False

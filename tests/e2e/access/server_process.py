@@ -25,7 +25,7 @@ class Server:
     """A server that can be ended and started again on the same data and port."""
 
     def __init__(self, root: Path, more: dict[str, Any] | None = None, address: str = "127.0.0.1") -> None:
-        self.address = address
+        self.address, self.command = address, [sys.executable, "-m", "moorings_core.cli"]
         self.more = more or {}
         """Other sections of the cluster file"""
         self.root, self.data, self.port = root, root / "data", _free_port()
@@ -34,6 +34,10 @@ class Server:
     @property
     def url(self) -> str:
         return f"https://{self.address}:{self.port}"
+
+    @property
+    def pid(self) -> int:
+        return self._process.pid
 
     @property
     def log(self) -> str:
@@ -52,7 +56,7 @@ class Server:
 
     def launch_again(self) -> None:
         """Start it with the cluster file that it had, and wait for nothing."""
-        command = [sys.executable, "-m", "moorings_core.cli", "server", "--config", self.root / "cluster.yaml", "--data", self.data]
+        command = [*self.command, "server", "--config", self.root / "cluster.yaml", "--data", self.data]
         with (self.root / "log").open("ab") as log:
             self._process = subprocess.Popen(
                 [str(c) for c in (*command, "--advertise", self.address, "--bind", self.address)], stdout=log, stderr=log

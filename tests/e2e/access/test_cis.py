@@ -49,8 +49,9 @@ def test_a_new_cluster_with_seccomp_default_passes_and_nothing_is_stored(tmp_pat
 def test_each_weakness_fails_its_row_and_is_named(own_server):
     own_server.more = {"network": {"parameters": {"cloudMetadata": True}}}
     start(own_server, audit={"enabled": False}, encryption={"resources": []})
-    for role, group in (("view", "system:unauthenticated"), ("edit", "system:nodes"), ("admin", "system:serviceaccounts")):
+    for role, group in (("view", "system:unauthenticated"), ("edit", "system:nodes")):
         own_server.kubectl("create", "clusterrolebinding", f"weak-{role}", f"--clusterrole={role}", f"--group={group}")
+    own_server.kubectl("create", "rolebinding", "weak", "--clusterrole=admin", "--serviceaccount=default:default")
     own_server.kubectl("label", "namespace", "default", "pod-security.kubernetes.io/enforce=privileged")
     own_server.kubectl("create", "secret", "generic", "bootstrap-token-abcdef", "-n", "kube-system", "--type=bootstrap.kubernetes.io/token")
     lasting = {"name": "lasting", "annotations": {"kubernetes.io/service-account.name": "default"}}

@@ -1,16 +1,11 @@
 """`moorings server` and `moorings agent` started by hand, as an operator does on two hosts: namespaces stand for the hosts."""
 
-import contextlib
 import json
 import os
-import shutil
 import signal
-import subprocess
-import sys
 import time
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
-from pathlib import Path
 
 import pytest
 
@@ -18,107 +13,13 @@ from moorings_core.kernel.mounts import mount_table
 from moorings_core.pki.authority import Authority
 from moorings_core.pki.node_credentials import NodeCredentials
 from moorings_core.pki.validity import validity
-from moorings_labs import cgroups, golden_image
-from moorings_labs.cluster import CommandFailed, run
+from moorings_labs.cluster import run
 from tests.old_certificates import aged
 
+from .hosts import MOORINGS, NODE, POD, READY, SERVER, Hosts, start_node
+
 pytestmark = [pytest.mark.node, pytest.mark.timeout(180)]
-MOORINGS = [sys.executable, "-m", "moorings_core.cli"]
-SERVER, NODE = "198.18.7.1", "198.18.7.2"
-START = (
-    "mount --make-rshared / && mount -t tmpfs none /run/containerd && mount -t tmpfs none /var/log && "
-    "{{ containerd --config {toml} & while true; do {agent}; done; }}"
-)
-CLUSTER = "storage: []\nkubelet: {evictionHard: {memory.available: 100Mi}, imageGCHighThresholdPercent: 100}"
-"""How full this machine's disk is must not matter, and the paths of tests are too long for the sockets of CSI drivers"""
-READY = '{.items[*].metadata.name} {.items[*].status.conditions[?(@.type=="Ready")].status}'
 CONDITIONS = "{.status.conditions}"
-POD = """
-apiVersion: v1
-kind: Pod
-metadata: {name: one}
-spec:
-  terminationGracePeriodSeconds: 0
-  containers:
-  - name: main
-    image: moorings.dev/busybox:1
-    command: [sh, -c, "echo ready; sleep 3600"]
-    readinessProbe: {exec: {command: ["true"]}, periodSeconds: 1}
-"""
-
-
-class Hosts:
-    """Two hosts on one wire: `server` and `node`."""
-
-    def __init__(self, directory: Path) -> None:
-        self.directory = directory
-        self.names = {host: f"h{os.getpid()}-{host}" for host in ("server", "node")}
-        self.group = f"h{os.getpid()}"
-        self.sockets = Path("/run/moorings") / self.group
-        (directory / "cluster.yaml").write_text(CLUSTER)
-        self.server_flags = ["--config", str(directory / "cluster.yaml"), "--data", str(directory / "data"), "--advertise", SERVER]
-        self._processes: list[subprocess.Popen[bytes]] = []
-        server, node = self.names.values()
-        for words in (
-            f"netns add {server}", f"netns add {node}", f"-n {server} link add eth0 type veth peer name eth0 netns {node}",
-            f"-n {server} address add {SERVER}/24 dev eth0", f"-n {node} address add {NODE}/24 dev eth0",
-            f"-n {server} link set eth0 up", f"-n {node} link set eth0 up", f"-n {server} link set lo up", f"-n {node} link set lo up",
-            f"-n {node} route add default via {SERVER}",
-        ):  # fmt: skip
-            run(["ip", *words.split()])
-
-    def on(self, host: str, *command: str) -> list[str]:
-        """Return the command as it is run on a host."""
-        return ["nsenter", f"--net=/run/netns/{self.names[host]}", *command]
-
-    def start(self, host: str, *command: str) -> None:
-        """Start a program in a cgroup of its own; it runs until the test ends."""
-        entering = cgroups.joined(cgroups.make(self.group, host), self.on(host, *command))
-        with (self.directory / f"{host}.log").open("ab") as log:
-            process = subprocess.Popen(entering, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
-        self._processes.append(process)
-
-    def restart_server(self, *command: str) -> None:
-        """Kill the program that was started first, and start another in its place."""
-        os.killpg(self._processes[0].pid, signal.SIGKILL)
-        self._processes[0].wait(timeout=30)
-        self.start("server", *command)
-        self._processes[0] = self._processes.pop()
-
-    def kubectl(self, *words: str, stdin: str = "") -> str:
-        """Run kubectl on the server's host."""
-        command = [str(Path(sys.executable).with_name("kubectl")), "--kubeconfig", str(self.directory / "data/pki/admin.kubeconfig")]
-        return run(self.on("server", *command, *words), stdin=stdin).stdout
-
-    def kubectl_until(self, wanted: str, *words: str) -> None:
-        """Run kubectl until its output is what is wanted."""
-        end, seen = time.monotonic() + 60, ""
-        while seen != wanted:
-            with contextlib.suppress(CommandFailed):
-                seen = self.kubectl(*words)
-            logs = "\n".join(p.read_text()[-2000:] for p in self.directory.glob("*.log"))
-            assert time.monotonic() < end, f"{words}: {seen!r}, not {wanted!r}\n{logs}"
-            time.sleep(0.1)
-
-    def agent(self) -> int:
-        """Return the id of the agent's process, 0 while there is none."""
-        below = [self._processes[-1].pid]
-        for pid in below:
-            with contextlib.suppress(OSError):
-                if b"\0agent\0" in Path(f"/proc/{pid}/cmdline").read_bytes():
-                    return pid
-                below += map(int, Path(f"/proc/{pid}/task/{pid}/children").read_text().split())
-        return 0
-
-    def close(self) -> None:
-        """End everything and take the wire away."""
-        for process in self._processes:
-            os.killpg(process.pid, signal.SIGKILL)
-            process.wait(timeout=30)
-        for host, name in self.names.items():
-            run(["ip", "netns", "delete", name])
-            cgroups.remove(self.group, host)
-        shutil.rmtree(self.sockets, ignore_errors=True)
 
 
 @pytest.fixture
@@ -126,24 +27,6 @@ def hosts(tmp_path) -> Iterator[Hosts]:
     made = Hosts(tmp_path)
     yield made
     made.close()
-
-
-def start_node(hosts: Hosts, credentials: Path, *verb: str) -> None:
-    """Start containerd and the agent as one host has them: one mount namespace, one process tree."""
-    root, sockets = hosts.directory / "node", hosts.sockets
-    root.mkdir()
-    golden_image.copy(golden_image.directory(), root / "containerd")
-    sockets.mkdir(parents=True)
-    toml = hosts.directory / "containerd.toml"
-    configuration = golden_image.configuration(root / "containerd", sockets, root / "agent", root / "registries")
-    assert str(root / "agent" / "cni") in configuration
-    toml.write_text(configuration.replace(str(root / "agent" / "cni"), str(root / "where-containerd-looks")))
-    options = ["--credentials", credentials, "--node-name", "node-1", *(("--",) if verb else ("--node-ip", NODE))]
-    options += ["--root", root / "agent", "--run", sockets, "--cgroup", f"/{hosts.group}/node"]
-    agent = " ".join(map(str, [*MOORINGS, *(verb or ("agent",)), *options, "--containerd-socket", sockets / "containerd.sock"]))
-    shell = START.format(toml=toml, agent=agent)
-    flags = ["--mount", "--pid", "--fork", "--mount-proc", "--kill-child=SIGKILL", "--propagation", "private"]
-    hosts.start("node", "unshare", *flags, "sh", "-c", shell)
 
 
 def collector_finds(hosts: Hosts, **wanted: str) -> None:

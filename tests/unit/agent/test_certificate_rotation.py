@@ -1,7 +1,6 @@
 """An agent whose renewal is refused keeps its files, warns on its Node in the last month, and tries again."""
 
 import asyncio
-import ssl
 from datetime import timedelta
 
 from tests.old_certificates import aged
@@ -10,6 +9,7 @@ from moorings_core.agent.certificate_rotation import CertificateRotation
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import CERTIFICATE_SIGNING_REQUESTS, EVENTS
 from moorings_core.controllers.node_certificate_renewal import NodeCertificateRenewal
+from moorings_core.http.server import HttpServer
 from moorings_core.pki.authority import Authority
 from moorings_core.pki.node_credentials import NodeCredentials
 from moorings_testing import until
@@ -21,7 +21,7 @@ async def test_a_refused_renewal_is_an_event_with_the_reason_and_the_command_and
     files.issue(authority, "test", "https://192.0.2.1", "n1", [])
     old = aged(authority, files.read(), left=timedelta(days=29))
     files.replace(old.cert_pem, old.key_pem)
-    rotation = CertificateRotation("n1", files, api.client, ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), events)
+    rotation = CertificateRotation("n1", files, api.client, HttpServer(None), events)
 
     async def has_tried_twice():
         return len((await api.client.list(CERTIFICATE_SIGNING_REQUESTS)).items) > 1 and (await api.client.list(EVENTS)).items

@@ -1,6 +1,8 @@
+import json
 from datetime import UTC, datetime
 
-from moorings_core.api.identity_lease import ADDRESS, live_servers
+from moorings_core.api.endpoint_reconciler import Liveness
+from moorings_core.api.identity_lease import ADDRESS, STATUS, live_servers, status_of
 
 
 def lease(address: str, age: float) -> dict:
@@ -15,3 +17,25 @@ def test_only_servers_with_a_recent_lease_are_endpoints():
 
 def test_servers_with_the_same_address_are_one_endpoint():
     assert live_servers([lease("192.0.2.1", 1), lease("192.0.2.1", 2)], 1_000_000) == ["192.0.2.1"]
+
+
+def renewing(address, count, period=1.0):
+    status = json.dumps({"renewTime": str(count), "period": period})
+    return {"metadata": {"name": address, "annotations": {ADDRESS: address, STATUS: status}}, "spec": {"renewTime": str(count)}}
+
+
+def test_a_server_leaves_the_endpoints_after_three_missed_renewals_whatever_its_clock_says_and_comes_back_with_one():
+    liveness = Liveness()
+    seen = [liveness.observe([renewing("a", count)], ["a"], 1) for count in (5, 4, 4, 4, 4, 4, 3)]
+    assert [len(each) for each in seen] == [1, 1, 1, 1, 0, 0, 1]
+
+
+def test_a_server_that_starts_does_not_add_one_that_is_long_gone():
+    liveness = Liveness()
+    assert [liveness.observe([renewing("a", count)], [], 1) for count in (1, 1, 2)] == [set(), set(), {"a"}]
+
+
+def test_a_server_that_was_downgraded_is_not_judged_by_the_status_that_it_left():
+    downgraded, liveness = renewing("a", 1) | {"spec": {"renewTime": "2"}}, Liveness()
+    assert (status_of(downgraded)["version"], status_of(downgraded)["period"]) == ("0.1.0", 10)
+    assert all(liveness.observe([downgraded], ["a"], 1) for _ in range(20))

@@ -57,6 +57,11 @@ class ServiceAccountTokens:
             }
         )
 
+    def use_keys(self, key_pem: bytes) -> None:
+        """Replace the signer's keys; every token is verified again. Raises ValueError."""
+        self._signer.use_keys(key_pem)
+        self._kept.clear()
+
     def token(self, account: Object, bound: Mapping[str, Object], audiences: Sequence[str], seconds: int) -> str:
         """Return a token; bound maps "pod", "secret" or "node" to the object that it is bound to."""
         now, metadata = int(time.time()), account["metadata"]

@@ -293,6 +293,10 @@ class Aggregator:
         context = self._context(spec.get("caBundle", ""), bool(spec.get("insecureSkipTLSVerify")))
         return Place(address.host, address.port, lambda: context, address.server_name, address.dial)
 
+    def use_identity(self, identity: ProxyIdentity) -> None:
+        """Show another client certificate from now on."""
+        self._identity, self._contexts = identity, {}
+
     def _context(self, bundle: str, anyone: bool) -> ssl.SSLContext:
         found = self._contexts.get((bundle, anyone))
         if found is None:

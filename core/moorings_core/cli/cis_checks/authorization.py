@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 
-from moorings_core.client.resources import EVENTS, SECRETS, SERVICE_ACCOUNTS, SUBJECT_ACCESS_REVIEWS, TOKEN_REVIEWS
+from moorings_core.client.resources import EVENTS, ROLE_BINDINGS, SECRETS, SERVICE_ACCOUNTS, SUBJECT_ACCESS_REVIEWS, TOKEN_REVIEWS
 from moorings_core.pki import join_token
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import key_of
+from moorings_core.ports.objects import Object, key_of
 
 from .check import Failed, Skipped, Target, require_none
 
@@ -31,7 +31,7 @@ MAX_TOKEN_AGE = timedelta(hours=24)
 
 async def node_authorizer(target: Target) -> str:
     """A node without pods reaches nothing of other nodes' pods."""
-    allowed = await _allowed(target, f"system:node:{UNKNOWN}", ["system:nodes"], OF_OTHER_NODES)
+    allowed = await _allowed(target, f"system:node:{UNKNOWN}", ["system:nodes"], OF_OTHER_NODES, "kube-system")
     require_none(allowed, "every node may", "delete the bindings of the group system:nodes that allow it")
     return "a node reads no Secret, ConfigMap or token of other nodes' pods"
 
@@ -39,7 +39,12 @@ async def node_authorizer(target: Target) -> str:
 async def privilege_escalation(target: Target) -> str:
     """Neither every user nor the default service account has a right that leads to all others."""
     groups = ["system:serviceaccounts", "system:serviceaccounts:default"]
-    allowed = await _allowed(target, "system:serviceaccount:default:default", groups, ESCALATIONS)
+    user = "system:serviceaccount:default:default"
+    namespaces = {
+        "kube-system",
+        *[each["metadata"]["namespace"] async for each in target.objects(ROLE_BINDINGS) if _binds(each, user, groups)],
+    }
+    allowed = {right for namespace in namespaces for right in await _allowed(target, user, groups, ESCALATIONS, namespace)}
     require_none(allowed, "pods in the namespace default may", "see `kubectl get clusterrolebindings,rolebindings -A -o wide`")
     return f"the default service account has none of {len(ESCALATIONS)} rights that escalate"
 
@@ -70,14 +75,23 @@ async def joining(target: Target) -> str:
     return f"{len(tokens)} bootstrap tokens, none for longer than a day; no certificate is about to expire"
 
 
-async def _allowed(target: Target, user: str, groups: Sequence[str], rights: Sequence[str]) -> list[str]:
-    """Return which rights "VERB RESOURCE[.GROUP][/SUBRESOURCE]" a user has in the namespace kube-system."""
+def _binds(binding: Object, user: str, groups: Sequence[str]) -> bool:
+    """Whether a RoleBinding names a user, or one of its groups."""
+    names = set()
+    for subject in binding.get("subjects") or ():
+        namespace = subject.get("namespace") or binding["metadata"]["namespace"]
+        names.add(f"system:serviceaccount:{namespace}:{subject['name']}" if subject["kind"] == "ServiceAccount" else subject["name"])
+    return not names.isdisjoint((user, *groups, "system:authenticated"))
+
+
+async def _allowed(target: Target, user: str, groups: Sequence[str], rights: Sequence[str], namespace: str) -> list[str]:
+    """Return which rights "VERB RESOURCE[.GROUP][/SUBRESOURCE]" a user has in a namespace."""
     found = []
     for right in rights:
         verb, _, path = right.partition(" ")
         qualified, _, subresource = path.partition("/")
         resource, _, group = qualified.partition(".")
-        attributes = {"verb": verb, "group": group, "resource": resource, "subresource": subresource, "namespace": "kube-system"}
+        attributes = {"verb": verb, "group": group, "resource": resource, "subresource": subresource, "namespace": namespace}
         attributes |= {} if verb == "list" else {"name": f"{UNKNOWN}-other"}
         spec = {"user": user, "groups": [*groups, "system:authenticated"], "resourceAttributes": attributes}
         if (await target.client.create(SUBJECT_ACCESS_REVIEWS, {"spec": spec}))["status"]["allowed"]:

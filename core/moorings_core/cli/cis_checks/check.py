@@ -6,11 +6,11 @@ from collections.abc import AsyncIterator, Collection
 from dataclasses import dataclass
 from pathlib import Path
 
+from moorings_core.cli.cluster_findings import some
 from moorings_core.client.http import HttpClient
+from moorings_core.client.paging import pages_of
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.objects import Object, Resource
-
-PAGE, NAMED = 500, 5
 
 
 class Failed(Exception):
@@ -29,19 +29,12 @@ class Target:
     config: ClusterConfig
     data: Path
 
-    async def objects(self, resource: Resource, namespace: str = "", fields: str = "") -> AsyncIterator[Object]:
+    def objects(self, resource: Resource, namespace: str = "", fields: str = "") -> AsyncIterator[Object]:
         """Yield a collection, page by page."""
-        page = await self.client.list(resource, namespace, fields=fields, limit=PAGE)
-        while True:
-            for item in page.items:
-                yield item
-            if not page.continue_:
-                return
-            page = await self.client.list(resource, namespace, fields=fields, limit=PAGE, continue_=page.continue_)
+        return pages_of(self.client, resource, namespace, fields=fields)
 
 
 def require_none(found: Collection[str], problem: str, advice: str) -> None:
     """Raise Failed with the first of some names, if there are any."""
     if found:
-        more = f" and {len(found) - NAMED} more" if len(found) > NAMED else ""
-        raise Failed(f"{problem}: {', '.join(sorted(found)[:NAMED])}{more}; {advice}")
+        raise Failed(f"{problem}: {some(found)}; {advice}")

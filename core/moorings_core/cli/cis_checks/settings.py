@@ -5,12 +5,13 @@ from __future__ import annotations
 import orjson
 
 from moorings_core.client.resources import CONFIG_MAPS, NAMESPACES, NODES, PODS
+from moorings_core.config.parameters import declaration
 from moorings_core.limits import MAX_BODY_BYTES
+from moorings_core.ports import network
 
 from .check import Failed, Skipped, Target, require_none
 
 ENFORCE = "pod-security.kubernetes.io/enforce"
-WITH_POLICIES = ("vxlan", "routed", "underlay")
 DRY_RUN = {"dryRun": "All"}
 
 
@@ -50,22 +51,25 @@ async def seccomp(target: Target) -> str:
 async def network_policies(target: Target) -> str:
     """The network backend enforces NetworkPolicies on every node."""
     backend = target.config.network.backend
-    if backend not in WITH_POLICIES:
-        raise Skipped(f"the network backend {backend} is not one of moorings' own")
+    _require_filtering(backend)
     nodes = [each["metadata"] async for each in target.objects(NODES)]
-    failing = [each["name"] for each in nodes if (each.get("annotations") or {}).get("moorings.dev/network-error")]
+    failing = [each["name"] for each in nodes if (each.get("annotations") or {}).get(network.ERROR)]
     require_none(failing, "the pod network reports an error", "see `moorings cluster status`")
     return f"enforced by {backend}"
 
 
 async def cloud_metadata(target: Target) -> str:
     """Pods are refused at the cloud's metadata service."""
-    network = target.config.network
-    if network.backend not in WITH_POLICIES:
-        raise Skipped(f"the network backend {network.backend} is not one of moorings' own")
-    if network.parameters.get("cloudMetadata"):
+    _require_filtering(target.config.network.backend)
+    if target.config.network.parameters.get("cloudMetadata"):
         raise Failed("pods reach the machine's credentials; leave out network.parameters.cloudMetadata")
     return "closed to pods by the cluster file; ports of nodes are open to them, as upstream"
+
+
+def _require_filtering(backend: str) -> None:
+    declared = declaration("network", backend)
+    if declared is None or not declared.filters_pods:
+        raise Skipped(f"the network backend {backend} does not declare that it filters pods' traffic")
 
 
 async def request_limits(target: Target) -> str:
@@ -81,7 +85,7 @@ async def request_limits(target: Target) -> str:
 
 async def file_modes(target: Target) -> str:
     """Only their owner reads the server's keys, kubeconfigs and audit logs."""
-    patterns = ("pki/**/*.key", "pki/*.kubeconfig", "pki/encryption.json", "pki/tokens.csv", "audit/*")
+    patterns = ("pki/**/*.key", "pki/*.kubeconfig", "pki/encryption.json", "pki/ca-rotation.json", "pki/tokens.csv", "audit/*")
     files = [file for pattern in patterns for file in target.data.glob(pattern)]
     if not files:
         raise Skipped(f"{target.data} has no server's files that this user can list: run this on a server, or give --data")

@@ -1,0 +1,178 @@
+"""Leads a CA rotation through its phases: publishes each to the servers, then to the nodes, and waits until they have reached it.
+
+Its state is the servers' record, so it can be interrupted anywhere, and run again on any server.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+import time
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import TypeVar
+
+import click
+
+from moorings_core import release
+from moorings_core.api.identity_lease import address_of, is_live, status_of
+from moorings_core.client.http import HttpClient
+from moorings_core.client.paging import pages_of
+from moorings_core.client.resources import API_SERVER_LEASES, CONFIG_MAPS, LEASES, NODES, PODS, SECRETS
+from moorings_core.component_helpers.node_conditions import is_ready
+from moorings_core.pki import ca_rotation
+from moorings_core.pki.ca_rotation import NAMESPACE, SECRET, Rotation
+from moorings_core.pki.encryption_keys import Keyring
+from moorings_core.pki.jwt_keys import TokenSigner
+from moorings_core.pki.trust_bundle import REACHED, TrustBundle
+from moorings_core.ports.errors import MooringsError, NotFound, ServerTimeout, ServiceUnavailable
+from moorings_core.ports.objects import Object, key_of
+
+from .admin_connection import connected
+from .cluster_findings import some, version_of
+from .server_certificates import ADMIN, signing_authority
+
+T = TypeVar("T")
+POLL_SECONDS = 0.25
+NEEDED = (ADMIN, "ca.key", "sa.key", "encryption.json")
+
+
+class RotationRefused(MooringsError):
+    """Why a rotation does not go on; nothing was changed."""
+
+
+class RotationTimeout(MooringsError):
+    """Servers or nodes have not reached a phase in time."""
+
+    exit_code = 3
+
+
+class CaRotationDriver:
+    """wait: seconds for each phase. Each request has a client of its own: the administrator's kubeconfig changes on the way."""
+
+    def __init__(self, pki: Path, wait: float) -> None:
+        if missing := next((pki / name for name in NEEDED if not (pki / name).exists()), None):
+            raise RotationRefused(f"{missing} does not exist: run this on a server with the CA's key, or give its --data")
+        if signing_authority(pki) is None:
+            raise RotationRefused(f"{pki}/ca.key is not an elliptic-curve key: a CA of your own has to be replaced by hand")
+        self._pki, self._wait, self._keyring = pki, wait, Keyring.load_or_create(pki / "encryption.json")
+        self._record = ca_rotation.load(pki)
+        self._version = ""
+
+    async def phase(self) -> str:
+        """Return the phase that was published last, "" before the first rotation. Raises BadRecord, ApiError."""
+        with suppress(NotFound):
+            secret = await self._ask(lambda client: client.get(SECRETS, SECRET, NAMESPACE))
+            self._record = ca_rotation.newer(secret, self._record, self._keyring) or self._record
+            self._version = secret["metadata"]["resourceVersion"]
+        return self._record.phase if self._record else ""
+
+    async def begin(self) -> None:
+        """Publish the first phase of a new rotation, once the one before has ended everywhere."""
+        if old := await self._ask(_of_first_release):
+            raise RotationRefused(f"release {release.FIRST_VERSION} can't follow a rotation: upgrade {some(old)} first")
+        if self._record is not None:
+            await self.resume()
+        await self._publish(ca_rotation.begin(self._pki, self._record.serial + 1 if self._record else 1, datetime.now(UTC)))
+
+    async def resume(self) -> None:
+        """Publish the present phase again."""
+        await self._publish(self._present)
+
+    async def advance(self) -> None:
+        """Publish the next phase."""
+        await self._publish(self._present.next(datetime.now(UTC)))
+
+    async def nodes_not_waited_for(self) -> list[str]:
+        """Return the nodes that are not Ready, or were not when the present phase was published."""
+        nodes = await self._ask(_nodes)
+        return [node["metadata"]["name"] for node in nodes if not is_ready(node) or _is_behind(node, self._present.serial)]
+
+    async def pods_from_before(self) -> list[str]:
+        """Return the pods with a token that have run since before the present phase."""
+        since = datetime.fromisoformat(self._present.since).replace(microsecond=0)
+
+        async def look(client: HttpClient) -> list[str]:
+            return [str(key_of(pod)) async for pod in pages_of(client, PODS, fields="status.phase=Running") if _has_token_since(pod, since)]
+
+        return await self._ask(look)
+
+    async def renew_token_secrets(self) -> list[str]:
+        """Take the old key's tokens out of their Secrets, which the controller fills again; return their names."""
+        old = TokenSigner(self._present.old.token_key.encode(), "")
+
+        async def clear(client: HttpClient) -> list[str]:
+            found = [each async for each in pages_of(client, SECRETS, fields="type=kubernetes.io/service-account-token")]
+            keys = [key_of(each) for each in found if old.has_signed(base64.b64decode((each.get("data") or {}).get("token", "")))]
+            for key in keys:
+                await client.patch(SECRETS, key.name, key.namespace, {"data": {"token": None}})
+            return list(map(str, keys))
+
+        return await self._ask(clear)
+
+    @property
+    def _present(self) -> Rotation:
+        assert self._record is not None
+        return self._record
+
+    async def _publish(self, rotation: Rotation) -> None:
+        """The Secret is written with its version: of two rotations at once one fails."""
+        secret = ca_rotation.seal(rotation, self._keyring)
+        secret["metadata"] |= {"resourceVersion": self._version} if self._version else {}
+        written = await self._ask(lambda client: (client.update if self._version else client.create)(SECRETS, secret))
+        self._record, self._version = rotation, written["metadata"]["resourceVersion"]
+        await self._until_none("servers", lambda client: _servers_behind(client, rotation.serial))
+        data = TrustBundle(rotation.serial, rotation.phase, rotation.bundle(rotation.serving)).as_data()
+        await self._ask(lambda client: client.patch(CONFIG_MAPS, "moorings", NAMESPACE, {"data": data}))
+        await self._until_none("nodes", lambda client: _nodes_behind(client, rotation.serial))
+        click.echo(f"phase {rotation.phase}: reached by all servers and nodes that run", err=True)
+
+    async def _until_none(self, what: str, look: Callable[[HttpClient], Awaitable[list[str]]]) -> None:
+        end, behind = time.monotonic() + self._wait, ["(the API does not answer)"]
+        while True:
+            with suppress(ServiceUnavailable, ServerTimeout):
+                behind = await self._ask(look)
+            if not behind:
+                return
+            if time.monotonic() > end:
+                problem = f"{what} have not reached the phase {self._present.phase} after {self._wait:g}s: {some(behind)}"
+                raise RotationTimeout(f"{problem}. The cluster works meanwhile: look at their logs, then run this again")
+            await asyncio.sleep(POLL_SECONDS)
+
+    async def _ask(self, work: Callable[[HttpClient], Awaitable[T]]) -> T:
+        return await connected(self._pki / ADMIN, work)
+
+
+async def _servers(client: HttpClient) -> list[Object]:
+    return [lease for lease in (await client.list(LEASES, NAMESPACE, labels=API_SERVER_LEASES)).items if is_live(lease, time.time())]
+
+
+async def _nodes(client: HttpClient) -> list[Object]:
+    return [node async for node in pages_of(client, NODES) if version_of(node)]
+
+
+async def _of_first_release(client: HttpClient) -> list[str]:
+    servers = [address_of(lease) for lease in await _servers(client) if status_of(lease)["version"] == release.FIRST_VERSION]
+    return servers + [node["metadata"]["name"] for node in await _nodes(client) if version_of(node) == release.FIRST_VERSION]
+
+
+async def _servers_behind(client: HttpClient, serial: int) -> list[str]:
+    servers = await _servers(client)
+    return [address_of(lease) for lease in servers if status_of(lease)["caRotation"] < serial] if servers else ["(none has a Lease)"]
+
+
+async def _nodes_behind(client: HttpClient, serial: int) -> list[str]:
+    return [node["metadata"]["name"] for node in await _nodes(client) if is_ready(node) and _is_behind(node, serial)]
+
+
+def _is_behind(node: Object, serial: int) -> bool:
+    return (node["metadata"].get("annotations") or {}).get(REACHED) != str(serial)
+
+
+def _has_token_since(pod: Object, since: datetime) -> bool:
+    sources = (source for volume in pod["spec"].get("volumes") or () for source in (volume.get("projected") or {}).get("sources") or ())
+    states = (status.get("state") or {} for status in pod["status"].get("containerStatuses") or ())
+    starts = [datetime.fromisoformat(state["running"]["startedAt"]) for state in states if (state.get("running") or {}).get("startedAt")]
+    return any("serviceAccountToken" in source for source in sources) and any(start < since for start in starts)

@@ -1,0 +1,82 @@
+"""A server's part in a CA rotation: it follows the record in the Secret, and reports the phase that it has reached on its Lease."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from datetime import UTC, datetime
+from pathlib import Path
+
+from moorings_core.api.aggregator.proxy_identity import ProxyIdentity
+from moorings_core.api.identity_lease import IdentityLease
+from moorings_core.api.server import ApiServer
+from moorings_core.client.informer import Informer
+from moorings_core.client.resources import SECRETS
+from moorings_core.log import get_logger
+from moorings_core.pki import ca_rotation, file_set
+from moorings_core.pki.ca_rotation import NAMESPACE, SECRET, Rotation
+from moorings_core.pki.encryption_keys import Keyring
+from moorings_core.ports.objects import Object
+from moorings_core.supervise import Run, until
+
+from .server_certificates import AUTHORITY, ServerCertificates
+from .server_keys import files_for
+
+log = get_logger(__name__)
+
+
+class CaRotationFollower:
+    """A component of the server."""
+
+    def __init__(self, pki: Path, keyring: Keyring, certificates: ServerCertificates, server: ApiServer, lease: IdentityLease) -> None:
+        self._pki, self._keyring, self._certificates, self._server, self._lease = pki, keyring, certificates, server, lease
+        self._changed, self._in_use = asyncio.Event(), ca_rotation.load(pki)
+
+    async def run(self) -> None:
+        """Follow until cancelled. Raises BadRecord, OSError, ApiError."""
+        secrets = Informer(self._server.client("system:apiserver"), SECRETS, NAMESPACE, fields=f"metadata.name={SECRET}")
+        woken = asyncio.Event()
+        secrets.on_change(lambda old, new: woken.set())
+        async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(secrets.run())
+            await secrets.synced()
+            while True:
+                woken.clear()
+                async with self._certificates.writing:
+                    await self._follow(secrets.get(SECRET, NAMESPACE))
+                await woken.wait()
+
+    async def _follow(self, secret: Object | None) -> None:
+        await asyncio.to_thread(file_set.finish, self._pki)
+        stored = ca_rotation.load(self._pki)
+        if (wanted := ca_rotation.newer(secret, stored, self._keyring)) is not None:
+            await asyncio.to_thread(self._write, wanted)
+        if (present := wanted or stored) is not None:
+            await self._use(present)
+
+    async def with_present_keys(self, make: Callable[[], Run]) -> None:
+        """Run what is made with the keys, and make it again whenever they change."""
+        while True:
+            changed = self._changed
+            await until(changed, _run(make()))
+            if not changed.is_set():
+                return
+
+    def _write(self, rotation: Rotation) -> None:
+        file_set.replace(self._pki, files_for(rotation, self._pki, datetime.now(UTC)))
+
+    async def _use(self, rotation: Rotation) -> None:
+        self._certificates.reload()
+        front_proxy = ProxyIdentity.load_or_create(self._pki / "front-proxy", (self._pki / AUTHORITY).read_bytes())
+        await self._server.use_keys(
+            self._certificates.serving, self._certificates.to_agents, front_proxy, (self._pki / "sa.key").read_bytes()
+        )
+        if rotation != self._in_use:
+            self._changed.set()
+            self._changed, self._in_use = asyncio.Event(), rotation
+        self._lease.report(caRotation=rotation.serial)
+        log.info("CA rotation: phase reached", phase=rotation.phase, serial=rotation.serial)
+
+
+async def _run(work: Run) -> None:
+    await work()

@@ -1,0 +1,93 @@
+"""`moorings upgrade plan`: holds a running cluster against the installed release, and changes nothing."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from functools import partial
+from pathlib import Path
+
+import click
+
+from moorings_core.api.identity_lease import is_live
+from moorings_core.client.http import HttpClient
+from moorings_core.client.paging import pages_of
+from moorings_core.client.resources import API_SERVER_LEASES, CONFIG_MAPS, LEASES, NODES, PODS, VOLUME_MOVES
+from moorings_core.config import ConfigError
+from moorings_core.config.backends import create
+from moorings_core.config.validation import validate
+from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.errors import MooringsError, NotFound
+from moorings_core.ports.objects import Object
+from moorings_core.ports.store import StoreContext
+from moorings_core.store import active_store
+
+from . import cluster_findings, upgrade_findings
+from .admin_connection import ADMIN, KUBECONFIG, cluster_config, with_client
+from .cluster import OUTPUT, report
+from .cluster_findings import Finding
+
+
+@click.group()
+def command() -> None:
+    """Prepare an upgrade to this release. Example: moorings upgrade plan"""
+
+
+@command.command()
+@KUBECONFIG
+@click.option("--data", type=click.Path(file_okay=False, path_type=Path), default=ADMIN.parents[1], show_default=True, help="of the server")
+@OUTPUT
+def plan(kubeconfig: Path, data: Path, output: str) -> None:
+    """Show what would change, and what is in the way; the exit code is 1 if anything is.
+
+    Run it on a server, with the new package and before anything is restarted. Example: moorings upgrade plan
+    """
+    report(with_client(kubeconfig, partial(_look, data)), output)
+
+
+async def _look(data: Path, client: HttpClient) -> list[Finding]:
+    config_map = await client.get(CONFIG_MAPS, "moorings", "kube-system")
+    leases = (await client.list(LEASES, "kube-system", labels=API_SERVER_LEASES)).items
+    servers, nodes = [lease for lease in leases if is_live(lease, time.time())], [node async for node in pages_of(client, NODES)]
+    found = [*upgrade_findings.versions(servers, nodes), *upgrade_findings.formats(servers)]
+    try:
+        config = await cluster_config(client)
+    except ConfigError as error:
+        return [*found, *upgrade_findings.cluster_file(error, is_fatal=True)]
+    pods = [pod async for pod in pages_of(client, PODS) if (pod["spec"].get("securityContext") or {}).get("sysctls")]
+    return [
+        *found,
+        *await asyncio.to_thread(_validate, config_map["data"]["cluster.yaml"]),
+        *await _open_store(config, data),
+        *upgrade_findings.changes(config, nodes, pods),
+        *upgrade_findings.under_way(config_map, nodes, await _moves(client)),
+        *cluster_findings.ca_rotation(config_map),
+        *upgrade_findings.steps(servers, nodes),
+    ]
+
+
+def _validate(text: str) -> list[Finding]:
+    try:
+        validate(text, "cluster.yaml")
+    except ConfigError as error:
+        return list(upgrade_findings.cluster_file(error, is_fatal=False))
+    return []
+
+
+async def _open_store(config: ClusterConfig, data: Path) -> list[Finding]:
+    """Open the store as this release's server would, beside the running one, as a backup does."""
+    if not (data / "pki").is_dir():
+        return [Finding("store", f"not tried: {data} has no server's data; run this on a server, or give --data")]
+    try:
+        chosen = active_store.load(data, config.server.store)
+        await (await create("store", chosen.backend, StoreContext(data / chosen.directory), chosen.parameters)).close()
+    except MooringsError as error:
+        return [Finding("store", "this release can't open it", str(error))]
+    return [Finding("store", f"{chosen.backend} opens with this release")]
+
+
+async def _moves(client: HttpClient) -> list[Object]:
+    try:
+        return [move async for move in pages_of(client, VOLUME_MOVES)]
+    except NotFound:  # release 0.1.0 has no such kind
+        return []

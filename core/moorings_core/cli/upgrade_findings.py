@@ -1,0 +1,93 @@
+"""What an upgrade to this release changes in a cluster, and what is in its way: a finding with advice. Pure."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+
+from moorings_core.api.identity_lease import address_of, status_of
+from moorings_core.component_helpers.node_conditions import is_ready
+from moorings_core.component_helpers.volume_moves import COMPLETED, FAILED
+from moorings_core.config import ConfigError, cloud_choice
+from moorings_core.kubelet import sysctls
+from moorings_core.ports import network
+from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.objects import Object, key_of
+from moorings_core.release import FIRST_VERSION, FORMATS, VERSION
+
+from .cluster_findings import Finding, some, version_of
+
+
+def versions(servers: Sequence[Object], nodes: Sequence[Object]) -> Iterator[Finding]:
+    """Yield the releases that run. servers: their Leases."""
+    running: dict[tuple[str, str], list[str]] = defaultdict(list)
+    for lease in servers:
+        running["servers", status_of(lease)["version"]].append(address_of(lease))
+    for node in filter(version_of, nodes):
+        running["nodes", version_of(node)].append(node["metadata"]["name"])
+    for (area, version), names in running.items():
+        direction = "upgrade" if _number(version) < _number(VERSION) else "downgrade"
+        change = "as this release" if version == VERSION else f"{direction} to {VERSION}"
+        yield Finding(area, f"{version}, {change}: {some(names)}")
+    if silent := [node["metadata"]["name"] for node in nodes if not is_ready(node)]:
+        yield Finding("nodes", f"not Ready: {some(silent)}", "moorings cluster status")
+
+
+def formats(servers: Sequence[Object]) -> Iterator[Finding]:
+    """Yield the stored formats that would change."""
+    stored = {(name, number) for lease in servers for name, number in status_of(lease)["formats"].items() if number != FORMATS.get(name)}
+    for name, number in sorted(stored):
+        if number > FORMATS.get(name, 0):
+            yield Finding("formats", f"{name} has the version {number}, which this release can't read", "install a later release")
+        else:
+            yield Finding("formats", f"{name} is migrated from version {number} to {FORMATS[name]}: there is no way back but a backup")
+    if not stored:
+        yield Finding("formats", "none changes: the way back stays open")
+
+
+def cluster_file(error: ConfigError, *, is_fatal: bool) -> Iterator[Finding]:
+    """Yield what this release finds wrong with the cluster file. is_fatal: no server or agent would start with it."""
+    advice = "correct it on the servers and in the ConfigMap kube-system/moorings" * is_fatal
+    yield from (Finding("cluster file", f"{each}{'' if is_fatal else ' (a running cluster goes on)'}", advice) for each in error.all)
+
+
+def changes(config: ClusterConfig, nodes: Sequence[Object], pods: Sequence[Object]) -> Iterator[Finding]:
+    """Yield what the nodes of release 0.1.0 would do differently. pods: those with sysctls."""
+    old = {node["metadata"]["name"] for node in nodes if version_of(node) == FIRST_VERSION}
+    if old and config.kubelet.eviction_hard:
+        thresholds = ", ".join(f"{signal} < {value}" for signal, value in config.kubelet.eviction_hard.items())
+        yield Finding("changes", f"nodes begin to evict pods, so look at `df` on each first: {thresholds}")
+    if old and not config.network.parameters.get("cloudMetadata"):
+        yield Finding("changes", "pods no longer reach the cloud's metadata service, unless network.parameters.cloudMetadata is set")
+    allowed = sysctls.allowed(config.runtime.parameters.get("allowedUnsafeSysctls") or ())
+    if refused := [str(key_of(pod)) for pod in pods if pod["spec"].get("nodeName") in old and sysctls.refusal(pod, allowed)]:
+        advice = "list them in runtime.parameters.allowedUnsafeSysctls"
+        yield Finding("changes", f"pods with unsafe sysctls could not be started again: {some(refused)}", advice)
+
+
+def under_way(config_map: Object, nodes: Sequence[Object], moves: Sequence[Object]) -> Iterator[Finding]:
+    """Yield swaps and moves that should end first."""
+    marks = {node["metadata"]["name"]: node["metadata"].get("annotations") or {} for node in nodes}
+    if swapping := [name for name, each in marks.items() if each.get(network.ACCEPTS) != each.get(network.SENDS)]:
+        yield Finding("swaps", f"the network is being swapped on {some(swapping)}", "wait until it is done")
+    if (config_map["metadata"].get("annotations") or {}).get(cloud_choice.LEAVING):
+        yield Finding("swaps", "the cloud is being swapped", "wait until it is done")
+    if moving := [str(key_of(move)) for move in moves if (move.get("status") or {}).get("phase") not in (COMPLETED, FAILED)]:
+        yield Finding("swaps", f"volumes are moving: {some(moving)}", "moorings volume moves")
+
+
+def steps(servers: Sequence[Object], nodes: Sequence[Object]) -> Iterator[Finding]:
+    """Yield what is to be done."""
+    hosts = {
+        "server": [address_of(lease) for lease in servers if status_of(lease)["version"] != VERSION],
+        "agent": [node["metadata"]["name"] for node in filter(version_of, nodes) if version_of(node) != VERSION],
+    }
+    yield Finding("steps", "read CHANGELOG.md, then: moorings backup FILE" if any(hosts.values()) else f"none: all run {VERSION}")
+    for role, names in hosts.items():
+        if names:
+            yield Finding("steps", f"one after the other on {some(names)}: install the package, systemctl restart moorings-{role}")
+
+
+def _number(version: str) -> list[int]:
+    return [int(part) for part in re.findall(r"\d{1,9}", version)]

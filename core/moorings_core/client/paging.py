@@ -1,0 +1,21 @@
+"""Lists a collection in pages."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator
+
+from moorings_core.ports.client import Client
+from moorings_core.ports.objects import Object, Resource
+
+PAGE = 500
+
+
+async def pages_of(client: Client, resource: Resource, namespace: str = "", *, fields: str = "") -> AsyncIterator[Object]:
+    """Yield the objects of a collection; only one page is in memory. Raises ApiError."""
+    page = await client.list(resource, namespace, fields=fields, limit=PAGE)
+    while True:
+        for item in page.items:
+            yield item
+        if not page.continue_:
+            return
+        page = await client.list(resource, namespace, fields=fields, limit=PAGE, continue_=page.continue_)

@@ -1,0 +1,66 @@
+"""What `moorings upgrade plan` finds."""
+
+import json
+
+from moorings_core.api.identity_lease import ADDRESS, STATUS
+from moorings_core.cli import upgrade_findings as findings
+from moorings_core.ports import network
+from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.release import VERSION
+
+
+def server(address, **status):
+    marks = {ADDRESS: address, STATUS: json.dumps(status | {"renewTime": "now"})} if status else {ADDRESS: address}
+    return {"metadata": {"annotations": marks}, "spec": {"renewTime": "now"}}
+
+
+def node(name, version="", ready="True", **annotations):
+    status = {"nodeInfo": {"kubeletVersion": f"v1.37.2+moorings{version}"}, "conditions": [{"type": "Ready", "status": ready}]}
+    return {"metadata": {"name": name, "annotations": annotations}, "status": status}
+
+
+def in_the_way(found):
+    return [each.text for each in found if each.advice]
+
+
+def test_mixed_versions_are_named_and_only_what_is_behind_has_a_step():
+    servers, nodes = (
+        [server("a"), server("b", version=VERSION)],
+        [node("m", f".{VERSION}"), node("n", ".0.10.0"), node("o", ready="Unknown")],
+    )
+    assert [each.text for each in findings.versions(servers, nodes)] == [
+        f"0.1.0, upgrade to {VERSION}: a",
+        f"{VERSION}, as this release: b",
+        f"{VERSION}, as this release: m",
+        f"0.10.0, downgrade to {VERSION}: n",
+        f"0.1.0, upgrade to {VERSION}: o",
+        "not Ready: o",
+    ]
+    assert [each.text.partition(":")[0] for each in findings.steps(servers, nodes)][1:] == [
+        "one after the other on a",
+        "one after the other on n, o",
+    ]
+
+
+def test_a_later_format_is_in_the_way():
+    assert in_the_way(findings.formats([server("a")])) == []
+    assert in_the_way(findings.formats([server("a", formats={"sqlite": 2})])) == ["sqlite has the version 2, which this release can't read"]
+
+
+def test_pods_with_unsafe_sysctls_are_in_the_way_on_nodes_of_the_first_release_only():
+    def pod(name, sysctl):
+        spec = {"nodeName": name, "securityContext": {"sysctls": [{"name": sysctl, "value": "1"}]}}
+        return {"metadata": {"name": name, "namespace": "default"}, "spec": spec}
+
+    pods = [pod("old", "net.core.somaxconn"), pod("new", "net.core.somaxconn"), pod("safe", "net.ipv4.tcp_syncookies")]
+    found = findings.changes(ClusterConfig(), [node("old"), node("safe"), node("new", f".{VERSION}")], pods)
+    assert in_the_way(found) == ["pods with unsafe sysctls could not be started again: default/old"]
+
+
+def test_swaps_and_moves_are_in_the_way_until_they_end():
+    nodes = [node(name, **{network.ACCEPTS: accepts, network.SENDS: "vxlan"}) for name, accepts in (("a", "routed,vxlan"), ("b", "vxlan"))]
+    moves = [{"metadata": {"name": phase, "namespace": "x"}, "status": {"phase": phase}} for phase in ("Copying", "Completed")]
+    assert in_the_way(findings.under_way({"metadata": {}}, nodes, moves)) == [
+        "the network is being swapped on a",
+        "volumes are moving: x/Copying",
+    ]
