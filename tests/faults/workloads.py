@@ -28,7 +28,7 @@ def web(name: str, node: str, app: str, *, claim: str = "") -> Object:
 
 def standing() -> list[Object]:
     """Return what runs during all cells."""
-    return [_claim("one"), web("one", VICTIM, "standing", claim="one"), web("two", "node-2", "standing"), _service("standing")]
+    return [claim("one"), web("one", VICTIM, "standing", claim="one"), web("two", "node-2", "standing"), _service("standing")]
 
 
 def submitted(name: str, namespace: str) -> list[tuple[Resource, Object]]:
@@ -38,13 +38,14 @@ def submitted(name: str, namespace: str) -> list[tuple[Resource, Object]]:
     objects = {
         DEPLOYMENTS: {"metadata": {"name": name}, "spec": spec},
         SERVICES: _service(name),
-        PERSISTENT_VOLUME_CLAIMS: _claim(name),
+        PERSISTENT_VOLUME_CLAIMS: claim(name),
         PODS: web(f"{name}-mounter", VICTIM, "mounter", claim=name),
     }
     return [(resource, {**obj, "metadata": {**obj["metadata"], "namespace": namespace}}) for resource, obj in objects.items()]
 
 
-def _claim(name: str) -> Object:
+def claim(name: str) -> Object:
+    """Return a claim of the default class."""
     spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "32Mi"}}}
     return {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": name}, "spec": spec}
 

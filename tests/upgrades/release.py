@@ -32,3 +32,13 @@ def install() -> Path:
         subprocess.run([uv, "sync", "-q", "--frozen", "--python", "/usr/bin/python3"], cwd=tree, env=environment, check=True)
         (tree / "installed").touch()
     return tree / ".venv"
+
+
+def is_in_history() -> bool:
+    """Whether this checkout has the commit: a shallow clone has not."""
+    return subprocess.run(["git", "cat-file", "-e", COMMIT], cwd=ROOT, capture_output=True, check=False).returncode == 0
+
+
+def command(environment: Path) -> list[str]:
+    """Return the words that start `moorings` of an environment."""
+    return [str(environment / "bin/python"), "-m", "moorings_core.cli"]
