@@ -14,7 +14,8 @@ EXTERNAL = "External Storage "
 """How the names of specs begin that upstream has for any CSI driver"""
 SLOW_SECONDS = 60.0
 """A spec that takes longer is in slow.txt, and no sample has it"""
-LAB, WIDE_LAB, STORAGE_LAB = (FOLDER / f"{name}.yaml" for name in ("lab", "wide-lab", "storage-lab"))
+LAB, WIDE_LAB, STORAGE_LAB, ADDONS_LAB = (FOLDER / f"{name}.yaml" for name in ("lab", "wide-lab", "storage-lab", "addons-lab"))
+COREDNS, CREDENTIAL_PROVIDER = "DNS configMap nameserver", "ImageCredentialProvider"
 WIDE = re.compile(r"\[sig-autoscaling\]|MaxContainerBackOff|Traffic Distribution .*( multiple nodes |fall back to same zone)")
 """What wants more nodes, larger ones or slower timers than the lab of all others has"""
 LONG = re.compile(r"\[(Serial|Slow|Disruptive|Feature:HPA)\]|CSI Mock|MutableCSINodeAllocatableCount")
@@ -30,6 +31,8 @@ def lab_of(name: str) -> Path:
     """Return the cluster file of the lab that a spec runs on."""
     if name.startswith(EXTERNAL):
         return STORAGE_LAB
+    if COREDNS in name or CREDENTIAL_PROVIDER in name:
+        return ADDONS_LAB
     return WIDE_LAB if WIDE.search(name) else LAB
 
 

@@ -16,7 +16,7 @@ from pathlib import Path
 from moorings_labs.cluster import Cluster, run
 from tests import registry
 
-from . import autoscaling, images, snapshot_controller
+from . import autoscaling, images, snapshot_controller, surroundings
 from .images import UPSTREAM
 from .lists import EXTERNAL
 
@@ -71,7 +71,11 @@ def with_images(lab: Cluster, wanted: Sequence[str]) -> Iterator[None]:
             lab.moorings("load", str(archive), timeout=LOAD_SECONDS)
         with registry.serving(lab, images.REGISTRY, Path(directory)) as there:
             there.push(*images.pulled(wanted))
-            with autoscaling.measured(lab, UPSTREAM, wanted), snapshot_controller.running(lab, UPSTREAM, wanted):
+            with (
+                autoscaling.measured(lab, UPSTREAM, wanted),
+                snapshot_controller.running(lab, UPSTREAM, wanted),
+                surroundings.prepared(lab, wanted, Path(directory)),
+            ):
                 yield
 
 
