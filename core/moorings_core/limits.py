@@ -171,3 +171,6 @@ MAX_MOVER_HANDSHAKES = 16
 
 MAX_CREDENTIAL_PROVIDER_BYTES = 1024 * 1024
 """What an image credential provider prints: a token of ECR has 2 KiB"""
+
+MAX_EVENTS = 20_000
+"""Events that a cluster keeps; beyond them the oldest are deleted before their hour is over."""

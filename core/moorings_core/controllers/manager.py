@@ -28,6 +28,7 @@ from .disruption import DisruptionController, StaleDisruptions
 from .endpoints import EndpointsController
 from .endpointslice import EndpointSliceController
 from .endpointslicemirroring import EndpointSliceMirroringController
+from .event_ttl import EventTtl
 from .framework import Cache, Controller, ControllerLoop
 from .garbagecollector import GarbageCollector
 from .job import JobController
@@ -108,6 +109,7 @@ class Manager:
                 tasks.create_task(self._run(loop, [i for i in informers if i.resource in needed]), name=loop.controller.name)
             tasks.create_task(CustomResourceWatcher(self._client, caches, loops, self._clock).run(), name="custom kinds")
             tasks.create_task(PolicyStatus(self._client, built_in()).run(), name="policy status")
+            tasks.create_task(EventTtl(self._client).run(), name="event TTL")
             log.info("controllers started", controllers=len(loops), informers=len(informers))
 
     def _fresh_caches(self) -> dict[Resource, Cache]:

@@ -1,0 +1,84 @@
+"""Deletes Events an hour after their last write, and the oldest earlier where there are too many: a server has all of them in memory.
+
+Upstream has etcd do the first, by leases. Source: kube-apiserver --event-ttl.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import itertools
+import time
+from collections import OrderedDict
+from collections.abc import Callable
+from contextlib import suppress
+from datetime import datetime
+
+from moorings_core.client.informer import Informer
+from moorings_core.client.resources import EVENTS
+from moorings_core.limits import MAX_EVENTS
+from moorings_core.log import RepeatFilter, get_logger
+from moorings_core.ports.client import Client, Delete
+from moorings_core.ports.errors import ApiError, Conflict, NotFound
+from moorings_core.ports.objects import Key, Object, key_of
+
+log = get_logger(__name__)
+TTL_SECONDS, PERIOD, BATCH = 3600.0, 1.0, 100
+
+
+class EventTtl:
+    """Runs beside the controllers."""
+
+    def __init__(self, client: Client, clock: Callable[[], float] = time.time) -> None:
+        self._client, self._clock, self._failed = client, clock, RepeatFilter(log.warning)
+        self._written: OrderedDict[Key, tuple[float, str]] = OrderedDict()
+        """When each was written, and its version; the oldest first"""
+
+    async def run(self) -> None:
+        """Delete until cancelled."""
+        events = Informer(self._client, EVENTS)
+        async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(events.run())
+            await events.synced(timeout=TTL_SECONDS)
+            now = self._clock()
+            found = ((key, (min(_last_written(event), now), _version(event))) for key, event in events.items.items())
+            self._written = OrderedDict(sorted(found, key=lambda item: item[1]))
+            events.on_change(self._changed, known=False)
+            while True:
+                await asyncio.sleep(0 if await self._delete_some() == BATCH else PERIOD)
+
+    def _changed(self, old: Object | None, new: Object | None) -> None:
+        self._written.pop(key_of(new or old or {}), None)
+        if new is not None:
+            self._written[key_of(new)] = self._clock(), _version(new)
+
+    async def _delete_some(self) -> int:
+        """Return how many were deleted. One that can't be, as for a webhook, goes to the end of the queue."""
+        surplus, before = len(self._written) - MAX_EVENTS, self._clock() - TTL_SECONDS
+        oldest = enumerate(itertools.islice(self._written.items(), BATCH))
+        due = {key: version for place, (key, (written, version)) in oldest if place < surplus or written < before}
+        writes = [Delete(EVENTS, key.namespace, key.name, version=version) for key, version in due.items()]
+        for (key, version), answer in zip(due.items(), await self._client.commit(writes) if writes else (), strict=True):
+            if self._written.get(key, (0, ""))[1] == version:
+                del self._written[key]
+            if isinstance(answer, ApiError) and not isinstance(answer, Conflict | NotFound):
+                self._failed("deleting an expired Event failed", error=str(answer))
+                self._written.setdefault(key, (self._clock(), version))
+                due[key] = ""
+        return sum(map(bool, due.values()))
+
+
+def _version(event: Object) -> str:
+    return str(event["metadata"]["resourceVersion"])
+
+
+def _last_written(event: Object) -> float:
+    """Return what an Event itself says of that: the server was not there to see it."""
+    found = [0.0]
+    for text in (
+        event["metadata"].get("creationTimestamp"),
+        event.get("lastTimestamp"),
+        (event.get("series") or {}).get("lastObservedTime"),
+    ):
+        with suppress(TypeError, ValueError):
+            found.append(datetime.fromisoformat(text).timestamp())
+    return max(found)
