@@ -60,9 +60,9 @@ def _run(lab: Cluster, trials: Trials, cell: Cell) -> bool:
 
 
 def _print_matrix(results: dict[tuple[str, str], str]) -> None:
-    print(f"\n{'':12}" + "".join(f"{target:12}" for target in TARGETS))
+    print(f"\n{'':14}" + "".join(f"{target:12}" for target in TARGETS))
     for fault in dict.fromkeys(fault for _, fault in results):
-        print(f"{fault:12}" + "".join(f"{results.get((target, fault), '-'):12}" for target in TARGETS))
+        print(f"{fault:14}" + "".join(f"{results.get((target, fault), '-'):12}" for target in TARGETS))
     print("\n" + "\n".join(f"{target}: {parts}" for target, parts in TARGETS.items() if parts))
 
 

@@ -16,7 +16,10 @@ TARGETS = {
 
 @dataclass(frozen=True)
 class Cell:
-    """serves: no request to the victim's pods may fail. keeps: none of its containers may restart."""
+    """serves: no request to the victim's pods may fail. keeps: none of its containers may restart.
+
+    reported: the file is beyond repair: the log has to say this, and the file is put back.
+    """
 
     target: str
     fault: str
@@ -24,6 +27,7 @@ class Cell:
     options: dict[str, str | int | bool] = field(default_factory=dict)
     serves: bool = True
     keeps: bool = True
+    reported: str = ""
 
     @property
     def name(self) -> str:
@@ -46,11 +50,20 @@ CELLS = [
     *_of_program("server"),
     *_clocks("server"),
     *(Cell("server", kind, kind) for kind in ("partition", "loss", "memory")),
+    Cell("server", "truncate", "truncate", {"program": "server", "file": "server/store/moorings.db"}, reported="restore it from a backup"),
     *_of_program("agent"),
     *_clocks("agent"),
     *(Cell("agent", kind, kind, {"peer": "server"}) for kind in ("partition", "loss")),
     Cell("agent", "truncate", "truncate", {"program": "agent", "file": "agent/cni/attachments.journal"}),
+    Cell("agent", "truncate-csi", "truncate", {"program": "agent", "file": "agent/volumes/*/meta/volumes/*.json"}, reported="restore it"),
     *_of_program("containerd"),
+    Cell(
+        "containerd",
+        "truncate",
+        "truncate",
+        {"program": "containerd", "file": "containerd/*.metadata.*/meta.db"},
+        reported="does not answer",
+    ),
     Cell("link", "partition", "partition", {"peer": "node-3"}, serves=False),
     Cell("link", "one-way", "partition", {"peer": "node-3", "one_way": True}, serves=False),
     Cell("link", "loss", "loss", {"peer": "node-3"}, serves=False),

@@ -12,7 +12,7 @@ from tests.e2e.lab import places
 from tests.e2e.lab.loads import load
 from tests.e2e.lab.pods_support import Room, room
 
-from . import audit, workloads
+from . import audit, truncations, workloads
 from .api_clients import ApiClients
 from .cells import Cell
 
@@ -53,6 +53,9 @@ class Trials:
         """Inject and heal the fault of a cell. Raises AssertionError or WaitTimeout where something does not hold."""
 
         def inject(submit_more: Callable[[], None]) -> None:
+            if cell.kind == "truncate" and (cell.reported or not cell.keeps):
+                (truncations.cut_and_put_back if cell.reported else truncations.cut_and_start_anew)(self._lab, cell, submit_more)
+                return
             with self._lab.fault(cell.kind, cell.node, **cell.options):
                 submit_more()
                 time.sleep(0 if cell.kind in ("kill", "truncate") and cell.keeps else FAULT_SECONDS)  # the fault's duration

@@ -20,7 +20,7 @@ from moorings_core.log import get_logger
 log = get_logger(__name__)
 PROC = Path("/proc")
 KIND, SANDBOX = "io.kubernetes.cri.container-type", "sandbox"
-DELETE_SECONDS = 30.0
+NAMESPACE, DELETE_SECONDS = "k8s.io", 30.0
 LOST_TASK = "cannot delete running task"
 """What containerd says of a container whose start its client did not wait for, as an agent that is killed: it has exited for containerd,
 but its process is there. Source: containerd's client, Container.Delete"""
@@ -38,8 +38,11 @@ class Shim:
 
 
 def shims(socket: Path) -> list[Shim]:
-    """Return the shims of all sandboxes that the containerd at a socket has ever made and that still run."""
-    return [shim for shim in _running(socket) if _is_sandbox(shim.bundle)]
+    """Return the shims of all sandboxes that the containerd at a socket has ever made and that still run.
+
+    Where containerd has given a start up, as without memory, it has removed the bundle, which said whether that was a sandbox.
+    """
+    return [shim for shim in _running(socket) if _is_sandbox(shim.bundle) or (shim.namespace == NAMESPACE and not shim.bundle.exists())]
 
 
 def lost(running: Sequence[Shim], known: Collection[str], suspects: Collection[str]) -> list[Shim]:
@@ -50,10 +53,10 @@ def lost(running: Sequence[Shim], known: Collection[str], suspects: Collection[s
 def end(shim: Shim) -> None:
     """Kill a shim and have its own program remove its containers, mounts and cgroups. Raises OSError, SubprocessError."""
     os.kill(shim.pid, signal.SIGKILL)
-    words = [shim.program, "-namespace", shim.namespace, "-id", shim.id, "-bundle", str(shim.bundle), "delete"]
-    command = with_initial_limit(words)
-    subprocess.run(command, cwd=shim.bundle, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, timeout=DELETE_SECONDS, check=True)
-    shutil.rmtree(shim.bundle, ignore_errors=True)
+    if shim.bundle.exists():
+        command = with_initial_limit([shim.program, "-namespace", shim.namespace, "-id", shim.id, "-bundle", str(shim.bundle), "delete"])
+        subprocess.run(command, cwd=shim.bundle, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, timeout=DELETE_SECONDS, check=True)
+        shutil.rmtree(shim.bundle, ignore_errors=True)
     log.warning("orphaned sandbox killed", sandbox=shim.id)
 
 
