@@ -45,6 +45,10 @@ MASKS = (
 MISFITS = re.compile(r"(expected [\w ()]+), got .*")
 """How upstream shows a value that does not fit a schema: as Go has it"""
 SHOWN = re.compile(r"Invalid value: \{.*\}: ")
+UNDECLARED = re.compile(r"errors:\n.*^  (\.FIELD: field not declared in schema)$.*", re.DOTALL | re.MULTILINE)
+"""Upstream stops at a field that is not declared; which other errors it has met until then is by the order of a Go map"""
+OFFSET = re.compile(r"(?<=illegal base64 data at input byte )\d+")
+"""In the first of several broken values, by the same order"""
 
 
 OWN_GROUPS = re.compile(r"[a-z]*|(?!gateway\.).*\.k8s\.io")
@@ -60,7 +64,8 @@ UNORDERED = re.compile(r"\.(limits|requests)\[|\.userAnnotations|^spec\.metrics\
 def differences(request: Request, theirs: Answer, ours: Answer) -> list[str]:
     """Return a line for each place where our answer differs from upstream's."""
     if theirs.code != ours.code:
-        return [f"code: upstream {theirs.code} ({_masked(_words(theirs.body))}), ours {ours.code} ({_masked(_words(ours.body))})"]
+        said = [OFFSET.sub("N", _masked(_words(answer.body))) for answer in (theirs, ours)]
+        return [f"code: upstream {theirs.code} ({said[0]}), ours {ours.code} ({said[1]})"]
     told = list(_compare("warnings", list(theirs.warnings), list(ours.warnings))) if request.warned else []
     if request.pick:
         return told + list(_members(*(set(a.body.get(request.pick, ())) for a in (theirs, ours))))
@@ -71,7 +76,7 @@ def differences(request: Request, theirs: Answer, ours: Answer) -> list[str]:
 def _said(body: Any) -> Any:
     """Return a body without what is null, and without objects in texts: upstream shows those of its own structures."""
     if isinstance(body, str):
-        return SHOWN.sub("Invalid value: OBJECT: ", body)
+        return UNDECLARED.sub(r"\1", SHOWN.sub("Invalid value: OBJECT: ", body))
     if isinstance(body, list):
         return [_said(item) for item in body]
     return {k: _said(v) for k, v in body.items() if v is not None} if isinstance(body, dict) else body
