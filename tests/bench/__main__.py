@@ -26,8 +26,8 @@ HEADLINES = (
     "agent, idle, PSS",
 )
 """What README shows of them"""
-BY_NAME = ("clouds", "moves")
-"""These run only when named: one needs the vendors' programs to say much, the other 40 GB of disk"""
+BY_NAME = ("clouds", "moves", "watches", "soak")
+"""These run only when named: they need the vendors' programs, 40 GB of disk, or many minutes"""
 
 
 def main() -> None:

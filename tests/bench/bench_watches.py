@@ -1,0 +1,94 @@
+"""The watches of 500 agents on one server, by HTTP/1.1 and by a prototype of HTTP/2: memory, descriptors, time until all watch again.
+
+The cluster has a Node and an EndpointSlice of DNS for each agent, which all of them list. The agents are one Go program beside it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import select
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+from moorings_core.client.http import HttpClient
+from moorings_core.client.resources import ENDPOINT_SLICES, NODES
+from moorings_core.kernel import open_file_limit
+from moorings_core.pki.authority import Authority
+from moorings_core.ports import dns
+from moorings_testing import node
+from tests.e2e.access.server_process import Server
+
+from .report import figure
+
+AGENTS, SECONDS = 500, 180
+WATCHES = [
+    "/api/v1/namespaces/kube-system/configmaps?fieldSelector=metadata.name%3Dmoorings",
+    "/api/v1/nodes?fieldSelector=metadata.name%3DNODE",
+    "/api/v1/pods?fieldSelector=spec.nodeName%3DNODE",
+    *(f"/api/v1/{plural}?" for plural in ("namespaces", "nodes", "persistentvolumeclaims", "persistentvolumes", *["services"] * 3)),
+    *["/apis/discovery.k8s.io/v1/endpointslices?"] * 2,
+    *(f"/apis/networking.k8s.io/v1/{plural}?" for plural in ("networkpolicies", "servicecidrs")),
+    *(f"/apis/storage.k8s.io/v1/{plural}?" for plural in ("csidrivers", "csinodes", "storageclasses")),
+]
+"""Those of an agent with the default cluster file, as the audit log has them"""
+
+
+def main() -> None:
+    """Measure and print."""
+    open_file_limit.raise_limit()
+    with tempfile.TemporaryDirectory() as directory:
+        server, agents = Server(Path(directory)), Path(directory, "agents")
+        subprocess.run(["go", "build", "-o", agents, Path(__file__).with_name("agents") / "main.go"], check=True)
+        try:
+            server.start()
+            asyncio.run(_populate(server))
+            server.stop()
+            for protocol, module in (("HTTP/1.1", "moorings_core.cli"), ("HTTP/2", "tests.bench.http2_server")):
+                server.command = [sys.executable, "-m", module]
+                _measure(server, [str(agents), server.url, str(server.data / "pki"), str(AGENTS), protocol, *WATCHES], protocol)
+        finally:
+            server.stop(signal.SIGKILL)
+
+
+async def _populate(server: Server) -> None:
+    client, authority = HttpClient.from_kubeconfig(server.data / "pki/admin.kubeconfig"), Authority.load_or_create(server.data / "pki", "")
+    for number in range(AGENTS):
+        name = f"node-{number}"
+        authority.issue(f"system:node:{name}", organizations=["system:nodes"]).write(server.data / "pki", name)
+        made = await client.create(NODES, node(name))
+        await client.create(ENDPOINT_SLICES, dns.endpoint_slice(made, f"192.0.{number // 250}.{number % 250 + 1}", dns.PORT))
+    await client.close()
+
+
+def _measure(server: Server, command: list[str], protocol: str) -> None:
+    server.launch_again()
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as agents:
+        try:
+            _all_watch(agents, protocol)
+            server.stop(signal.SIGKILL)
+            begun = time.monotonic()
+            server.launch_again()
+            _all_watch(agents, protocol)
+            what, process = f"{AGENTS} agents, {AGENTS * len(WATCHES)} watches, {protocol}", Path(f"/proc/{server.pid}")
+            figure(f"{what}: all watch again after a kill", time.monotonic() - begun, "s", "<= 10")
+            status = dict(line.split(":") for line in (process / "status").read_text().splitlines())
+            for name, field in (("server, RSS", "VmRSS"), ("server, peak RSS", "VmHWM")):
+                figure(f"{what}: {name}", int(status[field].split()[0]) / 1000, "MB", "<= 1500")
+            figure(f"{what}: descriptors", len(list((process / "fd").iterdir())), "")
+        finally:
+            agents.kill()
+            server.stop(signal.SIGKILL)
+
+
+def _all_watch(agents: subprocess.Popen[str], protocol: str) -> None:
+    if not select.select([agents.stdout], [], [], SECONDS)[0]:
+        raise SystemExit(f"not all watches are open after {SECONDS} s")
+    assert agents.stdout.readline().startswith(protocol)
+
+
+if __name__ == "__main__":
+    main()
