@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 from asyncio import sslproto
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -71,6 +72,8 @@ TLS_BUFFER = 16 * 1024
 """Bytes of a TLS connection's read buffer: asyncio's own is 256 KiB, and an agent has some twenty connections."""
 RELEASE_FIRST, RELEASE_SECONDS = 0.5, 10.0
 """Until free memory is first given back, and, twice as long each time, most between two times"""
+GC_THRESHOLD = 700
+"""Python's own"""
 WAIT_SECONDS = 0.1
 USER_AGENT = "kubelet/moorings"
 """What stands before the slash manages what agents write (managedFields): tools know the node's part by this name"""
@@ -270,11 +273,12 @@ def initializes_nodes(cloud: str) -> bool:
 
 async def _release_memory() -> None:
     """Give back what a busy moment, the start above all, has left behind: many nodes share a machine."""
-    wait = RELEASE_FIRST
+    await asyncio.sleep(wait := RELEASE_FIRST)
+    gc.collect()
+    gc.set_threshold(GC_THRESHOLD)
     while True:
-        await asyncio.sleep(wait)
         await asyncio.to_thread(malloc_trim.release)
-        wait = min(2 * wait, RELEASE_SECONDS)
+        await asyncio.sleep(wait := min(2 * wait, RELEASE_SECONDS))
 
 
 async def _wait_for_runtime(runtime: Runtime, mirrors: Mapping[str, Sequence[str]]) -> Features:

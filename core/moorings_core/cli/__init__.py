@@ -6,6 +6,7 @@ stdout is data, everything else goes to stderr. Exit codes: 0 done, 1 failed, 2 
 from __future__ import annotations
 
 import errno
+import gc
 import os
 import sys
 from importlib import import_module
@@ -31,6 +32,8 @@ BUILT_IN = {
 GROUP = "moorings.command"
 DAEMONS = ("server", "agent")
 """Their errors go to a log, where a traceback is useful"""
+START_THRESHOLD = 200_000
+"""Of the garbage collector, until a daemon sets its own: imports make little garbage, and a tenth of their time went into looking for it"""
 HINTS = {
     errno.EACCES: "try sudo",
     errno.EPERM: "try sudo",
@@ -92,6 +95,8 @@ def main() -> None:
 
     from moorings_core.ports.errors import MooringsError, first_cause
 
+    if sys.argv[1:2] in ([verb] for verb in (*DAEMONS, "up")):
+        gc.set_threshold(START_THRESHOLD)
     try:
         try:
             group(standalone_mode=False)
