@@ -36,6 +36,7 @@ test-vm:  ## the tests that need another kernel, in a machine in software
 	@scripts/setup.sh tests
 	@python -m tests.vm
 	@python -m tests.vm install
+	@python -m tests.vm eviction
 
 lint:  ## ruff, mypy --strict, import-linter
 	@ruff check .

@@ -1,6 +1,7 @@
-"""`python -m tests.vm [quick | install | COMMAND ...]`: run a command in the machine; without one, all tests that need its kernel.
+"""`python -m tests.vm [quick | install | eviction | COMMAND ...]`: run a command in the machine; without one, all tests that need its kernel.
 
 quick: the most telling of them, as part of `make test`. install: server and agent under systemd, which takes a boot's whole time.
+eviction: a lab whose node runs out of memory and process ids, on cgroup v2.
 """
 
 from __future__ import annotations
@@ -23,6 +24,8 @@ PLACES = [
 WHOLE = "ipvs or io_limits or (systemd and not installed) or flow_limit_of or nfs"
 SERVICES = "cluster_ip or external_policy_local or removed_endpoint or fixed_port or exchanged or arp or policies_apply"
 QUICK = f"flow_limit_of or ipvs and ({SERVICES})"
+WITH_CGROUP_V2 = ["sh", "-c", 'mount -t cgroup2 cgroup2 /sys/fs/cgroup && exec "$@"', "sh"]
+EVICTION = ["-k", "memory_pressure or pid_pressure", "tests/e2e/lab/test_node_housekeeping.py"]
 
 
 def main() -> None:
@@ -30,8 +33,9 @@ def main() -> None:
     words = sys.argv[1:]
     chosen = {"": WHOLE, "quick": QUICK, "install": "systemd and installed"}.get(" ".join(words))
     command = words if chosen is None else [*PYTEST, "-k", chosen, *PLACES]
+    command, memory = ([*WITH_CGROUP_V2, *PYTEST, *EVICTION], 4096) if words == ["eviction"] else (command, 1024)
     try:
-        sys.exit(machine.run(command, seconds=SECONDS))
+        sys.exit(machine.run(command, seconds=SECONDS, memory=memory))
     except machine.MachineError as error:
         sys.exit(f"tests.vm: {error}")
 

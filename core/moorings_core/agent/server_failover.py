@@ -23,6 +23,8 @@ from moorings_core.ports.objects import Object
 
 log = get_logger(__name__)
 PERIOD, PROBE_SECONDS = 1.0, 2.0
+LONGEST_PAUSE = 10.0
+"""While no server is ready: each look at the others is a TLS handshake with each"""
 DISCOVERY_SECONDS = 10.0
 """The endpoints are read and not watched: a watch is a connection"""
 MAX_SERVERS = 16
@@ -41,10 +43,11 @@ class ServerFailover:
         """Keep the client on a ready server until cancelled."""
         async with asyncio.TaskGroup() as tasks:
             tasks.create_task(self._discover())
+            pause = PERIOD
             while True:
-                if len(self._servers) > 1 and not await _is_ready(self._client):
-                    await self._move()
-                await asyncio.sleep(PERIOD)
+                has_server = len(self._servers) < 2 or await _is_ready(self._client) or await self._move()
+                pause = PERIOD if has_server else min(1.5 * pause, LONGEST_PAUSE)
+                await asyncio.sleep(pause)
 
     async def _discover(self) -> None:
         failed = RepeatFilter(log.info)
@@ -65,8 +68,8 @@ class ServerFailover:
             if len(self._servers) > 1:
                 await asyncio.to_thread(atomic_files.write, self._file, json.dumps(self._servers).encode())
 
-    async def _move(self) -> None:
-        """The others are asked together, in random order, and the first that is ready is taken: so agents spread."""
+    async def _move(self) -> bool:
+        """Return whether it has moved. The others are asked in random order, and the first that is ready is taken: so agents spread."""
         present = self._client.credentials.server
         others = list({self._configured.server, *self._servers} - {present})
         asking = [asyncio.create_task(self._ask(url)) for url in random.sample(others, len(others))]
@@ -75,7 +78,8 @@ class ServerFailover:
                 if (found := await answer) is not None:
                     log.warning("API server is not ready, moving to another one", server=present, to=found.server)
                     self._client.move_to(found)
-                    return
+                    return True
+            return False
         finally:
             for task in asking:
                 task.cancel()

@@ -101,7 +101,7 @@ def load(lab, directory, name, size):
 
 def test_under_memory_pressure_the_pod_beyond_its_request_is_evicted(small, pods):
     def filling(name, mebibytes, request, **spec):
-        script = f"head -c {mebibytes}m /dev/zero > /memory/file; exec sleep 3600"
+        script = f"dd if=/dev/zero of=/memory/file bs=1M count={mebibytes}; exec sleep 3600"
         main = container(script=script, resources={"requests": {"memory": request}}, volumeMounts=[{"name": "m", "mountPath": "/memory"}])
         return pod(name, main, volumes=[{"name": "m", "emptyDir": {"medium": "Memory"}}], **spec)
 
