@@ -44,4 +44,4 @@ def test_a_service_has_an_address_that_answers_from_outside(lab, namespace, prog
 
         assert lab.wait_for("an answer at the Service's address", answer, timeout=60).endswith("/one")
     assert lab.get("service", "echo", "-n", namespace)["status"]["loadBalancer"]["ingress"][0]["ip"] == address
-    lab.kubectl("delete", "ipaddresspool/pool", "l2advertisement/pool", "-n", "metallb-system")
+    lab.kubectl("delete", "ipaddresspools.metallb.io/pool", "l2advertisement/pool", "-n", "metallb-system")
