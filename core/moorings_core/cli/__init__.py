@@ -32,7 +32,7 @@ BUILT_IN = {
 GROUP = "moorings.command"
 DAEMONS = ("server", "agent")
 """Their errors go to a log, where a traceback is useful"""
-START_THRESHOLD = 200_000
+START_THRESHOLD = 50_000
 """Of the garbage collector, until a daemon sets its own: imports make little garbage, and a tenth of their time went into looking for it"""
 HINTS = {
     errno.EACCES: "try sudo",
