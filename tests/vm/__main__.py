@@ -1,4 +1,4 @@
-"""`python -m tests.vm [quick | install | eviction | COMMAND ...]`: run a command in the machine; without one, all tests that need its kernel.
+"""`python -m tests.vm [quick | install | eviction | COMMAND ...]`: run a command in the machine, or all tests that need its kernel.
 
 quick: the most telling of them, as part of `make test`. install: server and agent under systemd, which takes a boot's whole time.
 eviction: a lab whose node runs out of memory and process ids, on cgroup v2.

@@ -79,6 +79,6 @@ def _last_written(event: Object) -> float:
         event.get("lastTimestamp"),
         (event.get("series") or {}).get("lastObservedTime"),
     ):
-        with suppress(TypeError, ValueError):
-            found.append(datetime.fromisoformat(text).timestamp())
+        with suppress(ValueError):
+            found.append(datetime.fromisoformat(str(text)).timestamp())
     return max(found)
