@@ -140,6 +140,8 @@ def _details(details: dict[str, Any]) -> dict[str, Any]:
 
 def _compare(path: str, theirs: Any, ours: Any) -> Iterator[str]:
     if isinstance(theirs, dict) and isinstance(ours, dict):
+        if "fieldsV1" in theirs and "fieldsV1" in ours and theirs.get("apiVersion") != ours.get("apiVersion"):
+            theirs, ours = ({"apiVersion": entry.get("apiVersion")} for entry in (theirs, ours))  # their fields have other names
         for key in sorted({*theirs, *ours}):
             yield from _compare(f"{path}.{key}".lstrip("."), theirs.get(key, ABSENT), ours.get(key, ABSENT))
     elif isinstance(theirs, list) and isinstance(ours, list) and len(theirs) == len(ours):
