@@ -111,9 +111,9 @@ class ThreeServers:
 
         await until(lambda: asyncio.to_thread(is_leader), f"{host} leads etcd")
 
-    def client(self, host: str, credentials_of: str = "s1") -> HttpClient:
-        credentials = replace(kubeconfig.load(self.admin(credentials_of)), server=f"https://{SERVERS[host]}:6443")
-        return HttpClient(credentials, timeout=ATTEMPT_SECONDS)
+    def client(self, host: str, timeout: float = ATTEMPT_SECONDS) -> HttpClient:
+        credentials = replace(kubeconfig.load(self.admin("s1")), server=f"https://{SERVERS[host]}:6443")
+        return HttpClient(credentials, timeout=timeout)
 
 
 def _post(host: str, call: str, body: dict) -> dict:
