@@ -6,6 +6,7 @@ For components that call slow things (CSI drivers, clouds); controllers that onl
 from __future__ import annotations
 
 import asyncio
+from collections import deque
 from collections.abc import Awaitable, Callable, Hashable
 from functools import partial
 from typing import Generic, TypeVar
@@ -35,7 +36,7 @@ class KeyedWorker(Generic[K]):
         for as long as the longest back-off, whatever was done without one in between.
         """
         self._name, self._handle, self._patient, self._most = name, handle, patient, most
-        self._queue: asyncio.Queue[K] = asyncio.Queue()
+        self._queue: deque[K] = deque()
         self._queued: set[K] = set()
         self._running: set[K] = set()
         self._again: dict[K, bool] = {}
@@ -44,7 +45,8 @@ class KeyedWorker(Generic[K]):
         """How often keys have failed in a row, and until when that is remembered; the oldest first"""
         self._backing_off: set[K] = set()
         self._timers: dict[K, asyncio.TimerHandle] = {}
-        self._at_once = at_once
+        self._at_once, self._workers = at_once, 0
+        self._short_of_workers = asyncio.Event()
 
     def add(self, key: K, *, mended: bool = False) -> None:
         """Queue a key to be handled soon; a key that is queued already is not queued twice.
@@ -62,32 +64,41 @@ class KeyedWorker(Generic[K]):
             timer.cancel()
         if key not in self._queued:
             self._queued.add(key)
-            self._queue.put_nowait(key)
+            self._queue.append(key)
+            self._short_of_workers.set()
 
     async def run(self) -> None:
-        """Handle keys until cancelled."""
+        """Handle keys until cancelled. Workers exist only while there is work: an agent's idle ones would take half a megabyte."""
+        self._workers = 0
         try:
             async with asyncio.TaskGroup() as tasks:
-                for _ in range(self._at_once):
-                    tasks.create_task(self._work())
+                while True:
+                    for _ in range(min(len(self._queue), self._at_once - self._workers)):
+                        self._workers += 1
+                        tasks.create_task(self._work())
+                    self._short_of_workers.clear()
+                    await self._short_of_workers.wait()
         finally:
             for timer in self._timers.values():
                 timer.cancel()
 
     async def _work(self) -> None:
-        while True:
-            key = await self._queue.get()
-            self._queued.discard(key)
-            self._running.add(key)
-            delay, failed = await self._attempt(key)
-            self._running.discard(key)
-            again = self._again.pop(key, None)
-            if again is not None and (again or not (failed and self._patient)):
-                self.add(key, mended=True)
-            elif delay is not None:
-                if failed:
-                    self._backing_off.add(key)
-                self._timers[key] = asyncio.get_running_loop().call_later(delay, partial(self.add, key, mended=True))
+        while self._queue:
+            await self._process(self._queue.popleft())
+        self._workers -= 1
+
+    async def _process(self, key: K) -> None:
+        self._queued.discard(key)
+        self._running.add(key)
+        delay, failed = await self._attempt(key)
+        self._running.discard(key)
+        again = self._again.pop(key, None)
+        if again is not None and (again or not (failed and self._patient)):
+            self.add(key, mended=True)
+        elif delay is not None:
+            if failed:
+                self._backing_off.add(key)
+            self._timers[key] = asyncio.get_running_loop().call_later(delay, partial(self.add, key, mended=True))
 
     async def _attempt(self, key: K) -> tuple[float | None, bool]:
         try:
