@@ -111,7 +111,7 @@ def ends(layout: Layout, node: str, program: str) -> int:
 
 
 def _children(plan: NodePlan) -> list[dict[str, object]]:
-    program = [sys.executable, "-m", "moorings_core.cli"]
+    program = [sys.executable, "-X", "no_debug_ranges", "-m", "moorings_core.cli"]  # columns in tracebacks cost an agent 0.5 MB
     logs, pki = plan.root / "logs", plan.layout.pki
     found: list[dict[str, object]] = []
     if plan.is_server:

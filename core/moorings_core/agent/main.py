@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from moorings_core import release
 from moorings_core.client.events import EventRecorder
@@ -24,7 +25,6 @@ from moorings_core.csi_sidecars.driver_assignment import DriverAssignment
 from moorings_core.csi_sidecars.sidecars import Sidecars
 from moorings_core.kernel import malloc_trim
 from moorings_core.kubelet import directories, sysctls
-from moorings_core.kubelet.cadvisor_metrics import CadvisorMetrics
 from moorings_core.kubelet.cgroup_drivers import driver
 from moorings_core.kubelet.cgroups import NodeCgroup
 from moorings_core.kubelet.csi.csi_driver_lister import CsiDriverLister
@@ -66,6 +66,9 @@ from .passwords import read_passwords
 from .proxy_swap import ProxySwap
 from .server_failover import ServerFailover
 from .storage_swap import StorageSwap
+
+if TYPE_CHECKING:
+    from moorings_core.kubelet.cadvisor_metrics import CadvisorMetrics
 
 log = get_logger(__name__)
 TLS_BUFFER = 16 * 1024
@@ -204,8 +207,7 @@ class Agent:
         node = MoverNode(options.node_name, options.addresses[0], options.credentials, client, self._pods, volumes, self._csi)
         self._movers = MoverPods(node)
         self._assignment.own_sidecars.listen(self._pods.pods)
-        cgroups = driver(options.cgroup, systemd=features.systemd_cgroups)
-        self._cadvisor = CadvisorMetrics(runtime, self._pods, cgroups, options.cgroup, self._facts)
+        self._cgroups = cgroups = driver(options.cgroup, systemd=features.systemd_cgroups)
         self._status = NodeStatus(client, self._facts, runtime, config.timing, self._problem, self._events)
         self._housekeeping = housekeeping(runtime, self._pods, self._status, cgroups, settings, self._events)
         self._shutdown = NodeShutdown(runtime, self._pods, self._status, config.kubelet)
@@ -220,6 +222,11 @@ class Agent:
         await server.http.start(None, PORT, serving_context(self._options.credentials))
         keys = {"certificate rotation": rotation.run, "CA rotation": CaRotation(name, self._client, rotation).run}
         await until(self._shutdown.done, self._serve({**keys, "shutdown": self._shutdown.run}))
+
+    def _cadvisor(self) -> CadvisorMetrics:
+        from moorings_core.kubelet.cadvisor_metrics import CadvisorMetrics
+
+        return CadvisorMetrics(self._runtime, self._pods, self._cgroups, self._options.cgroup, self._facts)
 
     async def _serve(self, more: Mapping[str, Run]) -> None:
         async with asyncio.TaskGroup() as tasks:

@@ -22,6 +22,8 @@ After=network-online.target{after}
 StartLimitIntervalSec=0
 
 [Service]
+# Columns in tracebacks would take half a megabyte.
+Environment=PYTHONNODEBUGRANGES=1
 ExecStart={command}
 Restart=always
 RestartSec=1

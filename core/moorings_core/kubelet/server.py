@@ -7,7 +7,8 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 import orjson
@@ -20,13 +21,13 @@ from moorings_core.ports.objects import Object
 from moorings_core.ports.runtime import Runtime, RuntimeFailure
 
 from . import node_logs, running_pods
-from .cadvisor_metrics import CadvisorMetrics
 from .pod_logs import read_logs
 from .pod_workers import PodWorkers
 from .request_auth import RequestAuthorizer
 from .stats_provider import StatsProvider
 
 if TYPE_CHECKING:
+    from .cadvisor_metrics import CadvisorMetrics
     from .streams.stream_requests import StreamRequests
 
 
@@ -34,10 +35,15 @@ class AgentServer:
     """Serves requests of the API server and other authorized clients."""
 
     def __init__(
-        self, pods: PodWorkers, runtime: Runtime, callers: RequestAuthorizer, usage: StatsProvider, cadvisor: CadvisorMetrics
+        self, pods: PodWorkers, runtime: Runtime, callers: RequestAuthorizer, usage: StatsProvider, cadvisor: Callable[[], CadvisorMetrics]
     ) -> None:
-        self._pods, self._runtime, self._callers, self._usage, self._cadvisor = pods, runtime, callers, usage, cadvisor
+        """cadvisor: imports and returns the source of /metrics/cadvisor, which most nodes are never asked for."""
+        self._pods, self._runtime, self._callers, self._usage, self._create_cadvisor = pods, runtime, callers, usage, cadvisor
         self.http = HttpServer(self.answer, takes_body=_has_certificate)
+
+    @cached_property
+    def _cadvisor(self) -> CadvisorMetrics:
+        return self._create_cadvisor()
 
     async def answer(self, request: Request) -> Response:
         """Answer a request; errors become Status objects or plain text as the kubelet gives them."""
