@@ -1,5 +1,6 @@
 """Requests are counted and timed under upstream's names, as Prometheus reads them."""
 
+import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
 from moorings_core.api import metrics_endpoint
@@ -38,6 +39,7 @@ def test_requests_are_counted_by_code_and_timed_over_all_codes(monkeypatch):
     assert not [k for k in found if k[0].startswith(seconds) and ("verb", "WATCH") in k[1]]
 
 
+@pytest.mark.slow
 def test_the_rarest_series_go_when_clients_make_up_names_without_end():
     told = Metrics()
     for number in range(2 * MAX_METRIC_SERIES):

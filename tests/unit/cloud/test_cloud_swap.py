@@ -91,6 +91,7 @@ async def uses(api, backend):
     await until(is_done, f"{backend} is the only cloud")
 
 
+@pytest.mark.slow
 async def test_services_have_both_addresses_until_the_new_cloud_serves(api, clouds):
     text = "cloud: {backend: north}"
     await api.create(config_map("moorings", "kube-system", data={"cluster.yaml": text}), balanced(), balanced("two"))
@@ -188,6 +189,7 @@ async def test_passwords_are_in_no_annotation(api, clouds):
         assert json.loads((await annotations(api))[IN_USE]) == {"backend": "south", "parameters": {"peers": [{"address": "192.0.2.2"}]}}
 
 
+@pytest.mark.slow
 async def test_metal_takes_part_both_ways(api, clouds, monkeypatch):
     monkeypatch.setattr(cloud_swap, "LINGER_SECONDS", 0.0)
     pools = {"pools": ["192.0.2.10-192.0.2.20"]}
@@ -226,6 +228,7 @@ def test_an_annotation_brings_no_address_into_a_status():
         assert addresses_by_cloud(service) == {}
 
 
+@pytest.mark.slow
 async def test_a_service_that_has_moved_is_left_alone_while_others_are_still_moving(api, clouds):
     """Both clouds know the finalizer: the old one takes it away once, and not each time that the new one puts it back."""
     full = [True]

@@ -6,6 +6,8 @@ import sys
 from functools import partial
 from pathlib import Path
 
+import pytest
+
 import moorings_cloud.metal
 from moorings_cloud.metal.controller import MetalController
 from moorings_cloud.metal.pool_definition import POOLS
@@ -58,6 +60,7 @@ async def told(client, reason: str) -> list[str]:
     return await until(found, f"an event {reason}")
 
 
+@pytest.mark.slow
 async def test_pools_change_while_services_have_addresses_of_them() -> None:
     async with in_memory_api() as api:
         client = api.client

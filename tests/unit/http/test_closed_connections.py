@@ -67,10 +67,12 @@ async def come_and_go(path: str, directory: Path, kind: type) -> None:
 
 
 @pytest.mark.parametrize("path", ["/object", "/watch"])
+@pytest.mark.slow
 def test_closed_connections_of_a_server_are_freed_without_a_garbage_collection(path: str, tmp_path: Path) -> None:
     uvloop.run(come_and_go(path, tmp_path, connection.Connection))
 
 
 @pytest.mark.parametrize("path", ["/object", "/watch"])
+@pytest.mark.slow
 def test_closed_connections_of_a_client_are_freed_without_a_garbage_collection(path: str, tmp_path: Path) -> None:
     uvloop.run(come_and_go(path, tmp_path, transport.Connection))

@@ -153,6 +153,7 @@ def test_inter_pod_affinity_equals_the_scalar_reference(names, drawn, data):
             world.columns.remove_pod(Key("d", gone["metadata"]["name"]))
 
 
+@pytest.mark.slow
 async def test_a_pod_with_unmatched_affinity_is_scheduled_when_a_matching_pod_arrives(api):
     async with scheduling(api, "a", "b") as cluster:
         alone = {"podAffinity": {HARD: [term(HOST, "friend")]}}
@@ -162,6 +163,7 @@ async def test_a_pod_with_unmatched_affinity_is_scheduled_when_a_matching_pod_ar
         assert await cluster.on_node("lonely") == await cluster.on_node("friend")
 
 
+@pytest.mark.slow
 async def test_a_changed_namespace_label_makes_a_pod_schedulable(api):
     async with scheduling(api, "a") as cluster:
         await cluster.client.patch(NAMESPACES, "d", "", {"metadata": {"labels": {"team": "red"}}})

@@ -185,6 +185,7 @@ def test_the_nodes_that_reject_a_class_are_counted_once_for_all_of_its_pods():
     assert made.decide(nowhere).reasons == {NODE_AFFINITY_MISMATCH: 1, UNSCHEDULABLE: 1}
 
 
+@pytest.mark.slow
 async def test_a_change_about_volumes_requeues_only_pods_with_claims(api, monkeypatch):
     decided = []
     schedule = SchedulingCycle.schedule

@@ -18,6 +18,7 @@ from moorings_testing import until
 from .csi_cluster import DRIVER, GROUP
 
 
+@pytest.mark.slow
 async def test_a_group_is_taken_of_the_claims_that_its_selector_names_and_each_member_is_a_snapshot(cluster):
     for name in ("one", "two"):
         await cluster.claim(name)

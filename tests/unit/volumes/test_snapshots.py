@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import base64
 
+import pytest
+
 from moorings_core.client.resources import (
     NAMESPACES,
     SECRETS,
@@ -77,6 +79,7 @@ async def test_without_a_class_secret_drivers_get_none(cluster):
     assert all(each["secrets"] == {} for each in cluster.driver.of("ListSnapshots"))
 
 
+@pytest.mark.slow
 async def test_an_unready_snapshot_is_polled_until_ready(cluster):
     cluster.driver.known["h"] = csi.Snapshot(snapshot_id="h", ready_to_use=False)
     await bind(cluster)
@@ -94,6 +97,7 @@ async def test_an_unready_snapshot_is_polled_until_ready(cluster):
     await until(is_ready)
 
 
+@pytest.mark.slow
 async def test_a_class_that_is_not_there_and_a_template_that_says_nothing_are_told(cluster):
     await bind(cluster, volumeSnapshotClassName="c")
 
