@@ -106,6 +106,17 @@ debian_docker() {
     rm -rf build/docker && mv build/docker.new build/docker
 }
 
+# HAProxy likewise: the gateway runs it on each node.
+debian_haproxy() {
+    debian_packages liblua5.3-0 libopentracing-c-wrapper0 libpcre2-8-0
+    [ -x build/bin/haproxy ] && return 0
+    echo "setup: bringing Debian's haproxy into build/bin"
+    mkdir -p build/bin build/haproxy
+    (cd build/haproxy && apt-get download -qq haproxy 2>/dev/null && dpkg -x haproxy_*.deb . && mv usr/sbin/haproxy ../bin/)
+    rm -rf build/haproxy
+    [ -x build/bin/haproxy ] || { echo "setup: Debian's package haproxy could not be downloaded" >&2; exit 1; }
+}
+
 # A registry of container images likewise: the one that Debian packages.
 debian_registry() {
     [ -x build/bin/docker-registry ] && return 0
@@ -201,7 +212,7 @@ upstream_suites() {
 }
 
 [ "${1:-}" = python ] || debian_packages $PACKAGES
-if [ "${1:-}" = tests ]; then debian_packages $TEST_PACKAGES; debian_etcd; debian_bird; debian_bind; debian_resolved; debian_podman; debian_docker; debian_registry; debian_postgresql; debian_nfs; debian_kernel; fi
+if [ "${1:-}" = tests ]; then debian_packages $TEST_PACKAGES; debian_etcd; debian_bird; debian_haproxy; debian_bind; debian_resolved; debian_podman; debian_docker; debian_registry; debian_postgresql; debian_nfs; debian_kernel; fi
 [ "${1:-}" != libvirt ] || debian_packages $LIBVIRT_PACKAGES
 python_environment
 if [ "${1:-}" = tests ]; then upstream_suites; fi
