@@ -119,9 +119,10 @@ landing: setup  ## what a landing runs beside `make test`: quick conformance spe
 	@timeout --foreground --kill-after=60 900 python -m tests.conformance --landing --minutes 8
 	@timeout --foreground --kill-after=60 660 pytest -q -rs -m "not oracle and not sidecars and not charts and not clouds" tests/upstream tests/contracts/store/test_etcd_watch.py
 
-facts:  ## make the facts about Kubernetes' kinds again from upstream's Go modules
+facts:  ## make the facts about the kinds of Kubernetes and the Gateway API again from upstream's Go modules
 	@scripts/setup.sh tests
 	@python -m moorings_core.scheme.generate
+	@python -m moorings_gateway.crds.generate
 
 clean:  ## remove what set-up and tests made in this folder
 	@rm -rf build .venv .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache

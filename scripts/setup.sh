@@ -13,7 +13,7 @@ CNITOOL=github.com/containernetworking/cni/cnitool@v1.3.1
 CNI_PLUGINS=github.com/containernetworking/plugins
 CNI_PLUGINS_VERSION=v1.9.1
 GO_TOOLCHAIN=v0.0.1-go1.26.8.linux-amd64
-MODULES="$CNI_PLUGINS@$CNI_PLUGINS_VERSION k8s.io/kubernetes@v1.37.2 k8s.io/api@v0.37.2 k8s.io/apimachinery@v0.37.2 k8s.io/apiextensions-apiserver@v0.37.2 k8s.io/kube-aggregator@v0.37.2 github.com/coredns/coredns@v1.15.0"
+MODULES="$CNI_PLUGINS@$CNI_PLUGINS_VERSION k8s.io/kubernetes@v1.37.2 k8s.io/api@v0.37.2 k8s.io/apimachinery@v0.37.2 k8s.io/apiextensions-apiserver@v0.37.2 k8s.io/kube-aggregator@v0.37.2 github.com/coredns/coredns@v1.15.0 sigs.k8s.io/gateway-api@v1.6.3"
 
 installed() { dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null | grep -qx installed; }
 
