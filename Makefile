@@ -3,8 +3,9 @@ export PATH := $(CURDIR)/build/bin:$(CURDIR)/.venv/bin:$(CURDIR)/build/go/bin:$(
 # With it Python keeps no compiled modules: every program that a test starts would compile all of them again.
 unexport PYTHONDONTWRITEBYTECODE
 .DEFAULT_GOAL := help
-.PHONY: help setup demo unit test test-vm lint landing bench bench-peers differential conformance conformance-more conformance-storage upstream runtimes clouds libvirt faults upgrades security facts clean
+.PHONY: help setup demo unit test test-vm lint landing bench bench-peers differential conformance conformance-more conformance-storage conformance-gateway upstream runtimes clouds libvirt faults upgrades security facts clean
 CONFORMANCE := e2e.test agnhost nonewprivs ginkgo etcd sample-apiserver coredns regression-issue-74839
+GATEWAY := gateway-conformance.test echo-basic coredns
 CLIENTS := helm informer operator mock-csi metrics-server
 CHARTS := sealed-secrets kubeseal local-path-provisioner
 MORE_CHARTS := metrics-server-chart metallb-controller metallb-speaker cloudnative-pg
@@ -78,6 +79,11 @@ conformance-storage: setup  ## upstream's specs for CSI drivers, with the image 
 	@scripts/setup.sh tests
 	@scripts/upstream.sh $(CONFORMANCE)
 	@python -m tests.conformance --storage $(if $(FOCUS),--focus '$(FOCUS)')
+
+conformance-gateway: setup  ## the Gateway API's conformance tests of all claimed features, or FOCUS='regular expression'
+	@scripts/setup.sh tests
+	@scripts/upstream.sh $(GATEWAY)
+	@python -m tests.conformance_gateway $(if $(FOCUS),--focus '$(FOCUS)')
 
 upstream: setup  ## upstream's control plane, and clients nobody here wrote, on labs; what they log beside upstream's own API server
 	@scripts/setup.sh tests

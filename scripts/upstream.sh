@@ -21,6 +21,7 @@ GCE_PD_CSI_DRIVER=v1.28.1
 CONTROLLER_RUNTIME=v0.25.2
 CLOUD_PROVIDER_AWS=v1.37.1
 EBS_CSI_DRIVER=v1.63.0
+GATEWAY_API=v1.6.3
 CONTAINERD_1=v1.7.36
 CONTAINERD_2=v2.4.3
 PATH="$PWD/build/go/bin:$PATH"
@@ -208,6 +209,21 @@ build() {
         package=$provider/cmd/$1
         [ "$1" = aws-ebs-csi-driver ] && package=$driver/cmd
         (cd build/upstream/aws-module && go build -ldflags "$(version_flags)" -o "$target" "$package")
+        ;;
+    gateway-conformance.test | echo-basic) # the Gateway API's suite, and the server behind its routes
+        kubernetes_module
+        mkdir -p build/upstream/gateway-module
+        api=sigs.k8s.io/gateway-api
+        {
+            pinned_module gateway build/upstream/kubernetes/go.mod $api/conformance $GATEWAY_API $api $GATEWAY_API \
+                sigs.k8s.io/controller-runtime $CONTROLLER_RUNTIME
+            printf '\nreplace %s => %s %s\n' $api $api $GATEWAY_API # the suite's go.mod names a folder, and a version that does not exist
+        } >build/upstream/gateway-module/go.mod
+        cp build/upstream/kubernetes/go.sum build/upstream/gateway-module/
+        case "$1" in
+        echo-basic) (cd build/upstream/gateway-module && go build -ldflags "-s -w" -o "$target" $api/conformance/echo-basic) ;;
+        *) (cd build/upstream/gateway-module && go test -c -vet=off -ldflags "-s -w" -o "$target" $api/conformance) ;;
+        esac
         ;;
     informer | operator)
         (cd tests/upstream/clients/go && GOFLAGS=-mod=readonly go build -ldflags "-s -w" -o "$target" "./$1")
