@@ -3,8 +3,9 @@ export PATH := $(CURDIR)/build/bin:$(CURDIR)/.venv/bin:$(CURDIR)/build/go/bin:$(
 # With it Python keeps no compiled modules: every program that a test starts would compile all of them again.
 unexport PYTHONDONTWRITEBYTECODE
 .DEFAULT_GOAL := help
-.PHONY: help setup demo unit test test-vm lint landing bench bench-peers differential conformance conformance-more conformance-storage upstream runtimes clouds libvirt faults upgrades security facts clean
+.PHONY: help setup demo unit test test-vm lint landing bench bench-peers differential conformance conformance-more conformance-storage conformance-gateway upstream runtimes clouds libvirt faults upgrades security facts clean
 CONFORMANCE := e2e.test agnhost nonewprivs ginkgo etcd sample-apiserver coredns regression-issue-74839
+GATEWAY := gateway-conformance.test echo-basic coredns
 CLIENTS := helm informer operator mock-csi metrics-server
 CHARTS := sealed-secrets kubeseal local-path-provisioner
 MORE_CHARTS := metrics-server-chart metallb-controller metallb-speaker cloudnative-pg
@@ -79,6 +80,11 @@ conformance-storage: setup  ## upstream's specs for CSI drivers, with the image 
 	@scripts/upstream.sh $(CONFORMANCE)
 	@python -m tests.conformance --storage $(if $(FOCUS),--focus '$(FOCUS)')
 
+conformance-gateway: setup  ## the Gateway API's conformance tests of all claimed features, or FOCUS='regular expression'
+	@scripts/setup.sh tests
+	@scripts/upstream.sh $(GATEWAY)
+	@python -m tests.conformance_gateway $(if $(FOCUS),--focus '$(FOCUS)')
+
 upstream: setup  ## upstream's control plane, and clients nobody here wrote, on labs; what they log beside upstream's own API server
 	@scripts/setup.sh tests
 	@scripts/upstream.sh $(CLIENTS) $(CHARTS) $(MORE_CHARTS) $(SIDECARS) $(CONTROL_PLANE) kube-apiserver etcd coredns
@@ -119,9 +125,10 @@ landing: setup  ## what a landing runs beside `make test`: quick conformance spe
 	@timeout --foreground --kill-after=60 900 python -m tests.conformance --landing --minutes 8
 	@timeout --foreground --kill-after=60 660 pytest -q -rs -m "not oracle and not sidecars and not charts and not clouds" tests/upstream tests/contracts/store/test_etcd_watch.py
 
-facts:  ## make the facts about Kubernetes' kinds again from upstream's Go modules
+facts:  ## make the facts about the kinds of Kubernetes and the Gateway API again from upstream's Go modules
 	@scripts/setup.sh tests
 	@python -m moorings_core.scheme.generate
+	@python -m moorings_gateway.crds.generate
 
 clean:  ## remove what set-up and tests made in this folder
 	@rm -rf build .venv .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache
