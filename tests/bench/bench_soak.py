@@ -1,6 +1,6 @@
 """Memory of server and agents while 50,000 real pods come and go: at the end, beside that after the first tenth.
 
-`python -m tests.bench.bench_soak PODS` takes another number.
+`python -m tests.bench.bench_soak PODS` takes another number. With `--quick` a server alone is measured, and a stand-in is its node.
 """
 
 from __future__ import annotations
@@ -12,15 +12,19 @@ import tempfile
 import time
 from pathlib import Path
 
+import uvloop
+
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import PODS
 from moorings_core.ports.client import Delete
 from moorings_labs import node_processes, pytest_plugin
 from moorings_labs.cluster import Cluster
 from moorings_labs.lab import find_lab
+from tests.e2e.access.server_process import Server
 from tests.e2e.lab.pods_support import container, pod
 
 from .report import figure
+from .stand_in_node import NAME, StandInNode
 
 CLUSTER = "lab: {profile: default, nodes: [{name: server, roles: [server]}, {name: node-1, cpu: 2, memory: 4Gi}]}"
 AT_ONCE, PROGRAMS = 12, {"server": "server", "agent": "node-1"}
@@ -28,26 +32,57 @@ AT_ONCE, PROGRAMS = 12, {"server": "server", "agent": "node-1"}
 
 def main() -> None:
     """Measure and print."""
-    total, name = int(sys.argv[1]) if sys.argv[1:] else 50_000, f"soak{os.getpid()}"
+    numbers = [int(word) for word in sys.argv[1:] if word != "--quick"]
+    total = numbers[0] if numbers else 50_000
+    (_without_containers if "--quick" in sys.argv else _in_a_lab)(total)
+
+
+def _in_a_lab(total: int) -> None:
+    name = f"soak{os.getpid()}"
     with tempfile.NamedTemporaryFile("w", suffix=".yaml") as file:
         print(CLUSTER, file=file, flush=True)
         watchdog = pytest_plugin.make(name, Path(file.name))
     try:
-        tenths, begun = [], time.monotonic()
-        for tenth in range(10):
-            asyncio.run(_churn(Cluster(name), total // 10))
-            tenths.append({program: _resident(name, program) for program in PROGRAMS})
-            print(f"{(tenth + 1) * total // 10} pods, {time.monotonic() - begun:.0f} s, RSS in MB: {tenths[-1]}", flush=True)
+        pids = {program: node_processes.program_of(find_lab(name).layout, node, program) for program, node in PROGRAMS.items()}
+        asyncio.run(_measure(Cluster(name).kubeconfig, total, pids))
     finally:
         pytest_plugin.finish(name, watchdog)
-    for program in PROGRAMS:
+
+
+def _without_containers(total: int) -> None:
+    with tempfile.TemporaryDirectory() as directory:
+        server = Server(Path(directory))
+        try:
+            server.start(run=["api", "controllers", "scheduler"])
+            server.wait_for("pods are admitted", lambda: server.kubectl("get", "serviceaccount", "default", check=False).returncode == 0)
+            uvloop.run(_with_stand_in(server, total))
+        finally:
+            server.stop()
+
+
+async def _with_stand_in(server: Server, total: int) -> None:
+    client = HttpClient.from_kubeconfig(server.with_certificate(f"system:node:{NAME}", "system:nodes"), user_agent="kubelet")
+    async with asyncio.TaskGroup() as tasks:
+        node = tasks.create_task(StandInNode(client).run())
+        await _measure(server.data / "pki/admin.kubeconfig", total, {"server": server.pid})
+        node.cancel()
+    await client.close()
+
+
+async def _measure(kubeconfig: Path, total: int, pids: dict[str, int]) -> None:
+    tenths, begun = [], time.monotonic()
+    for tenth in range(10):
+        await _churn(kubeconfig, total // 10)
+        tenths.append({program: _resident(pid) for program, pid in pids.items()})
+        print(f"{(tenth + 1) * total // 10} pods, {time.monotonic() - begun:.0f} s, RSS in MB: {tenths[-1]}", flush=True)
+    for program in pids:
         figure(f"{program} after {total} pods, above the first tenth", 100 * (tenths[-1][program] / tenths[0][program] - 1), "%", "<= 5")
 
 
-async def _churn(lab: Cluster, count: int) -> None:
+async def _churn(kubeconfig: Path, count: int) -> None:
     """Each pod is deleted once it runs, and another one is created once it is gone."""
     client, wanted = (
-        HttpClient.from_kubeconfig(lab.kubeconfig),
+        HttpClient.from_kubeconfig(kubeconfig),
         pod("", container(script="trap exit TERM; sleep 600 & wait"), terminationGracePeriodSeconds=1),
     )
     wanted["metadata"] = {"generateName": "soak-", "namespace": "default"}
@@ -70,8 +105,7 @@ async def _churn(lab: Cluster, count: int) -> None:
     await client.close()
 
 
-def _resident(name: str, program: str) -> float:
-    pid = node_processes.program_of(find_lab(name).layout, PROGRAMS[program], program)
+def _resident(pid: int) -> float:
     return round(int(Path(f"/proc/{pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE") / 1e6, 1)
 
 
