@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 
@@ -10,12 +11,15 @@ from moorings_core.ports.errors import BadRequest, ServiceUnavailable
 from moorings_core.ports.objects import Key, Object, Resource, key_of
 from moorings_core.ports.store import Compacted, Store, StoreUnavailable
 from moorings_core.scheme import selectors
+from moorings_core.scheme.conversion import storage_group_resource
 
 from . import continue_token, status_errors
 from .time_slice import TimeSlice
-from .watch_cache import Stored, WatchCache, store_key, stored
+from .watch_cache import EVENTS, Stored, WatchCache, store_key, stored
 
 NEWEST_WAIT = 3.0
+UNESCAPED = re.compile(r"[\w.:-]+", re.ASCII)
+"""Text that stands in JSON as it is"""
 LONG_SELECTOR = 4096
 """Characters of a selector that are parsed on the event loop: that takes some 5 ms"""
 
@@ -65,6 +69,15 @@ class Selection:
         """The only name, and the only node, that can match; None if the selector does not fix them"""
         self._tests = [(selectors.field_reader(resource, name), value, equal) for name, value, equal in self._fields.terms]
         self.all = not self._labels and not self._fields
+        is_event = storage_group_resource(resource.group, resource.plural) == EVENTS
+        self._texts = [value.encode() for _, value, equal in self._fields.terms if is_event and equal and UNESCAPED.fullmatch(value)]
+        """What the JSON of a selected Event contains: they are packed, and `kubectl describe` looks for a few among all"""
+
+    def matches_stored(self, one: Stored) -> bool:
+        """Whether a stored object is selected; it is decoded only if that takes it."""
+        if self._texts and not all(text in one.value for text in self._texts):
+            return False
+        return self.all or self.matches(one.object)
 
     def matches(self, obj: Object) -> bool:
         """Whether an object is selected."""
@@ -152,7 +165,7 @@ async def _selected(items: Sequence[Stored], selection: Selection) -> Sequence[S
         return items
     time_slice, found = TimeSlice(), []
     for one in items:
-        if selection.matches(one.object):
+        if selection.matches_stored(one):
             found.append(one)
         await time_slice.maybe_yield()
     return found

@@ -1,11 +1,13 @@
 """Watch cache: the newest state of every object in memory, and the recent changes of every collection, fed by the store's watch.
 
 Reads are served from here. A change is encoded once per output format, however many watchers there are. Objects are shared and immutable.
+What is seldom read, older changes and Events, is packed: kept as JSON alone, which takes a fifth of the memory.
 """
 
 from __future__ import annotations
 
 import asyncio
+import itertools
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
@@ -29,6 +31,11 @@ log = get_logger(__name__)
 Pieces = tuple[bytes | memoryview, ...]
 HISTORY = 10_000
 """How many changes of a collection a watch can go back to at most; older than the store's history they go earlier (`forget`)"""
+HISTORY_BYTES, MIN_HISTORY = 32 << 20, 100
+"""The JSON of replaced objects that the history of a collection may hold, and the changes that it keeps whatever their size"""
+UNPACKED = 256
+"""The newest changes of a collection, which watchers may still be reading"""
+EVENTS = ("", "events")
 MAX_SHARED_FIELDS = 20_000
 FIRST_RETRY_SECONDS, MAX_RETRY_SECONDS = 0.1, 5.0
 """Seconds between attempts to follow the store"""
@@ -38,13 +45,28 @@ _KIND = ("apiVersion", "kind")
 _OUTER = frozenset(("metadata", *_KIND))
 
 
-@dataclass(slots=True)
 class Stored:
     """An object as stored; `body` is its JSON: what the store keeps, with the version put in."""
 
-    object: Object
-    revision: int
-    value: bytes
+    __slots__ = ("_object", "revision", "value")
+
+    def __init__(self, obj: Object, revision: int, value: bytes) -> None:
+        self._object: Object | None = obj
+        self.revision, self.value = revision, value
+
+    @property
+    def object(self) -> Object:
+        """The object; a packed one is decoded each time."""
+        obj = self._object
+        if obj is None:
+            obj = orjson.loads(self.value)
+            obj["metadata"]["resourceVersion"] = str(self.revision)
+        return obj
+
+    def pack(self) -> None:
+        """Keep only the JSON, unless it is too large to be decoded on the event loop."""
+        if 0 < len(self.value) <= LARGE_BYTES:
+            self._object = None
 
     @property
     def body(self) -> bytes:
@@ -72,8 +94,8 @@ class Change:
     old: Stored | None
     new: Stored | None
     last: Object | None = None
-    encoded: dict[str, bytes] = field(default_factory=dict)
-    """Encoded events by output format, filled in by watchers"""
+    encoded: dict[str, bytes] | None = field(default_factory=dict)
+    """Encoded events by output format, filled in by watchers; None once the change is packed"""
     selected_events: dict[tuple[str, str, str], Any] = field(default_factory=dict)
     """The event that the change is for each selection: filled in by watchers as they are notified"""
     _nodes: tuple[Any, ...] | None = None
@@ -85,16 +107,29 @@ class Change:
             self._nodes = tuple((s.object.get("spec") or {}).get("nodeName", "") for s in (self.old, self.new) if s is not None)
         return self._nodes
 
+    @property
+    def size(self) -> int:
+        """The bytes of JSON that are kept for this change alone."""
+        return 0 if self.old is None else len(self.old.value)
+
+    def pack(self) -> None:
+        """Drop what can be computed again. The new state is still in use, or is packed with the change that replaces it."""
+        self.last = self.encoded = None
+        if self.old is not None:
+            self.old.pack()
+
 
 Listener = Callable[[Change], None]
 
 
 class Collection:
-    """The objects of one resource (group and plural)."""
+    """The objects of one resource (group and plural). packed: so are its objects, soon after they were written."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, packed: bool = False) -> None:
+        self.packed = packed
         self.items: Any = SortedDict()
-        self.history: deque[Change] = deque(maxlen=HISTORY)
+        self.history: deque[Change] = deque()
+        self._history_bytes = 0
         self.listeners: dict[Listener, None] = {}
         self.forgotten = 0
         """The revision up to which changes are no longer in `history`"""
@@ -116,14 +151,33 @@ class Collection:
 
     def since(self, revision: int) -> Sequence[Change]:
         """Return the changes after a revision, oldest first."""
-        return [c for c in self.history if c.revision > revision]
+        return list(itertools.takewhile(lambda change: change.revision > revision, reversed(self.history)))[::-1]
 
     async def forget(self, revision: int) -> None:
         """Drop the changes up to a revision: each holds an object before and after it, and its events."""
         time_slice = TimeSlice()
         while self.history and self.history[0].revision <= revision:
-            self.forgotten = self.history.popleft().revision
+            self._forget_oldest()
             await time_slice.maybe_yield()
+
+    def _forget_oldest(self) -> None:
+        change = self.history.popleft()
+        self.forgotten = max(self.forgotten, change.revision)
+        self._history_bytes -= change.size
+        self._pack(change)
+
+    def _remember(self, change: Change) -> None:
+        self.history.append(change)
+        self._history_bytes += change.size
+        if len(self.history) > UNPACKED:
+            self._pack(self.history[-UNPACKED - 1])
+        while len(self.history) > HISTORY or (self._history_bytes > HISTORY_BYTES and len(self.history) > MIN_HISTORY):
+            self._forget_oldest()
+
+    def _pack(self, change: Change) -> None:
+        change.pack()
+        if self.packed and change.new is not None:
+            change.new.pack()
 
     def apply(self, change: Change) -> None:
         """Apply a change and notify the listeners; if one raises, the others are still notified."""
@@ -131,9 +185,7 @@ class Collection:
             self.items.pop(change.key, None)
         else:
             self.items[change.key] = change.new
-        if len(self.history) == HISTORY:
-            self.forgotten = self.history[0].revision
-        self.history.append(change)
+        self._remember(change)
         for listener in list(self.listeners):
             try:
                 listener(change)
@@ -161,7 +213,7 @@ class WatchCache:
     def _collection(self, group: str, plural: str) -> Collection:
         found = self._collections.get((group, plural))
         if found is None:
-            found = self._collections[group, plural] = Collection()
+            found = self._collections[group, plural] = Collection(packed=(group, plural) == EVENTS)
             found.forgotten = self._started
         return found
 
@@ -183,7 +235,10 @@ class WatchCache:
         self.revision = self._started = page.revision
         for record in page.records:
             group, plural, key = parse_key(record.key)
-            self._collection(group, plural).items[key] = stored(record.value, record.revision)
+            collection = self._collection(group, plural)
+            collection.items[key] = loaded = stored(record.value, record.revision)
+            if collection.packed:
+                loaded.pack()
 
     async def follow(self) -> None:
         """Watch the store until it closes. After a failure it retries, and `problem` says why until that succeeds."""

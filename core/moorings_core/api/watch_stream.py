@@ -64,6 +64,8 @@ class WatchStream:
                 return
             except ApiError as error:
                 yield b'{"type":"ERROR","object":%b}\n' % orjson.dumps(error.status())
+            finally:
+                self.watcher.push = None  # it refers to this object and to the connection, and a server makes no full collection
 
     def _pushed(self, write: Write, form: str, sent: Sent) -> Callable[[Event], bool]:
         def push(event: Event) -> bool:
@@ -82,8 +84,9 @@ class WatchStream:
         if change is None:
             return codec.encode_event(self.resource, event.type, event.object, None, self.how, first=first)
         name = f"{event.type}/{form}/{first}"
-        line = change.encoded.get(name)
+        encoded = {} if change.encoded is None else change.encoded
+        line = encoded.get(name)
         if line is None:
             body = change.new.body if change.new is not None and event.type != "DELETED" and kept else None
-            line = change.encoded[name] = codec.encode_event(self.resource, event.type, event.object, body, self.how, first=first)
+            line = encoded[name] = codec.encode_event(self.resource, event.type, event.object, body, self.how, first=first)
         return line

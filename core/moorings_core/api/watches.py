@@ -7,14 +7,16 @@ backlog passes a bound: the client lists again.
 from __future__ import annotations
 
 import asyncio
+import itertools
 from collections import deque
-from collections.abc import AsyncGenerator, Callable
+from collections.abc import AsyncGenerator, Callable, Iterable
 from typing import NamedTuple
 
 from moorings_core.ports.objects import Object, Resource
 
 from . import status_errors
 from .reads import Reader, Selection, number
+from .time_slice import TimeSlice
 from .watch_cache import Change, Stored, WatchCache
 
 MAX_BACKLOG = 20_000
@@ -66,8 +68,11 @@ class Watcher:
         self._collection = self._cache.collection(self._resource.group, self._resource.plural)  # an unused one may have been dropped
         self._collection.listeners[self._offer] = None
         try:
+            time_slice = TimeSlice()
             for event in self._initial(version):
-                yield event
+                if event is not None:
+                    yield event
+                await time_slice.maybe_yield()
             last = self._cache.revision
             while not self._overflown:
                 while self._backlog:
@@ -91,18 +96,17 @@ class Watcher:
         body = {"kind": self._resource.kind, "apiVersion": self._resource.api_version, "metadata": metadata}
         return Event("BOOKMARK", body, None)
 
-    def _initial(self, version: str) -> list[Event]:
+    def _initial(self, version: str) -> Iterable[Event | None]:
+        """Return the events up to now, None for what does not match; each is computed, and so decoded, only when it is taken."""
         options = self._options
         if options.initial_events or version in ("", "0"):
-            items = [s for s in self._collection.select(options.namespace) if self._selection.matches(s.object)]
-            events = [Event("ADDED", s.object, None) for s in items]
-            if options.initial_events and options.bookmarks:
-                events.append(self.bookmark(self._cache.revision, initial_end=True))
-            return events
+            items = list(self._collection.select(options.namespace))
+            end = [self.bookmark(self._cache.revision, initial_end=True)] if options.initial_events and options.bookmarks else []
+            return itertools.chain((Event("ADDED", s.object, None) if self._matches(s) else None for s in items), end)
         since = number(version)
         if since < self._collection.forgotten:
             raise status_errors.expired(since, self._collection.forgotten)
-        return [e for c in self._collection.since(since) if (e := self._event(c)) is not None]
+        return map(self._event, self._collection.since(since))
 
     def _offer(self, change: Change) -> None:
         if not self._concerns(change) or (self._idle and self.push is not None and self._pushed(change, self.push)):
@@ -157,8 +161,8 @@ class Watcher:
             return None
         if change.last is not None:
             return Event("DELETED", change.last, change)
-        metadata = {**change.old.object["metadata"], "resourceVersion": str(change.revision)}
-        return Event("DELETED", {**change.old.object, "metadata": metadata}, change)
+        old = change.old.object
+        return Event("DELETED", {**old, "metadata": {**old["metadata"], "resourceVersion": str(change.revision)}}, change)
 
     def _matches(self, stored: Stored | None) -> bool:
-        return stored is not None and self._selection.matches(stored.object)
+        return stored is not None and self._selection.matches_stored(stored)

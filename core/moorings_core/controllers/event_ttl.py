@@ -35,12 +35,12 @@ class EventTtl:
 
     async def run(self) -> None:
         """Delete until cancelled."""
-        events = Informer(self._client, EVENTS)
+        events = Informer(self._client, EVENTS, transform=_trimmed, packed=True)
         async with asyncio.TaskGroup() as tasks:
             tasks.create_task(events.run())
             await events.synced(timeout=TTL_SECONDS)
             now = self._clock()
-            found = ((key, (min(_last_written(event), now), _version(event))) for key, event in events.items.items())
+            found = ((key, (min(event["written"], now), _version(event))) for key, event in events.items.items())
             self._written = OrderedDict(sorted(found, key=lambda item: item[1]))
             events.on_change(self._changed, known=False)
             while True:
@@ -65,6 +65,12 @@ class EventTtl:
                 self._written.setdefault(key, (self._clock(), version))
                 due[key] = ""
         return sum(map(bool, due.values()))
+
+
+def _trimmed(event: Object) -> Object:
+    """Return the little that is read here: with whole Events, those that the API server has packed would stay decoded."""
+    metadata = {name: event["metadata"][name] for name in ("namespace", "name", "resourceVersion")}
+    return {"metadata": metadata, "written": _last_written(event)}
 
 
 def _version(event: Object) -> str:
