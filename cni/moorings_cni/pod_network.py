@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 from typing import Protocol
+from weakref import WeakValueDictionary
 
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.namespaces import is_netns
@@ -40,7 +41,7 @@ class PodNetwork:
         self.on_reserve: Callable[[], None] = lambda: None
         """Called after each allocation of an address, successful or not."""
         self.mtu = 0
-        self._locks: dict[str, asyncio.Lock] = {}
+        self._locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
         self._wiring: set[AttachmentKey] = set()
 
     @property
@@ -125,8 +126,6 @@ class PodNetwork:
             log.warning("pod interfaces were changed by another program, repaired", count=len(done), first=done[0])
 
     def _lock(self, key: AttachmentKey) -> asyncio.Lock:
-        if len(self._locks) > 1000:
-            self._locks = {name: lock for name, lock in self._locks.items() if lock.locked()}
         return self._locks.setdefault(key.container_id, asyncio.Lock())
 
     def _reserve(self, pod: PodRequest) -> Attachment:

@@ -2,6 +2,7 @@
 
 Small form of client-go's correlator (tools/record/events_cache.go): the same event again counts up the one already written;
 more than ten different messages for one reason in ten minutes are combined; events of one object are rate-limited.
+Objects and messages are remembered by their hashes of 64 bits, in less than half the memory.
 """
 
 from __future__ import annotations
@@ -11,7 +12,7 @@ import math
 import time
 from collections import OrderedDict, deque
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Literal, TypeVar
 
@@ -44,7 +45,7 @@ class _Similar:
     """The different messages of one reason, until `end`."""
 
     end: float
-    messages: set[str] = field(default_factory=set)
+    messages: tuple[int, ...] = ()
 
 
 @dataclass(slots=True)
@@ -72,10 +73,10 @@ class EventRecorder:
         self._queue: deque[_Entry] = deque()
         self._work, self._idle = asyncio.Event(), asyncio.Event()
         self._idle.set()
-        self._known: OrderedDict[tuple[str, ...], _Series] = OrderedDict()
-        self._similar: OrderedDict[tuple[str, ...], _Similar] = OrderedDict()
-        self._buckets: OrderedDict[tuple[str, ...], _Bucket] = OrderedDict()
-        self._noted: OrderedDict[tuple[str, ...], float] = OrderedDict()
+        self._known: OrderedDict[int, _Series] = OrderedDict()
+        self._similar: OrderedDict[int, _Similar] = OrderedDict()
+        self._buckets: OrderedDict[int, _Bucket] = OrderedDict()
+        self._noted: OrderedDict[int, float] = OrderedDict()
         self.dropped = 0
 
     def event(self, obj: Object, type: EventType, reason: str, message: str, *, field_path: str = "", every: float = 0) -> None:
@@ -84,7 +85,7 @@ class EventRecorder:
         field_path: the part of the object that it is about, as `spec.containers{main}`. every: the same event is left out for so many
         seconds: an object may have only so many, and what is tried again each second would use them up.
         """
-        if every and not self._is_due((str(obj["metadata"].get("uid")), field_path, reason, message), every):
+        if every and not self._is_due(hash((str(obj["metadata"].get("uid")), field_path, reason, message)), every):
             return
         if len(self._queue) >= MAX_QUEUE:
             self._queue.popleft()
@@ -94,7 +95,7 @@ class EventRecorder:
         self._idle.clear()
         self._work.set()
 
-    def _is_due(self, key: tuple[str, ...], every: float) -> bool:
+    def _is_due(self, key: int, every: float) -> bool:
         now = self._clock()
         if now - self._noted.get(key, -math.inf) < every:
             return False
@@ -119,12 +120,12 @@ class EventRecorder:
 
     async def _write(self, entry: _Entry) -> None:
         who = tuple(str(entry.about.get(name, "")) for name in ("kind", "namespace", "name", "uid"))
-        if not self._allowed(who):
+        if not self._allowed(hash(who)):
             self.dropped += 1
             return
         who = (*who, entry.about.get("fieldPath", ""))
         message = self._told(who, entry)
-        key = (*who, entry.type, entry.reason, message)
+        key = hash((*who, entry.type, entry.reason, message))
         try:
             series = self._known.get(key)
             if series is None or not await self._count(entry, series):
@@ -138,7 +139,7 @@ class EventRecorder:
         except Exception:  # text that can't be encoded, for one: the events after it are written
             log.exception("writing an event failed", object=entry.about.get("name"), reason=entry.reason)
 
-    def _allowed(self, who: tuple[str, ...]) -> bool:
+    def _allowed(self, who: int) -> bool:
         now = self._clock()
         bucket = self._buckets.setdefault(who, _Bucket(BURST, now))
         bucket.tokens, bucket.at = min(BURST, bucket.tokens + (now - bucket.at) / REFILL_SECONDS), now
@@ -150,15 +151,15 @@ class EventRecorder:
         return True
 
     def _told(self, who: tuple[str, ...], entry: _Entry) -> str:
-        key, now = (*who, entry.type, entry.reason), self._clock()
+        key, now = hash((*who, entry.type, entry.reason)), self._clock()
         similar = self._similar.get(key)
         if similar is None or now > similar.end:
             similar = self._similar[key] = _Similar(now + SIMILAR_SECONDS)
             _forget(self._similar)
-        if len(similar.messages) < MAX_SIMILAR or entry.message in similar.messages:
-            similar.messages.add(entry.message)
-            return entry.message
-        return "(combined from similar events)"
+        message = hash(entry.message)
+        if message not in similar.messages and len(similar.messages) < MAX_SIMILAR:
+            similar.messages += (message,)
+        return entry.message if message in similar.messages else "(combined from similar events)"
 
     async def _count(self, entry: _Entry, series: _Series) -> bool:
         series.count += 1
@@ -208,6 +209,6 @@ def _stamp(when: datetime) -> str:
     return when.strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
-def _forget(known: OrderedDict[tuple[str, ...], T]) -> None:
+def _forget(known: OrderedDict[int, T]) -> None:
     if len(known) > REMEMBERED:
         known.popitem(last=False)

@@ -294,3 +294,9 @@ def test_volumes_are_listed_while_those_of_other_pods_are_taken_down(tmp_path):
     finally:
         listed.set()
         other.join()
+
+
+async def test_no_lock_is_kept_for_a_volume_that_is_not_being_worked_on(tmp_path):
+    mounter = volumes(Plugged(), tmp_path)
+    await mounter.setup(POD, persistent(), read_only=False)
+    assert not mounter._locks

@@ -22,6 +22,8 @@ MAIN, BOOT, STATIC = 254, 3, 4
 ARP_IGNORE, ROUTE_LOCALNET = 19, 26
 """Settings of net/ipv4/conf/LINK by number. Source: linux/ip.h, IPV4_DEVCONF_*"""
 REMEMBERED = 4096
+REMEMBERED_LINKS = 512
+"""More than a node has pods. Each pod that is gone leaves messages of 1.5 KB, which never come again"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,7 +106,7 @@ class Forwarding:
     destination: Ip
 
 
-@lru_cache(REMEMBERED)
+@lru_cache(REMEMBERED_LINKS)
 def link(body: bytes) -> Link:
     """Parse RTM_NEWLINK."""
     _, _, index, flags, _ = wire.IFINFO.unpack_from(body)

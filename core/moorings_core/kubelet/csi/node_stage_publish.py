@@ -19,6 +19,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import asdict, fields, replace
 from pathlib import Path
 from typing import Any
+from weakref import WeakValueDictionary
 
 from moorings_core import atomic_files
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES
@@ -59,7 +60,7 @@ class CsiMounter:
     def __init__(self, client: Client, plugins: PluginWatcher, csi_drivers: CsiDriverLister, root: Path, node: str) -> None:
         self._client, self._plugins, self._csi_drivers, self._root = client, plugins, csi_drivers, root
         self._attachments, self._tokens = NodeAttachments(client, node), TokenManager(client)
-        self._locks: dict[str, asyncio.Lock] = {}
+        self._locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
         self._unreadable: set[Path] = set()
         self._left = asyncio.Event()
         self.on_mounted: list[Callable[[Key], None]] = []
