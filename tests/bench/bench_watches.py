@@ -1,11 +1,13 @@
 """The watches of 500 agents on one server, by HTTP/1.1 and by a prototype of HTTP/2: memory, descriptors, time until all watch again.
 
 The cluster has a Node and an EndpointSlice of DNS for each agent, which all of them list. The agents are one Go program beside it.
+`python -m tests.bench.bench_watches HTTP/1.1` measures one protocol.
 """
 
 from __future__ import annotations
 
 import asyncio
+import os
 import select
 import signal
 import subprocess
@@ -25,12 +27,14 @@ from tests.e2e.access.server_process import Server
 from .report import figure
 
 AGENTS, SECONDS = 500, 180
+SERVERS = {"HTTP/1.1": "moorings_core.cli", "HTTP/2": "tests.bench.http2_server"}
 WATCHES = [
     "/api/v1/namespaces/kube-system/configmaps?fieldSelector=metadata.name%3Dmoorings",
     "/api/v1/nodes?fieldSelector=metadata.name%3DNODE",
     "/api/v1/pods?fieldSelector=spec.nodeName%3DNODE",
-    *(f"/api/v1/{plural}?" for plural in ("namespaces", "nodes", "persistentvolumeclaims", "persistentvolumes", *["services"] * 3)),
-    *["/apis/discovery.k8s.io/v1/endpointslices?"] * 2,
+    *(f"/api/v1/{plural}?" for plural in ("namespaces", "nodes", "persistentvolumeclaims", "persistentvolumes", *["services"] * 2)),
+    "/api/v1/services?PROBE",
+    *(f"/apis/discovery.k8s.io/v1/endpointslices?{probe}" for probe in ("", "PROBE")),
     *(f"/apis/networking.k8s.io/v1/{plural}?" for plural in ("networkpolicies", "servicecidrs")),
     *(f"/apis/storage.k8s.io/v1/{plural}?" for plural in ("csidrivers", "csinodes", "storageclasses")),
 ]
@@ -47,8 +51,8 @@ def main() -> None:
             server.start()
             asyncio.run(_populate(server))
             server.stop()
-            for protocol, module in (("HTTP/1.1", "moorings_core.cli"), ("HTTP/2", "tests.bench.http2_server")):
-                server.command = [sys.executable, "-m", module]
+            for protocol in sys.argv[1:] or SERVERS:
+                server.command = [sys.executable, "-m", SERVERS[protocol]]
                 _measure(server, [str(agents), server.url, str(server.data / "pki"), str(AGENTS), protocol, *WATCHES], protocol)
         finally:
             server.stop(signal.SIGKILL)
@@ -70,11 +74,13 @@ def _measure(server: Server, command: list[str], protocol: str) -> None:
         try:
             _all_watch(agents, protocol)
             server.stop(signal.SIGKILL)
-            begun = time.monotonic()
+            begun, used = time.monotonic(), _cpu_seconds(agents.pid)
             server.launch_again()
             _all_watch(agents, protocol)
             what, process = f"{AGENTS} agents, {AGENTS * len(WATCHES)} watches, {protocol}", Path(f"/proc/{server.pid}")
             figure(f"{what}: all watch again after a kill", time.monotonic() - begun, "s", "<= 10")
+            figure(f"{what}: CPU until then, server", _cpu_seconds(server.pid), "s")
+            figure(f"{what}: CPU until then, agents", _cpu_seconds(agents.pid) - used, "s")
             status = dict(line.split(":") for line in (process / "status").read_text().splitlines())
             for name, field in (("server, RSS", "VmRSS"), ("server, peak RSS", "VmHWM")):
                 figure(f"{what}: {name}", int(status[field].split()[0]) / 1000, "MB", "<= 1500")
@@ -82,6 +88,12 @@ def _measure(server: Server, command: list[str], protocol: str) -> None:
         finally:
             agents.kill()
             server.stop(signal.SIGKILL)
+
+
+def _cpu_seconds(pid: int) -> float:
+    """Source: proc_pid_stat(5), utime and stime."""
+    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
 def _all_watch(agents: subprocess.Popen[str], protocol: str) -> None:

@@ -20,7 +20,7 @@ from moorings_core.limits import LARGE_BYTES
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import ServiceUnavailable
 from moorings_core.ports.objects import Key, Object, Resource
-from moorings_core.ports.store import Compacted, PutRecord, Store, StoreEvent, StoreUnavailable
+from moorings_core.ports.store import Compacted, PutRecord, Store, StoreEvent, StoreUnavailable, recent_deletions
 from moorings_core.scheme.conversion import storage_group_resource
 
 from . import json_body, json_encoding
@@ -230,13 +230,24 @@ class WatchCache:
                 self._started = max(self._started, collection.forgotten)  # if it comes again, its history does not
 
     async def load(self) -> None:
-        """Load everything that is stored."""
-        page = await self._store.list("")
-        self.revision = self._started = page.revision
+        """Load everything that is stored.
+
+        There is no history yet, but a watch that has missed nothing needs none: where the store knows its recent deletions, a
+        collection can be watched from its last change on, and clients that lost the server need not list again.
+        """
+        page, deleted = await self._store.list(""), await recent_deletions(self._store)
+        self.revision = page.revision
+        self._started = page.revision if deleted is None else deleted.since
+        for collection in self._collections.values():
+            collection.forgotten = self._started
+        for place, revision in deleted.revisions.items() if deleted is not None else ():
+            collection = self._collection(*parse_key(place)[:2])
+            collection.forgotten = max(collection.forgotten, revision)
         for record in page.records:
             group, plural, key = parse_key(record.key)
             collection = self._collection(group, plural)
             collection.items[key] = loaded = stored(record.value, record.revision)
+            collection.forgotten = max(collection.forgotten, record.revision)
             if collection.packed:
                 loaded.pack()
 

@@ -82,8 +82,8 @@ class Watcher:
                     if found is not None:
                         yield found
                 self._ready.clear()
-                if not self._backlog and not self._overflown and not await self._changed():
-                    last = max(last, self._cache.revision)
+                if not self._backlog and not self._overflown and not await self._changed() and not self._backlog:
+                    last = max(last, self._cache.revision)  # clients resume from here, so no change may be waiting
                     yield self.bookmark(last)
         finally:
             self._collection.listeners.pop(self._offer, None)

@@ -1,7 +1,10 @@
 """Informer: a local cache of one collection: list, then watch from there, until cancelled. Level-triggered and self-healing.
 
-After any break it lists again and reports the difference as changes, so a handler may miss intermediate states and never a
-final one. Handlers run on the event loop, in order, and must not block. An object that a handler, an index or a transform fails on
+When the server was unavailable, the watch resumes from its last version, as in client-go (tools/cache/reflector.go). After any other
+error, an expired version among them, it lists again and reports the difference as changes, so a handler may miss intermediate states
+and never a final one.
+
+Handlers run on the event loop, in order, and must not block. An object that a handler, an index or a transform fails on
 is logged and costs only itself: all others are followed as before.
 """
 
@@ -9,6 +12,7 @@ from __future__ import annotations
 
 import asyncio
 import marshal
+import math
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from types import MappingProxyType
@@ -16,7 +20,7 @@ from typing import Any
 
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import ApiError, Expired, Gone
+from moorings_core.ports.errors import ApiError, Expired, Gone, ServiceUnavailable
 from moorings_core.ports.objects import Key, Object, Resource, key_of
 
 Handler = Callable[[Object | None, Object | None], None]
@@ -52,6 +56,8 @@ def notify(handlers: Iterable[Handler], old: Object | None, new: Object | None, 
 
 
 RETRY_FIRST, RETRY_MOST = 0.1, 5.0
+STEADY_SECONDS = 1.0
+"""After a watch that has lasted so long the back-off starts over"""
 
 
 class _Decoded(Mapping[Key, Object]):
@@ -84,13 +90,17 @@ class Informer:
         transform: Transform | None = None,
         page: int = 0,
         packed: bool = False,
+        probe: bool = False,
     ) -> None:
         """page: objects that are listed at once; 0: all. With a transform a page is transformed before the next one comes.
 
         packed: keep objects as bytes, for callers that have many and read few: a small object takes a third of the memory so.
+        probe: list one object before a watch resumes, for callers that read `problem`: otherwise that lasts until the next event.
         """
         self.resource = resource
-        self._page = page
+        self._page, self._probe = page, probe
+        self._version = ""
+        """From where the watch resumes; "": a list has to come first"""
         self._transform = transform or (lambda obj: obj)
         self._client, self._namespace, self._labels, self._fields = client, namespace, labels, fields
         self._pack: Callable[[Object], Any] = _pack if packed else _as_it_is
@@ -149,16 +159,26 @@ class Informer:
             self._synced.clear()
 
     async def _run(self) -> None:
-        delay = RETRY_FIRST
+        delay, self._version, clock = RETRY_FIRST, "", asyncio.get_running_loop().time
         while True:
+            opened = math.inf
             try:
-                version = await self._relist()
-                self.problem = ""
-                delay = RETRY_FIRST
-                await self._follow(version)
+                if not self._version:
+                    self._version = await self._relist()
+                    self.problem, delay = "", RETRY_FIRST
+                elif self._probe:
+                    await self._client.list(self.resource, self._namespace, labels=self._labels, fields=self._fields, limit=1)
+                    self.problem = ""
+                opened = clock()
+                await self._follow()
             except (Expired, Gone):
+                self._version = ""
                 await asyncio.sleep(RETRY_FIRST)  # a server whose history is shorter than a list takes is not asked without a pause
             except (ApiError, OSError, TimeoutError) as error:
+                if not isinstance(error, ServiceUnavailable):
+                    self._version = ""
+                if clock() - opened > STEADY_SECONDS:
+                    delay = RETRY_FIRST
                 self.problem = str(error) or type(error).__name__
                 log.warning("informer failed, retrying", resource=self.resource.plural, error=str(error), retry=delay)
                 await asyncio.sleep(delay)
@@ -194,12 +214,13 @@ class Informer:
                 return fresh, page.version
             rest["continue_"] = page.continue_
 
-    async def _follow(self, version: str) -> None:
+    async def _follow(self) -> None:
         clock = asyncio.get_running_loop().time
         while True:
             opened = clock()
-            async for event in self._client.watch(self.resource, self._namespace, since=version, labels=self._labels, fields=self._fields):
-                version = _version(event.object)
+            events = self._client.watch(self.resource, self._namespace, since=self._version, labels=self._labels, fields=self._fields)
+            async for event in events:
+                self._version, self.problem = _version(event.object), ""
                 if event.type == "BOOKMARK":
                     continue
                 kept = None if event.type == "DELETED" else self._transformed(event.object)

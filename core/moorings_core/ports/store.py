@@ -7,7 +7,7 @@ Contract suite: moorings_testing.contracts.store.
 
 from __future__ import annotations
 
-from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
+from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import NamedTuple, Protocol
@@ -189,6 +189,19 @@ async def open_for_copy(open_store: Callable[[], Awaitable[Store]]) -> Store:
             raise
         await unfinished.discard()
         return await open_store()
+
+
+class RecentDeletions(NamedTuple):
+    """Every key that was deleted after the revision `since`, with the revision of its last deletion."""
+
+    since: int
+    revisions: Mapping[str, int]
+
+
+async def recent_deletions(store: Store) -> RecentDeletions | None:
+    """Return what a store has deleted lately, None if it can't say: that takes a method of this name. Raises StoreUnavailable."""
+    ask: Callable[[], Awaitable[RecentDeletions | None]] | None = getattr(store, "recent_deletions", None)
+    return None if ask is None else await ask()
 
 
 def write_problem(store: Store) -> str:

@@ -22,10 +22,12 @@ from moorings_core.ports.store import (
     Page,
     PreconditionFailed,
     PutRecord,
+    RecentDeletions,
     Record,
     Store,
     StoreError,
     StoreEvent,
+    recent_deletions,
     write_problem,
 )
 
@@ -73,6 +75,10 @@ class EncryptedStore:
     def problem(self) -> str:
         """Why the newest write was refused, "" when it was taken."""
         return write_problem(self.inner)
+
+    async def recent_deletions(self) -> RecentDeletions | None:
+        """Return what was deleted lately, None if that is not known. Raises StoreUnavailable."""
+        return await recent_deletions(self.inner)
 
     async def latest(self) -> int:
         """Return a revision that contains every write acknowledged before. Raises StoreUnavailable."""

@@ -26,6 +26,7 @@ from moorings_core.ports.store import (
     Page,
     PreconditionFailed,
     PutRecord,
+    RecentDeletions,
     Record,
     StoreContext,
     StoreError,
@@ -62,6 +63,9 @@ LIST_AT = (
     "WHERE l.value IS NOT NULL ORDER BY l.key"
 )
 EVENTS = "SELECT key, value, revision FROM log WHERE revision > ? AND key >= ? AND key < ? ORDER BY revision"
+DELETIONS = "SELECT key, revision FROM log WHERE revision > ? AND value IS NULL ORDER BY revision"
+RECENT_REVISIONS = 20_000
+"""How far back deletions are looked for: more than a large cluster writes between two bookmarks of a watch"""
 DAMAGED = (sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB)
 """What SQLite answers when the file itself is bad; for a full disk or a lock it has other codes. Source: sqlite.org/rescode.html"""
 
@@ -182,6 +186,10 @@ class SqliteStore:
                 if new := batch if batch is missed or batch[0].revision > newest else [e for e in batch if e.revision > newest]:
                     yield new
 
+    async def recent_deletions(self) -> RecentDeletions:
+        """Return what was deleted lately. Raises StoreUnavailable."""
+        return await asyncio.to_thread(self._recent_deletions)
+
     async def compact(self, revision: int) -> None:
         """Forget the history up to revision; it takes turns with the writes. Raises StoreUnavailable."""
         await asyncio.to_thread(self._compact, min(revision, self._committed))
@@ -271,6 +279,11 @@ class SqliteStore:
     def _events(self, prefix: str, after: int) -> builtins.list[StoreEvent]:
         with self._connected("reading") as connection:
             return [StoreEvent(*row) for row in connection.execute(EVENTS, (after, prefix, _end(prefix)))]
+
+    def _recent_deletions(self) -> RecentDeletions:
+        with self._connected("reading") as connection:
+            found = dict(connection.execute(DELETIONS, (since := self._committed - RECENT_REVISIONS,)))
+        return RecentDeletions(max(since, self._oldest), found)
 
     def _compact(self, revision: int) -> None:
         with self._connected("forgetting history") as connection:

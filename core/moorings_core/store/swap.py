@@ -14,7 +14,19 @@ from contextlib import aclosing, asynccontextmanager
 from typing import TypeVar
 
 from moorings_core.log import get_logger
-from moorings_core.ports.store import Batches, Operation, Page, Record, Store, StoreError, StoreEvent, StoreUnavailable, write_problem
+from moorings_core.ports.store import (
+    Batches,
+    Operation,
+    Page,
+    RecentDeletions,
+    Record,
+    Store,
+    StoreError,
+    StoreEvent,
+    StoreUnavailable,
+    recent_deletions,
+    write_problem,
+)
 
 log = get_logger(__name__)
 Answer = TypeVar("Answer")
@@ -73,6 +85,10 @@ class SwappableStore:
     def problem(self) -> str:
         """Why the newest write was refused, "" when it was taken."""
         return write_problem(self._current)
+
+    async def recent_deletions(self) -> RecentDeletions | None:
+        """Return what was deleted lately, None if that is not known. Raises StoreUnavailable."""
+        return await recent_deletions(self._current)
 
     async def latest(self) -> int:
         """Return a revision that contains every write acknowledged before."""

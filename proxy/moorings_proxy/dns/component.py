@@ -93,8 +93,10 @@ class _Run:
 
     def __init__(self, context: NodeContext, upstreams: Callable[[], Sequence[Upstream]], open_socket: OpenSocket) -> None:
         self._context, self._upstreams, self._open_socket = context, upstreams, open_socket
-        self._services = Informer(context.client, SERVICES, transform=trimmed_objects.trim_service, page=PAGE)
-        self._slices = Informer(context.client, ENDPOINT_SLICES, transform=trimmed_objects.trim_slice(self._slice_name), page=PAGE)
+        self._services = Informer(context.client, SERVICES, transform=trimmed_objects.trim_service, page=PAGE, probe=True)
+        self._slices = Informer(
+            context.client, ENDPOINT_SLICES, transform=trimmed_objects.trim_slice(self._slice_name), page=PAGE, probe=True
+        )
         config = context.config
         networks = [ipaddress.ip_network(c, strict=False) for c in (*config.services.cidrs, *config.network.pod_cidrs)]
         zone = Zone(config.services.dns.domain.rstrip(".").lower(), InformerCluster(self._services, self._slices), networks)

@@ -1,8 +1,10 @@
 // The lists and watches of many agents, by HTTP/1.1 or HTTP/2: agents URL DIRECTORY COUNT PROTOCOL PATH...
-// It prints a line whenever all watches are open. Retries are timed as those of moorings_core.client.informer.
+// It prints a line whenever all watches are open. Watches resume and retry as in moorings_core.client.informer;
+// a PATH that ends in PROBE stands for an informer with `probe`.
 package main
 
 import (
+	"bufio"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -16,6 +18,9 @@ import (
 	"sync/atomic"
 	"time"
 )
+
+// A watch counts as open after this time: an expired one is answered with 200, too, and then with an error.
+const settle = 250 * time.Millisecond
 
 var (
 	version     = regexp.MustCompile(`"resourceVersion":"(\d+)"`)
@@ -47,10 +52,22 @@ func main() {
 }
 
 func follow(client *http.Client, url string) {
+	url, probes := strings.CutSuffix(url, "PROBE")
+	since := ""
 	for pause := 100 * time.Millisecond; ; pause = min(2*pause, 5*time.Second) {
-		if since := list(client, url); since != "" {
-			pause = 100 * time.Millisecond
-			watch(client, url+"&watch=true&allowWatchBookmarks=true&resourceVersion="+since)
+		reached := true
+		if since == "" {
+			if since = list(client, url); since != "" {
+				pause = 100 * time.Millisecond
+			}
+		} else if probes {
+			reached = list(client, url+"&limit=1") != ""
+		}
+		if opened := time.Now(); reached && since != "" {
+			since = watch(client, url, since)
+			if since == "" || time.Since(opened) > time.Second {
+				pause = 100 * time.Millisecond
+			}
 		}
 		time.Sleep(pause)
 	}
@@ -70,19 +87,37 @@ func list(client *http.Client, url string) string {
 	return string(found[1])
 }
 
-func watch(client *http.Client, url string) {
-	answer, err := client.Get(url)
+// watch returns the version to resume from, "" if a list has to come first.
+func watch(client *http.Client, url, since string) string {
+	answer, err := client.Get(url + "&watch=true&allowWatchBookmarks=true&resourceVersion=" + since)
 	if err != nil {
-		return
+		return since
 	}
 	defer answer.Body.Close()
-	if answer.StatusCode == 200 {
+	if answer.StatusCode != 200 {
+		return ""
+	}
+	counted := make(chan bool)
+	timer := time.AfterFunc(settle, func() {
 		if open.Add(1) == total.Load() {
 			fmt.Println(answer.Proto)
 		}
-		io.Copy(io.Discard, answer.Body)
-		open.Add(-1)
+		close(counted)
+	})
+	defer func() {
+		if !timer.Stop() {
+			<-counted
+			open.Add(-1)
+		}
+	}()
+	for lines := bufio.NewScanner(answer.Body); lines.Scan(); {
+		found := version.FindSubmatch(lines.Bytes())
+		if found == nil { // an error
+			return ""
+		}
+		since = string(found[1])
 	}
+	return since
 }
 
 func must[T any](value T, err error) T {

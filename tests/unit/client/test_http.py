@@ -247,7 +247,7 @@ async def test_watch_from_a_compacted_version_is_gone(tmp_path, in_stream):
 
 
 async def test_informer_survives_a_connection_broken_in_the_middle_of_a_watch(tmp_path):
-    """A cut line is dropped, the list that follows brings what was missed."""
+    """A cut line is dropped; the watch resumes before it, and where that has expired a list brings what was missed."""
     stored = {"a": "1"}
 
     async def answer(request):
@@ -263,6 +263,8 @@ async def test_informer_survives_a_connection_broken_in_the_middle_of_a_watch(tm
             stored.pop("a")
             request.abort()
             return
+        if len(watches) == 2 and "resourceVersion=3&" in request.target:
+            await request.chunk(b'{"type":"ERROR","object":{"kind":"Status","code":410,"reason":"Expired"}}\n')
         await asyncio.sleep(60)
 
     async with talking(tmp_path, answer) as (server, client):

@@ -9,7 +9,9 @@ from hypothesis import strategies as st
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NODES
 from moorings_core.ports.client import ObjectList, WatchEvent
+from moorings_core.ports.errors import Expired, Forbidden, ServerTimeout, ServiceUnavailable
 from moorings_core.ports.objects import Key
+from moorings_testing import until
 
 
 class Told:
@@ -114,3 +116,40 @@ async def test_a_failing_index_handler_or_transform_affects_only_its_object():
     assert heard == ["odd", "b", "c"]
     assert [obj["metadata"]["name"] for obj in informer.by_index("zone", "x")] == ["b", "c"]
     assert [key.name for key in picky.items] == ["b", "c"]
+
+
+class Breaking:
+    """An API whose first watch gives one event and then an error; it notes its calls."""
+
+    def __init__(self, error: Exception) -> None:
+        self.error, self.calls = error, []
+
+    async def list(self, resource, namespace="", *, limit=0, **more) -> ObjectList:
+        self.calls.append("probe" if limit else "list")
+        return ObjectList([], "1")
+
+    async def watch(self, resource, namespace="", *, since, **more):
+        self.calls.append(since)
+        if len(self.calls) == 2:
+            yield WatchEvent("ADDED", node("a", 7, frozenset()))
+            raise self.error
+        await asyncio.Event().wait()
+
+
+@pytest.mark.parametrize(
+    ("error", "probe", "calls", "problem"),
+    [
+        (ServiceUnavailable("away"), False, ["7"], "away"),
+        (ServiceUnavailable("away"), True, ["probe", "7"], ""),
+        *((kind("no"), False, ["list", "1"], "") for kind in (Expired, ServerTimeout, Forbidden)),
+    ],
+)
+async def test_a_watch_resumes_only_after_the_server_was_unavailable(error, probe, calls, problem):
+    api = Breaking(error)
+    informer = Informer(api, NODES, probe=probe)
+    running = asyncio.create_task(informer.run())
+    await until(lambda: len(api.calls) == 2 + len(calls))
+    running.cancel()
+    await asyncio.wait([running])
+    assert (api.calls, informer.problem) == (["list", "1", *calls], problem)
+    assert (informer.get("a") is None) == ("list" in calls)
