@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import tracemalloc
 
 import pytest
 
@@ -220,3 +221,23 @@ async def test_an_error_of_the_leader_s_work_ends_the_election():
 def test_lease_durations_that_allow_two_leaders_are_rejected():
     with pytest.raises(ValueError, match="renew < duration"):
         LeaderElector(Client(), "x", "a", duration=5, renew=5, retry=1)
+
+
+async def test_what_is_remembered_of_an_event_is_small():
+    class Discarding:
+        async def create(self, resource, event):
+            return event
+
+    recorder, count = EventRecorder(Discarding(), "kubelet", "n1"), 500
+    running = asyncio.create_task(recorder.run())
+    tracemalloc.start()
+    try:
+        for number in range(count):
+            recorder.event({"metadata": {"name": f"pod-{number}", "uid": f"{number:36}"}}, "Normal", "Pulled", f"{number:500}")
+            await recorder.flush()
+        held, _ = tracemalloc.get_traced_memory()
+    finally:
+        tracemalloc.stop()
+        running.cancel()
+        await asyncio.wait([running])
+    assert held / count < 1000
