@@ -13,6 +13,7 @@ from moorings_core.client.events import EventRecorder
 from moorings_core.client.http import HttpClient
 from moorings_core.client.signing_requests import certificate_for
 from moorings_core.http.server import HttpServer
+from moorings_core.http.tls import serving_context
 from moorings_core.kubelet.node_events import reference
 from moorings_core.log import get_logger
 from moorings_core.metrics import Metric, register_source
@@ -30,13 +31,10 @@ BY_HAND = (
 )
 
 
-def serving_context(files: NodeCredentials) -> ssl.SSLContext:
+def agent_context(files: NodeCredentials) -> ssl.SSLContext:
     """Return the TLS context of the agent's own port. Raises OSError."""
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.minimum_version = ssl.TLSVersion.TLSv1_2
+    context = serving_context(files.authority)
     context.load_cert_chain(files.certificate, files.key)
-    context.load_verify_locations(files.authority)
-    context.verify_mode = ssl.CERT_OPTIONAL
     return context
 
 
@@ -84,7 +82,7 @@ class CertificateRotation:
             await asyncio.to_thread(file_set.finish, self._files.directory)
             found, trusted = validity(self._files.certificate.read_bytes()), self._files.authority.read_bytes()
             if (found, trusted) != (self._validity, self._trusted):
-                self._server.use_tls(serving_context(self._files))
+                self._server.use_tls(agent_context(self._files))
                 self._client.use_certificates(kubeconfig.load(self._files.kubeconfig))
                 self._validity, self._trusted = found, trusted
                 log.info("certificates loaded", expires=found.end.isoformat())

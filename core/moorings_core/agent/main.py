@@ -58,7 +58,7 @@ from moorings_core.volume_mover.mover_pods import MoverPods
 from moorings_core.volume_mover.node import MoverNode
 
 from .ca_rotation import CaRotation
-from .certificate_rotation import BY_HAND, CertificateRotation, serving_context
+from .certificate_rotation import BY_HAND, CertificateRotation, agent_context
 from .cloud_swap import CloudSwap
 from .housekeeping import housekeeping
 from .network_swap import NetworkSwap
@@ -219,7 +219,7 @@ class Agent:
         usage = StatsProvider(self._runtime, cgroup, lambda: self._pods.pods.items.values(), name)
         server = AgentServer(self._pods, self._runtime, RequestAuthorizer(self._client, name), usage, self._cadvisor)
         rotation = CertificateRotation(name, self._options.credentials, self._client, server.http, self._events)
-        await server.http.start(None, PORT, serving_context(self._options.credentials))
+        await server.http.start(None, PORT, agent_context(self._options.credentials))
         keys = {"certificate rotation": rotation.run, "CA rotation": CaRotation(name, self._client, rotation).run}
         await until(self._shutdown.done, self._serve({**keys, "shutdown": self._shutdown.run}))
 

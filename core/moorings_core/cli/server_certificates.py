@@ -15,6 +15,7 @@ from prometheus_client.registry import Collector
 from moorings_core import atomic_files
 from moorings_core.addresses import url_host
 from moorings_core.client.events import EventRecorder
+from moorings_core.http.tls import serving_context
 from moorings_core.log import get_logger
 from moorings_core.pki import ca_rotation, file_set, renewal
 from moorings_core.pki.authority import ADMINISTRATORS, KUBELET_CLIENT, Authority
@@ -71,7 +72,7 @@ class ServerCertificates(Collector):
     def reload(self) -> None:
         """Read the CA again and make new contexts: OpenSSL can't take a CA out of one."""
         pki, self.authority = self._pki, signing_authority(self._pki)
-        self.serving, self.to_agents = _serving_context(pki), ssl.create_default_context(cafile=str(pki / AUTHORITY))
+        self.serving, self.to_agents = serving_context(pki / AUTHORITY), ssl.create_default_context(cafile=str(pki / AUTHORITY))
         self._renew_due()
         self._load()
 
@@ -137,13 +138,3 @@ class ServerCertificates(Collector):
 def key_of(name: str) -> str:
     """Return the file of a certificate's key."""
     return name.replace(".crt", ".key")
-
-
-def _serving_context(pki: Path) -> ssl.SSLContext:
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.minimum_version = ssl.TLSVersion.TLSv1_2
-    context.load_verify_locations(pki / AUTHORITY)
-    context.verify_mode = ssl.CERT_OPTIONAL
-    context.set_alpn_protocols(["http/1.1"])
-    context.num_tickets = 0  # neither client-go nor agents resume sessions, and tickets are a tenth of a handshake's work
-    return context

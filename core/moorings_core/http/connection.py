@@ -38,6 +38,7 @@ HEAD_PIECE, BODY_PIECE = 4 * 1024, 64 * 1024
 CONTINUE = b"HTTP/1.1 100 Continue\r\n\r\n"
 TakesBody = Callable[[Request], bool | Awaitable[bool]]
 """Decides by the headers whether a request's body is received; if not, the handler answers without it"""
+NO_ISSUERS: frozenset[Any] = frozenset()
 
 
 class Connection(asyncio.Protocol):
@@ -72,6 +73,7 @@ class Connection(asyncio.Protocol):
         self._refusal: Response | None = None
         """The final response, sent after those in progress; the connection is closed after it"""
         self._deaf = self._gone = False
+        self._distrusted: frozenset[Any] = NO_ISSUERS
         self._begin()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
@@ -87,6 +89,7 @@ class Connection(asyncio.Protocol):
         elif (limit := getattr(transport, "set_read_buffer_limits", None)) is not None:
             limit(high=2 * TLS_RECORD, low=TLS_RECORD)
         self._arm(self._idle_seconds)
+        self._drop_if_distrusted()
 
     def connection_lost(self, error: Exception | None) -> None:
         """The client has disconnected: cancel the request in progress."""
@@ -122,10 +125,21 @@ class Connection(asyncio.Protocol):
         """Whether a request is being answered."""
         return self._task is not None
 
-    @property
-    def issuer(self) -> Any:
-        """The issuer of the client's certificate as the ssl module gives it, None without one."""
-        return (self._transport.get_extra_info("peercert") or {}).get("issuer") if self._transport is not None else None
+    def distrust(self, issuers: frozenset[Any]) -> None:
+        """Close the connection if the client's certificate is of one of these CAs, now or when its handshake ends.
+
+        issuers: subjects as the ssl module gives them.
+        """
+        self._distrusted |= issuers
+        self._drop_if_distrusted()
+
+    def _drop_if_distrusted(self) -> None:
+        if not self._distrusted or self._transport is None:
+            return
+        issuers, self._distrusted = self._distrusted, NO_ISSUERS
+        if (self._transport.get_extra_info("peercert") or {}).get("issuer") in issuers:
+            self._deaf = True  # a request may have arrived with the end of the handshake
+            self.drop()
 
     def drop(self) -> None:
         """Close the connection at once, in the middle of its TLS handshake, too."""

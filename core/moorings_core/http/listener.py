@@ -38,7 +38,7 @@ class Listener:
     ) -> None:
         self._socket, self.tls, self._clients, self._make = sock, tls, clients, make
         self._loop = asyncio.get_running_loop()
-        self._opening: set[asyncio.Task[None]] = set()
+        self._opening: dict[asyncio.Task[None], Connection] = {}
         self._paused: asyncio.TimerHandle | None = None
         self._resume()
 
@@ -47,6 +47,11 @@ class Listener:
         """The port that it listens on."""
         number: int = self._socket.getsockname()[1]
         return number
+
+    @property
+    def opening(self) -> list[Connection]:
+        """The connections whose TLS handshake is under way."""
+        return list(self._opening.values())
 
     def close(self) -> None:
         """Stop listening, and close connections whose handshake is not done."""
@@ -101,8 +106,8 @@ class Listener:
         connection = self._make(sock)
         self._clients.accepted(connection)
         task = self._loop.create_task(self._connect(sock, connection))
-        self._opening.add(task)
-        task.add_done_callback(self._opening.discard)
+        self._opening[task] = connection
+        task.add_done_callback(self._opening.pop)
 
     async def _connect(self, sock: socket.socket, connection: Connection) -> None:
         seconds = MAX_UNAUTHENTICATED_SECONDS if self.tls else None

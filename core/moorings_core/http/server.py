@@ -33,13 +33,13 @@ class HttpServer:
 
     def use_tls(self, tls: ssl.SSLContext) -> None:
         """Use another context for new connections, and close those whose client's certificate is of a CA that is no longer trusted."""
-        retired = {ca["subject"] for listener in self._listeners if listener.tls for ca in listener.tls.get_ca_certs()}
+        retired = frozenset(ca["subject"] for listener in self._listeners if listener.tls for ca in listener.tls.get_ca_certs())
         retired -= {ca["subject"] for ca in tls.get_ca_certs()}
         for listener in self._listeners:
             listener.tls = tls
-        for connection in list(self._connections) if retired else ():
-            if connection.issuer in retired:
-                connection.drop()
+        if retired:
+            for connection in self._connections.union(*(listener.opening for listener in self._listeners)):
+                connection.distrust(retired)
 
     def _connection(self, sock: socket.socket) -> Connection:
         return Connection(sock, self._handler, self._fast_path, self._takes_body, self._connections, self._clients)
