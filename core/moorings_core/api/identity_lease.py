@@ -1,4 +1,4 @@
-"""API server identity: a Lease in kube-system that each server renews, with its address and what it says of itself.
+"""API server identity: a Lease in kube-system that each server renews, with its address and its status.
 
 Source: KEP-1965, the labels and names of kube-apiserver.
 """
@@ -9,6 +9,7 @@ import asyncio
 import hashlib
 import json
 import socket
+import time
 from collections.abc import Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
@@ -16,7 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from moorings_core import release
-from moorings_core.client.resources import LEASES
+from moorings_core.client.resources import API_SERVER_LEASES, LEASES
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, NotFound
@@ -28,7 +29,7 @@ LABELS = {"apiserver.kubernetes.io/identity": "kube-apiserver", "kubernetes.io/h
 DURATION = 3600
 ADDRESS, STATUS = "moorings.dev/address", "moorings.dev/server-status"
 DEAD_AFTER = 40.0
-"""Seconds without a renewal after which a server is taken for gone, by whoever has looked at its Lease only once"""
+"""Age in seconds at which a Lease counts as that of a dead server, for callers that read it once and do not watch it"""
 OF_FIRST_RELEASE = {"version": release.FIRST_VERSION, "period": 10.0, "formats": dict.fromkeys(release.FORMATS, 1), "caRotation": 0}
 
 
@@ -84,7 +85,7 @@ def address_of(lease: Object) -> str:
 
 
 def status_of(lease: Object) -> dict[str, Any]:
-    """Return what a server says of itself. Release 0.1.0 says nothing, and leaves the annotation of a later one as it is."""
+    """Return a server's status. Release 0.1.0 reports none, and leaves the annotation of a later release unchanged."""
     with suppress(LookupError, TypeError, ValueError):
         found = json.loads(lease["metadata"]["annotations"][STATUS])
         if found["renewTime"] == lease["spec"]["renewTime"]:
@@ -96,6 +97,11 @@ def is_live(lease: Object, now: float) -> bool:
     """Whether a server has renewed its Lease lately. Pure."""
     renewed = datetime.fromisoformat(lease.get("spec", {}).get("renewTime", "1970-01-01T00:00:00Z"))
     return bool(address_of(lease)) and now - renewed.timestamp() < DEAD_AFTER
+
+
+async def list_live_leases(client: Client) -> list[Object]:
+    """Return the Leases of the servers that run. Raises ApiError."""
+    return [lease for lease in (await client.list(LEASES, NAMESPACE, labels=API_SERVER_LEASES)).items if is_live(lease, time.time())]
 
 
 def live_servers(leases: Sequence[Object], now: float) -> list[str]:

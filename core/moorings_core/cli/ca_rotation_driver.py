@@ -17,16 +17,18 @@ from typing import TypeVar
 import click
 
 from moorings_core import release
-from moorings_core.api.identity_lease import address_of, is_live, status_of
+from moorings_core.api.identity_lease import address_of, list_live_leases, status_of
 from moorings_core.client.http import HttpClient
-from moorings_core.client.paging import pages_of
-from moorings_core.client.resources import API_SERVER_LEASES, CONFIG_MAPS, LEASES, NODES, PODS, SECRETS
+from moorings_core.client.informer import Informer
+from moorings_core.client.paging import PAGE, pages_of
+from moorings_core.client.resources import CONFIG_MAPS, NODES, PODS, SECRETS
 from moorings_core.component_helpers.node_conditions import is_ready
 from moorings_core.pki import ca_rotation
 from moorings_core.pki.ca_rotation import NAMESPACE, SECRET, Rotation
 from moorings_core.pki.encryption_keys import Keyring
 from moorings_core.pki.jwt_keys import TokenSigner
 from moorings_core.pki.trust_bundle import REACHED, TrustBundle
+from moorings_core.ports.client import Client
 from moorings_core.ports.errors import MooringsError, NotFound, ServerTimeout, ServiceUnavailable
 from moorings_core.ports.objects import Object, key_of
 
@@ -36,11 +38,13 @@ from .server_certificates import ADMIN, signing_authority
 
 T = TypeVar("T")
 POLL_SECONDS = 0.25
+"""For the Leases of servers: they are few, and one that ages causes no event"""
+NO_ANSWER = "(the API does not answer)"
 NEEDED = (ADMIN, "ca.key", "sa.key", "encryption.json")
 
 
 class RotationRefused(MooringsError):
-    """Why a rotation does not go on; nothing was changed."""
+    """A precondition of the next phase does not hold. The phases that were reached stay, and the command can be run again."""
 
 
 class RotationTimeout(MooringsError):
@@ -123,30 +127,29 @@ class CaRotationDriver:
         secret["metadata"] |= {"resourceVersion": self._version} if self._version else {}
         written = await self._ask(lambda client: (client.update if self._version else client.create)(SECRETS, secret))
         self._record, self._version = rotation, written["metadata"]["resourceVersion"]
-        await self._until_none("servers", lambda client: _servers_behind(client, rotation.serial))
+        self._require_none("servers", await self._wait_for_servers(rotation.serial))
         data = TrustBundle(rotation.serial, rotation.phase, rotation.bundle(rotation.serving)).as_data()
         await self._ask(lambda client: client.patch(CONFIG_MAPS, "moorings", NAMESPACE, {"data": data}))
-        await self._until_none("nodes", lambda client: _nodes_behind(client, rotation.serial))
+        self._require_none("nodes", await self._ask(lambda client: nodes_behind(client, rotation.serial, self._wait)))
         click.echo(f"phase {rotation.phase}: reached by all servers and nodes that run", err=True)
 
-    async def _until_none(self, what: str, look: Callable[[HttpClient], Awaitable[list[str]]]) -> None:
-        end, behind = time.monotonic() + self._wait, ["(the API does not answer)"]
+    async def _wait_for_servers(self, serial: int) -> list[str]:
+        """Return those that are still behind when the time is over."""
+        end, behind = time.monotonic() + self._wait, [NO_ANSWER]
         while True:
             with suppress(ServiceUnavailable, ServerTimeout):
-                behind = await self._ask(look)
-            if not behind:
-                return
-            if time.monotonic() > end:
-                problem = f"{what} have not reached the phase {self._present.phase} after {self._wait:g}s: {some(behind)}"
-                raise RotationTimeout(f"{problem}. The cluster works meanwhile: look at their logs, then run this again")
+                behind = await self._ask(lambda client: _servers_behind(client, serial))
+            if not behind or time.monotonic() > end:
+                return behind
             await asyncio.sleep(POLL_SECONDS)
+
+    def _require_none(self, what: str, behind: list[str]) -> None:
+        if behind:
+            problem = f"{what} have not reached the phase {self._present.phase} after {self._wait:g}s: {some(behind)}"
+            raise RotationTimeout(f"{problem}. The cluster works meanwhile: look at their logs, then run this again")
 
     async def _ask(self, work: Callable[[HttpClient], Awaitable[T]]) -> T:
         return await connected(self._pki / ADMIN, work)
-
-
-async def _servers(client: HttpClient) -> list[Object]:
-    return [lease for lease in (await client.list(LEASES, NAMESPACE, labels=API_SERVER_LEASES)).items if is_live(lease, time.time())]
 
 
 async def _nodes(client: HttpClient) -> list[Object]:
@@ -154,17 +157,43 @@ async def _nodes(client: HttpClient) -> list[Object]:
 
 
 async def _of_first_release(client: HttpClient) -> list[str]:
-    servers = [address_of(lease) for lease in await _servers(client) if status_of(lease)["version"] == release.FIRST_VERSION]
+    servers = [address_of(lease) for lease in await list_live_leases(client) if status_of(lease)["version"] == release.FIRST_VERSION]
     return servers + [node["metadata"]["name"] for node in await _nodes(client) if version_of(node) == release.FIRST_VERSION]
 
 
 async def _servers_behind(client: HttpClient, serial: int) -> list[str]:
-    servers = await _servers(client)
+    servers = await list_live_leases(client)
     return [address_of(lease) for lease in servers if status_of(lease)["caRotation"] < serial] if servers else ["(none has a Lease)"]
 
 
-async def _nodes_behind(client: HttpClient, serial: int) -> list[str]:
-    return [node["metadata"]["name"] for node in await _nodes(client) if is_ready(node) and _is_behind(node, serial)]
+async def nodes_behind(client: Client, serial: int, seconds: float) -> list[str]:
+    """Watch the Nodes until all that are Ready have reached a serial; return those that have not after some seconds."""
+    nodes, changed = Informer(client, NODES, transform=_summary, page=PAGE), asyncio.Event()
+    behind: set[str] = set()
+
+    def note(old: Object | None, new: Object | None) -> None:
+        behind.discard(key_of(new or old or {}).name)
+        if new is not None and new["follows"] and _is_behind(new, serial):
+            behind.add(key_of(new).name)
+        changed.set()
+
+    nodes.on_change(note)
+    async with asyncio.TaskGroup() as tasks:
+        watching = tasks.create_task(nodes.run())
+        with suppress(TimeoutError):
+            async with asyncio.timeout(seconds):
+                await nodes.synced(seconds)
+                while behind:
+                    changed.clear()
+                    await changed.wait()
+        found = sorted(behind) if nodes.has_synced else [NO_ANSWER]
+        watching.cancel()
+    return found
+
+
+def _summary(node: Object) -> Object:
+    metadata = {field: node["metadata"].get(field) for field in ("name", "resourceVersion", "annotations")}
+    return {"metadata": metadata, "follows": bool(version_of(node)) and is_ready(node)}
 
 
 def _is_behind(node: Object, serial: int) -> bool:

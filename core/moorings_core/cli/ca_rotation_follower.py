@@ -66,7 +66,8 @@ class CaRotationFollower:
         file_set.replace(self._pki, files_for(rotation, self._pki, datetime.now(UTC)))
 
     async def _use(self, rotation: Rotation) -> None:
-        self._certificates.reload()
+        if rotation != self._in_use:
+            self._certificates.reload()
         front_proxy = ProxyIdentity.load_or_create(self._pki / "front-proxy", (self._pki / AUTHORITY).read_bytes())
         await self._server.use_keys(
             self._certificates.serving, self._certificates.to_agents, front_proxy, (self._pki / "sa.key").read_bytes()

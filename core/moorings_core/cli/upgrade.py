@@ -3,16 +3,15 @@
 from __future__ import annotations
 
 import asyncio
-import time
 from functools import partial
 from pathlib import Path
 
 import click
 
-from moorings_core.api.identity_lease import is_live
+from moorings_core.api.identity_lease import list_live_leases
 from moorings_core.client.http import HttpClient
 from moorings_core.client.paging import pages_of
-from moorings_core.client.resources import API_SERVER_LEASES, CONFIG_MAPS, LEASES, NODES, PODS, VOLUME_MOVES
+from moorings_core.client.resources import CONFIG_MAPS, NODES, PODS, VOLUME_MOVES
 from moorings_core.config import ConfigError
 from moorings_core.config.backends import create
 from moorings_core.config.validation import validate
@@ -47,8 +46,7 @@ def plan(kubeconfig: Path, data: Path, output: str) -> None:
 
 async def _look(data: Path, client: HttpClient) -> list[Finding]:
     config_map = await client.get(CONFIG_MAPS, "moorings", "kube-system")
-    leases = (await client.list(LEASES, "kube-system", labels=API_SERVER_LEASES)).items
-    servers, nodes = [lease for lease in leases if is_live(lease, time.time())], [node async for node in pages_of(client, NODES)]
+    servers, nodes = await list_live_leases(client), [node async for node in pages_of(client, NODES)]
     found = [*upgrade_findings.versions(servers, nodes), *upgrade_findings.formats(servers)]
     try:
         config = await cluster_config(client)
