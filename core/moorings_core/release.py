@@ -1,7 +1,7 @@
 """This release: its version, and the version of each format that it stores.
 
-Release 0.1.0 wrote no versions but that of backups: data without one is of version 1. A change that an earlier release can't read raises
-the number, and comes with a migration from the numbers before.
+Data without a format version has version 1: release 0.1.0 recorded one only in backups. A change that an earlier release can't read
+increments the version, and comes with a migration from all earlier ones.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ class UnknownFormat(MooringsError):
 
 
 def require_format(name: str, found: object, where: object) -> None:
-    """Raise UnknownFormat unless this release reads the version that was found; None: the data has none."""
+    """Raise UnknownFormat unless this release can read a format version. found: None for data without one."""
     if found is not None and str(found).strip() not in map(str, range(1, FORMATS[name] + 1)):
         known = f"moorings {VERSION} reads up to {FORMATS[name]}"
         raise UnknownFormat(f"{where} has the {name} format {str(found).strip()[:20]!r}, and {known}: install the release that wrote it")

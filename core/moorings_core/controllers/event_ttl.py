@@ -52,19 +52,34 @@ class EventTtl:
             self._written[key_of(new)] = self._clock(), _version(new)
 
     async def _delete_some(self) -> int:
-        """Return how many were deleted. One that can't be, as for a webhook, goes to the end of the queue."""
+        """Delete one batch, and return how many left the queue."""
+        due = self._due()
+        if not due:
+            return 0
+        answers = await self._client.commit([Delete(EVENTS, key.namespace, key.name, version=version) for key, version in due])
+        failures = 0
+        for (key, version), answer in zip(due, answers, strict=True):
+            self._dequeue(key, version)
+            if isinstance(answer, ApiError) and not isinstance(answer, Conflict | NotFound):
+                self._retry_later(key, version, answer)
+                failures += 1
+        return len(due) - failures
+
+    def _due(self) -> list[tuple[Key, str]]:
+        """Return key and version of the oldest that have expired or are too many, one batch at most."""
         surplus, before = len(self._written) - MAX_EVENTS, self._clock() - TTL_SECONDS
         oldest = enumerate(itertools.islice(self._written.items(), BATCH))
-        due = {key: version for place, (key, (written, version)) in oldest if place < surplus or written < before}
-        writes = [Delete(EVENTS, key.namespace, key.name, version=version) for key, version in due.items()]
-        for (key, version), answer in zip(due.items(), await self._client.commit(writes) if writes else (), strict=True):
-            if self._written.get(key, (0, ""))[1] == version:
-                del self._written[key]
-            if isinstance(answer, ApiError) and not isinstance(answer, Conflict | NotFound):
-                self._failed("deleting an expired Event failed", error=str(answer))
-                self._written.setdefault(key, (self._clock(), version))
-                due[key] = ""
-        return sum(map(bool, due.values()))
+        return [(key, version) for place, (key, (written, version)) in oldest if place < surplus or written < before]
+
+    def _dequeue(self, key: Key, version: str) -> None:
+        """One that was written again meanwhile keeps its new place."""
+        if key in self._written and self._written[key][1] == version:
+            del self._written[key]
+
+    def _retry_later(self, key: Key, version: str, error: ApiError) -> None:
+        """At the end of the queue, so that one that a webhook protects does not block the others."""
+        self._failed("deleting an expired Event failed", error=str(error))
+        self._written.setdefault(key, (self._clock(), version))
 
 
 def _version(event: Object) -> str:

@@ -11,7 +11,8 @@ from pathlib import Path
 from moorings_core.kernel.open_file_limit import with_initial_limit
 from moorings_core.ports.runtime import RuntimeFailure
 
-NAMESPACE = "k8s.io"
+from .containerd_settings import NAMESPACE
+
 ROOTED = "containerd.io/gc.root=in-use"
 SECONDS = 60.0
 

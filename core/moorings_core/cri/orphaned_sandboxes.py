@@ -17,10 +17,12 @@ from pathlib import Path
 from moorings_core.kernel.open_file_limit import with_initial_limit
 from moorings_core.log import get_logger
 
+from .containerd_settings import NAMESPACE
+
 log = get_logger(__name__)
 PROC = Path("/proc")
 KIND, SANDBOX = "io.kubernetes.cri.container-type", "sandbox"
-NAMESPACE, DELETE_SECONDS = "k8s.io", 30.0
+DELETE_SECONDS = 30.0
 LOST_TASK = "cannot delete running task"
 """What containerd says of a container whose start its client did not wait for, as an agent that is killed: it has exited for containerd,
 but its process is there. Source: containerd's client, Container.Delete"""

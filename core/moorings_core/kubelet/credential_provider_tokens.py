@@ -50,7 +50,7 @@ class PodIdentities:
         self._client, self._tokens = client, TokenManager(client)
 
     async def of(self, pod: Object, attributes: TokenAttributes) -> Identity | None:
-        """Return what a plugin is told of a pod; None: the plugin is not for this pod. Raises ApiError."""
+        """Return a pod's identity for a plugin's request, or None if the plugin does not apply to the pod. Raises ApiError."""
         name = pod["spec"].get("serviceAccountName")
         if not name:
             return None if attributes.requires_account else NODE
