@@ -85,7 +85,7 @@ class NodeLifecycleController:
             spec = {**node.get("spec", {}), "taints": taints}
             write = Update(NODES, {**node, "spec": spec})
             return Result([Intent(write, ignored_errors=(NotFound,))], requeue_after=min(again, wait))
-        unready = [] if _ready(node) == "True" or self._is_disrupted(now) else self._unready(key[1], view, now)
+        unready = [] if _ready(node) == "True" or self._is_in_doubt(node, view, now) else self._unready(key[1], view, now)
         return Result(unready, requeue_after=min(again, wait) if _ready(node) != "True" else max(fresh_for, 0.01))
 
     def _silence(self, node: Object, view: View, now: datetime) -> float:
@@ -106,6 +106,10 @@ class NodeLifecycleController:
     def _is_disrupted(self, now: datetime) -> bool:
         """Whether the silence of a node says nothing about it: all are silent, or were within the last grace period."""
         return self._all_are_silent(now) or (self._heard_again is not None and (now - self._heard_again).total_seconds() < self._grace)
+
+    def _is_in_doubt(self, node: Object, view: View, now: datetime) -> bool:
+        """Whether its pods are left alone for now. An earlier leader may have set Unknown when it was itself frozen or cut off."""
+        return self._is_disrupted(now) or (_ready(node) == "Unknown" and self._silence(node, view, now) < self._grace)
 
     def _taints(self, node: Object, view: View, now: datetime) -> tuple[list[Object], float]:
         """Return the node's taints as they should be, and the seconds after which to look again."""
@@ -131,7 +135,7 @@ class NodeLifecycleController:
         taints = node.get("spec", {}).get("taints") or []
         if any(t["key"] in (NOT_READY, UNREACHABLE) and t["effect"] == "NoExecute" for t in taints):
             return [key], self._check  # begun already: at most the reason changes
-        pace = None if self._is_disrupted(now) else self._pace(node, nodes, view, now)
+        pace = None if self._is_in_doubt(node, view, now) else self._pace(node, nodes, view, now)
         if pace is None:
             return [], self._check
         zone = _zone(node)

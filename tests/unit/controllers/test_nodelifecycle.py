@@ -147,6 +147,22 @@ async def test_pods_stay_ready_while_all_nodes_are_silent_and_come_back_one_by_o
         assert all(map(cluster.is_ready, cluster.nodes))
 
 
+async def test_a_new_leader_gives_nodes_that_its_predecessor_found_silent_their_grace_period():
+    cluster = Cluster()
+    for node in ("n1", "n2"):
+        cluster.pod(f"on-{node}", node)
+    cluster.silent = set(cluster.nodes)
+    await cluster.run(120)
+    cluster.sim = World(cluster.api, [NodeLifecycleController(Timing())])
+    cluster.silent = {"n1", "n2"}
+    await cluster.run(20)
+    assert cluster.is_ready("on-n1") and cluster.taints("n1") == [("unreachable", "NoSchedule")]
+    cluster.silent = {"n2"}
+    await cluster.run(120)
+    assert cluster.is_ready("on-n1") and not cluster.is_ready("on-n2")
+    assert ("unreachable", "NoExecute") in cluster.taints("n2")
+
+
 async def test_the_pods_of_a_cluster_s_only_node_become_unready_when_it_is_silent():
     cluster = Cluster(1)
     cluster.pod("a", "n0")
