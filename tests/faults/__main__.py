@@ -6,14 +6,16 @@ import os
 import sys
 import tempfile
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
+from functools import partial
 from pathlib import Path
 
 from moorings_core.ports.errors import MooringsError
 from moorings_labs import pytest_plugin
 from moorings_labs.cluster import Cluster
 
-from .cells import CELLS, TARGETS, Cell
+from .cells import CELLS, SPLIT, TARGETS, Cell
+from .split_control_plane import SplitControlPlane
 from .trial import Trials
 from .workloads import CLUSTER
 
@@ -25,11 +27,12 @@ def main() -> None:
     left = [cell for cell in CELLS if not sys.argv[1:] or any(word in cell.name for word in sys.argv[1:])]
     results: dict[tuple[str, str], str] = {}
     while left:
-        with _lab() as lab:
+        is_split = left[0].target in SPLIT
+        with _lab() as lab, SplitControlPlane(lab) if is_split else nullcontext() as split:
             trials, passed = Trials(lab), True
-            while left and passed:
+            while left and passed and (left[0].target in SPLIT) == is_split:
                 cell = left.pop(0)
-                passed = _run(lab, trials, cell)
+                passed = _run(lab, trials, cell, split)
                 results[cell.target, cell.fault] = "ok" if passed else "FAILED"
     _print_matrix(results)
     sys.exit("FAILED" in results.values())
@@ -47,9 +50,9 @@ def _lab() -> Iterator[Cluster]:
         pytest_plugin.finish(name, watchdog)
 
 
-def _run(lab: Cluster, trials: Trials, cell: Cell) -> bool:
+def _run(lab: Cluster, trials: Trials, cell: Cell, split: SplitControlPlane | None) -> bool:
     try:
-        found = trials.run(cell)
+        found = trials.withstand(partial(split.inject, cell)) if split else trials.run(cell)
     except (AssertionError, MooringsError) as error:
         directory = LOGS / f"{cell.name.replace(':', '-')}-{os.getpid()}"
         lab.moorings("export", "logs", str(directory), check=False)

@@ -7,11 +7,16 @@ from dataclasses import dataclass, field
 VICTIM = "node-1"
 TARGETS = {
     "server": "store, API server, scheduler, controllers",
+    "store": "one member of etcd",
+    "scheduler": "",
+    "controllers": "",
     "agent": "kubelet, CNI, CSI, proxy, DNS",
     "containerd": "",
     "link": "between two nodes",
     "node": "with its pods",
 }
+SPLIT = ("store", "scheduler", "controllers")
+"""The targets whose cells run in a lab with a split control plane"""
 
 
 @dataclass(frozen=True)
@@ -63,4 +68,5 @@ CELLS = [
     Cell("link", "loss", "loss", {"peer": "node-3"}, serves=False),
     *(Cell("node", kind, kind, serves=False) for kind in ("freeze", "partition", "loss", "disk-full", "io-error", "slow-disk")),
     *(Cell("node", kind, kind, serves=False, keeps=False) for kind in ("kill", "memory")),
+    *(Cell(part, kind, kind) for part in SPLIT for kind in ("kill", "freeze", "partition")),
 ]
