@@ -41,7 +41,7 @@ from .messages import cni_directories, container_config, container_resources, ha
 log = get_logger(__name__)
 RUNTIME, IMAGES, CONTENT = "runtime.v1.RuntimeService", "runtime.v1.ImageService", "containerd.services.content.v1.Content"
 CALL_SECONDS, SANDBOX_SECONDS = 30.0, 120.0
-CONTAINERD_NAMESPACE = (("containerd-namespace", image_mounts.NAMESPACE),)
+CONTAINERD_NAMESPACE = (("containerd-namespace", containerd_settings.NAMESPACE),)
 NANOSECONDS = 1e9
 STATES = {0: "created", 1: "running", 2: "exited", 3: "unknown"}
 MEMORY_STATS = {
