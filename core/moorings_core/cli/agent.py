@@ -9,7 +9,7 @@ from pathlib import Path
 import click
 
 from moorings_core.agent.main import AgentOptions, run_agent
-from moorings_core.kernel import malloc_trim, open_file_limit
+from moorings_core.kernel import core_dumps, malloc_trim, open_file_limit
 from moorings_core.log import setup_logging
 from moorings_core.pki.node_credentials import NodeCredentials
 from moorings_core.ports.errors import MooringsError
@@ -64,6 +64,7 @@ def command(
     setup_logging(log_level)
     malloc_trim.share_heap()
     open_file_limit.raise_limit()
+    core_dumps.disable()
     pairs = {key: value for key, _, value in (label.partition("=") for label in labels)}
     found = NodeCredentials(credentials)
     if not found.exist():

@@ -30,6 +30,7 @@ from .node_name import node_name
 
 ETC, DATA = Path("/etc/moorings"), Path("/var/lib/moorings/server")
 POLL_SECONDS = 0.2
+TOKEN_VARIABLE = "MOORINGS_TOKEN"
 DIRECTORY = click.Path(file_okay=False, resolve_path=True, path_type=Path)
 FOREGROUND = click.option("--foreground", is_flag=True, help="write no unit: run in the foreground, for any other init system")
 WAIT = click.option("--wait", type=click.FloatRange(0), default=120, show_default=True, help="seconds to wait until it is ready; 0: don't")
@@ -75,7 +76,7 @@ def server(config: Path | None, data: Path, advertise: str | None, foreground: b
 
 @command.command()
 @click.option("--join", "url", metavar="URL", help="an API server, such as https://192.0.2.10:6443; without it --credentials must be there")
-@click.option("--token", envvar="MOORINGS_TOKEN", help="from `moorings token create`; or in MOORINGS_TOKEN, which `ps` does not show")
+@click.option("--token", envvar=TOKEN_VARIABLE, help="from `moorings token create`; or in MOORINGS_TOKEN, which `ps` does not show")
 @click.option("--credentials", type=DIRECTORY, default=ETC, show_default=True, help="directory of the node's certificate and key")
 @click.option("--node-name", "node", callback=node_name, default=socket.gethostname, show_default="the host's name")
 @click.option("--node-ip", "given", multiple=True, help="the node's addresses, IPv4 first; default: the one that reaches the server")
@@ -152,7 +153,7 @@ def _start(role: str, flags: list[str], *, foreground: bool) -> None:
     """In the foreground it does not return."""
     words = [sys.executable, "-m", "moorings_core.cli", role, *flags]
     if foreground:
-        os.execv(sys.executable, words)
+        os.execve(sys.executable, words, {name: value for name, value in os.environ.items() if name != TOKEN_VARIABLE})
     click.echo(f"{systemd_units.install(role, words)} is enabled and started", err=True)
 
 

@@ -35,7 +35,7 @@ from moorings_core.config import ConfigError, audit_policy, load_text, read
 from moorings_core.config.addons import addons, run_addon
 from moorings_core.config.backends import create
 from moorings_core.config.validation import validate
-from moorings_core.kernel import open_file_limit
+from moorings_core.kernel import core_dumps, open_file_limit
 from moorings_core.log import get_logger, setup_logging
 from moorings_core.pki import file_set
 from moorings_core.pki.csr_signing import sign
@@ -103,6 +103,7 @@ def command(config_file: Path | None, data: Path, advertise: str, bind: str, log
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # the scheduler multiplies no matrices, and each thread spins for 0.1 s at the start
     setup_logging(log_level)
     open_file_limit.raise_limit()
+    core_dumps.disable()
     text = read(config_file) if config_file else ""
     config = configuration(text, str(config_file or "cluster.yaml"), is_new=not (data / "pki" / "ca.crt").exists())
     uvloop.run(serve(config, text, Paths(data), advertise, bind))

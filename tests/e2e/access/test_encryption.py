@@ -2,11 +2,18 @@
 
 from __future__ import annotations
 
+import asyncio
 import base64
+import gzip
 import json
+import resource
 import signal
+import subprocess
 
 import pytest
+
+from moorings_core.client.http import HttpClient
+from moorings_core.client.resources import SECRETS
 
 CLEAR = "harbour-lights-at-dusk"
 
@@ -101,3 +108,41 @@ def test_encrypted_resources_follow_the_configuration(own_server):
     (own_server.data / "pki/encryption.json").unlink()
     own_server.start(encryption={"resources": []})
     assert read(own_server, "one") == CLEAR
+
+
+@pytest.mark.security(7)
+async def test_keys_rotate_under_writes_and_reads_and_a_backup_has_no_secret_in_clear(own_server):
+    own_server.start()
+    own_server.kubectl("create", "configmap", "plain", "--from-literal=word=lighthouse-in-clear")
+    client, written = HttpClient.from_kubeconfig(own_server.data / "pki/admin.kubeconfig"), []
+
+    def rotate():
+        new = own_server.rekey()
+        own_server.wait_for("everything is encrypted again", lambda: f"key={new}" in own_server.log)
+
+    rotating = asyncio.create_task(asyncio.to_thread(rotate))
+    while not rotating.done():
+        written.append(f"s{len(written)}")
+        await client.create(SECRETS, {"metadata": {"name": written[-1], "namespace": "default"}, "stringData": {"word": CLEAR}})
+        await client.get(SECRETS, written[len(written) // 2], "default")
+    await asyncio.gather(rotating, client.close())
+    own_server.stop()
+    (own_server.data / "pki/encryption.json").write_text(json.dumps({"keys": keys(own_server)[:1]}))
+    own_server.start()
+    found = {each["metadata"]["name"]: base64.b64decode(each["data"]["word"]).decode() for each in own_server.get("secrets")["items"]}
+    assert len(written) > 10 and found == dict.fromkeys(written, CLEAR)
+    backup = own_server.root / "cluster.backup"
+    subprocess.run([*own_server.command, "backup", str(backup), "--data", str(own_server.data)], check=True, timeout=60)
+    content = gzip.decompress(backup.read_bytes())
+    assert b"lighthouse-in-clear" in content and CLEAR.encode() not in content and base64.b64encode(CLEAR.encode()) not in content
+    assert backup.stat().st_mode & 0o077 == 0
+
+
+@pytest.mark.security(7)
+def test_a_server_dumps_no_core_whatever_it_inherits(own_server):
+    hard = resource.getrlimit(resource.RLIMIT_CORE)[1]
+    if hard == 0:
+        pytest.skip("no process here can dump core")
+    own_server.command = ["prlimit", f"--core={'unlimited' if hard == resource.RLIM_INFINITY else hard}:", *own_server.command]
+    own_server.start()
+    assert resource.prlimit(own_server.pid, resource.RLIMIT_CORE) == (0, hard)

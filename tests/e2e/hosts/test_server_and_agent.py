@@ -6,6 +6,7 @@ import signal
 import time
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
+from pathlib import Path
 
 import pytest
 
@@ -62,6 +63,7 @@ def test_a_node_joins_by_its_credentials_and_runs_pods(hosts):
     hosts.kubectl("delete", "pod", "one", "two")
 
 
+@pytest.mark.security(14)
 def test_a_node_renews_its_certificate_and_goes_on_when_the_old_one_has_expired(hosts):
     data, files = hosts.directory / "data", NodeCredentials(hosts.directory / "credentials")
     hosts.start("server", *MOORINGS, "server", *hosts.server_flags)
@@ -90,8 +92,8 @@ def test_a_node_renews_its_certificate_and_goes_on_when_the_old_one_has_expired(
     hosts.kubectl("delete", "pod", "two")
 
 
-@pytest.mark.security(14)
-def test_a_node_joins_with_a_token_that_no_other_can_use_afterwards(hosts):
+@pytest.mark.security(14, 17)
+def test_a_node_joins_with_a_token_that_no_other_can_use_afterwards(hosts, monkeypatch):
     admin = ("--kubeconfig", str(hosts.directory / "data/pki/admin.kubeconfig"))
 
     def moorings(*words, host="server"):
@@ -108,11 +110,13 @@ def test_a_node_joins_with_a_token_that_no_other_can_use_afterwards(hosts):
     token = moorings("token", "create", *admin).stdout.strip()
     assert "is not of the cluster that made the token, which was not sent" in refusal(token[:24] + "0" * 64, "a")
     assert "does not answer as an API server" in refusal(token, "a", f"{SERVER}:1")
+    monkeypatch.setenv("MOORINGS_TOKEN", token)
     start_node(hosts, hosts.directory / "joined", "install", "agent", "--foreground", "--join", f"https://{SERVER}:6443", "--token", token)
     hosts.kubectl_until("node-1 True", "get", "nodes", "-o", f"jsonpath={READY}")
     hosts.kubectl("apply", "-f", "-", stdin=POD)
     hosts.kubectl("wait", "--for=condition=Ready", "pod/one", "--timeout=60s")
     assert hosts.kubectl("exec", "one", "--", "hostname") == "one\n"
+    assert not [part for part in ("cmdline", "environ") if token.encode() in Path(f"/proc/{hosts.agent()}/{part}").read_bytes()]
     assert "the token was used by node-1" in refusal(token, "b")
     assert moorings("token", "list", *admin).stdout.split()[-2:] == ["yes", "node-1"]
     assert moorings("token", "delete", token, *admin).returncode == 0
