@@ -19,11 +19,11 @@ from moorings_core.client.http import HttpClient
 from moorings_core.ports.errors import ApiError
 
 from .admin_connection import ADMIN, KUBECONFIG, cluster_config, with_client
-from .cis_checks import authorization, endpoints, settings
+from .cis_checks import authorization, endpoints, settings, source_code, workloads
 from .cis_checks.check import Failed, Skipped, Target
 
 Check = Callable[[Target], Awaitable[str]]
-ROWS: tuple[tuple[str, Check | str], ...] = (
+ROWS: tuple[tuple[str, Check], ...] = (
     ("anonymous access", endpoints.anonymous_access),
     ("TLS", endpoints.transport_security),
     ("agents' API", endpoints.agent_authentication),
@@ -34,16 +34,15 @@ ROWS: tuple[tuple[str, Check | str], ...] = (
     ("audit log", settings.audit_log),
     ("Pod Security", settings.pod_security),
     ("seccomp", settings.seccomp),
-    ("user namespaces", "it takes a pod to see that hostUsers: false is honoured or refused, and none is started"),
+    ("user namespaces", workloads.user_namespaces),
     ("network policies", settings.network_policies),
     ("cloud metadata", settings.cloud_metadata),
     ("joining", authorization.joining),
     ("request limits", settings.request_limits),
-    ("paths and mounts", "it takes pods to try subPaths and links, and none is started"),
+    ("paths and mounts", workloads.paths_and_mounts),
     ("file modes", settings.file_modes),
-    ("source code", "no shell, pickle or unsafe YAML on input: moorings' lint checks that, a cluster does not show it"),
+    ("source code", source_code.unsafe_calls),
 )
-"""A check, or the reason for skipping the row"""
 
 
 class Row(NamedTuple):
@@ -74,9 +73,9 @@ async def _check_all(data: Path, client: HttpClient) -> list[Row]:
     return [Row(number, name, *await _result(check, target)) for number, (name, check) in enumerate(ROWS, 1)]
 
 
-async def _result(check: Check | str, target: Target) -> tuple[str, str]:
+async def _result(check: Check, target: Target) -> tuple[str, str]:
     try:
-        return ("SKIP", check) if isinstance(check, str) else ("PASS", await check(target))
+        return "PASS", await check(target)
     except Skipped as reason:
         return "SKIP", str(reason)
     except Failed as problem:

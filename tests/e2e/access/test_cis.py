@@ -31,7 +31,7 @@ def start(server, **fields):
     server.wait_for("the default account", lambda: server.kubectl("get", "serviceaccount", "default", check=False).returncode == 0)
 
 
-@pytest.mark.security(1, 2, 17)
+@pytest.mark.security(1, 2, 16, 17, 18)
 def test_a_new_cluster_with_seccomp_default_passes_and_nothing_is_stored(tmp_path):
     server = Server(tmp_path, {"kubelet": {"seccompDefault": True}})
     try:
@@ -42,11 +42,28 @@ def test_a_new_cluster_with_seccomp_default_passes_and_nothing_is_stored(tmp_pat
     finally:
         server.stop()
     assert (code, named(rows, "FAIL"), len(rows)) == (0, set(), 18), rows
-    assert named(rows, "SKIP") == {"agents' API", "user namespaces", "paths and mounts", "source code"}
+    assert named(rows, "SKIP") == {"agents' API"}
     assert int(rows["anonymous access"]["text"].split()[0]) > 50
 
 
-def test_each_weakness_fails_its_row_and_is_named(own_server):
+def run_without_its_user_namespace(server):
+    """As a kubelet would report it whose runtime ignores the field."""
+    spec = {"hostUsers": False, "nodeName": "old", "containers": [{"name": "main", "image": "example.org/x"}]}
+    server.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "unmapped"}, "spec": spec})
+    status = {"name": "main", "image": "x", "imageID": "x", "ready": True, "restartCount": 0, "containerID": "containerd://1"}
+    server.kubectl("patch", "pod", "unmapped", "--subresource=status", "-p", json.dumps({"status": {"containerStatuses": [status]}}))
+
+
+def install_plugin(directory, monkeypatch):
+    (directory / "careless-1.dist-info").mkdir(parents=True)
+    (directory / "careless-1.dist-info/METADATA").write_text("Name: careless\nVersion: 1\n")
+    (directory / "careless-1.dist-info/entry_points.txt").write_text("[moorings.addon]\ncareless = careless:Addon\n")
+    (directory / "careless.py").write_text("import pickle\n\nread = lambda data: pickle.loads(data)\n")
+    monkeypatch.setenv("PYTHONPATH", str(directory))
+
+
+@pytest.mark.security(11, 18)
+def test_each_weakness_fails_its_row_and_is_named(own_server, monkeypatch):
     own_server.more = {"network": {"parameters": {"cloudMetadata": True}}}
     start(own_server, audit={"enabled": False}, encryption={"resources": []})
     for role, group in (("view", "system:unauthenticated"), ("edit", "system:nodes")):
@@ -59,7 +76,12 @@ def test_each_weakness_fails_its_row_and_is_named(own_server):
     (own_server.data / "pki/ca.key").chmod(0o644)
     own_server.wait_for("roles are aggregated", lambda: "secrets" in own_server.kubectl("get", "clusterrole", "admin", "-o", "json").stdout)
     own_server.wait_for("all of them", lambda: own_server.get("clusterrole", "view").get("rules"))
+    own_server.apply({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "old"}})
+    run_without_its_user_namespace(own_server)
+    install_plugin(own_server.root / "site", monkeypatch)
     expected = {
+        "user namespaces": "default/unmapped",
+        "source code": "careless.py:3",
         "anonymous access": "/api/v1/configmaps",
         "node authorizer": "get secrets",
         "RBAC escalation": "create pods",
