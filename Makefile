@@ -111,7 +111,7 @@ upgrades: setup  ## a lab of the first release is upgraded at work, and downgrad
 
 security: setup  ## the tests of the rows of `moorings cis`, by name; `make test` runs them among the others
 	@scripts/setup.sh tests
-	@pytest -v -m security tests/unit tests/netns tests/e2e
+	@pytest -v -m security tests/unit tests/contracts/volume_copy tests/contracts/storage tests/netns tests/e2e
 
 landing: setup  ## what a landing runs beside `make test`: quick conformance specs, clients, upstream's control plane
 	@scripts/setup.sh tests

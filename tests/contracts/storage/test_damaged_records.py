@@ -71,3 +71,15 @@ def test_a_volume_that_can_not_grow_to_its_end_stays_as_it_is_and_the_others_are
     assert (volumes.get(growing.id).size, volumes.get(growing.id).target) == (growing.size, 0)
     assert volumes.get(sound.id) == sound
     ledger.close()
+
+
+@pytest.mark.security(16)
+def test_names_and_ids_of_volumes_are_never_paths(tmp_path):
+    (tmp_path / "other").mkdir()
+    (tmp_path / "pool").mkdir()
+    ledger, volumes = opened(tmp_path / "pool")
+    for name in ("../other", "../../other", "../../../other", str(tmp_path / "other")):
+        volumes.create(request(f"{name}/made"))
+        volumes.delete(name)
+    ledger.close()
+    assert sorted(each.name for each in tmp_path.iterdir()) == ["other", "pool"] and not list((tmp_path / "other").iterdir())

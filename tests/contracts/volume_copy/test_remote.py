@@ -75,6 +75,7 @@ def test_silent_connections_keep_no_mover_out(connect):
 
 
 @pytest.mark.parametrize("path", ["../escaped", "./..", "./up/escaped", "{outside}/escaped"])
+@pytest.mark.security(16)
 def test_no_path_leads_out_of_the_target(tmp_path, target, connect, path):
     (target / "up").symlink_to(tmp_path)
     before = tmp_path.stat().st_mode

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 import os
+import signal
 import subprocess
 
 import pytest
 import yaml
+
+from moorings_core.client.http import HttpClient
 
 CLEAR = "harbour-lights-at-dusk"
 
@@ -179,3 +183,28 @@ def test_audit_events_have_admission_s_annotations(own_server):
     own_server.kubectl("run", "one", "--image=example.org/x")
     (made,) = own_server.wait_for("the pod is recorded", lambda: about(own_server, resource="pods", name="one"))
     assert made["annotations"]["pod-security.kubernetes.io/enforce-policy"] == "privileged:latest"
+
+
+@pytest.mark.security(8)
+async def test_each_request_of_each_verb_has_one_event_which_survives_a_kill(own_server):
+    own_server.start()
+    client, maps = HttpClient.from_kubeconfig(own_server.data / "pki/admin.kubeconfig"), "/api/v1/namespaces/default/configmaps"
+    body, sent = b'{"metadata":{"name":"one"}}', []
+    for verb, method, path, query in (
+        ("create", "POST", maps, {}),
+        ("get", "GET", f"{maps}/one", {}),
+        ("list", "GET", maps, {}),
+        ("watch", "GET", maps, {"watch": "true", "timeoutSeconds": "1"}),
+        ("update", "PUT", f"{maps}/one", {}),
+        ("patch", "PATCH", f"{maps}/one", {}),
+        ("delete", "DELETE", f"{maps}/one", {}),
+        ("deletecollection", "DELETE", maps, {}),
+    ):
+        headers = {"Content-Type": "application/merge-patch+json" if verb == "patch" else "application/json"}
+        answer = await client.raw(method, path, query, headers=headers, body=body if method.startswith("P") else b"")
+        sent.append((answer.headers["audit-id"], verb, answer.status))
+    await client.close()
+    await asyncio.sleep(1)  # the bound under test: 0.1 s, and room for a busy machine
+    own_server.stop(signal.SIGKILL)
+    complete = [e for e in about(own_server, resource="configmaps") if e["stage"] == "ResponseComplete"]
+    assert [(e["auditID"], e["verb"], e["responseStatus"]["code"]) for e in complete] == sent

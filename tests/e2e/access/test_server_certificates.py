@@ -54,6 +54,7 @@ def test_no_request_fails_while_the_certificates_are_renewed_nor_when_the_old_on
 
 
 @pytest.mark.parametrize(("age", "left"), [(395, -30), (-300, 665)], ids=["expired", "renewed by a clock that was ahead"])
+@pytest.mark.security(14)
 def test_a_server_whose_certificates_are_not_valid_comes_back_by_itself(server, age, left):
     make_old(server.data / "pki", age=timedelta(days=age), left=timedelta(days=left))
     server.start()

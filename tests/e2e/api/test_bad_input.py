@@ -89,6 +89,7 @@ async def test_an_unknown_path_is_a_plain_404(api):
             assert await ask("GET", path) == (404, "404 page not found\n"), path
 
 
+@pytest.mark.security(15)
 async def test_bodies_and_headers_are_limited(api):
     async with Client(api) as ask:
         code, answer = await ask("POST", MAPS, b'{"data":{"a":"' + b"x" * (3 << 20) + b'"}}')

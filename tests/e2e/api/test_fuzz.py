@@ -117,6 +117,7 @@ class Talker:
 
 @FUZZ
 @given(st.data())
+@pytest.mark.security(15)
 def test_objects_with_nonsense_in_real_fields(server, data):
     kind = data.draw(st.sampled_from(KINDS))
     body = json.dumps(data.draw(objects(kind))).encode()
@@ -197,11 +198,13 @@ def test_protobuf_with_nonsense(server, noise, kind, envelope):
 
 @FUZZ
 @given(st.binary(max_size=300), st.sampled_from(["application/json", "application/yaml", "application/cbor", "text/plain", "", "x"]))
+@pytest.mark.security(15)
 def test_bodies_of_random_bytes(server, noise, media):
     server.send("POST", "/api/v1/namespaces/default/configmaps?dryRun=All", noise, Content_Type=media)
 
 
 @pytest.mark.parametrize("depth", [100, 10_000, 200_000])
+@pytest.mark.security(15)
 def test_depth_is_bounded(server, depth):
     for body in (b"[" * depth, b'{"a":' * depth, b'{"metadata":{"name":"x"},"data":' + b'{"a":' * depth + b"1" + b"}" * depth + b"}"):
         status = server.send("POST", "/api/v1/namespaces/default/configmaps?dryRun=All", body, Content_Type="application/json")

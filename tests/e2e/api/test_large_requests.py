@@ -73,6 +73,7 @@ async def measured(tmp_path):
         await process.kill()
 
 
+@pytest.mark.security(15)
 async def test_expensive_bodies_of_one_client_do_not_block_others(measured):
     """Processor time of the server between two turns of its loop is what an idle machine would show; the least of some tries counts."""
     async with Client(measured) as greedy, Client(measured, anonymous=True) as modest:

@@ -137,6 +137,7 @@ def test_the_token_is_bound_to_the_pod_and_the_api_accepts_it(pods):
     assert answer["user"]["username"] == f"system:serviceaccount:{pods.namespace}:default"
 
 
+@pytest.mark.security(6)
 def test_every_pod_gets_token_authority_and_namespace_unless_it_declines(pods):
     directory = "/var/run/secrets/kubernetes.io/serviceaccount"
     assert pods.sh("all", f"ls {directory}").split() == ["ca.crt", "namespace", "token"]

@@ -152,6 +152,7 @@ def test_capabilities_fix_address_and_mac_pass_dns_on_and_limit_both_directions(
     runtime("del", pod)
 
 
+@pytest.mark.security(16)
 def test_nothing_is_left_when_the_addresses_of_another_plugin_cannot_be_had(node):
     pod = node.pod()
     code, error = pod.cni("ADD", ipam={"type": "no-such-ipam"})

@@ -89,6 +89,7 @@ def test_only_a_pod_s_node_reads_its_secrets_and_config_maps(world, plural, name
     assert (refused.allowed, refused.reason) == (False, UNRELATED)
 
 
+@pytest.mark.security(4)
 def test_permissions_follow_a_pod_to_and_from_its_node(world):
     authorizer = authorizer_of(world)
     asked = ask(ONE, "get", "secrets", "late", "x")
@@ -394,6 +395,7 @@ API_GROUPS = {"leases": "coordination.k8s.io"}
 
 
 @pytest.mark.parametrize(("plural", "operation", "subresource", "new", "old", "why"), [w[1:] for w in WRITES], ids=[w[0] for w in WRITES])
+@pytest.mark.security(4)
 def test_node_restriction_allows_own_objects_only(plural, operation, subresource, new, old, why):
     world = World()
     token = {"name": "t", "projected": {"sources": [{"serviceAccountToken": {}}]}}

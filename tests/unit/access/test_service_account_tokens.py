@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import datetime
 import time
+from contextlib import suppress
 
 import jwt
 import pytest
+from cryptography.hazmat.primitives.asymmetric import ec
 
 from moorings_core.api.access.service_account_tokens import (
     EXTENDED_FROM,
@@ -57,6 +59,7 @@ def test_a_token_identifies_account_pod_node_and_credential(accounts):
 
 
 @pytest.mark.parametrize("kind", BOUND)
+@pytest.mark.security(6)
 def test_a_token_is_invalid_once_its_bound_object_is_gone(world, accounts, kind):
     thing = BOUND[kind]
     token = accounts.token(ACCOUNT, {kind: thing}, [API], 3600)
@@ -73,6 +76,7 @@ def test_a_token_is_invalid_once_its_bound_object_is_gone(world, accounts, kind)
     assert why_not(accounts, token) == "service account token has been invalidated"
 
 
+@pytest.mark.security(6)
 def test_a_token_is_invalid_once_its_account_is_gone(world, accounts):
     token = accounts.token(ACCOUNT, {}, [API], 3600)
     world.put(again(ACCOUNT, uid="another"))
@@ -146,6 +150,7 @@ def why_not(accounts, token):
 
 
 @pytest.mark.parametrize(("ahead", "good"), [(50, True), (120, False)])
+@pytest.mark.security(6)
 def test_tokens_tolerate_a_minute_of_clock_skew(accounts, monkeypatch, ahead, good):
     then = time.time() + ahead
     with monkeypatch.context() as there:
@@ -153,3 +158,16 @@ def test_tokens_tolerate_a_minute_of_clock_skew(accounts, monkeypatch, ahead, go
         token = accounts.token(ACCOUNT, {}, [API], 3600)
     found = accounts.check(token, [API])
     assert (found is not None) is good
+
+
+@pytest.mark.security(6)
+@pytest.mark.parametrize("kid", ["own", "", "other", "../sa.key"])
+@pytest.mark.parametrize("algorithm", ["none", "HS256", "ES256"])
+def test_a_forged_token_is_not_accepted_whatever_its_header_names(accounts, algorithm, kid):
+    real = accounts.token(ACCOUNT, {}, [API], 3600)
+    own = jwt.get_unverified_header(real)["kid"]
+    key = {"none": None, "HS256": own, "ES256": ec.generate_private_key(ec.SECP256R1())}[algorithm]
+    forged = jwt.encode(jwt.decode(real, options={"verify_signature": False}), key, algorithm, {"kid": own if kid == "own" else kid})
+    assert accounts.check(real, [API])
+    with suppress(TokenRejected):
+        assert accounts.check(forged, [API]) is None

@@ -51,6 +51,7 @@ def test_all_missing_variables_are_named_at_once():
 
 
 @pytest.mark.parametrize("name", ["a" * 16, ".", "..", "a/b", "a:b", "a b", ""])
+@pytest.mark.security(16)
 def test_interface_names_that_are_none(name):
     with pytest.raises(CniError) as raised:
         parse(ENVIRONMENT | {"CNI_IFNAME": name}, config())

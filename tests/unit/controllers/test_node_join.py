@@ -45,6 +45,7 @@ async def holder(api, node="", left=timedelta(hours=1)):
     return lambda request: certificate_for(client, {"metadata": {"generateName": "join-"}, "spec": request["spec"] | user})
 
 
+@pytest.mark.security(14)
 async def test_a_token_is_for_one_key_name_and_set_of_addresses(cluster):
     ask = await holder(cluster)
     for _ in range(2):  # as when the first answer was lost
@@ -59,6 +60,7 @@ async def test_a_token_is_for_one_key_name_and_set_of_addresses(cluster):
             await ask(join_request.create(*other))
 
 
+@pytest.mark.security(14)
 async def test_what_would_pass_for_another_is_refused_and_leaves_the_token_unused(cluster):
     ask = await holder(cluster)
     for name, address, why in (
@@ -82,6 +84,7 @@ async def test_what_would_pass_for_another_is_refused_and_leaves_the_token_unuse
         ("CN=system:node:new,O=system:nodes", ["new", "b"]),
     ],
 )
+@pytest.mark.security(14)
 async def test_other_groups_users_and_names_are_refused(cluster, subject, hosts):
     request = join_request.create("new", ["192.0.2.9"], KEY)
     address = join_request.read(request).addresses[0]
@@ -93,6 +96,7 @@ async def test_other_groups_users_and_names_are_refused(cluster, subject, hosts)
         await (await holder(cluster))(request)
 
 
+@pytest.mark.security(14)
 async def test_a_token_for_a_node_replaces_that_one_alone(cluster):
     ask = await holder(cluster, "old")
     with pytest.raises(ValueError, match="the token is for the node old"):
@@ -100,6 +104,7 @@ async def test_a_token_for_a_node_replaces_that_one_alone(cluster):
     assert await ask(join_request.create("old", ["192.0.2.5"], KEY))
 
 
+@pytest.mark.security(14)
 async def test_expired_tokens_are_deleted_and_other_users_get_nothing(cluster):
     async def is_gone():
         return not (await cluster.client.list(SECRETS, "kube-system")).items

@@ -117,6 +117,7 @@ PODS, POD = RequestInfo("", "v1", "pods", "d"), RequestInfo("", "v1", "pods", "d
         ("list", PODS, {"limit": "many"}, 5),
     ],
 )
+@pytest.mark.security(15)
 def test_a_list_takes_seats_by_its_size(verb, target, query, found):
     assert seats(verb, target, query, collection(250, 2000), 10) == found
 

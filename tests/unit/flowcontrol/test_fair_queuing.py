@@ -45,6 +45,7 @@ def test_concurrency_is_limited_by_seats_and_all_admitted_requests_finish(seats,
     asyncio.run(scenario())
 
 
+@pytest.mark.security(15)
 async def test_a_flood_of_one_flow_does_not_keep_another_waiting():
     level = PriorityLevel(Limits(1, 64, 1, 100))
     flood, other = 1, 2

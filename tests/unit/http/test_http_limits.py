@@ -52,6 +52,7 @@ async def answer(reader):
         return int(head.split()[1]), await reader.readexactly(int(head.partition("Content-Length: ")[2].split()[0]))
 
 
+@pytest.mark.security(15)
 async def test_the_slowest_unfinished_body_is_refused_when_memory_is_full(port, monkeypatch):
     monkeypatch.setattr(connection_limits, "MAX_UNFINISHED_BODY_BYTES", 250_000)
     slow, first = await begun(port, b"slow", 200_000)
@@ -72,6 +73,7 @@ async def test_a_refused_body_is_answered_without_receiving_it(port):
     writer.close()
 
 
+@pytest.mark.security(15)
 async def test_connections_are_limited_per_user(port, monkeypatch):
     monkeypatch.setattr(connection_limits, "descriptor_limit", lambda: 8)
     made = [await connect(port, GET % b"busy") for _ in range(5)]

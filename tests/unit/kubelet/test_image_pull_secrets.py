@@ -57,5 +57,6 @@ def test_those_of_a_path_come_before_those_of_the_registry():
     assert matching("r.example/a/b", [{"r.example": other}, {"r.example/a": ME}]) == [ME, other]
 
 
+@pytest.mark.security(17)
 def test_a_password_is_not_in_what_is_logged():
     assert "a:b" not in repr(ME)

@@ -40,6 +40,7 @@ async def test_directories_are_listed_and_files_read(logs):
 @pytest.mark.parametrize(
     "path", ["/logs/none", "/logs/far", "/logs/pipe", "/logs/../secret", "/logs/deep/../../secret", "/logs/syslog/x", "/logs/\0"]
 )
+@pytest.mark.security(16)
 async def test_node_logs_serves_nothing_outside_its_directory(logs, path):
     assert (await asked(logs, path))[:2] == (404, "404 page not found\n")
 

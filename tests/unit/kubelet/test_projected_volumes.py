@@ -121,6 +121,7 @@ def test_a_sub_path_replaced_by_a_link_is_not_followed(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("sub", ["../x", "a/../../x", "/etc", "link/etc"])
+@pytest.mark.security(16)
 def test_a_sub_path_that_leads_out_is_refused(tmp_path, sub):
     (tmp_path / "link").symlink_to("/")
     with pytest.raises(VolumeError, match='failed to prepare subPath for volumeMount "v" of container'):

@@ -123,6 +123,7 @@ class TestVariablesFromFiles:
         with pytest.raises(MissingSource, match='environment variable key "A" not found in file "env"'):
             self.variables(tmp_path, self.given())
 
+    @pytest.mark.security(16)
     def test_no_link_leads_out_of_the_volume_and_nothing_is_made(self, tmp_path):
         volume = tmp_path / "volume"
         volume.mkdir()

@@ -2,6 +2,7 @@
 
 from datetime import UTC, datetime, timedelta
 
+import pytest
 from tests.old_certificates import aged
 
 from moorings_core.config import load_text
@@ -13,6 +14,7 @@ from moorings_labs import certificates
 from moorings_labs.layout import Layout, State
 
 
+@pytest.mark.security(14)
 def test_expired_certificates_are_issued_again_and_those_that_their_agent_can_renew_stay(tmp_path, monkeypatch):
     monkeypatch.setattr("moorings_labs.layout.root", lambda: tmp_path)
     layout, config = Layout("lab", 1), load_text("lab: {nodes: [{name: server, roles: [server]}, {count: 2}]}")

@@ -111,6 +111,7 @@ def test_labels_that_go_are_taken_off():
     assert labels(step.change) == ("node-1", {"zone": None})
 
 
+@pytest.mark.security(17)
 def test_passwords_are_not_shown():
     peers = "network: {{parameters: {{bgp: {{peers: [{{address: 192.0.2.1, asn: 1, password: {}}}]}}}}}}\n" + NODES.replace(
         "{", "{{"

@@ -38,6 +38,7 @@ def described(pem):
 
 
 @given(st.datetimes(datetime(1960, 1, 1), datetime(2200, 1, 1), timezones=st.just(UTC)), st.integers(1, 40_000))
+@pytest.mark.security(14)
 def test_validity_is_that_of_the_library_in_both_formats_of_time(begin, days):
     begin, present = begin.replace(microsecond=0), x509.load_pem_x509_certificate(AUTHORITY.cert_pem)
     builder = x509.CertificateBuilder(present.subject, present.subject, present.public_key(), 1, begin.replace(tzinfo=None))
@@ -78,6 +79,7 @@ def test_a_successor_has_the_same_names_and_usages_a_new_key_and_a_year():
         (lambda: asked(of_node(left=4000 * DAY)), "does not outlast"),
     ],
 )
+@pytest.mark.security(14)
 def test_a_request_is_refused_unless_a_node_has_its_own_valid_certificate_and_key(request_, why):
     with pytest.raises(renewal.NotRenewable, match=why):
         renewal.answer(AUTHORITY, request_()[0], datetime.now(UTC))

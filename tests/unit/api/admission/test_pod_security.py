@@ -93,6 +93,7 @@ def test_checks_depend_on_level_and_version(level, minor, spec, reason):
     assert found(level, spec, minor) == reason
 
 
+@pytest.mark.security(9)
 def test_seccomp_and_apparmor_annotations_are_checked():
     assert (
         found("baseline", {}, annotations={"container.apparmor.security.beta.kubernetes.io/c": "unconfined"})
@@ -151,6 +152,7 @@ def test_the_shortcut_admits_only_pods_that_pass_all_checks(metadata, spec, mino
         assert not [finding for check in checks._checks("baseline", minor) if (finding := check(metadata, spec))]
 
 
+@pytest.mark.security(9)
 async def test_namespaces_enforce_and_warn(api):
     await api.create(NAMESPACES, "strict", metadata={"labels": {PREFIX + "enforce": "restricted"}})
     await api.create(SERVICE_ACCOUNTS, "default", "strict")

@@ -62,6 +62,7 @@ def test_a_message_that_costs_too_much_is_refused():
     assert found[0][1].startswith("Forbidden: estimated messageExpression cost exceeds budget")
 
 
+@pytest.mark.security(15)
 def test_all_rules_of_a_version_share_a_cost_limit():
     one = {**TEXT, "x-kubernetes-validations": [{"rule": "self.matches('" + "a" * 1000 + "')"}]}
     many = {"type": "array", "items": one, "maxItems": 4000}
