@@ -70,7 +70,7 @@ RULES: Sequence[tuple[str, ApplyMethod, str]] = (
     (r"server\.(audit|backups|oidc|podSecurity|encryption|run)(\..*)?", ApplyMethod.SERVER, ""),
     (r"services\.dns\.(upstreams|resolvConf|allowQueriesFrom|allowMetricsFrom)", ApplyMethod.AGENTS, ""),
     (r"network\.parameters\.(noMasquerade|cloudMetadata|stickyAddresses|bgp)(\..*)?", ApplyMethod.AGENTS, ""),
-    (r"cloud\.parameters(\..*)?|addons\[[^]]+\](\..*)?", ApplyMethod.AGENTS, ""),
+    (r"cloud\.parameters(\..*)?|gateway\..*|addons\[[^]]+\](\..*)?", ApplyMethod.AGENTS, ""),
     (r"services\.(dns\.backend|parameters\..*)|runtime\.parameters\..*|kubelet\..*", ApplyMethod.AGENTS, ""),
     (r"storage\[[^]]+\]\.default", ApplyMethod.OBJECT, ""),
     (r"storage\[[^]]+\](\..*)?", ApplyMethod.SWAP, ""),
@@ -120,7 +120,7 @@ def _is_member(change: Change) -> bool:
 def restarts(steps: Sequence[PlannedChange]) -> list[ApplyMethod]:
     """Return which processes have to read the file again, the server first: clouds and addons run on both."""
     methods = {each.method for each in steps}
-    if any(each.change.path.startswith(("cloud.", "addons[")) for each in steps):
+    if any(each.change.path.startswith(("cloud.", "gateway.", "addons[")) for each in steps):
         methods.add(ApplyMethod.SERVER)
     return [method for method in (ApplyMethod.SERVER, ApplyMethod.AGENTS) if method in methods]
 

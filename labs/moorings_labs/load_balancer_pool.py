@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from typing import Any
 
 import yaml
 
@@ -16,12 +17,25 @@ FIRST, LAST = 200, 239
 def with_pools(document: str, layout: Layout) -> str:
     """Return the cluster file's text with a pool on the lab's subnet for the metal cloud when it names none."""
     tree = yaml.safe_load(document) or {}
+    if (gateway := tree.get("gateway") or {}).get("backend", "none") != "none":
+        tree = _for_gateway(tree, gateway)
+        document = yaml.safe_dump(tree, sort_keys=False)
     cloud = tree.get("cloud") or {}
     if cloud.get("backend") != "metal" or "pools" in (cloud.get("parameters") or {}):
         return document
     pool = f"{layout.address(FIRST)}-{layout.address(LAST)}"
     filled = {**cloud, "parameters": {**(cloud.get("parameters") or {}), "pools": [pool]}}
     return yaml.safe_dump({**tree, "cloud": filled}, sort_keys=False)
+
+
+def _for_gateway(tree: dict[str, Any], gateway: dict[str, Any]) -> dict[str, Any]:
+    """Return a cluster file with what a lab's gateway needs unless the file says otherwise: addresses, and certificates."""
+    issuer = {"issuer": "local"} if gateway["backend"] == "haproxy" else {}
+    return {
+        **tree,
+        "cloud": tree.get("cloud") or {"backend": "metal"},
+        "gateway": {**gateway, "parameters": issuer | (gateway.get("parameters") or {})},
+    }
 
 
 def parameters_in(layout: Layout, backend: str, parameters: Mapping[str, object]) -> dict[str, object]:

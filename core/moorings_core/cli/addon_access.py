@@ -14,10 +14,11 @@ from moorings_core.api.context import User
 from moorings_core.client.http import HttpClient
 from moorings_core.client.kubeconfig import Credentials
 from moorings_core.client.resources import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES
+from moorings_core.config.addons import Addon, with_own_user
 from moorings_core.config.parameters import declaration
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client, ClientOptions, Create, Delete, Update, Write
-from moorings_core.ports.cluster import AddonConfig, ClusterConfig
+from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import ApiError, MooringsError
 from moorings_core.ports.objects import Object, Resource
 from moorings_core.ports.parameters import Declaration
@@ -43,7 +44,7 @@ class AddonTokens:
     @classmethod
     def create(cls, config: ClusterConfig) -> AddonTokens:
         """Return new tokens."""
-        return cls({addon.name: secrets.token_urlsafe(32) for addon in config.addons})
+        return cls({addon.name: secrets.token_urlsafe(32) for addon in with_own_user(config)})
 
     @property
     def users(self) -> dict[str, User]:
@@ -62,13 +63,13 @@ async def reconcile_access(client: Client, config: ClusterConfig) -> None:
     for resource in (CLUSTER_ROLES, CLUSTER_ROLE_BINDINGS):
         found = await client.list(resource, labels=LABEL)
         stored |= {(resource, obj["metadata"]["name"]): obj for obj in found.items}
-    writes = plan_access(wanted_access(config.addons), stored)
+    writes = plan_access(wanted_access(with_own_user(config)), stored)
     for write, result in zip(writes, await client.commit(writes), strict=True):
         if isinstance(result, ApiError):  # another server that has started may have been faster
             log.warning("updating the access rights of addons failed", write=type(write).__name__, error=str(result))
 
 
-def wanted_access(addons: Sequence[AddonConfig]) -> Named:
+def wanted_access(addons: Sequence[Addon]) -> Named:
     """Return the roles and bindings that addons declare."""
     return {(resource, obj["metadata"]["name"]): obj for addon in addons for resource, obj in _access(addon, _declared(addon))}
 
@@ -84,15 +85,15 @@ def plan_access(wanted: Named, stored: Named) -> list[Write]:
     return writes
 
 
-def _declared(addon: AddonConfig) -> Declaration:
+def _declared(addon: Addon) -> Declaration:
     try:
-        return declaration("addon", addon.backend) or Declaration()
+        return declaration(addon.port, addon.backend) or Declaration()
     except MooringsError as error:
         log.warning("reading an addon's declaration failed, it gets no access rights", addon=addon.name, error=str(error))
         return Declaration()
 
 
-def _access(addon: AddonConfig, declared: Declaration) -> Iterator[tuple[Resource, Object]]:
+def _access(addon: Addon, declared: Declaration) -> Iterator[tuple[Resource, Object]]:
     user = user_of(addon.name)
     for name, rules, kind, subject in (
         (user, declared.server_rules, "User", user),

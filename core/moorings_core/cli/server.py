@@ -32,7 +32,7 @@ from moorings_core.client.kubeconfig import Credentials, Pem
 from moorings_core.client.leader_election import LeaderElector
 from moorings_core.client.resources import LEASES
 from moorings_core.config import ConfigError, audit_policy, load_text, read
-from moorings_core.config.addons import addons, run_addon
+from moorings_core.config.addons import run_addon, with_own_user
 from moorings_core.config.backends import create
 from moorings_core.config.validation import validate
 from moorings_core.kernel import core_dumps, open_file_limit
@@ -316,10 +316,9 @@ def addon_components(
         return {}
     trusted = server.client("system:cloud-controller-manager")
     found: dict[str, Run] = {"cloud": CloudSwap(ServerContext(trusted, config), partial(turn.of, trusted)).run}
-    for addon in addons(config):
-        if addon.port == "addon":
-            elect = partial(turn.of, server.client(user_of(addon.name)), f"moorings-addon-{addon.name}")
-            found[addon.component] = partial(run_addon, addon, ServerContext(client_of(addon.name), config), elect)
+    for addon in with_own_user(config):
+        elect = partial(turn.of, server.client(user_of(addon.name)), f"moorings-addon-{addon.name}")
+        found[addon.component] = partial(run_addon, addon, ServerContext(client_of(addon.name), config), elect)
     return found
 
 

@@ -1,4 +1,4 @@
-"""Addons of a cluster: what runs beside the API server or on nodes without being part of moorings. The cloud is one of them."""
+"""Addons of a cluster: what runs beside the API server or on nodes without being part of moorings. Cloud and gateway are two."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from .backends import create, load
 class Addon(NamedTuple):
     """An addon that a cluster file chooses. name: "" for the cloud."""
 
-    port: Literal["cloud", "addon"]
+    port: Literal["cloud", "gateway", "addon"]
     name: str
     backend: str
     parameters: Mapping[str, Any]
@@ -25,13 +25,18 @@ class Addon(NamedTuple):
     @property
     def component(self) -> str:
         """The name of its components in logs."""
-        return f"{self.port} {self.name}".rstrip()
+        return f"addon {self.name}" if self.port == "addon" else self.port
 
 
 def addons(config: ClusterConfig) -> Sequence[Addon]:
     """Return the addons of a configuration, the cloud first."""
-    cloud = Addon("cloud", "", config.cloud.backend, config.cloud.parameters)
-    return [cloud, *(Addon("addon", addon.name, addon.backend, addon.parameters) for addon in config.addons)]
+    return [Addon("cloud", "", config.cloud.backend, config.cloud.parameters), *with_own_user(config)]
+
+
+def with_own_user(config: ClusterConfig) -> Sequence[Addon]:
+    """Return the addons that run as a user of their own, with the rights that they declare: all but the cloud."""
+    gateway = [Addon("gateway", "gateway", config.gateway.backend, config.gateway.parameters)] * (config.gateway.backend != "none")
+    return [*gateway, *(Addon("addon", addon.name, addon.backend, addon.parameters) for addon in config.addons)]
 
 
 async def run_addon(addon: Addon, context: NodeContext | ServerContext, elect: Callable[[Run], Run] = lambda run: run) -> None:

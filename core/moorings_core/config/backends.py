@@ -76,7 +76,7 @@ def create(port: Literal["network", "dns", "storage"], name: str, context: NodeC
 def create(port: Literal["proxy"], name: str, context: NodeContext, parameters: Mapping[str, Any]) -> ProxyComponent: ...
 @overload
 def create(
-    port: Literal["cloud", "addon"], name: str, context: NodeContext | ServerContext, parameters: Mapping[str, Any]
+    port: Literal["cloud", "gateway", "addon"], name: str, context: NodeContext | ServerContext, parameters: Mapping[str, Any]
 ) -> Component | None: ...
 def create(port: str, name: str, context: Any, parameters: Mapping[str, Any]) -> Any:
     """Make what the backend `name` of a port is for, see `ports.backend`. Raises as `load`, and what the backend raises."""

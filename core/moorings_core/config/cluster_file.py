@@ -20,6 +20,7 @@ from moorings_core.ports.cluster import (
     ClusterConfig,
     DnsConfig,
     EncryptionConfig,
+    GatewayConfig,
     LabConfig,
     LabNode,
     NetworkConfig,
@@ -139,6 +140,7 @@ def check_backends(config: ClusterConfig) -> None:
         ("proxy", config.services.backend),
         ("dns", config.services.dns.backend),
         ("cloud", config.cloud.backend),
+        ("gateway", config.gateway.backend),
         ("runtime", config.runtime.backend),
         *(("storage", storage.backend) for storage in config.storage),
     ]
@@ -154,7 +156,7 @@ def _cluster(cursor: Cursor) -> ClusterConfig:
     values.pop("kind", None)
     config, fields = ClusterConfig(**values), cursor.fields()
     _check_names([s.name for s in config.storage], fields.get("storage"))
-    _check_names([a.name for a in config.addons], fields.get("addons"))
+    _check_names([a.name for a in config.addons] + ["gateway"] * (config.gateway.backend != "none"), fields.get("addons"))
     _check_names([n.name for n in config.lab.nodes], fields.get("lab"))
     if "lab" in fields and "podSecurity" not in (fields["server"].fields() if "server" in fields else {}):
         config = replace(config, server=replace(config.server, pod_security=OPEN))
@@ -369,6 +371,7 @@ _STORAGE = record(
     },
 )
 _CLOUD = record(CloudConfig, {"backend": ("backend", text), "parameters": ("parameters", free_form)})
+_GATEWAY = record(GatewayConfig, {"backend": ("backend", text), "parameters": ("parameters", free_form)})
 _RUNTIME = record(RuntimeConfig, {"backend": ("backend", text), "parameters": ("parameters", free_form)})
 _ADDON_FIELDS: Parser[dict[str, Any]] = record(
     dict, {"name": ("name", name), "backend": ("backend", text), "parameters": ("parameters", free_form)}
@@ -393,6 +396,7 @@ _ROOT: dict[str, tuple[str, Parser[Any]]] = {
     "services": ("services", _SERVICES),
     "storage": ("storage", list_of(_STORAGE)),
     "cloud": ("cloud", _CLOUD),
+    "gateway": ("gateway", _GATEWAY),
     "runtime": ("runtime", _RUNTIME),
     "kubelet": ("kubelet", kubelet),
     "addons": ("addons", list_of(_addon)),

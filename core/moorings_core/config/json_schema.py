@@ -19,6 +19,7 @@ SECTIONS = {
     "services.dns": "dns",
     "storage": "storage",
     "cloud": "cloud",
+    "gateway": "gateway",
     "runtime": "runtime",
     "addons": "addon",
 }

@@ -49,6 +49,7 @@ def uses(config: ClusterConfig) -> Sequence[Use]:
         Use("dns", config.services.dns.backend, "services.dns.parameters", {}),
         *storage,
         Use("cloud", config.cloud.backend, "cloud.parameters", config.cloud.parameters),
+        Use("gateway", config.gateway.backend, "gateway.parameters", config.gateway.parameters),
         Use("runtime", config.runtime.backend, "runtime.parameters", config.runtime.parameters),
         *(Use("addon", addon.backend, f"addons[{i}].parameters", addon.parameters) for i, addon in enumerate(config.addons)),
     ]

@@ -9,7 +9,7 @@ offers where the backend runs, `parameters` is what the cluster file says. `conf
     network, storage       node.NodeContext                 a Component
     dns                    node.NodeContext                 a Component that pods find as `dns` says
     proxy                  node.NodeContext                 a proxy.ProxyComponent
-    cloud, addon           node.NodeContext on each node,   a Component, or None where there is nothing to run in that place
+    cloud, gateway, addon  node.NodeContext on each node,   a Component, or None where there is nothing to run in that place
                            server.ServerContext beside the
                            API server
 

@@ -160,6 +160,14 @@ class CloudConfig:
 
 
 @dataclass(frozen=True, slots=True)
+class GatewayConfig:
+    """What serves Ingresses and the Gateway API."""
+
+    backend: str = "none"
+    parameters: Mapping[str, Any] = field(default_factory=dict)
+
+
+@dataclass(frozen=True, slots=True)
 class AddonConfig:
     """An addon: what runs beside the API server or on nodes and is no part of moorings."""
 
@@ -291,3 +299,4 @@ class ClusterConfig:
     lab: LabConfig = field(default_factory=LabConfig)
     timing: Timing = field(default_factory=Timing)
     kubelet: KubeletConfig = field(default_factory=KubeletConfig)
+    gateway: GatewayConfig = field(default_factory=GatewayConfig)

@@ -1,0 +1,13 @@
+"""The gateway port: serves Ingresses and the Gateway API. A backend has the shape of an addon, see `backend`.
+
+These are the names by which users and labs find any backend's objects.
+"""
+
+NAMESPACE = "moorings-gateway"
+INGRESS_SERVICE = "ingress"
+"""The Service of type LoadBalancer in NAMESPACE whose address all Ingresses have"""
+CLASS = "moorings"
+"""Of the IngressClass and the GatewayClass"""
+CONTROLLER = "moorings.dev/gateway"
+RUN_DIRECTORY = "gateway"
+"""Below a node's `run`: the files of the data plane"""

@@ -1,0 +1,89 @@
+"""The controller's informers: what it keeps of each kind, and its indexes."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping
+from functools import partial
+from typing import Any
+
+from moorings_core.client.informer import Informer
+from moorings_core.client.resources import CONFIG_MAPS, ENDPOINT_SLICES, NAMESPACES, NODES, ROLE_BINDINGS, SECRETS, SERVICES
+from moorings_core.ports.client import Client
+from moorings_core.ports.gateway import NAMESPACE
+from moorings_core.ports.objects import Object, Resource
+from moorings_gateway import resources as own
+from moorings_gateway.parameters import selects
+
+from .backends import policy_targets
+from .classes import IS_DEFAULT
+from .listeners import parent_of
+from .load_balancer import MANAGED_BY, shard_of
+from .ownership import OWNER
+
+PAGE = 200
+OWNED = (SECRETS, CONFIG_MAPS, SERVICES, ENDPOINT_SLICES, own.ROLES, ROLE_BINDINGS)
+WITH_STATUS = (own.INGRESSES, own.GATEWAY_CLASSES, own.GATEWAYS, own.LISTENER_SETS, own.BACKEND_TLS_POLICIES, *own.ROUTES)
+"""Kinds whose status the controller writes"""
+METADATA = ("name", "namespace", "uid", "resourceVersion", "generation", "creationTimestamp")
+DATA = ("tls.crt", "tls.key", "ca.crt", "auth")
+LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
+INDEXES: Mapping[Resource, Mapping[str, Callable[[Object], Iterable[str]]]] = {
+    **{each: {"owner": lambda obj: filter(None, [obj["metadata"]["annotations"].get(OWNER)])} for each in OWNED},
+    own.REFERENCE_GRANTS: {"namespace": lambda obj: [obj["metadata"]["namespace"]]},
+    own.LISTENER_SETS: {"parent": lambda obj: [str(parent_of(obj))]},
+    own.BACKEND_TLS_POLICIES: {"target": lambda obj: set(policy_targets(obj))},
+    own.INGRESS_CLASSES: {"default": lambda obj: [obj["metadata"]["annotations"].get(IS_DEFAULT, "")]},
+    NODES: {"shard": lambda obj: [str(shard_of(obj))] if obj["selected"] else [], "selected": lambda obj: ["true"] * obj["selected"]},
+}
+
+
+def informers(client: Client, parameters: Mapping[str, Any]) -> dict[Resource, Informer]:
+    """Return an informer for each kind that reconcilers read or own."""
+    scopes: dict[Resource, Any] = {
+        ENDPOINT_SLICES: {"labels": "=".join(MANAGED_BY)},
+        own.ROLES: {"namespace": NAMESPACE},
+        ROLE_BINDINGS: {"namespace": NAMESPACE},
+    }
+    found = {NODES: Informer(client, NODES, transform=partial(_node, parameters), page=PAGE)}
+    for resource in (*OWNED, *WITH_STATUS, NAMESPACES, own.REFERENCE_GRANTS, own.INGRESS_CLASSES):
+        found[resource] = Informer(client, resource, transform=partial(_trimmed, resource), page=PAGE, **scopes.get(resource, {}))
+    for resource, indexes in INDEXES.items():
+        for name, function in indexes.items():
+            found[resource].add_index(name, function)
+    return found
+
+
+def essence(resource: Resource, obj: Object | None) -> object:
+    """Return what other objects' reconcilers depend on: the statuses that the controller writes are not part of it."""
+    if obj is None:
+        return None
+    return {**obj, "metadata": {**obj["metadata"], "resourceVersion": ""}, **({"status": None} if resource in WITH_STATUS else {})}
+
+
+def _trimmed(resource: Resource, obj: Object) -> Object:
+    given = obj["metadata"]
+    annotations = {name: value for name, value in (given.get("annotations") or {}).items() if name != LAST_APPLIED}
+    metadata = {name: given[name] for name in METADATA if name in given} | {"annotations": annotations}
+    kept: Object = {"apiVersion": resource.api_version, "kind": resource.kind, "metadata": metadata}
+    if resource == NAMESPACES:
+        metadata["labels"] = given.get("labels") or {}
+    elif resource in (SECRETS, CONFIG_MAPS):
+        kept["data"] = {name: value for name, value in (obj.get("data") or {}).items() if name in DATA}
+    else:
+        kept |= {"spec": obj.get("spec") or {}, "status": obj.get("status") or {}}
+    return kept
+
+
+def _node(parameters: Mapping[str, Any], node: Object) -> Object:
+    """A node serves while its agent restarts or is not ready; only one that is not heard of is left out."""
+    metadata, status = node["metadata"], node.get("status") or {}
+    addresses = [each["address"] for each in status.get("addresses") or () if each["type"] == "InternalIP"]
+    ports = (metadata.get("annotations") or {}).get(own.SERVED_PORTS, "").split(",")
+    return {
+        "metadata": {"name": metadata["name"], "resourceVersion": metadata["resourceVersion"]},
+        "selected": selects(parameters, metadata.get("labels") or {}),
+        "reachable": not any(each["type"] == "Ready" and each["status"] == "Unknown" for each in status.get("conditions") or ()),
+        "ports": {int(port) for port in ports if port.isdecimal() and len(port) <= 5},
+        "IPv4": next((each for each in addresses if ":" not in each), ""),
+        "IPv6": next((each for each in addresses if ":" in each), ""),
+    }

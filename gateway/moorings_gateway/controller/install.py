@@ -1,0 +1,55 @@
+"""What the controller creates at its start where it is missing: the CRDs, its namespace, an IngressClass and a GatewayClass.
+
+What exists is left as it is, so CRDs of another version or channel can be applied over these.
+"""
+
+from __future__ import annotations
+
+import asyncio
+
+from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS, NAMESPACES
+from moorings_core.ports.client import Client
+from moorings_core.ports.errors import AlreadyExists, NotFound
+from moorings_core.ports.gateway import CLASS, CONTROLLER, NAMESPACE
+from moorings_core.ports.objects import Object, Resource
+from moorings_gateway.crds.definitions import definitions
+from moorings_gateway.resources import GATEWAY_CLASSES, INGRESS_CLASSES
+
+from .classes import IS_DEFAULT
+
+ESTABLISHED_SECONDS, POLL_SECONDS = 60, 0.05
+
+
+async def install(client: Client) -> None:
+    """Create what is missing. Raises ApiError, TimeoutError."""
+    await _ensure(client, NAMESPACES, {"metadata": {"name": NAMESPACE}})
+    classes = (await client.list(INGRESS_CLASSES)).items
+    is_first = not any((each["metadata"].get("annotations") or {}).get(IS_DEFAULT) == "true" for each in classes)
+    metadata = {"name": CLASS, "annotations": {IS_DEFAULT: "true"} if is_first else {}}
+    await _ensure(client, INGRESS_CLASSES, {"metadata": metadata, "spec": {"controller": CONTROLLER}})
+    wanted = await asyncio.to_thread(definitions)
+    for definition in wanted:
+        await _ensure(client, CUSTOM_RESOURCE_DEFINITIONS, definition)
+    async with asyncio.timeout(ESTABLISHED_SECONDS):
+        for spec in (each["spec"] for each in wanted):
+            await _served(client, Resource(spec["group"], "v1", spec["names"]["plural"], spec["names"]["kind"], False))
+    await _ensure(client, GATEWAY_CLASSES, {"metadata": {"name": CLASS}, "spec": {"controllerName": CONTROLLER}})
+
+
+async def _ensure(client: Client, resource: Resource, obj: Object) -> None:
+    try:
+        await client.get(resource, obj["metadata"]["name"])
+    except NotFound:
+        try:
+            await client.create(resource, {"apiVersion": resource.api_version, "kind": resource.kind, **obj})
+        except AlreadyExists:
+            pass
+
+
+async def _served(client: Client, resource: Resource) -> None:
+    while True:
+        try:
+            await client.list(resource, limit=1)
+            return
+        except NotFound:
+            await asyncio.sleep(POLL_SECONDS)

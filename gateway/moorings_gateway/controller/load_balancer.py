@@ -1,0 +1,113 @@
+"""The Service of type LoadBalancer before each Gateway, and its EndpointSlices: the nodes whose data plane listens on its ports.
+
+Its traffic policy is Local, so the data plane sees the clients' addresses.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import zlib
+from collections.abc import Iterator, Sequence
+
+from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SERVICES
+from moorings_core.ports.objects import Key, Object, key_of
+from moorings_gateway.model import Frontend, is_udp
+from moorings_gateway.resources import GROUP
+
+from .conditions import status_of
+from .ownership import OWNER
+from .view import Outcome, View
+
+SHARDS = 8
+"""Nodes are spread over so many slices of each port; a slice holds 1,000"""
+MAX_NAME = 63
+MANAGED_BY = "endpointslice.kubernetes.io/managed-by", "gateway.moorings.dev"
+
+
+def service_key(gateway: Object) -> Key:
+    """Return the key of a Gateway's Service. A Gateway's name may be longer than a Service's, and have dots."""
+    namespace, name = key_of(gateway)
+    plain = f"gateway-{name}"
+    if len(plain) > MAX_NAME or "." in plain:
+        plain = f"{plain.replace('.', '-')[: MAX_NAME - 9]}-{hashlib.sha256(name.encode()).hexdigest()[:8]}"
+    return Key(namespace, plain)
+
+
+def gateway_service(gateway: Object, frontends: Sequence[Frontend]) -> Object:
+    """Return the Service of a Gateway."""
+    infrastructure, name = gateway["spec"].get("infrastructure") or {}, gateway["metadata"]["name"]
+    labels = {**infrastructure.get("labels", {}), f"{GROUP}/gateway-name": name[:MAX_NAME].rstrip("-.")}
+    found = service(service_key(gateway), frontends, next(iter(requested_addresses(gateway)), ""))
+    found["metadata"] |= {"labels": labels, "annotations": infrastructure.get("annotations", {}), "ownerReferences": [_owner(gateway)]}
+    return found
+
+
+def service(key: Key, frontends: Sequence[Frontend], address: str = "") -> Object:
+    """Return a Service that leads to frontends."""
+    ports = [
+        {"name": f"{protocol.lower()}-{each['port']}", "protocol": protocol, "port": each["port"], "targetPort": each["nodePort"]}
+        for each in frontends
+        for protocol in ("UDP" if is_udp(each) else "TCP",)
+    ]
+    spec = {"type": "LoadBalancer", "externalTrafficPolicy": "Local", "ipFamilyPolicy": "PreferDualStack", "ports": ports}
+    return {"metadata": key._asdict(), "spec": spec | ({"loadBalancerIP": address} if address else {})}
+
+
+def requested_addresses(gateway: Object) -> list[str]:
+    """Return the addresses that a Gateway asks for by value."""
+    return [each["value"] for each in gateway["spec"].get("addresses") or () if each.get("value")]
+
+
+def addresses(view: View, key: Key) -> list[Object]:
+    """Return the addresses of one of this controller's Services: each has `ip` or `hostname`."""
+    found = view.get(SERVICES, key)
+    if found is None or OWNER not in found["metadata"]["annotations"]:
+        return []
+    given = (status_of(found).get("loadBalancer") or {}).get("ingress") or ()
+    return [
+        {field: each[field] for field in ("ip", "hostname") if each.get(field)} for each in given if each.get("ip") or each.get("hostname")
+    ]
+
+
+def shard_of(node: Object) -> int:
+    """Return which of a port's slices has a node."""
+    return zlib.crc32(node["metadata"]["name"].encode()) % SHARDS
+
+
+def reconcile_slices(shard: int, view: View, key: Key) -> Outcome:
+    """Return one shard of the EndpointSlices of one of this controller's Services."""
+    found, outcome = view.get(SERVICES, key), Outcome()
+    if found is None or OWNER not in found["metadata"]["annotations"]:
+        return outcome
+    nodes = view.select(NODES, "shard", str(shard))
+    for port in found["spec"]["ports"]:
+        serving = [node for node in nodes if port["targetPort"] in node["ports"]]
+        for piece in _slices(found, port, serving, shard):
+            outcome.objects.append((ENDPOINT_SLICES, piece))
+            outcome.counts.add((("served", key), port["targetPort"]))
+    return outcome
+
+
+def _slices(found: Object, port: Object, nodes: Sequence[Object], shard: int) -> Iterator[Object]:
+    namespace, name = key_of(found)
+    labels = dict([("kubernetes.io/service-name", name), MANAGED_BY])
+    for family in found["spec"]["ipFamilies"]:
+        endpoints = [
+            {"addresses": [node[family]], "nodeName": node["metadata"]["name"], "conditions": {"ready": node["reachable"]}}
+            for node in nodes
+            if node[family]
+        ]
+        metadata = {"namespace": namespace, "name": f"{name}-{port['name']}-{family.lower()}-{shard}", "labels": labels}
+        ports = [{"name": port["name"], "protocol": port["protocol"], "port": port["targetPort"]}]
+        if endpoints:
+            yield {
+                "metadata": {**metadata, "ownerReferences": [_owner(found)]},
+                "addressType": family,
+                "ports": ports,
+                "endpoints": endpoints,
+            }
+
+
+def _owner(obj: Object) -> Object:
+    about = {"apiVersion": obj["apiVersion"], "kind": obj["kind"], "name": obj["metadata"]["name"], "uid": obj["metadata"]["uid"]}
+    return {**about, "controller": True}

@@ -1,0 +1,150 @@
+"""The controller's loop: a change queues the reconcilers that have read the object, and their outcomes are written."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Hashable, Iterator, Mapping
+from datetime import UTC, datetime
+from functools import partial
+from typing import Any
+
+import orjson
+
+from moorings_core.client.events import EventRecorder
+from moorings_core.client.keyed_worker import KeyedWorker
+from moorings_core.client.resources import SECRETS, SERVICES
+from moorings_core.ports.client import Client
+from moorings_core.ports.gateway import CONTROLLER, NAMESPACE
+from moorings_core.ports.objects import Key, Object, Resource, key_of
+from moorings_gateway import resources
+
+from . import backends, classes, gateways, ingresses, load_balancer, local_issuer, node_access, routes, writer
+from .conditions import Problem
+from .informers import INDEXES, OWNED, essence, informers
+from .install import install
+from .listeners import parent_of
+from .ownership import NODE_PORTS, owner_of
+from .view import Cache, Outcome, View, Work
+
+Reconciler = Callable[[View, Key], Outcome]
+SLICES = {f"EndpointSlices{shard}": partial(load_balancer.reconcile_slices, shard) for shard in range(load_balancer.SHARDS)}
+OF_OBJECTS: Mapping[Resource, Reconciler] = {
+    **{resource: partial(routes.reconcile_route, resource) for resource in resources.ROUTES},
+    resources.INGRESSES: ingresses.reconcile_ingress,
+    resources.GATEWAYS: gateways.reconcile_gateway,
+    resources.BACKEND_TLS_POLICIES: backends.reconcile_policy,
+    resources.GATEWAY_CLASSES: classes.reconcile_gateway_class,
+}
+SINGLE: Mapping[str, Reconciler] = {
+    "NodeAccess": node_access.reconcile_access,
+    "LocalAuthority": local_issuer.reconcile_authority,
+    "IngressFrontends": classes.reconcile_ingress_frontends,
+}
+CERTIFICATE = "LocalCertificate"
+RECONCILERS: Mapping[str, Reconciler] = {
+    **SINGLE,
+    **SLICES,
+    **{resource.kind: reconciler for resource, reconciler in OF_OBJECTS.items()},
+    CERTIFICATE: local_issuer.reconcile_certificate,
+}
+"""In the order of a start: one whose outcome adds to a counter comes before those that read it"""
+SINGLE_KEY = Key("", "moorings")
+SYNC_SECONDS = 600
+
+
+class GatewayController:
+    """Serves one term as leader."""
+
+    def __init__(self, client: Client, parameters: Mapping[str, Any]) -> None:
+        self._client, self._events = client, EventRecorder(client, CONTROLLER)
+        self._queue: KeyedWorker[Work] = KeyedWorker("gateway", self._reconcile)
+        self._informers = informers(client, parameters)
+        self._cache = Cache(self._informers, parameters, self._queue.add)
+        self._warned: dict[Work, set[tuple[str, str]]] = {}
+
+    async def run(self) -> None:
+        """Run until cancelled."""
+        await install(self._client)
+        async with asyncio.TaskGroup() as tasks:
+            for informer in self._informers.values():
+                tasks.create_task(informer.run())
+            for informer in self._informers.values():
+                await informer.synced(SYNC_SECONDS)
+            self._start()
+            tasks.create_task(self._events.run())
+            tasks.create_task(self._queue.run())
+
+    def _start(self) -> None:
+        for secret in self._informers[SECRETS].items.values():
+            owner, ports = owner_of(secret), secret["metadata"]["annotations"].get(NODE_PORTS)
+            if owner and ports and secret["metadata"]["namespace"] == NAMESPACE:
+                self._cache.node_ports.restore(str(owner), orjson.loads(ports))
+        found = {Work(kind, SINGLE_KEY) for kind in SINGLE}
+        for resource, informer in self._informers.items():
+            found.update(work for obj in informer.items.values() for work in _works(resource, obj))
+            informer.on_change(partial(self._changed, resource), known=False)
+        rank = {kind: number for number, kind in enumerate(RECONCILERS)}
+        for work in sorted(found, key=lambda each: rank[each.kind]):
+            self._queue.add(work)
+
+    def _changed(self, resource: Resource, old: Object | None, new: Object | None) -> None:
+        states = [obj for obj in (old, new) if obj is not None]
+        for work in {work for obj in states for work in _works(resource, obj)}:
+            self._queue.add(work)
+        if essence(resource, old) != essence(resource, new):
+            self._cache.invalidate((resource, key_of(states[0])))
+            for name, function in INDEXES.get(resource, {}).items():
+                for value in {value for obj in states for value in function(obj)}:
+                    self._cache.invalidate((resource, name, value))
+
+    async def _reconcile(self, work: Work) -> float | None:
+        await asyncio.sleep(0)  # work without writes would never let the server's other tasks run
+        outcome = RECONCILERS[work.kind](self._cache.view(work, datetime.now(UTC)), work.key)
+        self._queue_certificates(self._cache.count(work, outcome.counts))
+        source = self._source(work)
+        if source is None and work.kind not in SINGLE and not outcome.objects and not self._cache.counters.get(("issue", work.key)):
+            self._cache.release(work)
+        try:
+            writes = writer.plan(work, outcome, self._informers)
+        except Problem as problem:
+            self._warn(work, [(source, problem.reason, problem.message)] if source else [])
+            raise
+        self._warn(work, outcome.warnings)
+        for write in writes:
+            await writer.apply(self._client, write)
+        return outcome.again
+
+    def _source(self, work: Work) -> Object | None:
+        resource = SERVICES if work.kind in SLICES else next((each for each in OF_OBJECTS if each.kind == work.kind), None)
+        return self._informers[resource].items.get(work.key) if resource else None
+
+    def _queue_certificates(self, topics: set[Hashable]) -> None:
+        for topic in topics:
+            if isinstance(topic, tuple) and topic[0] == "issue":
+                self._queue.add(Work(CERTIFICATE, topic[1]))
+
+    def _warn(self, work: Work, warnings: list[tuple[Object, str, str]]) -> None:
+        """Write the Events that are new since the last time."""
+        before = self._warned.pop(work, set())
+        for obj, reason, message in warnings:
+            if (reason, message) not in before:
+                self._events.event(obj, "Warning", reason, message)
+        if warnings:
+            self._warned[work] = {(reason, message) for _, reason, message in warnings}
+
+
+def _works(resource: Resource, obj: Object) -> Iterator[Work]:
+    """Yield the reconcilers that write an object or its status."""
+    if resource in OF_OBJECTS:
+        yield Work(resource.kind, key_of(obj))
+    elif resource == resources.LISTENER_SETS:
+        yield Work(resources.GATEWAYS.kind, parent_of(obj))
+    elif (
+        resource in OWNED
+        and (owner := owner_of(obj))
+        and owner.kind in RECONCILERS
+        and (owner.kind not in SINGLE or owner.key == SINGLE_KEY)
+    ):
+        yield owner
+        if resource == SERVICES:
+            yield from (Work(kind, key_of(obj)) for kind in SLICES)

@@ -1,0 +1,21 @@
+"""The annotations by which the controller finds its own objects again."""
+
+from __future__ import annotations
+
+from moorings_core.ports.objects import Key, Object
+from moorings_gateway.resources import PREFIX
+
+from .view import Work
+
+OWNER = f"{PREFIX}owner"
+"""The reconciler that wants an object"""
+DIGEST = f"{PREFIX}digest"
+"""Of the object as it was wanted"""
+NODE_PORTS = f"{PREFIX}node-ports"
+"""Of a fragment: the node ports of its frontends by name, as JSON"""
+
+
+def owner_of(obj: Object) -> Work | None:
+    """Return the reconciler that an object belongs to."""
+    parts = obj["metadata"]["annotations"].get(OWNER, "").split("/")
+    return Work(parts[0], Key(*parts[1:])) if len(parts) == 3 else None

@@ -1,0 +1,53 @@
+"""Certificates from users' Secrets and ConfigMaps: checked as the data plane's OpenSSL would, and written anew.
+
+One certificate that the data plane refuses would keep it from starting, for everybody.
+"""
+
+from __future__ import annotations
+
+import os
+import ssl
+from functools import lru_cache
+
+from cryptography import x509
+from cryptography.exceptions import UnsupportedAlgorithm
+from cryptography.hazmat.primitives import serialization
+
+MAX_CHAIN_BYTES, MAX_BUNDLE_BYTES = 64 * 1024, 512 * 1024
+PEM = serialization.Encoding.PEM
+
+
+@lru_cache(maxsize=1024)
+def key_pair(chain: bytes, key: bytes) -> str:
+    """Return a chain followed by its key. Raises ValueError."""
+    if max(len(chain), len(key)) > MAX_CHAIN_BYTES:
+        raise ValueError(f"tls.crt and tls.key may have {MAX_CHAIN_BYTES // 1024} KiB each")
+    try:
+        private = serialization.load_pem_private_key(key, None, unsafe_skip_rsa_key_validation=True)  # that takes 50 ms
+    except (ValueError, TypeError, UnsupportedAlgorithm) as error:
+        raise ValueError("tls.key is no private key in PEM without a password") from error
+    pem = bundle(chain) + private.private_bytes(PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()).decode()
+    _load(pem)
+    return pem
+
+
+@lru_cache(maxsize=256)
+def bundle(data: bytes) -> str:
+    """Return the certificates in a PEM file. Raises ValueError."""
+    if len(data) > MAX_BUNDLE_BYTES:
+        raise ValueError(f"certificates may have {MAX_BUNDLE_BYTES // 1024} KiB")
+    try:
+        return "".join(each.public_bytes(PEM).decode() for each in x509.load_pem_x509_certificates(data))
+    except (ValueError, x509.InvalidVersion) as error:
+        raise ValueError("expected certificates in PEM") from error
+
+
+def _load(pem: str) -> None:
+    """Python's contexts have OpenSSL's security level 2, as Debian's programs do. A key of another type shows only as "no certificate"."""
+    with os.fdopen(os.memfd_create("certificate"), "w") as file:
+        file.write(pem)
+        file.flush()
+        try:
+            ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).load_cert_chain(f"/proc/self/fd/{file.fileno()}")
+        except ssl.SSLError as error:
+            raise ValueError(f"OpenSSL refuses certificate and key: {error.reason or error}") from error

@@ -1,0 +1,100 @@
+"""Makes the API follow an outcome. `plan` compares with the informers' caches and is pure; `apply` does one write."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Iterator, Mapping
+
+import orjson
+
+from moorings_core.client.informer import Informer
+from moorings_core.client.resources import SECRETS
+from moorings_core.ports.client import Client, Create, Delete, Patch, Update, Write
+from moorings_core.ports.errors import AlreadyExists, Conflict, NotFound
+from moorings_core.ports.gateway import NAMESPACE
+from moorings_core.ports.objects import Object, Resource, key_of
+from moorings_gateway import model
+from moorings_gateway.resources import FRAGMENT
+
+from .conditions import Problem, status_of
+from .informers import OWNED
+from .ownership import DIGEST, NODE_PORTS, OWNER
+from .view import Outcome, Work
+
+
+def plan(work: Work, outcome: Outcome, informers: Mapping[Resource, Informer]) -> list[Write]:
+    """Return the writes that are due, the fragment's first. Raises Problem."""
+    wanted = {
+        (resource, key_of(obj)): _marked(work, resource, obj) for resource, obj in (*_fragment(work, outcome.fragment), *outcome.objects)
+    }
+    writes = [write for (resource, key), obj in wanted.items() for write in _object(resource, obj, informers[resource].items.get(key))]
+    for resource in OWNED:
+        stale = (obj for obj in informers[resource].by_index("owner", str(work)) if (resource, key_of(obj)) not in wanted)
+        writes += [Delete(resource, *key_of(obj), uid=obj["metadata"]["uid"]) for obj in stale]
+    return writes + [write for each in outcome.statuses for write in _status(*each)]
+
+
+async def apply(client: Client, write: Write) -> None:
+    """Do a write. One that was planned on an outdated cache is dropped: the change that is on its way queues the work again."""
+    try:
+        match write:
+            case Create():
+                await client.create(write.resource, write.object)
+            case Update():
+                await client.update(write.resource, write.object)
+            case Patch():
+                await client.patch(write.resource, write.name, write.namespace, write.patch, type=write.type, subresource=write.subresource)
+            case Delete():
+                await client.delete(write.resource, write.name, write.namespace, uid=write.uid)
+    except (Conflict, AlreadyExists):
+        pass
+    except NotFound:
+        if isinstance(write, Create) or (isinstance(write, Patch) and write.type == "apply"):
+            raise
+
+
+def _fragment(work: Work, fragment: model.Fragment) -> Iterator[tuple[Resource, Object]]:
+    if not any(fragment.values()):
+        return
+    data = model.encode(fragment)
+    if len(data[model.KEY]) * 3 // 4 > model.MAX_BYTES:
+        raise Problem("TooLarge", f"its rules and certificates take over {model.MAX_BYTES:,} bytes, so what was served stays: split it")
+    name = f"{work.kind.lower()}-{hashlib.sha256(str(work).encode()).hexdigest()[:20]}"
+    ports = {each["name"]: each["nodePort"] for each in fragment.get("frontends", ())}
+    annotations = {NODE_PORTS: orjson.dumps(ports).decode()} if ports else {}
+    yield SECRETS, {"metadata": {"namespace": NAMESPACE, "name": name, "annotations": annotations}, "type": FRAGMENT, "data": data}
+
+
+def _marked(work: Work, resource: Resource, obj: Object) -> Object:
+    digest = hashlib.sha256(orjson.dumps(obj, option=orjson.OPT_SORT_KEYS)).hexdigest()[:20]
+    annotations = {**obj["metadata"].get("annotations", {}), OWNER: str(work), DIGEST: digest}
+    return {"apiVersion": resource.api_version, "kind": resource.kind, **obj, "metadata": {**obj["metadata"], "annotations": annotations}}
+
+
+def _object(resource: Resource, obj: Object, present: Object | None) -> Iterator[Write]:
+    """Secrets are written whole, which takes a third of the time of an apply, and only over the version that was read."""
+    key, ours = key_of(obj), obj["metadata"]["annotations"]
+    theirs = present["metadata"]["annotations"] if present else {}
+    if present and theirs.get(OWNER) != ours[OWNER]:
+        raise Problem("NameTaken", f"{resource.kind} {key} exists and is not the gateway's: delete or rename it")
+    if theirs.get(DIGEST) == ours[DIGEST]:
+        return
+    if resource != SECRETS:
+        yield Patch(resource, *key, obj, "apply")
+    elif present is None:
+        yield Create(resource, obj)
+    else:
+        yield Update(resource, {**obj, "metadata": {**obj["metadata"], "resourceVersion": present["metadata"]["resourceVersion"]}})
+
+
+def _status(resource: Resource, obj: Object, status: Object) -> Iterator[Write]:
+    if any(_essential(status_of(obj).get(name)) != _essential(value) for name, value in status.items()):
+        patch = {"metadata": {"resourceVersion": obj["metadata"]["resourceVersion"]}, "status": status}
+        yield Patch(resource, *key_of(obj), patch, "merge", "status")
+
+
+def _essential(value: object) -> object:
+    """What is empty is as good as absent."""
+    if isinstance(value, dict):
+        value = {name: found for name, each in value.items() if (found := _essential(each)) is not None}
+    return None if value in ({}, []) else value

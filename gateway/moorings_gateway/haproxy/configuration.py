@@ -1,0 +1,144 @@
+"""HAProxy's configuration, as a pure function of frontends, slots and settings. Source: HAProxy 2.6's configuration.txt"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+
+from moorings_gateway.model import Frontend
+
+from .encoding import address
+from .frontends import frontend_sections
+from .slots import Slots, server_name
+
+NOBODY = 65534
+KEEP_ALIVE_SECONDS = 60
+SOCKET, JAIL = "runtime.sock", "jail"
+LOG_FIELDS = (
+    '"time":"%[date,utime(%Y-%m-%dT%H:%M:%SZ)]","client":"%ci","route":"%[var(txn.entry),field(2,|)]","endpoint":"%si:%sp","bytes":%B'
+)
+HTTP_FIELDS = (
+    '"method":"%[capture.req.method,json]","host":"%[var(txn.host),json(utf8s)]","path":"%[var(txn.path),bytes(0,1024),json(utf8s)]",'
+    '"status":%ST,"milliseconds":%Ta,"retries":"%rc","end":"%ts"'
+)
+GLOBAL = """\
+global
+  stats socket unix@{socket} mode 600 level admin expose-fd listeners
+  stats timeout 1d
+  maxconn {descriptors}
+  chroot {jail}
+  uid {nobody}
+  gid {nobody}
+  unix-bind uid {nobody} mode 600
+  httpclient.ssl.verify none
+  tune.bufsize 32768
+  tune.http.maxhdr 200
+  tune.pattern.cache-size 0
+  ssl-default-bind-options ssl-min-ver TLSv1.2
+  lua-prepend-path {lua}/?.lua
+  lua-load-per-thread {lua}/main.lua
+
+defaults base
+  maxconn {connections}
+  timeout connect 5s
+  timeout client {idle}s
+  timeout server {idle}s
+  timeout tunnel {tunnel}s
+  timeout client-fin 30s
+  retries 3
+  option redispatch 1
+  balance roundrobin
+
+defaults tcp from base
+  mode tcp
+  log-format '{{{fields},"milliseconds":%Tt,"end":"%ts"}}'
+
+defaults http from base
+  mode http
+  timeout http-request 10s
+  timeout http-keep-alive {keep_alive}s
+  option idle-close-on-response
+  option http-ignore-probes
+  log-format '{{{fields},{http_fields}}}'
+
+defaults slot from base
+  mode http
+  timeout http-request 10s
+  timeout http-keep-alive {keep_alive}s
+
+backend routes from base
+  stick-table type string len 330 size 100k expire 1d store http_req_cnt,http_err_cnt,http_fail_cnt,bytes_in_cnt,bytes_out_cnt
+
+backend clients from base
+  stick-table type binary len 20 size 1m expire 2m store conn_cur,gpc0_rate(5s),gpc1_rate(1m)
+
+# The gateway's own requests, and those whose bodies are counted, name their slot in a header. Only HAProxy can open the socket.
+frontend internal from slot
+  bind unix@{jail}/internal.sock
+  http-request set-var(txn.entry) req.fhdr(x-moorings-slot)
+  http-request set-var(txn.timeout) req.fhdr(x-moorings-timeout)
+  http-request del-header x-moorings- -m beg
+  use_backend %[var(txn.entry)]
+
+backend counted from slot
+  filter lua.body_limit
+  server internal unix@/internal.sock proto h2
+"""
+HTTP_SLOT = """\
+  http-request set-timeout server var(txn.timeout) if { var(txn.timeout) -m found }
+  use-server %[var(txn.server)] if { var(txn.server) -m found }
+"""
+
+
+@dataclass(frozen=True, slots=True)
+class Settings:
+    """What the configuration depends on beside the objects. log: the descriptor of the access log, 0 for none."""
+
+    directory: Path
+    addresses: tuple[str, ...]
+    idle_seconds: int
+    connections: int
+    log: int = 0
+
+
+def configuration(
+    settings: Settings, frontends: Iterable[Frontend], slots: Slots, tls_files: Collection[str], user_lists: Mapping[str, tuple[str, str]]
+) -> str:
+    """Return haproxy.cfg. Files are named relative to its directory."""
+    parts = [_global(settings)]
+    for frontend in sorted(frontends, key=lambda each: each["name"]):
+        parts += frontend_sections(frontend, settings.addresses, settings.directory / JAIL, settings.log)
+    parts += [f"userlist {name}\n  user {user} password '{hashed}'\n" for name, (user, hashed) in sorted(user_lists.items())]
+    return "\n".join([*parts, _preload(tls_files), *_slots(slots)])
+
+
+def _global(settings: Settings) -> str:
+    return GLOBAL.format(
+        socket=settings.directory / SOCKET,
+        jail=settings.directory / JAIL,
+        nobody=NOBODY,
+        lua=Path(__file__).with_name("lua"),
+        connections=settings.connections,
+        descriptors=settings.connections + settings.connections // 4,
+        idle=settings.idle_seconds,
+        tunnel=max(settings.idle_seconds, 3600),
+        keep_alive=KEEP_ALIVE_SECONDS,
+        fields=LOG_FIELDS,
+        http_fields=HTTP_FIELDS,
+    )
+
+
+def _preload(files: Collection[str]) -> str:
+    """A server that is added at run time can use only files that some server had at the start."""
+    options = (f"verify none crt {name}" if name.endswith(".pem") else f"verify required ca-file {name}" for name in sorted(files))
+    return "backend preload from slot\n" + "".join(f"  server s{n} 127.0.0.1:1 disabled ssl {each}\n" for n, each in enumerate(options))
+
+
+def _slots(slots: Slots) -> Iterator[str]:
+    used = {slot.name: slot for slot in slots.by_key.values()}
+    for mode, defaults, rules in (("http", "slot", HTTP_SLOT), ("tcp", "base", "")):
+        for name in (f"{mode}{number}" for number in range(slots.declared[mode])):
+            slot = used.get(name)
+            servers = (f"  server {server_name(each)} {address(each)}{slot.options}\n" for each in sorted(slot.servers)) if slot else ()
+            yield f"backend {name} from {defaults}\n{rules}{''.join(servers)}"

@@ -1,0 +1,128 @@
+"""The data plane: changes HAProxy through its runtime API, and reloads it where that can't be done or has failed."""
+
+from __future__ import annotations
+
+import asyncio
+import resource
+import time
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from contextlib import nullcontext
+from dataclasses import replace
+from typing import Any
+
+from moorings_core.log import get_logger
+from moorings_core.metrics import Metric
+from moorings_core.ports.gateway import RUN_DIRECTORY
+from moorings_core.ports.node import NodeContext
+from moorings_gateway.node.endpoints import Endpoints
+from moorings_gateway.parameters import IDLE_SECONDS, MAX_CONNECTIONS
+from moorings_gateway.routing_table import Changes, RoutingTable
+
+from .access_log import AccessLog
+from .configuration import KEEP_ALIVE_SECONDS, SOCKET, Settings
+from .process import Process
+from .route_metrics import route_metrics
+from .runtime_api import DONE, RuntimeApi, failure
+from .state import State
+
+log = get_logger(__name__)
+TIDY_SECONDS = 1.0
+DESCRIPTORS_PER_CLIENT = 4
+
+
+class Haproxy:
+    """One node's HAProxy, as `node.data_plane.DataPlane` asks for it."""
+
+    def __init__(self, settings: Settings, access_log: AccessLog | None) -> None:
+        self._settings, self._access_log = settings, access_log
+        self._state, self._process = State(), Process(settings.directory)
+        self._api: RuntimeApi | None = None
+        self._former: dict[RuntimeApi, float] = {}
+        """Replaced processes answer one more request on each idle connection, so they get all changes until those have timed out"""
+        self._tidied = 0.0
+        self.reloads = 0
+
+    @classmethod
+    def of(cls, context: NodeContext, parameters: Mapping[str, Any]) -> Haproxy:
+        """Return the data plane of a node. HAProxy does not start when it may not open enough files for its connections."""
+        most = resource.getrlimit(resource.RLIMIT_NOFILE)[1] // DESCRIPTORS_PER_CLIENT
+        connections, kubelet = min(parameters.get("maxConnections", MAX_CONNECTIONS), most), context.config.kubelet
+        settings = Settings(context.run / RUN_DIRECTORY, context.addresses, parameters.get("idleSeconds", IDLE_SECONDS), connections)
+        access_log = AccessLog(context.root / "gateway" / "access.log", kubelet.container_log_max_size, kubelet.container_log_max_files)
+        return cls(settings, access_log if parameters.get("accessLog", True) else None)
+
+    async def sync(self, table: RoutingTable, endpoints: Endpoints, changes: Changes, services: Collection[str]) -> None:
+        """Follow changes. Raises HaproxyError, OSError."""
+        is_news = changes.frontends or changes.locations or changes.certificates or services
+        commands = await asyncio.to_thread(self._state.follow, table, endpoints, changes, services) if is_news else []
+        if commands is None or not await self._apply(commands):
+            await self._reload(table)
+        elif time.monotonic() - self._tidied > TIDY_SECONDS:
+            await self._tidy()
+
+    def metrics(self) -> Iterable[Metric]:
+        """Return the metrics by route, and the number of reloads. Blocks."""
+        return [
+            Metric("moorings_gateway_reloads", "Starts and reloads of HAProxy", (), self.reloads),
+            *route_metrics(self._settings.directory / SOCKET),
+        ]
+
+    async def close(self) -> None:
+        """Close the connections to HAProxy."""
+        for api in (*self._former, self._api):
+            if api is not None:
+                api.close()
+
+    async def stop(self) -> None:
+        """Let HAProxy finish its connections and end."""
+        await asyncio.to_thread(self._process.stop)
+
+    async def _apply(self, commands: Sequence[str]) -> bool:
+        if self._api is None:
+            return False
+        try:
+            problem = failure(commands, await self._api.call(commands)) if self._api.is_open else "it has ended"
+        except OSError as error:
+            problem = str(error) or type(error).__name__
+        if problem:
+            log.warning("haproxy is started anew", reason=problem)
+        else:
+            await self._tell_former(commands)
+        return not problem
+
+    async def _tell_former(self, commands: Sequence[str]) -> None:
+        for api, end in list(self._former.items()):
+            try:
+                if time.monotonic() < end:
+                    await api.call(commands)
+                    continue
+            except OSError:
+                pass
+            del self._former[api]
+            api.close()
+
+    async def _reload(self, table: RoutingTable) -> None:
+        if not table.frontends:
+            return
+        started = time.monotonic()
+        await asyncio.to_thread(self._start, table)
+        if self._api is not None:
+            self._former[self._api] = time.monotonic() + KEEP_ALIVE_SECONDS
+        self._api = await RuntimeApi.connect(self._settings.directory / SOCKET)
+        self.reloads += 1
+        log.info("haproxy started", frontends=len(table.frontends), seconds=round(time.monotonic() - started, 3))
+
+    def _start(self, table: RoutingTable) -> None:
+        with self._access_log.opened() if self._access_log else nullcontext(0) as descriptor:
+            self._process.start(self._state.files(table, replace(self._settings, log=descriptor)), [descriptor] if descriptor else [])
+
+    async def _tidy(self) -> None:
+        """Delete disabled servers; HAProxy refuses that while they have connections."""
+        self._tidied, leaving = time.monotonic(), self._state.slots.leaving()
+        if leaving and self._api is not None:
+            answers = await self._api.call([f"del server {slot.name}/{name}" for slot, name in leaving])
+            for (slot, name), answer in zip(leaving, answers, strict=True):
+                if DONE.match(answer):
+                    slot.leaving.discard(name)
+        if self._access_log is not None:
+            await asyncio.to_thread(self._access_log.rotate)

@@ -1,0 +1,110 @@
+-- The actions of a rule, in the order of model.py. Each returns nothing, or the status and headers with which the request ends.
+local matching, passwords = require("matching"), require("passwords")
+local responses, subrequests = require("responses"), require("subrequests")
+local M = {}
+local BURST_SECONDS = 5
+
+local function in_ranges(txn, ranges)
+  if not ranges.parsed then
+    local parsed = {}
+    for index, range in ipairs(ranges) do parsed[index] = core.parse_addr(range) end
+    ranges.parsed = parsed
+  end
+  local client = core.parse_addr(txn.sf:src())
+  for _, range in ipairs(ranges.parsed) do
+    if core.match_addr(client, range) then return true end
+  end
+  return false
+end
+
+-- HAProxy's list of groups ends before the first that took no part in the match.
+local function substituted(txn, request, template)
+  local rule = request.rule
+  local groups = rule.compiled and select(2, rule.compiled:match(request.path)) or {}
+  local path = template:gsub("%$(%d)", function(digit)
+    local group = groups[digit + 1] or (rule.compiled and txn.c:regsub(request.path, "(?s)" .. rule.path .. ".*", "\\" .. digit))
+    return matching.escape(group or "")
+  end)
+  return path:sub(1, 1) == "/" and path or "/" .. path
+end
+
+local STEPS = {
+  { "limits", function(txn, _, limits)
+    if limits.connections and txn.f:sc1_conn_cur() > limits.connections then return 429 end
+    if limits.second and txn.f:sc1_gpc0_rate() >= limits.second * BURST_SECONDS then return 429, { ["retry-after"] = "1" } end
+    if limits.minute and txn.f:sc1_gpc1_rate() >= limits.minute then return 429, { ["retry-after"] = "60" } end
+    txn.f:sc1_inc_gpc0()
+    txn.f:sc1_inc_gpc1()
+  end },
+  { "status", function(_, _, status) return status end },
+  { "deny", function(txn, _, ranges) if in_ranges(txn, ranges) then return 403 end end },
+  { "allow", function(txn, _, ranges) if not in_ranges(txn, ranges) then return 403 end end },
+  { "cors", function(txn, request, cors)
+    local is_preflight
+    request.cors, is_preflight = responses.cors(txn, cors)
+    if is_preflight then return 204 end
+  end },
+  { "redirect", function(txn, request, redirect)
+    return redirect.statusCode or 302, { location = responses.location(txn, request, redirect) }
+  end },
+  { "maxBody", function(txn, request, limit)
+    local length = tonumber(txn.f:req_fhdr("content-length") or "")
+    if length and length > limit then return 413 end
+    local method = txn.sf:method()
+    local may_have_body = txn.f:req_fhdr("transfer-encoding") or (method ~= "GET" and method ~= "HEAD" and txn.sf:req_ver() == "2.0")
+    if not length and may_have_body then request.counted = limit end
+  end },
+  { "basicAuth", function(txn, _, auth)
+    if not passwords.is_authenticated(txn, auth) then
+      return 401, { ["www-authenticate"] = 'Basic realm="' .. auth.realm:gsub('["\\]', "\\%0") .. '"' }
+    end
+  end },
+  { "externalAuth", subrequests.authorize },
+  { "rewrite", function(txn, request, rewrite)
+    if rewrite.hostname then txn.http:req_set_header("host", rewrite.hostname) end
+    if rewrite.path then txn.http:req_set_path(responses.modified_path(request, rewrite.path)) end
+    if rewrite.template and (request.rule.compiled or rewrite.template ~= "/") then
+      local path, query = substituted(txn, request, rewrite.template):match("^([^?]*)%??(.*)$")
+      txn.http:req_set_path(path)
+      if query ~= "" then txn.http:req_set_query((responses.uri(txn, query):gsub("%?", "&", 1))) end
+    end
+  end },
+  { "requestHeaders", function(txn, _, filter) responses.modify(txn.http, "req", filter) end },
+  { "mirrors", function(txn, request, mirrors)
+    request.mirrors = table.move(mirrors, 1, #mirrors, #(request.mirrors or {}) + 1, request.mirrors or {})
+    txn:set_var("req.mirrors", true)
+  end },
+  { "affinity", function(txn, request, affinity)
+    request.server = txn.f:req_cook(affinity.name)
+    if request.server then txn:set_var("txn.server", request.server) end
+  end },
+  { "timeout", function(txn, request, milliseconds)
+    request.timeout = milliseconds
+    txn:set_var("txn.timeout", milliseconds)
+  end },
+}
+
+function M.on_request(txn, request, actions)
+  if next(actions) == nil then return end
+  for _, step in ipairs(STEPS) do
+    if actions[step[1]] then
+      local status, headers = step[2](txn, request, actions[step[1]])
+      if status then return status, headers end
+    end
+  end
+  if actions.cors or actions.affinity or actions.responseHeaders then txn:set_var("txn.respond", true) end
+end
+
+function M.on_response(txn, request, actions)
+  local affinity, server = actions.affinity, txn.sf:srv_name()
+  if affinity and server ~= request.server and not request.counted then
+    local secure = (affinity.secure or request.scheme == "https") and "; Secure" or ""
+    txn.http:res_add_header("set-cookie", affinity.name .. "=" .. server .. affinity.attributes .. secure)
+  end
+  for name, value in pairs(actions.cors and request.cors or {}) do
+    if name == "vary" then txn.http:res_add_header(name, value) else txn.http:res_set_header(name, value) end
+  end
+  if actions.responseHeaders then responses.modify(txn.http, "res", actions.responseHeaders) end
+end
+
+return M

@@ -1,0 +1,81 @@
+"""The HAProxy process of a node. It outlives the agent, and is replaced without a break: the next one gets its listening sockets.
+
+Source: HAProxy 2.6's management.txt, sections 3 and 4 (-x, -sf, SIGUSR1).
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+import signal
+import subprocess
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+
+from moorings_core.ports.errors import MooringsError
+
+from .configuration import JAIL, NOBODY, SOCKET
+
+SEARCH = os.pathsep.join((os.environ.get("PATH", os.defpath), "/usr/sbin", "/usr/local/sbin"))
+START_SECONDS = 120
+
+
+class HaproxyError(MooringsError):
+    """HAProxy is missing, or does not start."""
+
+
+def program() -> str:
+    """Return the path of HAProxy. Raises HaproxyError."""
+    found = shutil.which("haproxy", path=SEARCH)
+    if not found:
+        raise HaproxyError(
+            "haproxy is not installed (Debian: apt-get install haproxy; systemctl disable --now haproxy): the gateway needs it"
+        )
+    return found
+
+
+class Process:
+    """The process whose files are in a directory. Methods block."""
+
+    def __init__(self, directory: Path) -> None:
+        self.directory, self._pid, self._configuration = directory, directory / "haproxy.pid", directory / "haproxy.cfg"
+
+    def start(self, files: Mapping[str, str], descriptors: Sequence[int] = ()) -> None:
+        """Start a process with some files, and let the one before finish its connections. If that fails the old one serves on."""
+        self._write(files)
+        command = [program(), "-D", "-f", str(self._configuration), "-p", str(self._pid)]
+        if old := self.running():
+            command += ["-x", str(self.directory / SOCKET), "-sf", str(old)]
+        done = subprocess.run(
+            command, cwd=self.directory, pass_fds=descriptors, capture_output=True, text=True, timeout=START_SECONDS, check=False
+        )
+        if done.returncode:
+            raise HaproxyError(f"haproxy does not start with {self._configuration}: {done.stderr.strip()[-2000:]}")
+
+    def stop(self) -> None:
+        """Let the process finish its connections, and remove its files."""
+        if pid := self.running():
+            with suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGUSR1)
+        shutil.rmtree(self.directory, ignore_errors=True)
+
+    def running(self) -> int:
+        """Return the process' id, 0 where it has ended: the id may be another process' by now."""
+        try:
+            pid = int(self._pid.read_text())
+            return pid if bytes(self._configuration) in Path(f"/proc/{pid}/cmdline").read_bytes() else 0
+        except (OSError, ValueError):
+            return 0
+
+    def _write(self, files: Mapping[str, str]) -> None:
+        """HAProxy reads files only when it starts, and each start writes them all: none needs to be atomic or durable."""
+        self.directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+        (self.directory / JAIL).mkdir(mode=0o750, exist_ok=True)
+        os.chown(self.directory / JAIL, 0, NOBODY)
+        shutil.rmtree(self.directory / "tls", ignore_errors=True)
+        (self.directory / "tls").mkdir()
+        for name, text in files.items():
+            if not name.startswith("@"):
+                with open(self.directory / name, "w", opener=lambda path, flags: os.open(path, flags, 0o600)) as file:
+                    file.write(text)

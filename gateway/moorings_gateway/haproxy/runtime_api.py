@@ -1,0 +1,65 @@
+"""A client of HAProxy's runtime API. Source: HAProxy 2.6's management.txt, 9.3"""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from collections.abc import Sequence
+from pathlib import Path
+
+PROMPT, PAYLOAD_PROMPT = b"\n> ", "\n+ "
+SECONDS, AT_ONCE = 10, 64
+DONE = re.compile(
+    r"\s*$|New server registered|Server deleted|New empty certificate|Transaction (created|updated)|.*(Success!|deleted)", re.DOTALL
+)
+"""There are no status codes: most commands say nothing when they succeed, and the others say this"""
+
+
+class RuntimeApi:
+    """A connection in interactive mode. It stays with its process when another one takes over the socket."""
+
+    def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        self._reader, self._writer = reader, writer
+
+    @classmethod
+    async def connect(cls, socket: Path) -> RuntimeApi:
+        """Return a connection. Raises OSError."""
+        connection = cls(*await asyncio.open_unix_connection(socket))
+        try:
+            await connection.call(["prompt"])
+        except BaseException:
+            connection.close()
+            raise
+        return connection
+
+    @property
+    def is_open(self) -> bool:
+        """Whether the process is still there."""
+        return not (self._reader.at_eof() or self._reader.exception())
+
+    async def call(self, commands: Sequence[str]) -> list[str]:
+        """Return the answers to commands. Raises OSError, of which TimeoutError is one."""
+        answers = []
+        for start in range(0, len(commands), AT_ONCE):
+            some = commands[start : start + AT_ONCE]
+            self._writer.write("".join(f"{each}\n" for each in some).encode())
+            try:
+                async with asyncio.timeout(SECONDS):
+                    answers += [(await self._reader.readuntil(PROMPT))[:-2].decode().replace(PAYLOAD_PROMPT, "").strip() for _ in some]
+            except asyncio.IncompleteReadError as error:
+                raise ConnectionResetError("haproxy has closed the connection") from error
+        return answers
+
+    def close(self) -> None:
+        """Close the connection."""
+        self._writer.close()
+
+
+def failure(commands: Sequence[str], answers: Sequence[str]) -> str:
+    """Return the first command that has failed with its answer, "" where none has. Payloads hold keys and are left out."""
+    failed = (
+        f"{command.splitlines()[0][:200]}: {answer[:200]}"
+        for command, answer in zip(commands, answers, strict=True)
+        if not DONE.match(answer)
+    )
+    return next(failed, "")

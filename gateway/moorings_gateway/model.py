@@ -1,0 +1,159 @@
+"""The routing model: what the controller makes of Ingresses, Gateways and routes, and all that a data plane has to know.
+
+It is JSON. Everything in it has been validated and every reference resolved; text in it is the users' and may hold any character.
+"""
+
+from __future__ import annotations
+
+import base64
+from typing import Literal, NotRequired, TypedDict
+
+import orjson
+
+from moorings_core.ports.objects import Object
+
+KEY = "fragment.json"
+MAX_BYTES = 1000 * 1000
+"""Of a fragment: a Secret holds 1 MiB"""
+MAX_PATH = 1024
+"""Characters of a path that is matched: the Gateway API's limit"""
+
+
+class BackendTls(TypedDict, total=False):
+    """TLS to endpoints. ca: PEM, or "system"; without it the certificate is not verified. certificate: the gateway's own, with its key."""
+
+    hostname: str
+    ca: str
+    certificate: str
+
+
+class Target(TypedDict):
+    """A port of a Service. service: NAMESPACE/NAME; port: its name."""
+
+    service: str
+    port: str
+    protocol: Literal["http", "h2", "tcp", "udp"]
+    tls: NotRequired[BackendTls]
+
+
+class Condition(TypedDict, total=False):
+    """What a request must have beside host and path. Of `random`, value is the share of requests that match."""
+
+    source: Literal["method", "header", "query", "cookie", "random"]
+    name: str
+    value: str
+    regex: bool
+    negate: bool
+
+
+class Actions(TypedDict, total=False):
+    """What is done with a request, in this order. Values that are an `Object` have the fields of the Gateway API's filter."""
+
+    limits: dict[Literal["second", "minute", "connections"], int]
+    """For each client address, on each node"""
+    status: int
+    """The rule is broken or the request is refused: this is the answer"""
+    deny: list[str]
+    allow: list[str]
+    cors: Object
+    redirect: Object
+    """With `url` in place of the filter's fields: to that address as it stands"""
+    maxBody: int
+    basicAuth: Object
+    """realm; users: hashes of passwords by name"""
+    externalAuth: Object
+    """url, method, responseHeaders, signin; target where the URL names a Service"""
+    rewrite: Object
+    """With `template` in place of `path`: the new path, with $1 to $9 for the groups of the rule's regular expression"""
+    requestHeaders: Object
+    mirrors: list[Object]
+    """target and share of each"""
+    affinity: Object
+    """name and attributes of a cookie"""
+    timeout: int
+    """Milliseconds that the endpoint may be silent"""
+    responseHeaders: Object
+
+
+class Backend(TypedDict):
+    """A weighted backend of a rule. Without a target its reference is invalid, and its share of requests fails."""
+
+    weight: int
+    target: NotRequired[Target]
+    actions: NotRequired[Actions]
+
+
+class Rule(TypedDict):
+    """One match of a route with what follows from it.
+
+    route: KIND/NAMESPACE/NAME; field: where the rule stands in it. hosts: pairs of a frontend's name and a host name, "" for all.
+    order: of rules with one host and path the least comes first. canary: it lends conditions and backends to the first other rule there.
+    """
+
+    route: str
+    field: str
+    hosts: list[tuple[str, str]]
+    pathType: Literal["Exact", "Prefix", "Regex"]
+    path: str
+    order: list[int | str]
+    backends: list[Backend]
+    conditions: NotRequired[list[Condition]]
+    actions: NotRequired[Actions]
+    canary: NotRequired[bool]
+
+
+class Listener(TypedDict):
+    """A listener. One that is not valid keeps its host name from the others and serves nothing."""
+
+    name: str
+    hostname: str
+    protocol: Literal["HTTP", "HTTPS", "TLS", "Passthrough", "TCP", "UDP"]
+    valid: bool
+
+
+class Frontend(TypedDict):
+    """A port of a Gateway, or of all Ingresses. Its Service leads from `port` to `nodePort` of the nodes.
+
+    ingress: a wildcard stands for one label, not for any number. clientCa: PEM; clients need a certificate unless clientOptional.
+    """
+
+    name: str
+    port: int
+    nodePort: int
+    listeners: list[Listener]
+    ingress: NotRequired[bool]
+    clientCa: NotRequired[str]
+    clientOptional: NotRequired[bool]
+
+
+class Certificate(TypedDict):
+    """Chains with their keys for a server name; "" for the default. Of several for one name the least `order` is served."""
+
+    frontend: str
+    hostname: str
+    pems: list[str]
+    order: list[int | str]
+
+
+class Fragment(TypedDict, total=False):
+    """What one Ingress, Gateway or route adds to the routing table."""
+
+    frontends: list[Frontend]
+    rules: list[Rule]
+    certificates: list[Certificate]
+
+
+def encode(fragment: Fragment) -> Object:
+    """Return the data of a fragment's Secret."""
+    return {KEY: base64.b64encode(orjson.dumps(fragment)).decode()}
+
+
+def decode(secret: Object) -> Fragment:
+    """Return the fragment in a Secret."""
+    fragment: Fragment = orjson.loads(base64.b64decode(secret["data"][KEY]))
+    return fragment
+
+
+def is_udp(frontend: Frontend) -> bool:
+    """Whether a frontend is a UDP port."""
+    return frontend["listeners"][0]["protocol"] == "UDP"

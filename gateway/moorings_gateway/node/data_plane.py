@@ -1,0 +1,30 @@
+"""What a data plane has to provide, and what it is given."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+from typing import Protocol
+
+from moorings_core.metrics import Metric
+from moorings_gateway.routing_table import Changes, RoutingTable
+
+from .endpoints import Endpoints
+
+
+class DataPlane(Protocol):
+    """Serves the TCP frontends of a routing table. It goes on serving while the agent is away."""
+
+    async def sync(self, table: RoutingTable, endpoints: Endpoints, changes: Changes, services: Collection[str]) -> None:
+        """Follow changes of the table and of some Services' endpoints; the first call has everything as changes.
+
+        It is called at least twice a second, also without changes. When it raises, all begins again with a new data plane.
+        """
+
+    def metrics(self) -> Iterable[Metric]:
+        """Return the metrics by route. May block."""
+
+    async def close(self) -> None:
+        """Release connections; what serves goes on."""
+
+    async def stop(self) -> None:
+        """Stop serving, once the requests under way are answered."""

@@ -1,0 +1,128 @@
+"""The relay for UDPRoutes. HAProxy has no UDP, and a service proxy has no weights.
+
+Each client address gets a flow: a socket connected to one endpoint, until it is idle or the endpoint goes.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import random
+import socket
+import time
+from collections import OrderedDict
+from collections.abc import Collection, Sequence
+from contextlib import suppress
+from typing import Any, NamedTuple
+
+from moorings_gateway.model import is_udp
+from moorings_gateway.routing_table import Changes, Host, Location, RoutingTable
+
+from .endpoints import Address, Endpoints
+
+IDLE_SECONDS, MAX_FLOWS, MAX_DATAGRAM = 30, 4096, 65535
+"""Flows of one port; beyond that the one that has been idle longest ends"""
+
+
+class _Flow(NamedTuple):
+    socket: socket.socket
+    endpoint: Address
+    used: float
+
+
+class UdpRelay:
+    """All UDP frontends of a node."""
+
+    def __init__(self, addresses: Sequence[str]) -> None:
+        self._addresses = addresses
+        self._ports: dict[tuple[str, int], list[_Port]] = {}
+
+    def sync(self, table: RoutingTable, endpoints: Endpoints, changes: Changes, services: Collection[str]) -> None:
+        """Follow the table, and end idle flows. Raises OSError where a port is taken."""
+        if changes.frontends:
+            self._listen({(name, each["nodePort"]) for name, each in table.frontends.items() if is_udp(each)})
+        for (name, _), ports in self._ports.items():
+            location = Location(Host(name, ""), "/")
+            backends = [backend for rule in table.rules(location)[:1] for backend in rule["backends"]]
+            is_due = (
+                changes.frontends
+                or location in changes.locations
+                or any(each["target"]["service"] in services for each in backends if "target" in each)
+            )
+            for port in ports:
+                if is_due:
+                    port.choose_from(
+                        [(each["weight"], sorted(endpoints.of(each["target"])) if "target" in each else []) for each in backends]
+                    )
+                port.expire()
+
+    def close(self) -> None:
+        """Close all sockets."""
+        self._listen(set())
+
+    def _listen(self, wanted: set[tuple[str, int]]) -> None:
+        for key in self._ports.keys() - wanted:
+            for port in self._ports.pop(key):
+                port.close()
+        for key in wanted - self._ports.keys():
+            ports = self._ports[key] = []
+            ports.extend(_Port((address, key[1])) for address in self._addresses)
+
+
+class _Port:
+    def __init__(self, address: Address) -> None:
+        self._loop, self._socket = asyncio.get_running_loop(), _open(address, connect=False)
+        self._backends: Sequence[tuple[int, Sequence[Address]]] = ()
+        self._flows: OrderedDict[Any, _Flow] = OrderedDict()
+        self._loop.add_reader(self._socket, self._from_client)
+
+    def choose_from(self, backends: Sequence[tuple[int, Sequence[Address]]]) -> None:
+        self._backends, known = backends, {each for _, endpoints in backends for each in endpoints}
+        for client in [client for client, flow in self._flows.items() if flow.endpoint not in known]:
+            self._end(client)
+
+    def expire(self, keep: int = MAX_FLOWS) -> None:
+        while self._flows and (len(self._flows) > keep or next(iter(self._flows.values())).used < time.monotonic() - IDLE_SECONDS):
+            self._end(next(iter(self._flows)))
+
+    def close(self) -> None:
+        self.expire(0)
+        self._loop.remove_reader(self._socket)
+        self._socket.close()
+
+    def _from_client(self) -> None:
+        with suppress(OSError):  # a datagram may be lost
+            data, client = self._socket.recvfrom(MAX_DATAGRAM)
+            if client in self._flows or self._begin(client):
+                self._use(client).send(data)
+
+    def _from_endpoint(self, client: Any) -> None:
+        with suppress(OSError):
+            self._socket.sendto(self._use(client).recv(MAX_DATAGRAM), client)
+
+    def _use(self, client: Any) -> socket.socket:
+        flow = self._flows[client] = self._flows.pop(client)._replace(used=time.monotonic())
+        return flow.socket
+
+    def _begin(self, client: Any) -> bool:
+        endpoints = self._backends and random.choices(self._backends, [weight for weight, _ in self._backends])[0][1]
+        if endpoints:
+            self.expire(MAX_FLOWS - 1)
+            endpoint: Any = random.choice(endpoints)
+            flow = self._flows[client] = _Flow(_open(endpoint, connect=True), endpoint, 0)
+            self._loop.add_reader(flow.socket, self._from_endpoint, client)
+        return bool(endpoints)
+
+    def _end(self, client: Any) -> None:
+        flow = self._flows.pop(client)
+        self._loop.remove_reader(flow.socket)
+        flow.socket.close()
+
+
+def _open(address: Address, *, connect: bool) -> socket.socket:
+    made = socket.socket(socket.AF_INET6 if ":" in address[0] else socket.AF_INET, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK)
+    try:
+        (made.connect if connect else made.bind)(address)
+    except OSError:
+        made.close()
+        raise
+    return made

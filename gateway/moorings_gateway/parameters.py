@@ -1,0 +1,94 @@
+"""What the gateway backends take in the cluster file, and the rights that they need."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from ipaddress import ip_address
+from typing import Any
+
+from moorings_core.config.parameter_types import flag, mapping, one_of, whole
+from moorings_core.ports.objects import Object
+from moorings_core.ports.parameters import Declaration, Parameter
+
+from .resources import GROUP
+
+NODE_PORTS, IDLE_SECONDS, MAX_CONNECTIONS = "28000-29999", 600, 20_000
+READ, WRITE = ["get", "list", "watch"], ["create", "update", "patch", "delete"]
+WITH_STATUS = (
+    "gatewayclasses",
+    "gateways",
+    "listenersets",
+    "backendtlspolicies",
+    *(f"{each}routes" for each in ("http", "grpc", "tls", "tcp", "udp")),
+)
+
+
+def port_range(parameters: Mapping[str, Any]) -> range:
+    """Return the nodes' ports for frontends."""
+    low, high = str(parameters.get("nodePorts", NODE_PORTS)).split("-")
+    return range(int(low), int(high) + 1)
+
+
+def selects(parameters: Mapping[str, Any], labels: Mapping[str, str]) -> bool:
+    """Whether a node with some labels serves."""
+    return all(labels.get(name) == value for name, value in (parameters.get("nodeSelector") or {}).items())
+
+
+def _ports(value: Any) -> str:
+    found = re.fullmatch(r"([0-9]{1,5})-([0-9]{1,5})", str(value))
+    return "" if found and 1024 <= int(found[1]) < int(found[2]) < 65536 else f"expected a range of ports above 1023, such as {NODE_PORTS}"
+
+
+def _texts_by_name(value: Any) -> str:
+    return mapping(value) or (
+        "" if all(isinstance(each, str) for each in value.values()) else 'expected texts as values: write "true", "1"'
+    )
+
+
+def _secret(value: Any) -> str:
+    return "" if re.fullmatch(r"[a-z0-9-]+/[a-z0-9.-]+", str(value)) else "expected NAMESPACE/NAME of a Secret"
+
+
+def _address(value: Any) -> str:
+    try:
+        ip_address(str(value))
+    except ValueError:
+        return "expected an IP address"
+    return ""
+
+
+def _rule(group: str, resources: list[str], verbs: list[str]) -> Object:
+    return {"apiGroups": [group], "resources": resources, "verbs": verbs}
+
+
+NONE = Declaration(meaning="Ingresses and Gateways are left to other controllers")
+HAPROXY = Declaration(
+    (
+        Parameter("nodeSelector", "labels", "the nodes that serve, and so get the private keys", "all nodes", _texts_by_name),
+        Parameter("nodePorts", "range of ports", "where the nodes listen; each port of each Gateway takes one", NODE_PORTS, _ports),
+        Parameter("address", "IP address", "the address that the Ingresses' load balancer asks for", "any", _address),
+        Parameter("serviceAnnotations", "annotations", "of the Ingresses' Service, for its cloud", "", _texts_by_name),
+        Parameter("defaultCertificate", "NAMESPACE/NAME", "the TLS Secret for Ingress hosts without their own", "of the local CA", _secret),
+        Parameter("issuer", "local or none", "who issues Ingresses' missing TLS Secrets", "none; in labs local", one_of("local", "none")),
+        Parameter("accessLog", "true or false", "a line of JSON for each request", "true", flag),
+        Parameter("idleSeconds", "number", "how long a request or stream may be silent", str(IDLE_SECONDS), whole(1, 86400)),
+        Parameter("maxConnections", "number", "of clients on one node; more wait", str(MAX_CONNECTIONS), whole(10, 1_000_000)),
+    ),
+    "Ingress and the Gateway API, served by HAProxy on the nodes",
+    server_rules=(
+        _rule("", ["secrets", "configmaps", "services"], READ + WRITE),
+        _rule("", ["nodes"], READ),
+        _rule("", ["namespaces"], [*READ, "create"]),
+        _rule("", ["events"], ["create", "patch"]),
+        _rule("discovery.k8s.io", ["endpointslices"], READ + WRITE),
+        _rule("rbac.authorization.k8s.io", ["roles", "rolebindings"], READ + WRITE),
+        _rule("apiextensions.k8s.io", ["customresourcedefinitions"], ["get", "create"]),
+        _rule("networking.k8s.io", ["ingresses", "ingressclasses"], READ),
+        _rule("networking.k8s.io", ["ingressclasses"], ["create"]),
+        _rule("networking.k8s.io", ["ingresses/status"], ["patch"]),
+        _rule(GROUP, [*WITH_STATUS, "referencegrants"], READ),
+        _rule(GROUP, ["gatewayclasses"], ["create"]),
+        _rule(GROUP, [f"{each}/status" for each in WITH_STATUS], ["patch"]),
+    ),
+)

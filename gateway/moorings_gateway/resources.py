@@ -1,0 +1,22 @@
+"""The resources of Ingress and the Gateway API, and the names of moorings' own labels and annotations."""
+
+from moorings_core.ports.objects import Resource
+
+GROUP = "gateway.networking.k8s.io"
+GATEWAY_CLASSES = Resource(GROUP, "v1", "gatewayclasses", "GatewayClass", False)
+GATEWAYS = Resource(GROUP, "v1", "gateways", "Gateway", True)
+LISTENER_SETS = Resource(GROUP, "v1", "listenersets", "ListenerSet", True)
+REFERENCE_GRANTS = Resource(GROUP, "v1", "referencegrants", "ReferenceGrant", True)
+BACKEND_TLS_POLICIES = Resource(GROUP, "v1", "backendtlspolicies", "BackendTLSPolicy", True)
+ROUTES = tuple(Resource(GROUP, "v1", f"{each.lower()}routes", f"{each}Route", True) for each in ("HTTP", "GRPC", "TLS", "TCP", "UDP"))
+INGRESSES = Resource("networking.k8s.io", "v1", "ingresses", "Ingress", True)
+INGRESS_CLASSES = Resource("networking.k8s.io", "v1", "ingressclasses", "IngressClass", False)
+ROLES = Resource("rbac.authorization.k8s.io", "v1", "roles", "Role", True)
+
+PREFIX = "gateway.moorings.dev/"
+FRAGMENT = f"{PREFIX}fragment"
+"""The type of the Secrets that hold fragments"""
+SERVED_PORTS = f"{PREFIX}served-ports"
+"""Annotation of a Node: the node ports on which its data plane listens, separated by commas"""
+LOCAL_CA = "local-ca"
+"""The ConfigMap with the local issuer's CA certificate"""
