@@ -106,6 +106,7 @@ _FIELDS = record(
         "shutdownGracePeriod": ("shutdown_grace_period", _seconds),
         "shutdownGracePeriodCriticalPods": ("shutdown_grace_period_critical_pods", _seconds),
         "shutdownGracePeriodByPodPriority": ("shutdown_grace_period_by_pod_priority", list_of(_GROUP)),
+        "endpointDrainTimeout": ("endpoint_drain_timeout", _seconds),
         "seccompDefault": ("seccomp_default", boolean),
         "serializeImagePulls": ("serialize_image_pulls", boolean),
         "maxParallelImagePulls": ("max_parallel_image_pulls", integer(1, 1000)),

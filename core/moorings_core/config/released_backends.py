@@ -57,6 +57,11 @@ class MinimalRuntime:
         return ""
 
     @staticmethod
+    async def sandbox_pid(sandbox: str) -> int:
+        """Return 0: it does not say."""
+        return 0
+
+    @staticmethod
     async def reopen_log(container: str) -> None:
         """Raise RuntimeFailure."""
         raise RuntimeFailure("UNIMPLEMENTED", "this runtime backend can't begin a new log file")

@@ -71,6 +71,14 @@ def sandbox_image(info: str) -> str:
         return ""  # another runtime's, in words of its own
 
 
+def sandbox_pid(info: str) -> int:
+    """Return the id of a sandbox's own process, from the same status as `sandbox_image`; 0 where nothing is said."""
+    try:
+        return int(json.loads(info or "{}").get("pid") or 0)
+    except (ValueError, AttributeError, TypeError):
+        return 0  # another runtime's, in words of its own
+
+
 def sandbox_config(spec: SandboxSpec) -> cri.PodSandboxConfig:
     """Return a sandbox's configuration."""
     servers, searches, options = spec.dns

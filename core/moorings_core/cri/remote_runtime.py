@@ -36,7 +36,15 @@ from moorings_core.ports.runtime import (
 from moorings_core.protos import cri_pb2 as cri
 
 from . import containerd_settings, exec_stdin, image_mounts, orphaned_sandboxes, registry_mirrors
-from .messages import cni_directories, container_config, container_resources, has_systemd_cgroups, sandbox_config, sandbox_image
+from .messages import (
+    cni_directories,
+    container_config,
+    container_resources,
+    has_systemd_cgroups,
+    sandbox_config,
+    sandbox_image,
+    sandbox_pid,
+)
 
 log = get_logger(__name__)
 RUNTIME, IMAGES, CONTENT = "runtime.v1.RuntimeService", "runtime.v1.ImageService", "containerd.services.content.v1.Content"
@@ -154,8 +162,15 @@ class CriRuntime:
 
     async def sandbox_image(self, sandbox: str) -> str:
         """Return the image of a sandbox's own process."""
+        return sandbox_image(await self._sandbox_info(sandbox))
+
+    async def sandbox_pid(self, sandbox: str) -> int:
+        """Return the id of a sandbox's own process."""
+        return sandbox_pid(await self._sandbox_info(sandbox))
+
+    async def _sandbox_info(self, sandbox: str) -> str:
         request = cri.PodSandboxStatusRequest(pod_sandbox_id=sandbox, verbose=True)
-        return sandbox_image((await self._call("PodSandboxStatus", request, cri.PodSandboxStatusResponse)).info.get("info", ""))
+        return str((await self._call("PodSandboxStatus", request, cri.PodSandboxStatusResponse)).info.get("info", ""))
 
     async def create_container(self, sandbox: str, spec: ContainerSpec, sandbox_spec: SandboxSpec) -> str:
         """Make a container."""

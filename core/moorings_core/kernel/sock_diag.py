@@ -6,21 +6,24 @@ import errno
 import os
 import socket
 import struct
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from typing import NamedTuple
 
 from .namespaces import call_in
+from .nftables.wire import attribute_map
 
 NETLINK_SOCK_DIAG, BY_FAMILY, DESTROY = 4, 20, 21
 NLM_F_REQUEST, NLM_F_ACK, NLM_F_DUMP = 1, 4, 0x300
 NLMSG_ERROR, NLMSG_DONE = 2, 3
 SO_NETNS_COOKIE = 71
-EVERY_STATE = 0xFFFFFFFF
+EVERY_STATE, ESTABLISHED = 0xFFFFFFFF, 1 << 1
+INET_DIAG_INFO = 2
 _HEADER = struct.Struct("=IHHII")
 _REQUEST = struct.Struct("=BBBxI")
 _ID = struct.Struct(">HH16s16s")
 _ANSWER_ID = 4
 """Where an answer has its inet_diag_sockid: 48 bytes, ports and addresses first, the cookie last."""
+_ANSWER_ATTRIBUTES = 72
 
 
 class Connected(NamedTuple):
@@ -39,6 +42,16 @@ def datagram_sockets(netns: str) -> list[Connected]:
     def body() -> list[Connected]:
         with _open() as sock:
             return [found for family in (socket.AF_INET, socket.AF_INET6) for found in _list(sock, family) if found.port]
+
+    return call_in(netns, body)
+
+
+def tcp_infos(netns: str, ports: Collection[int]) -> list[bytes]:
+    """Return the struct tcp_info of each established TCP socket of a namespace on one of these local ports. Blocking. Raises OSError."""
+
+    def body() -> list[bytes]:
+        with _open() as sock:
+            return [info for family in (socket.AF_INET, socket.AF_INET6) for info in _infos(sock, family, ports)]
 
     return call_in(netns, body)
 
@@ -80,6 +93,16 @@ def _list(sock: socket.socket, family: int) -> Iterator[Connected]:
         _, port, _, address = _ID.unpack_from(whole)
         text = socket.inet_ntop(family, address[:4] if family == socket.AF_INET else address)
         yield Connected(family, whole, text, port, int.from_bytes(whole[40:48], "little"))
+
+
+def _infos(sock: socket.socket, family: int, ports: Collection[int]) -> Iterator[bytes]:
+    request = _REQUEST.pack(family, socket.IPPROTO_TCP, 1 << (INET_DIAG_INFO - 1), ESTABLISHED) + bytes(48)
+    for kind, body in _ask(sock, BY_FAMILY, NLM_F_DUMP, request):
+        if kind == NLMSG_ERROR:
+            number = -struct.unpack_from("=i", body)[0]
+            raise OSError(number, os.strerror(number), "listing TCP sockets")
+        if _ID.unpack_from(body, _ANSWER_ID)[0] in ports and (info := attribute_map(body[_ANSWER_ATTRIBUTES:]).get(INET_DIAG_INFO)):
+            yield info
 
 
 def _destroy(sock: socket.socket, each: Connected) -> bool:

@@ -80,7 +80,9 @@ class PodState:
     ending: RuntimePodStatus | None = None
     """What the runtime had of the pod when its containers began to stop, until they have"""
     is_held: bool = False
-    """Whether its containers are being stopped for a VolumeMove: it is not ready from before their stop signal"""
+    """Whether it is not ready from before its containers' stop signal: for a VolumeMove, or to drain a pod that is not deleted"""
+    deletion_version: str = ""
+    """Its resourceVersion when its deletion began; "" where this agent has not seen that"""
     mount_failures: int = 0
     """how often in a row its volumes could not be made"""
     refreshed: float = 0

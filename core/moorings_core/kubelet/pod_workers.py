@@ -14,6 +14,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from subprocess import SubprocessError
 
 from moorings_core.client.events import EventRecorder
@@ -62,7 +63,7 @@ from .resize_plan import with_granted
 from .runtime_pod_status import RuntimePodStatus
 from .status_manager import StatusManager
 from .terminating_pods import TerminatingPods, deletion_grace
-from .termination import Terminator
+from .termination import Drain, Terminator
 from .unsupported_features import unsupported
 from .volumes.volume_manager import VolumeManager
 
@@ -100,7 +101,7 @@ class PodWorkers:
         self._measures = PodMetrics(lambda: list(self._by_uid.values()))
         self._states: dict[str, PodState] = defaultdict(PodState)
         self._reporter = PodStatusReporter(self._statuses, self._measures, settings, self._states)
-        self._endings = TerminatingPods(client, self._terminator, self._observer, self._reporter, volumes, settings, events)
+        self._endings = TerminatingPods(client, self._terminator, self._observer, self._reporter, volumes, settings, events, self._drain)
         self._finished: set[str] = set()
         self._stirred: set[str] = set()
         self._turns: dict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
@@ -211,6 +212,8 @@ class PodWorkers:
             if not has_ended(new):
                 self._cgroups.weights.count(new)
             if "deletionTimestamp" in new["metadata"]:
+                if old is not None and "deletionTimestamp" not in old["metadata"]:
+                    self._states[uid].deletion_version = new["metadata"]["resourceVersion"]
                 self._terminator.shorten(uid, deletion_grace(new))
                 self._states[uid].unwanted.set()
         self._look_at(uid)
@@ -442,6 +445,20 @@ class PodWorkers:
         self._stirred.discard(uid)
         self._turns.pop(uid, None)
         self._retry_resizes()
+
+    def _drain(self, pod: Object, observed: RuntimePodStatus, grace: float) -> Drain | None:
+        """Return what the stop signal of a pod waits for, None where that is nothing."""
+        from .endpoint_drain_plan import served_ports, time_limit
+
+        metadata = pod["metadata"]
+        services = partial(self._services.by_index, "namespace", metadata["namespace"])
+        limit = time_limit(self._settings.kubelet.endpoint_drain_timeout, grace)
+        if not limit or observed.sandbox is None or not served_ports(pod, services()):
+            return None
+        from .endpoint_drain import EndpointDrain
+
+        version = self._states[metadata["uid"]].deletion_version
+        return partial(EndpointDrain(self._client, self._runtime, services, pod, observed.sandbox.id, version).wait, limit)
 
     async def _address(self, pod: Object) -> str:
         return self._starter.address(pod, await self._observer.observe(pod["metadata"]["uid"]))

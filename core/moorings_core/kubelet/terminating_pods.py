@@ -5,6 +5,8 @@ Source: upstream's pkg/kubelet/kubelet.go, SyncTerminatingPod and SyncTerminated
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import PODS
 from moorings_core.ports.client import Client
@@ -17,7 +19,7 @@ from .pod_phase import has_ended
 from .pod_state import PodSettings, PodState
 from .pod_status_reporter import PodStatusReporter
 from .runtime_pod_status import RuntimePodStatus
-from .termination import Terminator
+from .termination import Drain, Terminator
 from .termination_message import read_termination_messages
 from .volumes.volume_manager import VolumeManager
 
@@ -34,9 +36,11 @@ class TerminatingPods:
         volumes: VolumeManager,
         settings: PodSettings,
         events: EventRecorder,
+        drain: Callable[[Object, RuntimePodStatus, float], Drain | None],
     ) -> None:
+        """drain(pod, observed, grace) returns what the stop signal of a pod waits for, if anything."""
         self._client, self._terminator, self._observer, self._reporter = client, terminator, observer, reporter
-        self._volumes, self._settings, self._events = volumes, settings, events
+        self._volumes, self._settings, self._events, self._drain = volumes, settings, events, drain
 
     async def wind_down(self, pod: Object, observed: RuntimePodStatus, state: PodState) -> None:
         """Stop what still runs of a pod that has come to its end; its containers stay for their logs until it is deleted.
@@ -46,7 +50,11 @@ class TerminatingPods:
         """
         if observed.running:
             given = float(pod["spec"].get("terminationGracePeriodSeconds", 30))
-            observed = await self._stop(pod, observed, state, given if state.grace is None else state.grace)
+            grace = given if state.grace is None else state.grace
+            if drain := self._drain(pod, observed, grace):  # no deletion tells its Services
+                state.is_held = True
+                self._reporter.report(pod, observed)
+            observed = await self._stop(pod, observed, state, grace, drain)
         state.stop_probes()
         uid, reason = pod["metadata"]["uid"], state.verdict[0] if state.verdict else (pod.get("status") or {}).get("reason")
         try:
@@ -62,7 +70,8 @@ class TerminatingPods:
 
     async def terminate(self, pod: Object, observed: RuntimePodStatus, state: PodState) -> None:
         """End a deleted pod: its last status, then its clean-up. Its object is still to be deleted."""
-        observed = await self._stop(pod, observed, state, deletion_grace(pod))
+        grace = deletion_grace(pod)
+        observed = await self._stop(pod, observed, state, grace, self._drain(pod, observed, grace))
         await self._reporter.report_end(pod, observed)
         await self._terminator.end(pod["metadata"]["uid"], keep=False)
 
@@ -100,13 +109,15 @@ class TerminatingPods:
         files = self._volumes.pod_directory(pod["metadata"]["uid"]) / "containers"
         await read_termination_messages(pod, observed, files, self._settings.log_directory(pod), state.messages)
 
-    async def _stop(self, pod: Object, observed: RuntimePodStatus, state: PodState, grace: float) -> RuntimePodStatus:
+    async def _stop(
+        self, pod: Object, observed: RuntimePodStatus, state: PodState, grace: float, drain: Drain | None = None
+    ) -> RuntimePodStatus:
         """Stop what runs of a pod, and return what the runtime has then. Until then its readiness is followed: it may still serve."""
         uid = pod["metadata"]["uid"]
         state.stop_probes("startupProbe", "livenessProbe")
         state.ending = observed
         try:
-            await self._terminator.stop_all(pod, observed, grace)
+            await self._terminator.stop_all(pod, observed, grace, drain)
         except RuntimeUnreachable:
             raise  # its restart ends no pod
         except RuntimeFailure as error:

@@ -1,4 +1,4 @@
-"""Termination of pods and containers within the grace period: preStop hook, stop signal, SIGKILL; then clean-up of the pod's resources.
+"""Termination of pods and containers within the grace period: preStop hook and drain, stop signal, SIGKILL; then clean-up.
 
 Whoever asks for less grace later gets it: a stop that is under way is cut short. Source: upstream's pod termination.
 """
@@ -8,13 +8,15 @@ from __future__ import annotations
 import asyncio
 import shutil
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Coroutine
+from typing import Any
 
 from moorings_core.client.events import EventRecorder
 from moorings_core.component_helpers.sidecars import sidecars
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.objects import Object
 from moorings_core.ports.runtime import Runtime, RuntimeUnreachable
+from moorings_core.supervise import until
 
 from .cgroups import PodCgroups
 from .containers import container_event, container_named
@@ -30,6 +32,8 @@ Source: upstream's pkg/kubelet/kuberuntime/kuberuntime_manager.go, minimumGraceP
 """
 Address = Callable[[Object], Awaitable[str]]
 """address(pod) -> where its hooks are sent to"""
+Drain = Callable[[], Coroutine[Any, Any, None]]
+"""Returns, within a bound of its own, when a pod is sent no more traffic"""
 
 
 class Terminator:
@@ -54,10 +58,11 @@ class Terminator:
         if uid in self._deadlines:
             self._deadlines[uid].shorten(grace)
 
-    async def stop_all(self, pod: Object, observed: RuntimePodStatus, grace: float) -> None:
+    async def stop_all(self, pod: Object, observed: RuntimePodStatus, grace: float, drain: Drain | None = None) -> None:
         """Stop every container: regular ones at once, then sidecars in reverse order, in what is left of the time.
 
-        All preStop hooks begin at once, those of sidecars, too. Source: upstream's pkg/kubelet/kuberuntime, killContainer; KEP-753.
+        All preStop hooks begin at once, those of sidecars, too, and the drain beside them: no signal is sent before its end.
+        Source: upstream's pkg/kubelet/kuberuntime, killContainer; KEP-753.
         """
         if not observed.running:
             return
@@ -67,17 +72,18 @@ class Terminator:
             container_event(self._events, pod, run.state.name, "Normal", "Killing", f"Stopping container {run.state.name}")
         last = [c["name"] for c in sidecars(pod["spec"])]
         hooks = {run.state.id: asyncio.create_task(self._before(pod, run, deadline)) for run in observed.running if run.state.name in last}
+        draining = [asyncio.create_task(until(deadline.shortened, drain()))] if drain else []
         try:
-            await asyncio.gather(*(self._stop(pod, run, deadline) for run in observed.running if run.state.id not in hooks))
+            await asyncio.gather(*draining, *(self._stop(pod, r, deadline, *draining) for r in observed.running if r.state.id not in hooks))
             for name in reversed(last):
                 for run in (r for r in observed.running if r.state.name == name):
                     await hooks[run.state.id]
                     await self._signal(run, deadline)
         finally:
             del self._deadlines[uid]
-            for hook in hooks.values():
-                hook.cancel()
-            await asyncio.gather(*hooks.values(), return_exceptions=True)
+            for task in (*hooks.values(), *draining):
+                task.cancel()
+            await asyncio.gather(*hooks.values(), *draining, return_exceptions=True)
 
     async def stop_one(self, pod: Object, run: ContainerRun, grace: float | None) -> None:
         """Stop one container; grace None: what the pod gives; 0: kill it."""
@@ -108,8 +114,9 @@ class Terminator:
         for directory in self._settings.log_directories(uid):
             await asyncio.to_thread(shutil.rmtree, directory, ignore_errors=True)
 
-    async def _stop(self, pod: Object, run: ContainerRun, deadline: _Deadline) -> None:
+    async def _stop(self, pod: Object, run: ContainerRun, deadline: _Deadline, *first: asyncio.Task[None]) -> None:
         await self._before(pod, run, deadline)
+        await asyncio.gather(*first)
         await self._signal(run, deadline)
 
     async def _signal(self, run: ContainerRun, deadline: _Deadline) -> None:

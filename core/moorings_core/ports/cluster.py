@@ -198,6 +198,7 @@ class KubeletConfig:
     """How nodes look after logs, disk, memory and images, by the names of upstream's KubeletConfiguration.
 
     max_parallel_image_pulls, image_maximum_gc_age 0: no limit. registry_mirrors: URLs by the host that images name.
+    endpoint_drain_timeout, which upstream lacks: the most seconds that a pod's stop signal waits for its Services' traffic to end.
     """
 
     container_log_max_size: int = 10 << 20
@@ -221,6 +222,7 @@ class KubeletConfig:
     image_credential_provider_bin_dir: str = ""
     registry_mirrors: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     seccomp_default: bool = False
+    endpoint_drain_timeout: int = 2
 
 
 @dataclass(frozen=True, slots=True)

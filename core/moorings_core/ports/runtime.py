@@ -320,6 +320,9 @@ class Runtime(Protocol):
     async def sandbox_image(self, sandbox: str) -> str:
         """Return the image of a sandbox's own process, "" where the runtime does not say."""
 
+    async def sandbox_pid(self, sandbox: str) -> int:
+        """Return the node's id of a process in the sandbox's namespaces, 0 where the runtime does not say."""
+
     async def create_container(self, sandbox: str, spec: ContainerSpec, sandbox_spec: SandboxSpec) -> str:
         """Make a container and return its id."""
 

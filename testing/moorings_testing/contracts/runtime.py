@@ -90,6 +90,14 @@ class RuntimeContract(Contract):
         image = await runtime.sandbox_image(await runtime.run_sandbox(shell))
         assert image and await runtime.image(image)
 
+    async def test_a_sandbox_names_a_process_in_its_namespaces(self, runtime: Runtime, shell: SandboxSpec) -> None:
+        """sandbox_pid returns a process of the sandbox, by its id on the node."""
+        shell = replace(shell, namespaces=Namespaces(network="node", pid="node"))
+        made = await started(runtime, shell, self.container(shell, "sleep", "1000"))
+        pid = await runtime.sandbox_pid((await runtime.sandboxes(shell.uid))[0].id)
+        own, named = [await runtime.exec(made, ["readlink", f"/proc/{each}/ns/ipc"], 10) for each in ("self", pid)]
+        assert own.stdout and named.stdout == own.stdout
+
     async def test_stopping_and_removing_a_sandbox_is_idempotent(self, runtime: Runtime, shell: SandboxSpec) -> None:
         """A sandbox is listed with its pod's names until it is removed; to stop or remove what is gone is no error."""
         made = await runtime.run_sandbox(shell)

@@ -40,3 +40,8 @@ def test_a_change_is_shown_by_the_names_of_the_file():
 def test_what_can_not_work_is_refused(given, error):
     with pytest.raises(ConfigError, match=error):
         load_text(f"kubelet: {{{given}}}")
+
+
+@pytest.mark.parametrize(("given", "seconds"), [("", 2), ("endpointDrainTimeout: 0", 0), ("endpointDrainTimeout: 10s", 10)])
+def test_the_endpoint_drain_can_be_made_longer_and_turned_off(given, seconds):
+    assert load_text(f"kubelet: {{{given}}}").kubelet.endpoint_drain_timeout == seconds

@@ -1,0 +1,49 @@
+"""What the network namespace of a process receives: new connections, datagrams, and data on the connections that it has accepted.
+
+Source: proc_net(5) and RFC 4022 (tcpPassiveOpens); sock_diag(7), linux/inet_diag.h, linux/tcp.h (struct tcp_info).
+"""
+
+from __future__ import annotations
+
+import struct
+from collections.abc import Collection
+from pathlib import Path
+from typing import NamedTuple
+
+from . import sock_diag
+
+_TIMES, _RECEIVED = struct.Struct("=44xI4xI"), struct.Struct("=128xQ")
+"""tcpi_last_data_sent and tcpi_last_data_recv, in milliseconds; tcpi_bytes_received"""
+
+
+class Connection(NamedTuple):
+    """Seconds since an established TCP connection last received data, and since it last sent some; as exact as the kernel's tick."""
+
+    received: float
+    sent: float
+
+
+def arrivals(pid: int, *, datagrams: bool) -> int:
+    """Return a count that grows with each TCP connection accepted and, if wanted, each UDP datagram read. Raises OSError."""
+    directory = Path(f"/proc/{pid}/net")
+    rows = [line.split() for line in (directory / "snmp").read_text().splitlines()]
+    counts = {
+        names[0] + name: value
+        for names, values in zip(rows[::2], rows[1::2], strict=True)
+        for name, value in zip(names, values, strict=True)
+    }
+    opened = int(counts["Tcp:PassiveOpens"])
+    return opened + int(counts["Udp:InDatagrams"]) + _datagrams6(directory / "snmp6") if datagrams else opened
+
+
+def connections(pid: int, ports: Collection[int]) -> list[Connection]:
+    """Return the established TCP connections to these local ports that have received any data. Blocking. Raises OSError."""
+    infos = sock_diag.tcp_infos(f"/proc/{pid}/ns/net", ports)
+    times = (_TIMES.unpack_from(info) for info in infos if _RECEIVED.unpack_from(info)[0])
+    return [Connection(received / 1000, sent / 1000) for sent, received in times]
+
+
+def _datagrams6(file: Path) -> int:
+    """A kernel without IPv6 has no such file."""
+    lines = file.read_text().splitlines() if file.exists() else ()
+    return sum(int(line.split()[1]) for line in lines if line.startswith("Udp6InDatagrams"))
