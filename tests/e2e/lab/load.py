@@ -4,9 +4,10 @@ until standard input ends, for a second at least; then a report as JSON.
 Run inside a network namespace: python load.py RATE URL ... where a URL is one of
 http://ADDRESS:PORT/PATH  a page, over a connection of its own             new://ADDRESS:PORT   a line of an echo server, likewise
 keep://ADDRESS:PORT       a line and its echo, over connections that stay  echo://ADDRESS:PORT  a stream of numbers
+pages://ADDRESS:PORT/PATH a page, over HTTP/1.1 connections that stay until the server ends them
 bulk://ADDRESS:PORT       a long transfer, there and back, with a checksum
 udp://ADDRESS:PORT        datagrams of one socket                          dns://ADDRESS/NAME   questions of one socket
-The rate is that of http, new and keep together. A stream counts the numbers that came back in order, so that one lost or changed
+The rate is that of http, pages, new and keep together. A stream counts the numbers that came back in order, so that one lost or changed
 byte is seen. Prints "ready" once every target has answered. The rate is kept whether answers come or not: a request that is late is
 not made up for by waiting.
 """
@@ -27,7 +28,7 @@ STREAM_PAUSE = 0.005
 KEPT = 16
 """Connections to each server that requests are sent over."""
 BLOCK, AHEAD = 1 << 16, 1 << 20
-REQUESTS, STREAMS = ("http://", "new://", "keep://"), ("echo://", "bulk://")
+REQUESTS, STREAMS = ("http://", "pages://", "new://", "keep://"), ("echo://", "bulk://")
 BROKEN = (OSError, TimeoutError, ValueError, asyncio.IncompleteReadError)
 
 
@@ -51,7 +52,7 @@ class Report:
         started = time.monotonic()
         try:
             async with asyncio.timeout(TIMEOUT):
-                await (self.ask_kept(url) if url.startswith("keep://") else greet(url) if url.startswith("new://") else get(url))
+                await {"keep": self.ask_kept, "pages": self.get_kept, "new": greet, "http": get}[url.partition(":")[0]](url)
             self.answered += 1
         except BROKEN as error:
             begun = datetime.now() - timedelta(seconds=time.monotonic() - started)
@@ -74,6 +75,20 @@ class Report:
                 writer.close()
                 raise
             pool[1].append((reader, writer))
+
+    async def get_kept(self, url):
+        """Get a page over the connection that has been unused for longest; one that the server has closed meanwhile is not used."""
+        limit, idle = self.kept.setdefault(url, [asyncio.Semaphore(KEPT), []])
+        async with limit:
+            while idle and idle[0][0].at_eof():
+                idle.pop(0)[1].close()
+            reader, writer = idle.pop(0) if idle else await connect(url)
+            try:
+                stays = await exchange(reader, writer, url)
+            except BaseException:
+                writer.close()
+                raise
+            idle.append((reader, writer)) if stays else writer.close()
 
     async def stream(self, url):
         """Send numbers, or blocks, and have them back in order."""
@@ -209,6 +224,18 @@ async def get(url):
             raise ValueError(f"answered {answer[:60]!r}")
     finally:
         writer.close()
+
+
+async def exchange(reader, writer, url):
+    """Get a page that has a Content-Length, and return whether the connection stays."""
+    parts = urlsplit(url)
+    writer.write(f"GET {parts.path} HTTP/1.1\r\nHost: {parts.netloc}\r\n\r\n".encode())
+    status, *lines = (await reader.readuntil(b"\r\n\r\n")).lower().split(b"\r\n")
+    if b" 200 " not in status:
+        raise ValueError(f"answered {status[:60]!r}")
+    headers = dict(line.partition(b": ")[::2] for line in lines)
+    await reader.readexactly(int(headers.get(b"content-length", b"none")))
+    return headers.get(b"connection") != b"close"
 
 
 async def main(rate, urls):
