@@ -55,10 +55,12 @@ class Routers:
 class Node:
     """Speaker and proxy of one node, and its plug."""
 
-    def __init__(self, segment, client, name: str, number: int, routers: Routers | None = None) -> None:
+    def __init__(self, segment, client, name: str, number: int, routers: Routers | None = None, *, six: bool = False) -> None:
         self.segment, self.name, self.api = segment, name, Cut(client)
         path, self.run = segment.path(name), routers.directory / name if routers else Path("/x")
-        context = NodeContext(name, (f"172.31.0.{number}",), self.api, ClusterConfig(), Path("/x"), self.run)
+        context = NodeContext(
+            name, (f"172.31.0.{number}", *([f"fd31::{number}"] if six else [])), self.api, ClusterConfig(), Path("/x"), self.run
+        )
         self.speaker = Speaker(context, bgp.parse({"bgp": routers.parameters} if routers else {}), netns=path)
         self.proxy = ProxyComponent(context, lambda settings: NftablesProxy(replace(settings, netns=path)))
         self.tasks = [asyncio.create_task(c.run()) for c in (self.speaker, self.proxy)]
@@ -86,7 +88,7 @@ async def cluster(segment, client, pools=POOLS, *, routers: Routers | None = Non
             await client.patch(NODES, name, "", {"status": READY}, subresource="status")
             endpoints.append({"addresses": [f"172.31.0.{number}"], "nodeName": name})
             endpoints6.append({"addresses": [f"fd31::{number}"], "nodeName": name})
-            nodes[name] = Node(segment, client, name, number, routers)
+            nodes[name] = Node(segment, client, name, number, routers, six="IPv6" in spec.get("ipFamilies", ()))
         metadata = {"name": "web-1", "namespace": "default", "labels": {"kubernetes.io/service-name": "web"}}
         ports = [{"name": "", "port": 8080, "protocol": "TCP"}]
         await client.create(ENDPOINT_SLICES, {"metadata": metadata, "addressType": "IPv4", "endpoints": endpoints, "ports": ports})

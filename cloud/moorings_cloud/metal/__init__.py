@@ -5,8 +5,9 @@ Beside the API server `controller` gives Services their addresses. Pure: `pools`
 
 On each node `speaker` decides which addresses the node may announce (`eligibility`: pure). `layer2` answers ARP and neighbour discovery
 for those that fall to it: `ownership` (pure) says which, by heartbeats between the nodes (`heartbeat`, `heartbeat_socket`); `announcer`
-and the responders have the frames. `bgp` tells routers. The data path is the proxy's: it translates the address on whichever node the
-packets come to. Data: Services, EndpointSlices, Nodes, IPAddressPools in; Service and pool statuses, Leases, frames and routes out.
+and the responders have the frames. `handover` keeps connections when an address moves. `bgp` tells routers. The data path is the
+proxy's: it translates the address on whichever node the packets come to.
+Data: Services, EndpointSlices, Nodes, IPAddressPools in; Service and pool statuses, Leases, frames and routes out.
 """
 
 from .backend import check, create

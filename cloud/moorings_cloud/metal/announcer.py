@@ -70,6 +70,17 @@ class LinkAnnouncer:
             asked = [responder.packed(other) for other in others if (":" in other) == (":" in address)]
             responder.send(responder.questions(responder.packed(address), asked))
 
+    def probe(self, own: Sequence[str], hosts: Collection[str]) -> None:
+        """As `ask`, and note from now on which of the hosts answer."""
+        for responder in (self._arp, self._ndp):
+            responder.probed = {responder.packed(host): host for host in hosts if self._responder(host) is responder}
+            responder.answered = set()
+        self.ask(own, hosts)
+
+    def answered(self) -> Collection[str]:
+        """Return the hosts that have answered the last `probe`."""
+        return self._arp.answered | self._ndp.answered
+
     def routers(self) -> Collection[str]:
         """Return the default gateways on the link. Blocks for milliseconds. Raises OSError."""
         with rtnetlink.connect(self._netns) as connection:

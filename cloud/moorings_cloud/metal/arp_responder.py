@@ -10,6 +10,8 @@ from . import arp
 from .responder import Responder
 
 ASKERS = 32
+SENDER = slice(28, 32)
+"""Where an Ethernet frame has the sender's protocol address (RFC 826)"""
 
 
 class ArpResponder(Responder):
@@ -53,6 +55,10 @@ class ArpResponder(Responder):
         """Return what a gratuitous frame of another host announces."""
         found = arp.parse_announcement(frame)
         return found if found is not None and found[1] != self._mac else None
+
+    def speaker(self, frame: bytes) -> bytes:
+        """Return the sender of a request or a reply."""
+        return frame[SENDER]
 
     def _receive(self, frame: bytes) -> None:
         request = arp.parse_request(frame)

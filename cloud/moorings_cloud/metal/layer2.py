@@ -12,6 +12,7 @@ from moorings_core.log import get_logger
 
 from .announcements import EVERY, Announcements
 from .announcer import LinkAnnouncer, find_link
+from .handover import Handover
 from .heartbeat import PORT, Listener, decode, encode
 from .heartbeat_socket import HeartbeatSocket
 from .ownership import BEAT, Ownership
@@ -32,11 +33,14 @@ class Layer2:
         taken: Callable[[str], None],
         neighbours: Callable[[], Collection[str]] = lambda: (),
         netns: str | None = None,
+        predecessor: Callable[[str, str], Sequence[str]] = lambda address, node: (),
     ) -> None:
         """addresses: the node's own; taken: called with each address that this node begins to answer for; neighbours: returns some other
-        nodes' addresses, which are asked when all are silent.
+        nodes' addresses, which are asked when all are silent; predecessor(address, node): returns the addresses of the node that had an
+        address; its name is "" where no heartbeat of it was heard.
         """
         self._node, self._addresses, self._taken, self._neighbours, self._netns = node, addresses, taken, neighbours, netns
+        self._predecessor, self._handover = predecessor, Handover(addresses, netns)
         self._asked = self._heard = float("-inf")
         self.ownership = Ownership(node, time.monotonic())
         self._wanted: dict[str, str] = {}
@@ -84,12 +88,14 @@ class Layer2:
             self._woken.clear()
             await self._woken.wait()
         link = find_link(self._addresses, self._netns)
+        await self._handover.open(link.index)
         seen, self.ownership = self.ownership.seen, Ownership(self._node, time.monotonic())
         self.ownership.saw(seen)
         self._answered, self._announcements, self._watch_again = set(), Announcements(), True
         for address, group in self._wanted.items():
             self.ownership.want(address, group, time.monotonic())
         with contextlib.ExitStack() as opened:
+            opened.callback(self._handover.close)
             announcer = LinkAnnouncer(link, self._netns, self._rival)
             opened.callback(announcer.close)
             beats = HeartbeatSocket(link, self._netns, self._hear, six=all(":" in address for address in self._addresses))
@@ -100,6 +106,7 @@ class Layer2:
             log.info("announcing load balancer addresses", link=link.name)
             async with asyncio.TaskGroup() as group_:
                 group_.create_task(announcer.failure())
+                group_.create_task(self._handover.run())
                 while True:
                     self._turn(announcer, beats, time.monotonic())
                     with contextlib.suppress(TimeoutError):
@@ -110,7 +117,9 @@ class Layer2:
     def _turn(self, announcer: LinkAnnouncer, beats: HeartbeatSocket, now: float) -> None:
         """Do what is due: others hear first which addresses this node has, then it answers for them."""
         ownership = self.ownership
-        ownership.tick(now, max(announcer.heard, self._heard))
+        for address in ownership.tick(now, max(announcer.heard, self._heard)):
+            self._handover.took(address, self._predecessor(address, ownership.predecessor(address)))
+        self._handover.tick(announcer, now)
         if ownership.doubts and now >= self._asked + BEAT:
             self._asked = now
             announcer.ask(self._addresses, [*self._known_routers(announcer, now), *self._neighbours()])
@@ -131,6 +140,7 @@ class Layer2:
 
     def _answer(self, announcer: LinkAnnouncer, changed: Collection[str], now: float) -> None:
         announcer.answer_for(self.ownership.mine)
+        self._handover.holds(self.ownership.mine)
         self._answered = set(self.ownership.mine)
         for address in changed:
             if address in self._answered:

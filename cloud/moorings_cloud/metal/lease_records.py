@@ -48,6 +48,10 @@ class LeaseRecords:
         """Write down that this node answers for a Service."""
         self._worker.add(service)
 
+    def holder(self, service: Object) -> str:
+        """Return the node that a Service's Lease names, "" without one."""
+        return str(((self.leases.get(lease_name(service), NAMESPACE) or {}).get("spec") or {}).get("holderIdentity") or "")
+
     def _changed(self, old: Object | None, new: Object | None) -> None:
         if new is None or not new["metadata"]["name"].startswith(PREFIX):
             return

@@ -101,6 +101,10 @@ class NdpResponder(Responder):
             return None
         return frame[TARGET:END], frame[6:12]
 
+    def speaker(self, frame: bytes) -> bytes:
+        """Return the target of an advertisement."""
+        return frame[TARGET:END] if len(frame) >= END and frame[TYPE] == ADVERTISEMENT else b""
+
     def close(self) -> None:
         """Stop answering and leave the groups."""
         super().close()

@@ -51,6 +51,7 @@ class Ownership:
         self._groups: dict[str, str] = {}
         self._terms: dict[str, int] = {}
         self._holders: dict[str, str] = {}
+        self._left: dict[str, str] = {}
         self._peers: dict[str, _Peer] = {}
         self._due: dict[str, float] = {}
         self._quiet_until = now + LISTEN
@@ -82,6 +83,10 @@ class Ownership:
     def is_claimed(self, address: str) -> bool:
         """Whether another node says that it has an address."""
         return address in self._holders
+
+    def predecessor(self, address: str) -> str:
+        """Return the other node that claimed an address last, "" where none was heard."""
+        return self._holders.get(address) or self._left.get(address, "")
 
     def saw(self, version: int) -> None:
         """Note the newest resourceVersion that this node has seen."""
@@ -119,7 +124,7 @@ class Ownership:
     def _leave(self, address: str, node: str, now: float) -> None:
         """Note that a node no longer claims an address."""
         if self._holders.get(address) == node:
-            del self._holders[address]
+            self._left[address] = self._holders.pop(address)
             if address in self._groups and address not in self.mine:
                 self._await(address, now)
 

@@ -23,6 +23,10 @@ class Responder(ABC):
         self._until = float("inf")
         self.heard = float("-inf")
         """When the last frame came that passed the socket's filter"""
+        self.probed: dict[bytes, str] = {}
+        """Hosts that were asked for their hardware addresses"""
+        self.answered: set[str] = set()
+        """Those of them that were heard since"""
         self.failed: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         """Has the error once the link is down or gone"""
 
@@ -49,6 +53,10 @@ class Responder(ABC):
     @abstractmethod
     def announced(self, frame: bytes) -> tuple[bytes, bytes] | None:
         """Return (address, mac) that a frame announces to all neighbours, None for any other frame."""
+
+    @abstractmethod
+    def speaker(self, frame: bytes) -> bytes:
+        """Return the address whose hardware address a frame tells; anything for other frames."""
 
     def answer_for(self, addresses: Iterable[str]) -> None:
         """Answer for exactly these addresses."""
@@ -91,6 +99,8 @@ class Responder(ABC):
 
     def _receive(self, frame: bytes) -> None:
         self.heard = time.monotonic()
+        if host := self.probed.get(self.speaker(frame)):
+            self.answered.add(host)
         if self.heard >= self._until:
             return
         if reply := self.answer(frame, self._mine):

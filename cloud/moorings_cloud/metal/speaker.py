@@ -40,7 +40,7 @@ class Speaker:
         self._at: dict[str, dict[Key, None]] = {}
         """The Services at each address: those that share one are announced together, from where the oldest may be"""
         self._leases = LeaseRecords(context.client, context.name, self._held, self._renewed_elsewhere)
-        self._layer2 = Layer2(context.name, context.addresses, self._took, self._neighbours, netns)
+        self._layer2 = Layer2(context.name, context.addresses, self._took, self._neighbours, netns, self._predecessor)
         self._bgp = BgpAnnouncer(announcement, context.addresses, context.run / "bgp", netns)
         self._rechecking = False
         self._node_objects.on_change(self._node_changed)
@@ -130,6 +130,12 @@ class Speaker:
         """Return addresses of some other nodes."""
         others = (node for node in self._node_objects.items.values() if node["metadata"]["name"] != self._node)
         return [address for node in islice(others, NEIGHBOURS) for address in addresses_of(node)]
+
+    def _predecessor(self, address: str, node: str) -> list[str]:
+        """Return the addresses of the node that had an address. An agent that has just started has heard nobody, and reads the Lease."""
+        if not node and (leader := self._leader(address)) is not None:
+            node = self._leases.holder(leader)
+        return addresses_of(self._node_objects.get(node) or {}) if node != self._node else []
 
     def _took(self, address: str) -> None:
         leader = self._leader(address)

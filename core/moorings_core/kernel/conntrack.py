@@ -19,7 +19,9 @@ from .nftables import wire
 
 NETLINK_NETFILTER, SUBSYSTEM, GET, DELETE = 12, 1 << 8, 1, 2
 SO_RCVBUFFORCE = 33
-TUPLE_ORIGINAL, TUPLE_REPLY, FILTER = 1, 2, 25
+TUPLE_ORIGINAL, TUPLE_REPLY, PROTOINFO, FILTER = 1, 2, 4, 25
+CLOSED = (b"\7", b"\10")
+"""TCP_CONNTRACK_TIME_WAIT and TCP_CONNTRACK_CLOSE. Source: linux/netfilter/nf_conntrack_tcp.h"""
 LIMIT, BUCKETS = "net/netfilter/nf_conntrack_max", Path("/sys/module/nf_conntrack/parameters/hashsize")
 FILTER_DESTINATION_IP, FILTER_PROTOCOL, FILTER_DESTINATION_PORT = 1 << 1, 1 << 3, 1 << 5
 
@@ -35,12 +37,13 @@ class Tuple(NamedTuple):
 
 
 class Flow(NamedTuple):
-    """A tracked flow: as it was sent, and as answers come. They differ by address translation."""
+    """A tracked flow: as it was sent, and as answers come. They differ by address translation. closed: a TCP connection has ended."""
 
     original: Tuple
     reply: Tuple
     raw: bytes
     family: int
+    closed: bool = False
 
 
 class Conntrack:
@@ -150,7 +153,8 @@ def set_tcp_timeouts(seconds: Mapping[str, int], netns: str | None = None) -> No
 def _flow(body: bytes, family: int) -> Flow:
     parts = wire.attribute_map(body)
     raw = parts[TUPLE_ORIGINAL]
-    return Flow(_tuple(raw, family), _tuple(parts[TUPLE_REPLY], family), raw, family)
+    tcp = wire.attribute_map(wire.attribute_map(parts.get(PROTOINFO, b"")).get(1, b""))
+    return Flow(_tuple(raw, family), _tuple(parts[TUPLE_REPLY], family), raw, family, tcp.get(1) in CLOSED)
 
 
 def _tuple(payload: bytes, family: int) -> Tuple:

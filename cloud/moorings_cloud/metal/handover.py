@@ -1,0 +1,102 @@
+"""Keeps TCP connections alive when their address moves away from a node that still runs: it is drained, or its agent restarts.
+
+Connection tracking is on the node that a connection began at, so the new holder passes segments on to it, and the answers go straight
+to the client. That lasts while the old node's kernel answers on the link; after that clients are better off with a reset.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Collection, Sequence
+
+from moorings_core.kernel import nftables
+from moorings_core.kernel.nftables import BatchError, Connection, NftablesError
+from moorings_core.log import get_logger
+
+from . import closed_flows, handover_table
+from .announcer import LinkAnnouncer
+
+log = get_logger(__name__)
+ASK, QUESTIONS = 0.5, 4
+"""Seconds between two questions to a predecessor, and after how many without an answer it is gone"""
+REWRITE = handover_table.KEPT_SECONDS / 3
+
+
+class Handover:
+    """One node's predecessors: for each address that it has taken over, the last two nodes from which."""
+
+    def __init__(self, own: Sequence[str], netns: str | None) -> None:
+        """own: the node's addresses."""
+        self._own, self._netns = own, netns
+        self._held: set[str] = set()
+        self._lost: set[str] = set()
+        self._woken = asyncio.Event()
+        self._predecessors: dict[str, list[str]] = {}
+        self._unanswered: dict[str, int] = {}
+        self._connection: Connection | None = None
+        self._asked = self._written = float("-inf")
+
+    async def open(self, link: int) -> None:
+        """Go on with what an earlier agent has left in the kernel. Where the kernel can't do this, addresses move without."""
+        try:
+            self._predecessors, self._held = await asyncio.to_thread(handover_table.install, link, self._netns)
+            self._connection = nftables.connect(self._netns)
+            self.holds(())
+        except (NftablesError, OSError) as error:
+            log.warning("connections will be reset when a load balancer address moves to this node", error=str(error))
+
+    async def run(self) -> None:
+        """Clean up after the addresses that this node loses, until cancelled."""
+        while True:
+            await self._woken.wait()
+            self._woken.clear()
+            lost, self._lost = self._lost, set()
+            try:
+                await asyncio.to_thread(closed_flows.forget, lost, self._netns)
+            except OSError as error:
+                log.warning("deleting closed flows failed", error=str(error))
+
+    def holds(self, addresses: Collection[str]) -> None:
+        """Note all addresses that this node answers for now."""
+        self._lost |= self._held.difference(addresses)
+        self._held, self._written = set(addresses), float("-inf")
+        if self._lost:
+            self._woken.set()
+
+    def close(self) -> None:
+        """Release the socket; the kernel goes on."""
+        if self._connection is not None:
+            self._connection.close()
+            self._connection = None
+
+    def took(self, address: str, predecessor: Sequence[str]) -> None:
+        """Note from which node, given by its addresses, an address is taken; the next `tick` has to come before it is announced."""
+        if node := next((each for each in predecessor if (":" in each) == (":" in address)), ""):
+            known = dict.fromkeys((node, *self._predecessors.get(address, ())))
+            self._predecessors[address] = list(known)[: len(handover_table.MAPS)]
+            self._written = float("-inf")
+
+    def tick(self, announcer: LinkAnnouncer, now: float) -> None:
+        """Do what is due. Raises OSError when the link is down."""
+        if self._connection is None:
+            return
+        if self._predecessors and now >= self._asked + ASK:
+            self._asked = now
+            self._ask(announcer)
+        if now >= self._written + REWRITE:
+            self._written = now
+            try:
+                self._connection.commit(handover_table.replacement(handover_table.Contents(self._predecessors, self._held)))
+            except (BatchError, OSError) as error:
+                log.warning("passing connections on to other nodes failed", error=str(error))
+
+    def _ask(self, announcer: LinkAnnouncer) -> None:
+        """Forget the nodes that are gone, and ask the others again. Questions are counted, not seconds: this process may have stalled."""
+        answered = announcer.answered()
+        nodes = {node for each in self._predecessors.values() for node in each}
+        counts = {node: 0 if node in answered else self._unanswered.get(node, 0) for node in nodes}
+        self._unanswered = {node: count + 1 for node, count in counts.items() if count < QUESTIONS}
+        if len(self._unanswered) < len(nodes):
+            left = {address: [node for node in each if node in self._unanswered] for address, each in self._predecessors.items()}
+            self._predecessors, self._written = {address: each for address, each in left.items() if each}, float("-inf")
+        announcer.probe(self._own, self._unanswered)

@@ -1,0 +1,89 @@
+"""The nftables tables that pass TCP segments of unknown connections on to the node that had their address before.
+
+A segment goes from node to node until one knows its connection. Nodes may name each other, so its TTL counts the hops: after some it
+tries a node's second predecessor, and at the end it stays, and is reset as it would have been at once.
+Source: nft(8), dup statement; net/ipv4/netfilter/nf_dup_ipv4.c lowers the TTL in prerouting, and does not stop at 0.
+"""
+
+from __future__ import annotations
+
+import socket
+from contextlib import closing
+from typing import NamedTuple
+
+from moorings_core.kernel import nftables
+from moorings_core.kernel.nftables import Batch, SetSpec, wire
+
+TABLE = "moorings-metal"
+KEPT_SECONDS = 60
+"""For how long the kernel goes on without an agent"""
+MAPS = ("previous", "earlier")
+FAMILIES = {socket.AF_INET: (wire.IPV4, 4), socket.AF_INET6: (wire.IPV6, 16)}
+RULES = """
+table {ip} {table} {{
+  set held {{ type {type}; flags timeout; }}
+  set moved {{ type {type}; flags timeout; }}
+  map previous {{ type {type} : {type}; flags timeout; }}
+  map earlier {{ type {type} : {type}; flags timeout; }}
+  chain pass-on {{ }}
+  chain prerouting {{ type filter hook prerouting priority mangle; }}
+}}
+flush chain {ip} {table} prerouting
+flush chain {ip} {table} pass-on
+table {ip} {table} {{
+  chain pass-on {{
+    {ip} {ttl} > 16 {ip} {ttl} set 16
+    {ip} {ttl} 5-10 dup to {ip} daddr map @earlier device {link} drop
+    {ip} {ttl} > 4 dup to {ip} daddr map @previous device {link} drop
+  }}
+  chain prerouting {{
+    iif {link} {ip} daddr @moved ct state new tcp flags & syn == 0 goto pass-on
+    iif {link} {ip} daddr @moved ct state invalid tcp flags & (fin | rst) != 0 goto pass-on
+  }}
+}}
+"""
+"""Other invalid segments may be of this node's own connections, which another node would reset"""
+
+
+class Contents(NamedTuple):
+    """predecessors: nodes' addresses by address, the latest first. held: what this node answers for; only its next agent reads that."""
+
+    predecessors: dict[str, list[str]]
+    held: set[str]
+
+
+def install(link: int, netns: str | None) -> Contents:
+    """Make the tables for a link, and return what they have. Blocks. Raises NftablesError, OSError."""
+    words = ({"ip": "ip", "type": "ipv4_addr", "ttl": "ttl"}, {"ip": "ip6", "type": "ipv6_addr", "ttl": "hoplimit"})
+    nftables.run_sync("".join(RULES.format(table=TABLE, link=link, **each) for each in words), netns=netns)
+    found = Contents({}, set())
+    with closing(nftables.connect(netns)) as connection:
+        for family in FAMILIES:
+            found.held.update(socket.inet_ntop(family, address) for address in connection.dump(_spec(family, "held")))
+            for name in MAPS:
+                for address, node in connection.dump(_spec(family, name)).items():
+                    found.predecessors.setdefault(socket.inet_ntop(family, address), []).append(socket.inet_ntop(family, node))
+    return found
+
+
+def replacement(contents: Contents) -> Batch:
+    """Return the transaction after which the tables have exactly this. Pure."""
+    batch = Batch()
+    for family in FAMILIES:
+        own = {a: nodes for a, nodes in contents.predecessors.items() if _family(a) == family}
+        held = [(socket.inet_pton(family, a), b"") for a in contents.held if _family(a) == family]
+        packed = {socket.inet_pton(family, a): [socket.inet_pton(family, node) for node in nodes] for a, nodes in own.items()}
+        elements = {name: [(a, nodes[rank]) for a, nodes in packed.items() if rank < len(nodes)] for rank, name in enumerate(MAPS)}
+        for name, pairs in {"held": held, "moved": [(a, b"") for a in packed], **elements}.items():
+            batch.flush_elements(_spec(family, name))
+            batch.add_elements(_spec(family, name), pairs, 1000 * KEPT_SECONDS)
+    return batch
+
+
+def _family(address: str) -> int:
+    return socket.AF_INET6 if ":" in address else socket.AF_INET
+
+
+def _spec(family: int, name: str) -> SetSpec:
+    number, length = FAMILIES[family]
+    return SetSpec(number, TABLE, name, length, "map", length) if name in MAPS else SetSpec(number, TABLE, name, length)

@@ -1,0 +1,106 @@
+"""TCP connections outlive the move of their address while the node that they began at runs."""
+
+import asyncio
+import socket
+import struct
+from contextlib import asynccontextmanager, closing
+
+import pytest
+from tests.bare_metal_cluster import Node, cluster
+
+from moorings_cloud.metal.pools import parse_pools
+from moorings_core.client.resources import NODES
+from moorings_core.kernel.conntrack import Conntrack
+from moorings_testing import until
+
+pytestmark = pytest.mark.netns
+FOUR, SIX = "172.31.0.200", "fd31::c8"
+NUMBERS, OTHER = {"n1": 11, "n2": 12}, {"n1": "n2", "n2": "n1"}
+TCP_REPAIR = 19
+"""A socket with this option is connected without a handshake. Source: linux/tcp.h"""
+SPEC = {
+    "clusterIPs": ["10.96.0.20", "fd96::20"],
+    "ipFamilies": ["IPv4", "IPv6"],
+    "ipFamilyPolicy": "RequireDualStack",
+    "externalTrafficPolicy": "Local",
+}
+
+
+@asynccontextmanager
+async def connected(segment, client, address):
+    """Yield the nodes, a connection, and the node that it has reached."""
+    async with cluster(segment, client, parse_pools({"pools": [f"{FOUR}/32", f"{SIX}/128"]}), **SPEC) as nodes:
+        for name, number in NUMBERS.items():
+            own = [{"type": "InternalIP", "address": each} for each in (f"172.31.0.{number}", f"fd31::{number}")]
+            await client.patch(NODES, name, "", {"status": {"addresses": own}}, subresource="status")
+        await until(lambda: asked(segment, address), "the address answers")
+        with await asyncio.to_thread(segment.connect, "client", address, 80, 10) as connection:
+            yield nodes, connection, connection.recv(100).split()[0].decode()
+
+
+async def asked(segment, address):
+    try:
+        return (await asyncio.to_thread(segment.tcp, "client", address, 80, 0.5)).split()[0]
+    except OSError:
+        return ""
+
+
+async def moved(segment, address, node):
+    async def is_there():
+        return await asked(segment, address) == node
+
+    await until(is_there, f"{node} takes new connections")
+
+
+async def echoes(connection):
+    connection.send(b"hello")
+    return await asyncio.to_thread(connection.recv, 5) == b"hello"
+
+
+@pytest.mark.parametrize("address", [FOUR, SIX])
+async def test_a_connection_outlives_a_drain_and_a_restart_and_is_reset_once_its_node_is_gone(segment, client, address):
+    async with connected(segment, client, address) as (nodes, connection, first):
+        second = OTHER[first]
+        await client.patch(NODES, first, "", {"spec": {"unschedulable": True}})
+        await moved(segment, address, second)
+        assert await echoes(connection)
+        await nodes[second].stop()
+        assert await echoes(connection), "the kernel goes on without an agent"
+        nodes[second] = Node(segment, client, second, NUMBERS[second], six=True)
+        await until(lambda: address in nodes[second].speaker._layer2.ownership.mine, "the new agent answers")
+        assert await echoes(connection)
+        await nodes[first].power_off()
+        with pytest.raises(ConnectionResetError):
+            await echoes(connection)
+
+
+async def test_a_connection_that_no_node_knows_is_reset_though_nodes_name_each_other(segment, client):
+    async with connected(segment, client, FOUR) as (_, connection, first):
+        for away, to in ((first, OTHER[first]), (OTHER[first], first)):
+            await client.patch(NODES, to, "", {"spec": {"unschedulable": None}})
+            await client.patch(NODES, away, "", {"spec": {"unschedulable": True}})
+            await moved(segment, FOUR, to)
+            assert await echoes(connection)
+        with segment.socket("client", FOUR, socket.SOCK_STREAM) as stray:
+            stray.settimeout(5)
+            stray.setsockopt(socket.IPPROTO_TCP, TCP_REPAIR, 1)
+            stray.connect((FOUR, 80))
+            stray.setsockopt(socket.IPPROTO_TCP, TCP_REPAIR, 0)
+            with pytest.raises(ConnectionResetError):
+                await echoes(stray)
+
+
+async def test_closed_flows_are_forgotten_with_their_address_and_open_ones_stay(segment, client):
+    async with connected(segment, client, FOUR) as (_, connection, first):
+        with closing(Conntrack(segment.path(first))) as conntrack:
+
+            def closed():
+                return {flow.original.source_port for flow in conntrack.flows(socket.AF_INET, socket.IPPROTO_TCP, FOUR) if flow.closed}
+
+            with segment.connect("client", FOUR, 80) as short:
+                short.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            before = await until(closed, "a connection has ended")
+            await client.patch(NODES, first, "", {"spec": {"unschedulable": True}})
+            await until(lambda: not before & closed(), "its flow is gone", timeout=5)  # by itself it takes 10 s
+            await moved(segment, FOUR, OTHER[first])
+            assert await echoes(connection)
