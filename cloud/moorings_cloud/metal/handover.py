@@ -52,7 +52,7 @@ class Handover:
             self._woken.clear()
             lost, self._lost = self._lost, set()
             try:
-                await asyncio.to_thread(closed_flows.forget, lost, self._netns)
+                await asyncio.to_thread(closed_flows.forget, lost, lambda address: address in self._held, self._netns)
             except OSError as error:
                 log.warning("deleting closed flows failed", error=str(error))
 

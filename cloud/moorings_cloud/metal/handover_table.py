@@ -18,7 +18,7 @@ TABLE = "moorings-metal"
 KEPT_SECONDS = 60
 """For how long the kernel goes on without an agent"""
 MAPS = ("previous", "earlier")
-FAMILIES = {socket.AF_INET: (wire.IPV4, 4), socket.AF_INET6: (wire.IPV6, 16)}
+FAMILIES: dict[int, tuple[int, int]] = {socket.AF_INET: (wire.IPV4, 4), socket.AF_INET6: (wire.IPV6, 16)}
 RULES = """
 table {ip} {table} {{
   set held {{ type {type}; flags timeout; }}

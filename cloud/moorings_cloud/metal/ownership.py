@@ -85,8 +85,11 @@ class Ownership:
         return address in self._holders
 
     def predecessor(self, address: str) -> str:
-        """Return the other node that claimed an address last, "" where none was heard."""
-        return self._holders.get(address) or self._left.get(address, "")
+        """Return the other node that answered for an address last, "" where none was heard.
+
+        One that still claims it goes first, though its term may be less than a silent holder's: a new agent begins with 1.
+        """
+        return next((node for node, peer in self._peers.items() if address in peer.claims), self._left.get(address, ""))
 
     def saw(self, version: int) -> None:
         """Note the newest resourceVersion that this node has seen."""

@@ -269,3 +269,15 @@ async def test_an_address_whose_lease_an_agent_of_the_last_release_renews_is_lef
             for task in tasks:
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)
+
+
+def test_the_predecessor_is_the_node_that_answered_last_whatever_its_term() -> None:
+    address, own = "192.0.2.1", Ownership("c", 0.0)
+    assert own.predecessor(address) == ""
+    own.hear("a", {address: 5}, 0, 0.0)
+    own.hear("a", {}, 0, 0.1)
+    assert own.predecessor(address) == "a"
+    own.hear("a", {address: 5}, 0, 0.2)
+    own.hear("b", {address: 1}, 0, 0.3)
+    own.hear("a", {}, 0, 0.4)
+    assert own.predecessor(address) == "b"
