@@ -33,6 +33,7 @@ FILE = """
 cloud: {backend: metal}
 gateway: {backend: haproxy}
 lab:
+  profile: default  # with short timers a node whose agent starts slowly counts as lost
   nodes:
   - {name: server, roles: [server]}
   - {count: 3}
