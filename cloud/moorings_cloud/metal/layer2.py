@@ -168,7 +168,8 @@ class Layer2:
         now, before = time.monotonic(), len(self.ownership.mine)
         self._heard = now
         kept = self.ownership.hear(beat.node, claims, beat.seen, now)
-        for address in kept:  # neighbours may have heard the other, too
+        for address in kept:  # neighbours may have heard the other, too, and connected to it
+            self._handover.took(address, self._predecessor(address, beat.node))
             self._announcements.start(address, now)
             self._contested[address] = now
         if kept or before != len(self.ownership.mine):
