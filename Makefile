@@ -7,7 +7,7 @@ unexport PYTHONDONTWRITEBYTECODE
 CONFORMANCE := e2e.test agnhost nonewprivs ginkgo etcd sample-apiserver coredns regression-issue-74839
 CLIENTS := helm informer operator mock-csi metrics-server
 CHARTS := sealed-secrets kubeseal local-path-provisioner
-MORE_CHARTS := metrics-server-chart metallb-controller metallb-speaker cloudnative-pg
+MORE_CHARTS := metrics-server-chart metallb-controller metallb-speaker cloudnative-pg cert-manager
 SIDECARS := csi-provisioner csi-resizer csi-snapshotter
 MOCK_DRIVER := mock-csi csi-provisioner csi-attacher csi-resizer csi-snapshotter csi-node-driver-registrar
 AUTOSCALING := resource-consumer consume-cpu metrics-server

@@ -116,6 +116,16 @@ debian_registry() {
     [ -x build/bin/docker-registry ] || { echo "setup: Debian's package docker-registry could not be downloaded" >&2; exit 1; }
 }
 
+# An ACME server likewise, with the DNS server that comes with it: they run in a lab.
+debian_pebble() {
+    [ -x build/bin/pebble ] && return 0
+    echo "setup: bringing Debian's pebble into build/bin"
+    mkdir -p build/bin build/pebble
+    (cd build/pebble && apt-get download -qq pebble 2>/dev/null && dpkg -x pebble_*.deb . && mv usr/bin/pebble-challtestsrv usr/bin/pebble ../bin/)
+    rm -rf build/pebble
+    [ -x build/bin/pebble ] || { echo "setup: Debian's package pebble could not be downloaded" >&2; exit 1; }
+}
+
 # PostgreSQL without its service likewise: what runs in the image that an operator's chart asks for.
 debian_postgresql() {
     [ -d build/postgresql/usr/lib/postgresql ] && return 0
@@ -201,7 +211,7 @@ upstream_suites() {
 }
 
 [ "${1:-}" = python ] || debian_packages $PACKAGES
-if [ "${1:-}" = tests ]; then debian_packages $TEST_PACKAGES; debian_etcd; debian_bird; debian_bind; debian_resolved; debian_podman; debian_docker; debian_registry; debian_postgresql; debian_nfs; debian_kernel; fi
+if [ "${1:-}" = tests ]; then debian_packages $TEST_PACKAGES; debian_etcd; debian_bird; debian_bind; debian_resolved; debian_podman; debian_docker; debian_registry; debian_pebble; debian_postgresql; debian_nfs; debian_kernel; fi
 [ "${1:-}" != libvirt ] || debian_packages $LIBVIRT_PACKAGES
 python_environment
 if [ "${1:-}" = tests ]; then upstream_suites; fi

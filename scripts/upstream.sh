@@ -16,6 +16,7 @@ SEALED_SECRETS=v0.40.0
 CLOUDNATIVE_PG=v1.30.2
 LOCAL_PATH=v0.0.37
 METALLB=v0.16.2
+CERT_MANAGER=v1.21.3
 CLOUD_PROVIDER_GCP=v0.28.2
 GCE_PD_CSI_DRIVER=v1.28.1
 CONTROLLER_RUNTIME=v0.25.2
@@ -98,6 +99,7 @@ build() {
     sample-apiserver) [ -x "$target" ] && [ -d "$target-module" ] && return 0 ;; # without it, it is of another version
     coredns) [ "$target" -nt tests/upstream/coredns/main.go ] && return 0 ;;
     gce-controller-manager) [ "$target" -nt tests/upstream/clouds/gce/main.go ] && return 0 ;;
+    cert-manager) [ -x "$target" ] && [ -z "$(find tests/upstream/certmanager -newer "$target")" ] && return 0 ;;
     mock-csi) [ -x "$target" ] && [ -z "$(find tests/upstream/mockcsi -newer "$target")" ] && return 0 ;;
     *) [ -x "$target" ] && return 0 ;;
     esac
@@ -154,6 +156,18 @@ build() {
     cloudnative-pg) published github.com/cloudnative-pg/cloudnative-pg/cmd/manager "releases/cnpg-${CLOUDNATIVE_PG#v}.yaml" ;;
     local-path-provisioner) published github.com/rancher/local-path-provisioner deploy/chart/local-path-provisioner ;;
     metallb-controller | metallb-speaker) published "go.universe.tf/metallb/${1#metallb-}" charts/metallb ;;
+    cert-manager) # with its chart; the main functions are ours, in a module below its path, which may import its internal packages
+        kubernetes_module
+        module=github.com/cert-manager/cert-manager
+        mkdir -p "$target-module"
+        pinned_module cert-manager build/upstream/kubernetes/go.mod $module $CERT_MANAGER sigs.k8s.io/controller-runtime $CONTROLLER_RUNTIME |
+            sed "s#^module .*#module $module/moorings#" >"$target-module/go.mod"
+        cp build/upstream/kubernetes/go.sum tests/upstream/certmanager/*.go "$target-module"
+        (cd "$target-module" && go build -ldflags "-s -w" -o "$target.new" .)
+        rm -rf "$target-chart"
+        cp -r "$(go env GOMODCACHE)/$module@$CERT_MANAGER/deploy/charts/cert-manager" "$target-chart"
+        chmod -R u+w "$target-chart" && mv "$target.new" "$target"
+        ;;
     coredns) # the plugins that a cluster's DNS needs; the main function that names them is ours
         mkdir -p build/upstream/coredns-module
         printf 'module moorings.dev/coredns\n\ngo 1.26\n\nrequire github.com/coredns/coredns %s\n' "$COREDNS" >build/upstream/coredns-module/go.mod

@@ -23,7 +23,7 @@ def image(name: str, directory: Path) -> Image:
     programs = sorted((PACKAGES / HOME / "bin").iterdir())
     files = {str(path.relative_to(PACKAGES)): path for top in (HOME, SHARE) for path in _below(PACKAGES / top)}
     files |= {str(path).lstrip("/"): path for path in _below(ZONES)}
-    files |= _libraries(programs)
+    files |= libraries(programs)
     for program in programs:  # a program of PostgreSQL finds its share by where it is itself
         script = directory / program.name
         script.write_text(f'#!/bin/sh\nexec /{HOME}/bin/{program.name} "$@"\n')
@@ -36,7 +36,7 @@ def _below(root: Path) -> Iterator[Path]:
     return (path for path in root.rglob("*") if path.is_file() and not UNUSED & set(path.relative_to(root).parts))
 
 
-def _libraries(programs: list[Path]) -> dict[str, Path]:
+def libraries(programs: list[Path]) -> dict[str, Path]:
     """Return the libraries of programs, by their place in the image: those of the packages, and this machine's."""
     own = PACKAGES / "usr/lib/x86_64-linux-gnu"
     command = ["ldd", *map(str, programs)]
