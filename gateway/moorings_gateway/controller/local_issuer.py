@@ -28,7 +28,7 @@ CHECK_SECONDS = 3600
 
 
 def is_wanted(view: View, obj: Object, annotations: Annotations) -> bool:
-    """Whether the Secrets of an Ingress or Gateway are to be issued here. The parameter is the default of Ingresses without cert-manager."""
+    """Whether the Secrets of an Ingress or Gateway are to be issued here. The parameter is for Ingresses without cert-manager."""
     chosen = annotations.get("issuer", _issuer)
     others = any(name.startswith(("cert-manager.io/", "kubernetes.io/tls-acme")) for name in obj["metadata"]["annotations"])
     default = view.parameters.get("issuer") if obj["kind"] == "Ingress" and not others else None
