@@ -23,7 +23,7 @@ def of_cluster(verb: Verb) -> Verb:
 
     @functools.wraps(verb)
     def called(*words: Any, lab: str | None, name: str | None, kubeconfig: Path | None, **options: Any) -> Any:
-        from .session import kubeconfig_of
+        from moorings_core.config.kubeconfig_choice import kubeconfig_of
 
         return verb(*words, kubeconfig=kubeconfig_of(lab or name, kubeconfig), **options)
 

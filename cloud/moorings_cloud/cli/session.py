@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import os
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
@@ -13,7 +12,7 @@ from moorings_core.client.http import HttpClient
 from moorings_core.client.kubeconfig import Credentials
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.config import load_file, load_text
-from moorings_core.config.backends import create, installed
+from moorings_core.config.backends import create
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
@@ -24,25 +23,6 @@ class NothingOutside(MooringsError):
     """The cluster's cloud has no resources of its own outside of the cluster."""
 
     exit_code = 2
-
-
-class NoLabs(MooringsError):
-    """A lab is named where labs are not installed."""
-
-    exit_code = 2
-
-
-def kubeconfig_of(lab: str | None, given: Path | None) -> Path:
-    """Return the kubeconfig of a verb's cluster: the one given, a lab's, or the user's own. Raises MooringsError."""
-    if given is not None:
-        return given
-    if lab is None:
-        return Path(os.environ.get("KUBECONFIG") or "~/.kube/config").expanduser()
-    found = installed("kubeconfig").get("lab")
-    if found is None:
-        raise NoLabs(f"{lab}: labs are not installed here; use --kubeconfig")
-    path: Path = found.load()(lab)
-    return path
 
 
 @asynccontextmanager
