@@ -1,8 +1,50 @@
 """`moorings gateway`."""
 
+from __future__ import annotations
+
+from pathlib import Path
+
 import click
 
 
 @click.group()
 def gateway() -> None:
     """Show how requests from outside reach pods."""
+
+
+@gateway.command()
+@click.argument("url")
+@click.option("-X", "--request", "method", default="GET", show_default=True, help="the method")
+@click.option("-H", "--header", "headers", multiple=True, metavar="'NAME: VALUE'", help="may be repeated")
+@click.option("--name", envvar="MOORINGS_LAB_NAME", metavar="LAB", help="the lab")
+@click.option("--kubeconfig", type=click.Path(exists=True, dir_okay=False, path_type=Path), help="default: KUBECONFIG, else ~/.kube/config")
+@click.option("-o", "--output", type=click.Choice(["text", "json"]), default="text", show_default=True)
+def trace(url: str, method: str, headers: tuple[str, ...], name: str | None, kubeconfig: Path | None, output: str) -> None:
+    """Show the listener, route, rule and endpoints that a request takes, or where it ends and why. Sends no request.
+
+    Exit code 1: it reaches neither an endpoint nor a redirect.
+
+    Example: moorings gateway trace https://shop.example/cart -H 'X-Canary: always'
+    """
+    import asyncio
+    import json
+
+    from moorings_core.config.kubeconfig_choice import kubeconfig_of
+
+    from . import cluster_state
+    from .trace import Request, traces
+
+    if wrong := [each for each in headers if ":" not in each]:
+        raise click.UsageError(f"--header {wrong[0]!r}: expected 'NAME: VALUE'")
+    try:
+        request = Request.parse(url, method, {each.partition(":")[0].strip(): each.partition(":")[2].strip() for each in headers})
+    except ValueError as error:
+        raise click.UsageError(f"{url}: {error}") from error
+    found = traces(*asyncio.run(cluster_state.read(kubeconfig_of(name, kubeconfig))), request)
+    if output == "json":
+        listed = [{"frontend": each.frontend, "served": each.served, "steps": [step._asdict() for step in each.steps]} for each in found]
+        click.echo(json.dumps(listed, indent=2))
+    else:
+        texts = ["\n".join(f"{what:<10} {text}" for what, text in (("frontend", each.frontend), *each.steps)) for each in found]
+        click.echo("\n\n".join(texts) or f"no Gateway or Ingress listens for {request.scheme} on port {request.port}")
+    raise SystemExit(0 if any(each.served for each in found) else 1)

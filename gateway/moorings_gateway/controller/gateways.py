@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from typing import Any
 
 from moorings_core.client.resources import SERVICES
 from moorings_core.ports.objects import Key, Object
@@ -81,7 +82,7 @@ def _frontends(view: View, key: Key, ports: dict[str, list[Resolved]]) -> Iterat
 
 def _listener(resolved: Resolved) -> model.Listener:
     spec, parent = resolved.listener.spec, resolved.listener.parent
-    protocol = "Passthrough" if spec["protocol"] == "TLS" and not terminates_tls(spec) else spec["protocol"]
+    protocol: Any = "Passthrough" if spec["protocol"] == "TLS" and not terminates_tls(spec) else spec["protocol"]
     name = f"{'/'.join(parent)}/{spec['name']}"
     return {"name": name, "hostname": resolved.listener.hostname, "protocol": protocol, "valid": resolved.broken is None}
 

@@ -48,7 +48,8 @@ def listeners_of(view: View, key: Key) -> Sequence[Listener] | None:
     accepted: dict[str, list[Listener]] = {}
     for parent in (gateway, *(each for each in view.select(LISTENER_SETS, "parent", str(key)) if allows_set(view, gateway, each))):
         own = [_listener(referrer(parent), spec, key) for spec in parent["spec"]["listeners"]]
-        judged = [replace(each, problem=each.problem or _conflict(each, [*accepted.get(each.frontend, ()), *own])) for each in own]
+        own = [_judged(each, accepted.get(each.frontend, ())) for each in own]
+        judged = [_judged(each, own) for each in own]
         for each in judged:
             if each.problem is None:
                 accepted.setdefault(each.frontend, []).append(each)
@@ -98,6 +99,11 @@ def _listener(parent: Referrer, spec: Object, gateway: Key) -> Listener:
     frontend = f"{gateway}:{spec['port']}{'/udp' if protocol == 'UDP' else ''}"
     problem = None if protocol in ROUTE_KINDS else Problem("UnsupportedProtocol", f"the protocols are {', '.join(ROUTE_KINDS)}")
     return Listener(parent, spec, frontend, spec.get("hostname", ""), kinds, problem)
+
+
+def _judged(listener: Listener, others: Sequence[Listener]) -> Listener:
+    """Against an earlier parent a listener loses; of two in one parent neither wins."""
+    return replace(listener, problem=listener.problem or _conflict(listener, others))
 
 
 def _conflict(listener: Listener, others: Sequence[Listener]) -> Problem | None:

@@ -13,9 +13,8 @@ from cryptography import x509
 
 from moorings_core.client.resources import CONFIG_MAPS, SECRETS
 from moorings_core.pki.authority import Authority, Certificate
-from moorings_core.ports.gateway import NAMESPACE
+from moorings_core.ports.gateway import LOCAL_CA, NAMESPACE
 from moorings_core.ports.objects import Key, Object
-from moorings_gateway.resources import LOCAL_CA
 
 from .annotations import Annotations
 from .ownership import OWNER

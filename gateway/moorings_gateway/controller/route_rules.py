@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
-from typing import Any
+from typing import Any, cast
 
 from moorings_core.ports.objects import Object
 from moorings_gateway.model import Actions, Backend, Condition, Rule
@@ -42,13 +42,14 @@ def _rules(route: Object, rule: Object, about: Any, number: int, backends: Route
     if timeouts := [found for each in (rule.get("timeouts") or {}).values() if (found := milliseconds(each))]:
         actions["timeout"] = min(timeouts)
     weighted = [backend for each in rule.get("backendRefs") or () if (backend := _backend(each, backends))["weight"]]
-    for match in rule.get("matches") or ({},):
+    matches: Sequence[Object] = rule.get("matches") or ({},)
+    for match in matches:
         kind, path = _grpc_path(match.get("method") or {}) if route["kind"] == "GRPCRoute" else _http_path(match.get("path") or {})
         method: list[Condition] = [{"source": "method", "value": match["method"]}] if isinstance(match.get("method"), str) else []
         headers, query = _conditions("header", match.get("headers") or ()), _conditions("query", match.get("queryParams") or ())
         order = [-len(method), -len(headers), -len(query), *age(route), number]
-        found = {"pathType": kind, "path": path, "order": order, "conditions": method + headers + query}
-        yield {**about, **found, "backends": weighted, "actions": actions}
+        matched = {"pathType": kind, "path": path, "order": order, "conditions": method + headers + query}
+        yield cast("Rule", {**about, **matched, "backends": weighted, "actions": actions})
 
 
 def _http_path(path: Object) -> tuple[str, str]:

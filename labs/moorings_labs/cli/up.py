@@ -62,6 +62,7 @@ def up(
                 _undo(name)
             raise
     _say_how_to_use(lab, kubeconfig, merge)
+    _say_how_to_reach_ingresses(lab)
 
 
 def _undo(name: str) -> None:
@@ -84,3 +85,11 @@ def _say_how_to_use(lab: Lab, kubeconfig: Path | None, merge: bool) -> None:
     places = kubeconfig_contexts.places(kubeconfig, os.environ) if merge else []
     kubeconfig_contexts.say_added(lab.layout, places, kubeconfig_contexts.add(lab.layout, places))
     say(f"\nTry: export KUBECONFIG={lab.layout.kubeconfig}; kubectl get nodes")
+
+
+def _say_how_to_reach_ingresses(lab: Lab) -> None:
+    if lab.config.gateway.backend != "none":
+        from moorings_labs import ingress_address
+        from moorings_labs.progress import say
+
+        say(asyncio.run(ingress_address.how_to_reach(lab.layout)))

@@ -1,0 +1,38 @@
+"""Reads from a cluster what its nodes' gateways have."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from moorings_core.client.http import HttpClient
+from moorings_core.client.paging import pages_of
+from moorings_core.client.resources import ENDPOINT_SLICES, SECRETS
+from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.gateway import NAMESPACE
+from moorings_core.ports.objects import key_of
+
+from . import model
+from .node.endpoints import Endpoints, trim_slice
+from .resources import FRAGMENT
+from .routing_table import Changes, RoutingTable
+
+
+class NoGateway(MooringsError):
+    """The cluster runs no gateway."""
+
+    exit_code = 4
+
+
+async def read(kubeconfig: Path) -> tuple[RoutingTable, Endpoints]:
+    """Return the routing table and all endpoints. Raises MooringsError, OSError."""
+    client, table, endpoints = HttpClient.from_kubeconfig(kubeconfig), RoutingTable(), Endpoints()
+    try:
+        async for secret in pages_of(client, SECRETS, NAMESPACE, fields=f"type={FRAGMENT}"):
+            table.update(secret["metadata"]["name"], model.decode(secret), Changes())
+        if not table.frontends:
+            raise NoGateway("the cluster has no gateway: write `gateway: {backend: haproxy}` in its cluster file")
+        async for piece in pages_of(client, ENDPOINT_SLICES):
+            endpoints.update(key_of(piece), trim_slice(piece))
+    finally:
+        await client.close()
+    return table, endpoints
