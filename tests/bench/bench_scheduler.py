@@ -12,8 +12,8 @@ from moorings_core.scheduler.equivalence_class import equivalence_class
 from moorings_core.scheduler.inter_pod_affinity import InterPodAffinity
 from moorings_core.scheduler.node_info import NodeInfoTable
 from moorings_core.scheduler.pod_info import PodInfo
-from moorings_core.scheduler.preemption import plan_preemption
 from moorings_core.scheduler.schedule_one import schedule_pod
+from moorings_core.scheduler.victim_selection import plan_preemption
 from moorings_core.scheduler.victims import DisruptionBudgets, VictimSearch
 
 from .report import figure

@@ -22,9 +22,9 @@ from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.network import Attachment, NetworkError
 from moorings_core.ports.objects import Key, Object, key_of
 
+from .incremental_compiler import Compiler, LocalPod
 from .kernel_table import Table
 from .model import pod_of, policy_of
-from .nftables_compiler import Compiler, LocalPod
 from .static_rules import TABLE
 
 log = get_logger(__name__)

@@ -23,8 +23,8 @@ from .reads import Reader
 from .scale import VERSION, apply_scale, check_scale, managed_fields_of_scale, managers, replicas_path, scale_of
 from .server_side_apply.apply import apply_configuration
 from .server_side_apply.managed_fields import APPLY, Manager
-from .service_allocator import ServiceAllocator
 from .service_resolver import EndpointResolver
+from .service_transaction import ServiceAllocator
 from .version_conversion import Converter
 from .watch_cache import Stored, WatchCache
 from .write_options import decode_delete_options

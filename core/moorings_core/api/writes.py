@@ -33,8 +33,8 @@ from .patcher import ANY_VERSION, patch_object
 from .server_side_apply import update_tracking
 from .server_side_apply.apply import apply_configuration
 from .server_side_apply.managed_fields import APPLY, Manager
-from .service_allocator import ServiceAllocator
 from .service_resolver import EndpointResolver
+from .service_transaction import ServiceAllocator
 from .version_conversion import Converter, NeedsConversion
 from .watch_cache import Collection, WatchCache
 from .write_planner import Change, WritePlanner

@@ -2,7 +2,7 @@
 
 - `scheduler`: the loop, and which part is given what
 - `event_handlers`: what informers report changes `scheduler_cache` and requeues pods (`requeuer`); `cluster_events` says which changes do
-- `scheduling_cycle`: decides for one pod by `schedule_one` (filters and scores) and `preemption_evaluator`
+- `scheduling_cycle`: decides for one pod by `schedule_one` (filters and scores) and `preemption`
 - `binding_cycle`: assume, bind, forget; `failure_handler`: what becomes of a pod without a node; `preemption_executor`: deletes victims
 
 All others are pure: no clock, no I/O, no logging. Pods, Nodes and claims come in by informers; Bindings, conditions and events go out.

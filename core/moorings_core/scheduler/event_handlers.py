@@ -19,7 +19,7 @@ from .default_selector import ServiceSelectors
 from .equivalence_class import equivalence_class
 from .informers import SchedulerInformers, claim_reference
 from .pod_resources import finished
-from .preemption_evaluator import PreemptionEvaluator
+from .preemption import PreemptionEvaluator
 from .requeuer import Requeuer
 from .scheduler_cache import SchedulerCache, assigned_pod, unassigned_pod
 from .volume_binding import claim_names, is_bound

@@ -18,7 +18,7 @@ from moorings_core.ports.objects import Key, Object
 from .inter_pod_affinity import AFFINITY_MISMATCH
 from .pending_writes import PendingWrites
 from .pod_scheduled_condition import unschedulable_patch
-from .preemption_evaluator import PreemptionEvaluator
+from .preemption import PreemptionEvaluator
 from .preemption_executor import PreemptionExecutor
 from .requeuer import Requeuer
 from .scheduler_cache import SchedulerCache, unassigned_pod

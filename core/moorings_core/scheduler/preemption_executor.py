@@ -17,11 +17,11 @@ from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.objects import Key, Object, key_of
 
 from .pending_writes import PendingWrites
-from .preemption import PREEMPTED, PreemptionPlan
-from .preemption_evaluator import PreemptionEvaluator
+from .preemption import PreemptionEvaluator
 from .requeuer import Requeuer
 from .scheduler_cache import SchedulerCache
 from .scheduling_queue import QueuedPodInfo, SchedulingQueue
+from .victim_selection import PREEMPTED, PreemptionPlan
 
 log = get_logger(__name__)
 

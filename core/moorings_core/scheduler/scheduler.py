@@ -21,7 +21,7 @@ from .event_handlers import EventHandlers
 from .failure_handler import FailureHandler
 from .informers import SchedulerInformers
 from .pending_writes import PendingWrites
-from .preemption_evaluator import PreemptionEvaluator
+from .preemption import PreemptionEvaluator
 from .preemption_executor import PreemptionExecutor
 from .requeuer import Requeuer
 from .scheduler_cache import SchedulerCache

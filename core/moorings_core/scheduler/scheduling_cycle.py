@@ -20,11 +20,11 @@ from .equivalence_class import EquivalenceClass, equivalence_class
 from .inter_pod_affinity import InterPodAffinity
 from .node_array_types import Booleans
 from .pod_info import pod_labels
-from .preemption import PreemptionPlan
-from .preemption_evaluator import PreemptionEvaluator
+from .preemption import PreemptionEvaluator
 from .schedule_one import ScheduleResult, filter_nodes, schedule_pod
 from .scheduler_cache import SchedulerCache
 from .scheduling_queue import QueuedPodInfo
+from .victim_selection import PreemptionPlan
 from .volume_binding import PodClaims, Unschedulable, claims_of
 from .volume_filter import VolumeFilter
 from .volume_listers import VolumeListers

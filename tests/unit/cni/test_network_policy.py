@@ -13,7 +13,7 @@ from policy_support import NAMES, NAMESPACES, OUTSIDE, PORTS, Kernel, address, p
 from tests.examples import examples
 
 from moorings_cni.network_policy import ip_blocks, model, static_rules
-from moorings_cni.network_policy.nftables_compiler import Compiler, LocalPod
+from moorings_cni.network_policy.incremental_compiler import Compiler, LocalPod
 from moorings_cni.network_policy.trace_verdict import Endpoint, evaluate
 from moorings_core.ports.objects import Key
 

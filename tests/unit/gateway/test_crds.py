@@ -4,10 +4,10 @@ import json
 
 import pytest
 import yaml
+from tests.unit.scheme.module_cache import module
 
 from moorings_gateway.crds import generate
 from moorings_gateway.crds.definitions import FACTS, definitions
-from tests.unit.scheme.module_cache import module
 
 
 def undescribed(value):

@@ -5,7 +5,7 @@ from random import Random
 from moorings_core.ports.objects import Key
 from moorings_core.scheduler import scheduling_cycle
 from moorings_core.scheduler.equivalence_cache import CachedFilterResults
-from moorings_core.scheduler.preemption_evaluator import PreemptionEvaluator
+from moorings_core.scheduler.preemption import PreemptionEvaluator
 from moorings_core.scheduler.scheduler_cache import SchedulerCache
 from moorings_core.scheduler.scheduling_cycle import SchedulingCycle
 from moorings_core.scheduler.scheduling_queue import QueuedPodInfo

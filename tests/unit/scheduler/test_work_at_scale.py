@@ -18,7 +18,7 @@ from moorings_core.scheduler.node_filters import NODE_AFFINITY_MISMATCH, UNSCHED
 from moorings_core.scheduler.node_info import NodeInfoTable
 from moorings_core.scheduler.pod_info import PodInfo
 from moorings_core.scheduler.pod_resources import pod_resources
-from moorings_core.scheduler.preemption_evaluator import PreemptionEvaluator
+from moorings_core.scheduler.preemption import PreemptionEvaluator
 from moorings_core.scheduler.scheduler import Scheduler
 from moorings_core.scheduler.scheduling_cycle import SchedulingCycle
 from moorings_core.scheduler.scheduling_queue import SchedulingQueue

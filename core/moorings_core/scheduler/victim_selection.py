@@ -1,0 +1,116 @@
+"""Victim selection for preemption: the node whose lower-priority pods cost least to evict for a pod that fits nowhere. Pure: others apply the plan.
+
+Candidates are compared in this order: fewest PodDisruptionBudget violations, lowest priority of the most important victim, smallest sum of
+priorities, fewest victims, latest start. Source: kube-scheduler's framework/preemption (Evaluator, pickOneNodeForPreemption).
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+from random import Random
+
+import numpy as np
+
+from moorings_core.ports.objects import Object
+
+from .equivalence_class import EquivalenceClass
+from .node_array_types import Integers
+from .node_info import NodeInfoTable
+from .pod_info import PodInfo
+from .pod_resources import PODS
+from .schedule_one import NO_PREEMPTION_VICTIMS, PREEMPTION_NOT_HELPFUL, ScheduleResult, fit_error
+from .victims import Victims, VictimSearch
+
+MAX_CANDIDATES = 100
+"""So many nodes with victims are compared; upstream compares more of more than a thousand, which would hold up the event loop."""
+PREEMPTED = "PreemptionByScheduler"
+WAITING_FOR_VICTIMS = "not eligible due to a terminating pod on the nominated node."
+OFFSET = 1 << 31
+"""Makes every priority positive, so that fewer pods of negative priority are not dearer than more."""
+
+
+@dataclass(frozen=True, slots=True)
+class PreemptionPlan:
+    """The node and its victims, or why there are none; said is that part of the event's message."""
+
+    message: str
+    node: str = ""
+    victims: Sequence[PodInfo] = field(default_factory=tuple)
+    awaited: bool = False
+    """Victims of an earlier preemption for this pod are still terminating: wait for them"""
+
+
+def plan_preemption(
+    columns: NodeInfoTable, pods: EquivalenceClass, decision: ScheduleResult, search: VictimSearch, tie: Random
+) -> PreemptionPlan:
+    """Return the victims for a pod of the class `pods` that `decision` found no node for."""
+    resolvable, reasons = decision.resolvable, Counter[str]()
+    reasons[PREEMPTION_NOT_HELPFUL] = decision.nodes - len(resolvable)
+    below = columns.requested_below(pods.priority)
+    anybody = below[columns.resource(PODS), resolvable] > 0
+    reasons[NO_PREEMPTION_VICTIMS] = len(resolvable) - int(anybody.sum())
+    possible = _with_room(columns, pods, resolvable[anybody], below, reasons)
+    found = _candidates(possible, search, tie, reasons)
+    if not found:
+        return PreemptionPlan(fit_error(decision.nodes, +reasons))
+    best = max(found, key=_worth)
+    return PreemptionPlan(
+        f"found a potential placement for pod on node {best.node}, preempting {len(best.pods)} victims", best.node, best.pods
+    )
+
+
+def is_waiting_for_victims(
+    columns: NodeInfoTable, pods: EquivalenceClass, decision: ScheduleResult, nominated: str, leaving: Callable[[PodInfo], bool]
+) -> bool:
+    """Whether victims are still terminating on the nominated node, which will be feasible without them."""
+    position = columns.index.get(nominated)
+    if position is None or position not in decision.resolvable:
+        return False
+    return any(pod.priority < pods.priority and not pod.nominated and leaving(pod) for pod in columns.pods_at(position))
+
+
+def is_preempted(pod: Object) -> bool:
+    """Whether a pod is terminating because it was preempted."""
+    if "deletionTimestamp" not in pod["metadata"]:
+        return False
+    conditions = (pod.get("status") or {}).get("conditions") or ()
+    found = next((c for c in conditions if c["type"] == "DisruptionTarget"), None)
+    return found is not None and found["status"] == "True" and found.get("reason") == PREEMPTED
+
+
+def _with_room(columns: NodeInfoTable, pods: EquivalenceClass, positions: Integers, below: Integers, reasons: Counter[str]) -> Integers:
+    """Return the nodes with enough resources without all lower-priority pods; count what the others would lack."""
+    short = np.zeros(len(positions), bool)
+    for name, amount in pods.resources.requests.items():
+        if not amount:
+            continue
+        row = columns.resource(name)
+        staying = columns.requested[row, positions] - below[row, positions]
+        lacking = staying + amount > columns.allocatable[row, positions]
+        reasons["Too many pods" if name == PODS else f"Insufficient {name}"] += int(lacking.sum())
+        short |= lacking
+    return positions[~short]
+
+
+def _candidates(positions: Integers, search: VictimSearch, tie: Random, reasons: Counter[str]) -> list[Victims]:
+    """Return candidate nodes with their victims, those without budget violations first; count the reasons against the others."""
+    kept: list[Victims] = []
+    breaking: list[Victims] = []
+    start = tie.randrange(len(positions)) if len(positions) else 0
+    for position in np.roll(positions, -start):
+        found = search.victims(int(position))
+        if isinstance(found, str) or not found.pods:
+            reasons[found if isinstance(found, str) else PREEMPTION_NOT_HELPFUL] += 1
+            continue
+        (breaking if found.violations else kept).append(found)
+        if kept and len(kept) + len(breaking) >= MAX_CANDIDATES:
+            break
+    return kept + breaking
+
+
+def _worth(victims: Victims) -> tuple[int, int, int, int, str]:
+    pods = victims.pods
+    total = sum(pod.priority + OFFSET for pod in pods)
+    return -victims.violations, -max(pod.priority for pod in pods), -total, -len(pods), victims.started
