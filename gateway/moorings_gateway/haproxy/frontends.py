@@ -41,6 +41,8 @@ STREAM = """\
   tcp-request content track-sc0 var(txn.entry),field(2,|) table routes
   use_backend %[var(txn.entry),field(1,|)]
 """
+LOG = "  log fd@{descriptor} len 8192 format raw local0 emerg\n  {rule} set-log-level emerg\n"
+"""Only a lower level keeps HAProxy's own messages, which are not JSON, out of the access log"""
 CLIENT_HELLO = "  tcp-request inspect-delay 5s\n  tcp-request content reject if !{ req.ssl_hello_type 1 }\n"
 
 
@@ -48,9 +50,9 @@ def frontend_sections(frontend: Frontend, addresses: Sequence[str], jail: Path, 
     """Yield the sections of a frontend. Where a port has TLS listeners, the server name decides which inner frontend decrypts, if any."""
     name, protocols = frontend_id(frontend["name"]), {each["protocol"] for each in frontend["listeners"] if each["valid"]}
     binds = [address((each, frontend["nodePort"])) for each in addresses]
-    logs = f"  log fd@{log} len 8192 format raw local0\n" if log else ""
 
     def section(suffix: str, mode: str, places: Sequence[str], options: str, rules: str) -> str:
+        logs = LOG.format(descriptor=log, rule="http-request" if mode == "http" else "tcp-request content") if log else ""
         return f"frontend {name}{suffix} from {mode}\n" + "".join(f"  bind {each}{options}\n" for each in places) + logs + rules
 
     if protocols in ({"HTTP"}, {"HTTPS"}):

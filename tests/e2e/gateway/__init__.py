@@ -1,0 +1,1 @@
+"""The gateway in a lab, as its users meet it."""
