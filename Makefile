@@ -119,10 +119,11 @@ security: setup  ## the tests of the rows of `moorings cis`, by name; `make test
 	@scripts/setup.sh tests
 	@pytest -v -m security tests/unit tests/contracts/volume_copy tests/contracts/storage tests/netns tests/e2e
 
-landing: setup  ## what a landing runs beside `make test`: quick conformance specs, clients, upstream's control plane
+landing: setup  ## what a landing runs beside `make test`: quick conformance specs, the Gateway API's, clients, upstream's control plane
 	@scripts/setup.sh tests
-	@timeout --foreground 2700 scripts/upstream.sh $(CONFORMANCE) $(CLIENTS) $(CHARTS) $(CONTROL_PLANE)
+	@timeout --foreground 2700 scripts/upstream.sh $(CONFORMANCE) $(CLIENTS) $(CHARTS) $(CONTROL_PLANE) $(GATEWAY)
 	@timeout --foreground --kill-after=60 900 python -m tests.conformance --landing --minutes 8
+	@timeout --foreground --kill-after=60 600 python -m tests.conformance_gateway --minutes 8
 	@timeout --foreground --kill-after=60 660 pytest -q -rs -m "not oracle and not sidecars and not charts and not clouds" tests/upstream tests/contracts/store/test_etcd_watch.py
 
 facts:  ## make the facts about the kinds of Kubernetes and the Gateway API again from upstream's Go modules

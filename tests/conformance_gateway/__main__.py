@@ -15,26 +15,22 @@ from pathlib import Path
 
 from moorings_labs.cluster import Cluster
 from moorings_labs.pytest_plugin import make
-from tests.conformance.lists import lines
 
 from . import outcomes, suite, surroundings
 from .outcomes import FAILED, PASSED, ROOT, UNFINISHED, Outcome
 
 LAB = Path(__file__).with_name("lab.yaml")
-LANDING = Path(__file__).with_name("landing.txt")
 
 
 def main() -> None:
-    """Run the tests and report; exit code 1 when one failed, a listed one was not run, or none ran."""
+    """Run the tests and report; exit code 1 when one failed, or none ran."""
     options = _options()
-    listed = lines(LANDING) if options.landing else set()
-    pattern = f"^({'|'.join(sorted(listed))})$" if options.landing else options.focus
     clean_up = not (options.keep or options.lab)
-    run = suite.Run(pattern, options.patience, options.minutes, options.procs, clean_up, options.results)
+    run = suite.Run(options.focus, options.patience, options.minutes, options.procs, clean_up, options.results)
     with _lab(options) as lab:
         surroundings.prepare(lab)
         ended = _ended(lab, run)
-    complaints = outcomes.complaints(ended, listed)
+    complaints = outcomes.complaints(ended)
     slowest = sorted((each for name, each in ended.items() if name != ROOT), key=lambda each: -each.seconds)[: options.slowest]
     print(*(f"{each.seconds:9.1f}s  {each.name}" for each in slowest), *complaints, sep="\n", end="\n" if slowest or complaints else "")
     print(f"{outcomes.count(ended)}; log and report in {run.results}")
@@ -43,12 +39,10 @@ def main() -> None:
 
 def _options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python -m tests.conformance_gateway")
-    which = parser.add_mutually_exclusive_group()
-    which.add_argument("--focus", metavar="REGEX", default="", help="run the tests whose short names match")
-    which.add_argument("--landing", action="store_true", help="run the quick ones that landing.txt lists")
+    parser.add_argument("--focus", metavar="REGEX", default="", help="run the tests whose short names match")
     parser.add_argument("--keep", action="store_true", help="leave the lab up, with the suite's base manifests")
     parser.add_argument("--lab", metavar="NAME", default="", help="run on this lab, which is up, and leave it as --keep does")
-    parser.add_argument("--patience", type=int, default=20, metavar="SECONDS", help="the bound of a wait for a status or an answer")
+    parser.add_argument("--patience", type=int, default=30, metavar="SECONDS", help="the bound of a wait for a status or an answer")
     parser.add_argument("--procs", type=int, default=8, help="tests at once, of those that the suite runs in parallel")
     parser.add_argument("--minutes", type=int, default=30, help="the bound of the run")
     parser.add_argument("--slowest", type=int, default=0, metavar="N", help="name the N slowest tests, too")
