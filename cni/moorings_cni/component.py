@@ -33,7 +33,7 @@ from .ipam import Ipam
 from .journal import Journal
 from .masquerade import Masquerade
 from .nat_rules import METADATA, TABLE, Zones, zones_of
-from .network_policy.policy_enforcer import PolicyEnforcer
+from .network_policy.nftables_enforcer import PolicyEnforcer
 from .pod_cidr_blocks import BlockPool, NodeBlocks, needs_block
 from .pod_network import PodNetwork
 from .server import Server

@@ -1,6 +1,6 @@
 """NetworkPolicy on one node: a pure model of networking.k8s.io/v1, and the nftables table that enforces it.
 
-`policy_enforcer` is the node's component: it follows the API, `incremental_compiler` and `set_elements` turn policies into set elements, and
+`nftables_enforcer` follows the API on a node, `incremental_compiler` and `set_elements` turn policies into set elements, and
 `kernel_table` keeps them in the kernel, under the constant rules of `static_rules`. `model` parses API objects, `trace_verdict` evaluates
 policies slowly and with reasons. Data: Pods, Namespaces, NetworkPolicies and this node's attachments in; elements of `inet moorings_policy`
 out. The rules never change, and they stay when the agent stops.

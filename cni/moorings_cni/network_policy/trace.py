@@ -14,7 +14,7 @@ from moorings_core.ports.errors import ApiError, MooringsError
 from moorings_core.ports.objects import Object
 
 from .model import Pod, pod_of, policy_of
-from .policy_enforcer import METRIC
+from .nftables_enforcer import METRIC
 from .trace_verdict import Endpoint, Verdict, evaluate
 
 LINE = re.compile(rf"^{METRIC}_total{{(?P<labels>.*)}} (?P<value>\S+)$", re.MULTILINE)

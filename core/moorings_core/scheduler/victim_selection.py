@@ -1,4 +1,4 @@
-"""Victim selection for preemption: the node whose lower-priority pods cost least to evict for a pod that fits nowhere. Pure: others apply the plan.
+"""Victim selection for preemption: the node whose lower-priority pods cost least to evict for a pod that fits nowhere. Pure.
 
 Candidates are compared in this order: fewest PodDisruptionBudget violations, lowest priority of the most important victim, smallest sum of
 priorities, fewest victims, latest start. Source: kube-scheduler's framework/preemption (Evaluator, pickOneNodeForPreemption).
