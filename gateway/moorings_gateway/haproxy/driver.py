@@ -19,7 +19,7 @@ from moorings_gateway.parameters import IDLE_SECONDS, MAX_CONNECTIONS
 from moorings_gateway.routing_table import Changes, RoutingTable
 
 from .access_log import AccessLog
-from .configuration import KEEP_ALIVE_SECONDS, SOCKET, Settings
+from .configuration import SOCKET, Settings
 from .process import Process
 from .route_metrics import route_metrics
 from .runtime_api import DONE, RuntimeApi, failure
@@ -37,8 +37,6 @@ class Haproxy:
         self._settings, self._access_log = settings, access_log
         self._state, self._process = State(), Process(settings.directory)
         self._api: RuntimeApi | None = None
-        self._former: dict[RuntimeApi, float] = {}
-        """Replaced processes answer one more request on each idle connection, so they get all changes until those have timed out"""
         self._tidied = 0.0
         self.reloads = 0
 
@@ -68,10 +66,9 @@ class Haproxy:
         ]
 
     async def close(self) -> None:
-        """Close the connections to HAProxy."""
-        for api in (*self._former, self._api):
-            if api is not None:
-                api.close()
+        """Close the connection to HAProxy."""
+        if self._api is not None:
+            self._api.close()
 
     async def stop(self) -> None:
         """Let HAProxy finish its connections and end."""
@@ -86,28 +83,14 @@ class Haproxy:
             problem = str(error) or type(error).__name__
         if problem:
             log.warning("haproxy is started anew", reason=problem)
-        else:
-            await self._tell_former(commands)
         return not problem
-
-    async def _tell_former(self, commands: Sequence[str]) -> None:
-        for api, end in list(self._former.items()):
-            try:
-                if time.monotonic() < end:
-                    await api.call(commands)
-                    continue
-            except OSError:
-                pass
-            del self._former[api]
-            api.close()
 
     async def _reload(self, table: RoutingTable) -> None:
         if not table.frontends:
             return
         started = time.monotonic()
         await asyncio.to_thread(self._start, table)
-        if self._api is not None:
-            self._former[self._api] = time.monotonic() + KEEP_ALIVE_SECONDS
+        await self.close()
         self._api = await RuntimeApi.connect(self._settings.directory / SOCKET)
         self.reloads += 1
         log.info("haproxy started", frontends=len(table.frontends), seconds=round(time.monotonic() - started, 3))

@@ -11,6 +11,8 @@ from .certificates import list_file
 from .encoding import address, digest, frontend_id
 
 HTTP = """\
+  bind unix@{jail}/{port}next accept-proxy
+  http-request allow if {{ stopping }}
   http-request set-header X-Forwarded-For %[src]
   http-request set-header X-Forwarded-Proto {scheme}
 {more}\
@@ -19,7 +21,7 @@ HTTP = """\
   http-request set-var(req.table) var(txn.host),concat(|{id}),map(hosts.map)
   http-request set-var(req.table) str(|{id}),map(hosts.map) unless {{ var(req.table) -m found }}
   http-request set-var(txn.entry) var(req.table),concat(,txn.path,/?),map_beg(paths.map) if !{{ path -m reg /[./]|% }}{same_name}
-  http-request lua.route {id} unless {{ var(txn.entry) -m beg http }}
+  http-request lua.route {id} {scheme} unless {{ var(txn.entry) -m beg http }}
   http-request track-sc0 var(txn.entry),field(2,|) table routes
   http-request allow unless {{ var(req.lua) -m found }}
   http-request track-sc1 var(req.client),sha1 table clients
@@ -27,8 +29,13 @@ HTTP = """\
   http-request wait-for-body time 1s if {{ var(req.mirrors) -m found }}
   http-request lua.mirror if {{ var(req.mirrors) -m found }}
   http-response lua.respond if {{ var(txn.respond) -m found }}
+  use_backend next{id} if {{ stopping }} !{{ var(txn.entry) -m found }}
   use_backend %[var(txn.entry),field(1,|)]
+
+backend next{id} from slot
+  server next unix@/{port}next send-proxy-v2 proto h2 ws h1
 """
+"""A replaced process answers one more request on each idle connection. It no longer gets changes, so it passes that to its successor"""
 OF_INGRESS = """\
   http-request set-header X-Real-IP %[src]
   http-request set-header X-Forwarded-Host %[req.fhdr(host)]
@@ -56,13 +63,13 @@ def frontend_sections(frontend: Frontend, addresses: Sequence[str], jail: Path, 
         return f"frontend {name}{suffix} from {mode}\n" + "".join(f"  bind {each}{options}\n" for each in places) + logs + rules
 
     if protocols in ({"HTTP"}, {"HTTPS"}):
-        yield section("", "http", binds, _https(frontend) * ("HTTPS" in protocols), _http(frontend, secure="HTTPS" in protocols))
+        yield section("", "http", binds, _https(frontend) * ("HTTPS" in protocols), _http(frontend, jail, secure="HTTPS" in protocols))
     elif protocols == {"TCP"}:
         yield section("", "tcp", binds, "", STREAM.format(id=name, stage="plain"))
     elif protocols != {"UDP"}:
         yield section("", "tcp", binds, "", CLIENT_HELLO + STREAM.format(id=name, stage="hello"))
         inner = {
-            "HTTPS": ("http", _https(frontend), _http(frontend, secure=True)),
+            "HTTPS": ("http", _https(frontend), _http(frontend, jail, secure=True)),
             "TLS": ("tcp", f" ssl crt-list {list_file(frontend['name'])}", STREAM.format(id=name, stage="decrypted")),
         }
         for protocol in sorted(protocols & inner.keys()):
@@ -82,6 +89,7 @@ def _https(frontend: Frontend) -> str:
     return f" ssl crt-list {list_file(frontend['name'])} alpn h2,http/1.1{clients}"
 
 
-def _http(frontend: Frontend, *, secure: bool) -> str:
+def _http(frontend: Frontend, jail: Path, *, secure: bool) -> str:
     more, same_name = (OF_INGRESS.format(port=frontend["port"]), "") if frontend.get("ingress") else ("", SAME_NAME * secure)
-    return HTTP.format(id=frontend_id(frontend["name"]), scheme="https" if secure else "http", more=more, same_name=same_name)
+    about = {"id": frontend_id(frontend["name"]), "port": frontend["nodePort"], "scheme": "https" if secure else "http"}
+    return HTTP.format(**about, jail=jail, more=more, same_name=same_name)

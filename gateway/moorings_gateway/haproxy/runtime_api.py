@@ -7,7 +7,7 @@ import re
 from collections.abc import Sequence
 from pathlib import Path
 
-PROMPT, PAYLOAD_PROMPT = b"\n> ", "\n+ "
+PROMPT, PAYLOAD_PROMPT = b"\n> ", "+ \n"
 SECONDS, AT_ONCE = 10, 64
 DONE = re.compile(
     r"\s*$|New server registered|Server deleted|New empty certificate|Transaction (created|updated)|.*(Success!|deleted)", re.DOTALL
@@ -16,7 +16,7 @@ DONE = re.compile(
 
 
 class RuntimeApi:
-    """A connection in interactive mode. It stays with its process when another one takes over the socket."""
+    """A connection in interactive mode."""
 
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self._reader, self._writer = reader, writer
@@ -45,7 +45,7 @@ class RuntimeApi:
             self._writer.write("".join(f"{each}\n" for each in some).encode())
             try:
                 async with asyncio.timeout(SECONDS):
-                    answers += [(await self._reader.readuntil(PROMPT))[:-2].decode().replace(PAYLOAD_PROMPT, "").strip() for _ in some]
+                    answers += [(await self._reader.readuntil(PROMPT))[:-2].decode().lstrip(PAYLOAD_PROMPT).strip() for _ in some]
             except asyncio.IncompleteReadError as error:
                 raise ConnectionResetError("haproxy has closed the connection") from error
         return answers

@@ -6,12 +6,11 @@ local subrequests = require("subrequests")
 local NONE = {}
 math.randomseed(core.now().usec + core.thread * 1000000)
 
-local function route(txn, id)
+local function route(txn, id, scheme)
   local frontend, host, raw_path = rules.get("@" .. id), txn:get_var("txn.host") or "", txn:get_var("txn.path") or "/"
-  local secure = txn.sf:ssl_fc() == "1"
-  local request = { id = id, frontend = frontend, host = host, raw_path = raw_path, scheme = secure and "https" or "http" }
-  local listener = matching.listener(frontend, host)
-  if secure and listener and listener ~= matching.listener(frontend, txn.sf:ssl_fc_sni():lower()) and txn.sf:ssl_fc_sni() ~= "" then
+  local request = { id = id, frontend = frontend, host = host, raw_path = raw_path, scheme = scheme }
+  local listener, server_name = matching.listener(frontend, host), txn.sf:ssl_fc_sni():lower()
+  if listener and server_name ~= "" and listener ~= matching.listener(frontend, server_name) then
     request.status = 421
   elseif listener and listener.valid and listener.protocol == request.scheme:upper() then
     request.path = matching.normalized(raw_path)
@@ -73,7 +72,7 @@ function BodyLimit:http_payload(txn, message)
   if self.seen > txn:get_var("txn.limit") then responses.answer(txn, NONE, 413) end
 end
 
-core.register_action("route", { "http-req" }, route, 1)
+core.register_action("route", { "http-req" }, route, 2)
 core.register_action("admit", { "http-req" }, admit)
 core.register_action("mirror", { "http-req" }, function(txn) subrequests.mirror(txn, txn:get_priv().mirrors) end)
 core.register_action("respond", { "http-res" }, respond)
