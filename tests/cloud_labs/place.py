@@ -59,8 +59,8 @@ class Place:
 
 
 @contextmanager
-def place(kind: type[GceLike | AwsLike | BareMetal], directory: Path) -> Iterator[Place]:
-    """Make a lab on a cloud, and remove both at the end."""
+def place(kind: type[GceLike | AwsLike | BareMetal], directory: Path, **sections: Any) -> Iterator[Place]:
+    """Make a lab on a cloud, and remove both at the end. sections: more of the cluster file."""
     name = f"c{os.getpid() % 10000}-{next(numbers)}"  # short: paths of sockets have it
     layout = Layout(name, layouts.choose(name, (), network.used()).number)
     with ExitStack() as stack:
@@ -70,7 +70,7 @@ def place(kind: type[GceLike | AwsLike | BareMetal], directory: Path) -> Iterato
         devices = Devices(directory)
         stack.callback(devices.close)
         file = directory / "cluster.yaml"
-        file.write_text(yaml.safe_dump(cluster(cloud, endpoint)))
+        file.write_text(yaml.safe_dump(cluster(cloud, endpoint) | sections))
         stack.callback(finish, name, make(name, file))
         state = layouts.load(name)
         assert state is not None and state.number == layout.number, "another lab has taken this one's subnet meanwhile"
