@@ -29,8 +29,7 @@ from .data_sources import DataSources
 from .driver_assignment import DriverAssignment
 from .external_provisioner import Provisioner
 from .external_resizer import Resizer
-from .external_snapshotter import Snapshotter
-from .group_snapshotter import CREATES, GroupSnapshotter
+from .on_demand_snapshotters import OnDemandSnapshotters
 from .orphaned_volumes import OrphanedVolumes
 from .reclaimer import Reclaimer
 from .storage_capacity import CapacityController
@@ -61,9 +60,7 @@ class Sidecars:
         self._limits = VolumeLimits(reach.csi_drivers, plugins)
         self._stats = VolumeStats(mounted, self._provisioner.volumes, events)
         mounted.on_mounted.append(lambda claim: self._stats.ask_soon())
-        claims, volumes = self._provisioner.claims, self._provisioner.volumes
-        self._snapshotter = Snapshotter(client, reach, claims, volumes, events)
-        self._grouper = GroupSnapshotter(client, reach, claims, volumes, self._snapshotter, events)
+        self._snapshots = OnDemandSnapshotters(client, reach, self._provisioner.claims, self._provisioner.volumes, events)
 
     async def run(self) -> None:
         """Run until cancelled."""
@@ -91,12 +88,14 @@ class Sidecars:
             tasks.create_task(self._mounted.run())
             tasks.create_task(self._limits.run())
             tasks.create_task(self._once(self._is_attached, self._attach))
-            tasks.create_task(self._once(lambda driver: "CREATE_DELETE_SNAPSHOT" in driver.controller, self._snapshotter.run))
-            tasks.create_task(self._once(lambda driver: CREATES in driver.in_groups, self._grouper.run))
+            tasks.create_task(self._once(lambda driver: "CREATE_DELETE_SNAPSHOT" in driver.controller, self._snapshots.run_single))
+            tasks.create_task(
+                self._once(lambda driver: "CREATE_DELETE_GET_VOLUME_GROUP_SNAPSHOT" in driver.in_groups, self._snapshots.run_groups)
+            )
 
     def _look_again(self) -> None:
         makers = (self._provisioner, self._reclaimer, self._resizer, self._modifier, self._capacities)
-        for worker in (*makers, self._snapshotter, self._grouper):
+        for worker in (*makers, self._snapshots):
             worker.enqueue_all()
         if self._attacher is not None:
             self._attacher.enqueue_all()
