@@ -32,6 +32,7 @@ INDEXES: Mapping[Resource, Mapping[str, Callable[[Object], Iterable[str]]]] = {
     own.REFERENCE_GRANTS: {"namespace": lambda obj: [obj["metadata"]["namespace"]]},
     own.LISTENER_SETS: {"parent": lambda obj: [str(parent_of(obj))]},
     own.BACKEND_TLS_POLICIES: {"target": lambda obj: set(policy_targets(obj))},
+    own.INGRESSES: {"host": lambda obj: {each.get("host", "") for each in obj["spec"].get("rules") or ()}},
     own.INGRESS_CLASSES: {"default": lambda obj: [obj["metadata"]["annotations"].get(IS_DEFAULT, "")]},
     NODES: {"shard": lambda obj: [str(shard_of(obj))] if obj["selected"] else [], "selected": lambda obj: ["true"] * obj["selected"]},
 }
