@@ -68,7 +68,7 @@ defaults slot from base
   timeout http-keep-alive {keep_alive}s
 
 backend routes from base
-  stick-table type string len 330 size 100k expire 1d store http_req_cnt,http_err_cnt,http_fail_cnt,bytes_in_cnt,bytes_out_cnt
+  stick-table type string len 330 size 100k expire 1d store http_req_cnt,gpc0,gpc1,bytes_in_cnt,bytes_out_cnt
 
 backend clients from base
   stick-table type binary len 20 size 1m expire 2m store conn_cur,gpc0_rate(5s),gpc1_rate(1m)
@@ -78,12 +78,19 @@ frontend internal from slot
   bind unix@{jail}/internal.sock
   http-request set-var(txn.entry) req.fhdr(x-moorings-slot)
   http-request set-var(txn.timeout) req.fhdr(x-moorings-timeout)
+  http-request set-var(txn.server) req.fhdr(x-moorings-server)
   http-request del-header x-moorings- -m beg
+  http-response set-header x-moorings-server %[srv_name]
   use_backend %[var(txn.entry)]
 
+# HTTP/1.1, because over HTTP/2 an aborted body would end like a whole one.
 backend counted from slot
   filter lua.body_limit
-  server internal unix@/internal.sock proto h2
+  errorfile 400 {lua}/too_large.http
+  http-request set-timeout server var(txn.timeout) if {{ var(txn.timeout) -m found }}
+  http-response set-var(res.server) res.fhdr(x-moorings-server)
+  http-response del-header x-moorings-server
+  server internal unix@/internal.sock
 """
 HTTP_SLOT = """\
   http-request set-timeout server var(txn.timeout) if { var(txn.timeout) -m found }

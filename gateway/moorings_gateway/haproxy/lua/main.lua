@@ -35,8 +35,10 @@ local function admit(txn)
   if status then return responses.answer(txn, request, status, headers) end
   if request.counted then
     txn.http:req_set_header("x-moorings-slot", slot)
-    txn.http:req_del_header("x-moorings-timeout")
-    if request.timeout then txn.http:req_set_header("x-moorings-timeout", tostring(request.timeout)) end
+    for _, name in ipairs({ "timeout", "server" }) do
+      txn.http:req_del_header("x-moorings-" .. name)
+      if request[name] then txn.http:req_set_header("x-moorings-" .. name, tostring(request[name])) end
+    end
     txn:set_var("txn.limit", request.counted)
   end
   txn:set_var("txn.entry", (request.counted and "counted" or slot) .. "|" .. rule.route)
@@ -61,7 +63,8 @@ local function stream(txn, id, stage)
   txn:set_var("txn.entry", slot .. "|" .. rule.route)
 end
 
--- Counts a body without a Content-Length as it passes.
+-- Counts a body without a Content-Length as it passes. A filter can't answer, and can fail only at the body's end: so the excess
+-- is discarded, the endpoint's request is aborted before its end is sent, and the backend `counted` turns the failure into 413.
 local BodyLimit = { id = "body limit", flags = filter.FLT_CFG_FL_HTX }
 BodyLimit.__index = BodyLimit
 function BodyLimit:new() return setmetatable({ seen = 0 }, BodyLimit) end
@@ -69,8 +72,11 @@ function BodyLimit:start_analyze(_, channel)
   if not channel:is_resp() then filter.register_data_filter(self, channel) end
 end
 function BodyLimit:http_payload(txn, message)
-  self.seen = self.seen + message:input()
-  if self.seen > txn:get_var("txn.limit") then responses.answer(txn, NONE, 413) end
+  self.seen = self.seen + #(message:body() or "")
+  if self.seen > txn:get_var("txn.limit") then message:remove() end
+end
+function BodyLimit:http_end(txn)
+  return self.seen > txn:get_var("txn.limit") and filter.ERROR or filter.CONTINUE
 end
 
 core.register_action("route", { "http-req" }, route, 1)
