@@ -27,6 +27,8 @@ HTTP = """\
   http-request wait-for-body time 1s if {{ var(req.mirrors) -m found }}
   http-request lua.mirror if {{ var(req.mirrors) -m found }}
   http-response lua.respond if {{ var(txn.respond) -m found }}
+  http-after-response set-var(res.count) sc0_inc_gpc0 if {{ status 400:499 }}
+  http-after-response set-var(res.count) sc0_inc_gpc1 if {{ status 500:599 }}
   use_backend %[var(txn.entry),field(1,|)]
 """
 OF_INGRESS = """\

@@ -10,8 +10,8 @@ from moorings_core.metrics import Metric
 
 COUNTERS = {
     "http_req_cnt": ("requests", "Requests"),
-    "http_err_cnt": ("client_errors", "Requests that ended with a 4xx status, or that the client gave up"),
-    "http_fail_cnt": ("server_errors", "Responses that failed, or had a 5xx status"),
+    "gpc0": ("client_errors", "Responses with a 4xx status, also the gateway's own"),
+    "gpc1": ("server_errors", "Responses with a 5xx status, also the gateway's own"),
     "bytes_in_cnt": ("received_bytes", "Bytes from clients"),
     "bytes_out_cnt": ("sent_bytes", "Bytes to clients"),
 }
