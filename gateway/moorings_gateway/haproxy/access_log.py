@@ -1,13 +1,24 @@
-"""The access log. HAProxy writes to it by itself, so it goes on without the agent; as it can't reopen it, rotation copies and truncates."""
+"""The access log. It goes on without the agent; as its writer can't reopen it, rotation copies and truncates.
+
+HAProxy 2.6 clears O_APPEND of a descriptor that it logs to (fd_set_nonblock in its fd.c), and would overwrite the lines of the process
+before it. So it writes to a pipe, and a `cat` that ends with it appends to the file.
+"""
 
 from __future__ import annotations
 
+import fcntl
 import os
 import shutil
+import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
+
+APPEND = ("setsid", "--fork", "sh", "-c", "until cat; do sleep 1; done")
+"""`cat` fails while the disk is full"""
+PIPE_BYTES = 1 << 20
+"""HAProxy drops lines while the pipe is full"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,13 +31,16 @@ class AccessLog:
 
     @contextmanager
     def opened(self) -> Iterator[int]:
-        """Yield a descriptor that appends."""
+        """Yield a descriptor that appends, for as long as any process has it open."""
         self.path.parent.mkdir(parents=True, exist_ok=True)
-        descriptor = os.open(self.path, os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o600)
-        try:
-            yield descriptor
-        finally:
-            os.close(descriptor)
+        self.path.touch(0o600)
+        reading, writing = os.pipe()
+        with open(writing, "wb"):
+            with open(reading, "rb") as source, self.path.open("ab") as file:
+                subprocess.run(APPEND, stdin=source, stdout=file, stderr=subprocess.DEVNULL, cwd="/", timeout=10, check=True)
+            with suppress(PermissionError):
+                fcntl.fcntl(writing, fcntl.F_SETPIPE_SZ, PIPE_BYTES)
+            yield writing
 
     def rotate(self) -> None:
         """Begin anew if the file is full; on a full disk without a copy."""
