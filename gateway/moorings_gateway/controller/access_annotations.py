@@ -11,7 +11,9 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from moorings_core.ports.objects import Key, Object
+from moorings_gateway.matching import host_patterns
 from moorings_gateway.model import Actions
+from moorings_gateway.resources import INGRESSES
 
 from . import values
 from .annotations import Annotations
@@ -19,7 +21,9 @@ from .backends import service_target
 from .references import secret_data
 from .view import View
 
-CLOSING = ("whitelist-source-range", "allowlist-source-range", "denylist-source-range", "auth-type", "auth-secret", "auth-url")
+CLOSING = (*(f"{each}list-source-range" for each in ("white", "allow", "deny")), "auth-type", "auth-secret", "auth-url", "auth-method")
+METHODS = ("GET", "HEAD", "POST", "PUT", "DELETE")
+"""Those of HAProxy's HTTP client"""
 CLIENT_CERTIFICATE_HEADERS = ["ssl-client-verify", "ssl-client-subject-dn", "ssl-client-issuer-dn", "ssl-client-cert"]
 MAX_USERS = 1000
 USER = re.compile(r"[A-Za-z0-9._@+-]{1,64}")
@@ -29,15 +33,15 @@ VARIABLES = ("host", "http_host", "best_http_host", "scheme", "request_uri", "es
 DEFAULT_BURST = 5
 
 
-def access_actions(view: View, namespace: str, annotations: Annotations) -> Actions:
+def access_actions(view: View, obj: Object, annotations: Annotations) -> Actions:
     """Return the actions that restrict access."""
     allow = [annotations.get(name, values.networks) for name in ("allowlist-source-range", "whitelist-source-range")]
     found: Any = {
         "allow": allow[0] or allow[1],
         "deny": annotations.get("denylist-source-range", values.networks),
         "limits": _limits(annotations),
-        "basicAuth": _basic(view, namespace, annotations),
-        "externalAuth": _external(view, annotations),
+        "basicAuth": _basic(view, obj["metadata"]["namespace"], annotations),
+        "externalAuth": _external(view, obj, annotations),
     }
     needs_certificate = "auth-tls-secret" in annotations and annotations.peek("auth-tls-verify-client").lower() in ("", "on", "true")
     if annotations.any_invalid(*CLOSING) or needs_certificate:
@@ -92,22 +96,32 @@ def _users(view: View, namespace: str, secret: str) -> dict[str, str]:
     return found
 
 
-def _external(view: View, annotations: Annotations) -> Object | None:
-    found = annotations.get("auth-url", partial(_auth_url, view))
+def _external(view: View, obj: Object, annotations: Annotations) -> Object | None:
+    found = annotations.get("auth-url", partial(_auth_url, view, obj))
     if found is None:
         return None
     signin, parameter = annotations.get("auth-signin", template), annotations.get("auth-signin-redirect-param", values.token) or "rd"
     if signin and not re.search(rf"[?&]{re.escape(parameter)}=", signin):
         signin += f"{'&' if '?' in signin else '?'}{parameter}=$scheme://$http_host$escaped_request_uri"
     return found | {
-        "method": annotations.get("auth-method", values.token) or "GET",
+        "method": annotations.get("auth-method", _method) or "GET",
         "responseHeaders": annotations.get("auth-response-headers", lambda text: list(map(values.token, values.words(text)))) or [],
         "redirect": annotations.get("auth-request-redirect", template) or "$request_uri",
         **({"signin": signin} if signin else {}),
     }
 
 
-def _auth_url(view: View, text: str) -> Object:
+def _method(text: str) -> str:
+    if text.upper() not in METHODS:
+        raise ValueError(f"the methods are {', '.join(METHODS)}")
+    return text.upper()
+
+
+def _is_served(view: View, host: str) -> bool:
+    return "$" in host or any(view.select(INGRESSES, "host", each) for each in host_patterns(host, one_label=True) if each)
+
+
+def _auth_url(view: View, obj: Object, text: str) -> Object:
     """The data plane is in the nodes' network, so it calls only Services, and hosts that it serves itself."""
     url = urlsplit(template(text))
     if url.scheme not in ("http", "https") or not url.hostname or url.username:
@@ -117,6 +131,8 @@ def _auth_url(view: View, text: str) -> Object:
     if labels[2:3] == ["svc"]:
         target = service_target(view, Key(labels[1], labels[0]), url.port or (443 if url.scheme == "https" else 80))
         found["target"] = {**target, "tls": {"hostname": url.hostname}} if url.scheme == "https" else target
+    elif obj["kind"] == "Ingress" and not _is_served(view, url.hostname):
+        raise ValueError(f"{url.hostname} is neither a Service (NAME.NAMESPACE.svc) nor the host of an Ingress; no other is called")
     return found
 
 

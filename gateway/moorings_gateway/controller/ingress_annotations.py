@@ -107,13 +107,14 @@ def _add_answers(actions: Actions, annotations: Annotations) -> None:
         if url := annotations.get(f"{kind}-redirect", template):
             actions["redirect"] = {"url": url, "statusCode": annotations.get(f"{kind}-redirect-code", _redirect_code) or code}
     if annotations.get("enable-cors", values.boolean):
+        age = annotations.get("cors-max-age", values.number)
         actions["cors"] = {
             "allowOrigins": annotations.get("cors-allow-origin", values.words) or ([] if "cors-allow-origin" in annotations else ["*"]),
             "allowMethods": annotations.get("cors-allow-methods", values.words) or CORS_METHODS,
             "allowHeaders": annotations.get("cors-allow-headers", values.words) or CORS_HEADERS,
             "exposeHeaders": annotations.get("cors-expose-headers", values.words) or [],
             "allowCredentials": annotations.get("cors-allow-credentials", values.boolean) is not False,
-            "maxAge": annotations.get("cors-max-age", values.number) or CORS_SECONDS,
+            "maxAge": CORS_SECONDS if age is None else age,
             "literalWildcard": True,  # echoing any origin would open what browsers refuse today: `*` with credentials
         }
 

@@ -8,8 +8,10 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from typing import Any, cast
+from urllib.parse import quote
 
 from moorings_core.ports.objects import Key, Object
+from moorings_gateway.matching import PLAIN
 from moorings_gateway.model import MAX_PATH, Actions, Backend, Certificate, Rule
 from moorings_gateway.resources import INGRESSES
 
@@ -69,7 +71,8 @@ class _Translation:
             for index, path in enumerate((rule.get("http") or {}).get("paths") or ()):
                 field = f"spec.rules[{number}].http.paths[{index}]"
                 try:
-                    yield from self._rules(field, rule.get("host", ""), self._match(path), self._backend(field, path["backend"]), PATHS)
+                    match, backend = self._match(path), self._backend(field, path["backend"])
+                    yield from self._rules(field, rule.get("host", ""), match, backend, PATHS, path.get("path") or "/")
                 except ValueError as error:
                     self._warn("InvalidPath", f"{field}: {error}")
 
@@ -104,12 +107,12 @@ class _Translation:
         about: Any = {"route": route, "field": field, "pathType": match[0], "path": match[1], "order": [rank, *age(self._ingress)]}
         return Rule(**{**about, "hosts": [], "backends": []})
 
-    def _rules(self, field: str, host: str, match: tuple[str, str], backend: Backend, rank: int) -> Iterator[Rule]:
+    def _rules(self, field: str, host: str, match: tuple[str, str], backend: Backend, rank: int, written: str = "/") -> Iterator[Rule]:
         rule: Rule = {**self._rule(field, match, rank), "hosts": [(HTTP, host), (HTTPS, host)], "backends": [backend]}
         if self._options.canary is not None:
             yield from ({**rule, "canary": True, "conditions": conditions} for conditions in self._options.canary)
             return
-        is_challenge, actions = f"{match[1]}/".startswith(ACME), dict(self._options.actions)
+        is_challenge, actions = f"{match[1]}/".startswith(ACME), _for_path(self._options.actions, written, is_regex=match[0] == "Regex")
         for name in ("basicAuth", "externalAuth", "rewrite") if is_challenge else ():
             actions.pop(name, None)
         rule["actions"] = cast("Actions", actions)
@@ -143,6 +146,16 @@ class _Translation:
             except Problem as problem:
                 if not (self._issues and local_issuer.is_missing(self._view, key)):
                     self._warn(problem.reason, f"spec.tls[{number}]: {problem}; the default certificate is served")
+
+
+def _for_path(actions: Actions, path: str, *, is_regex: bool) -> dict[str, Any]:
+    """A path is not rewritten to itself. An affinity cookie is for the rule's path, so that those of one host don't replace each other."""
+    found: dict[str, Any] = dict(actions)
+    if found.get("rewrite", {}).get("template") == path:
+        found["rewrite"] = {name: value for name, value in found["rewrite"].items() if name != "template"}
+    if "affinity" in found and not found["affinity"]["path"] and not is_regex:
+        found["affinity"] = found["affinity"] | {"path": quote(path.rstrip("/") or "/", f"{PLAIN}%")}
+    return {name: value for name, value in found.items() if value}
 
 
 def _other_name(host: str) -> str:

@@ -24,7 +24,7 @@ def route_actions(view: View, route: Object, outcome: Outcome) -> Actions:
 
 def shared_actions(view: View, obj: Object, annotations: Annotations) -> Actions:
     """Return the actions for access, the size of bodies, timeouts and session affinity."""
-    actions = access_actions(view, obj["metadata"]["namespace"], annotations)
+    actions = access_actions(view, obj, annotations)
     if limit := annotations.get("proxy-body-size", values.size):
         actions["maxBody"] = limit
     if timeout := max(annotations.get(name, values.seconds) or 0 for name in ("proxy-read-timeout", "proxy-send-timeout")):
@@ -44,13 +44,13 @@ def _affinity(annotations: Annotations) -> Object:
     annotations.accept("affinity-mode", lambda value: value == "persistent")
     ages = [annotations.get(f"session-cookie-{name}", values.number) for name in ("max-age", "expires")]
     attributes = {
-        "Path": annotations.get("session-cookie-path", _attribute) or "/",
         "Domain": annotations.get("session-cookie-domain", _attribute),
         "Max-Age": ages[0] or ages[1],
         "SameSite": annotations.get("session-cookie-samesite", _attribute),
     }
     return {
         "name": annotations.get("session-cookie-name", values.token) or "INGRESSCOOKIE",
+        "path": annotations.get("session-cookie-path", _attribute),
         "attributes": "".join(f"; {name}={value}" for name, value in attributes.items() if value) + "; HttpOnly",
         "secure": bool(annotations.get("session-cookie-secure", values.boolean)),
     }

@@ -77,4 +77,6 @@ def words(text: str) -> list[str]:
 
 def networks(text: str) -> list[str]:
     """Addresses and ranges with commas."""
+    if not words(text):
+        raise ValueError("expected addresses or ranges such as 10.0.0.0/8")
     return [str(ip_network(each, strict=False)) for each in words(text)]

@@ -18,14 +18,21 @@ local function in_ranges(txn, ranges)
 end
 
 -- HAProxy's list of groups ends before the first that took no part in the match.
-local function substituted(txn, request, template)
+local function substituted(txn, request, template, unsafe)
   local rule = request.rule
   local groups = rule.compiled and select(2, rule.compiled:match(request.path)) or {}
-  local path = template:gsub("%$(%d)", function(digit)
+  return (template:gsub("%$(%d)", function(digit)
     local group = groups[digit + 1] or (rule.compiled and txn.c:regsub(request.path, "(?s)" .. rule.path .. ".*", "\\" .. digit))
-    return matching.escape(group or "")
-  end)
-  return path:sub(1, 1) == "/" and path or "/" .. path
+    return matching.escape(group or "", unsafe)
+  end))
+end
+
+local function rewrite_target(txn, request, template)
+  local path, query = template:match("^([^?]*)%??(.*)$")
+  path = substituted(txn, request, path)
+  txn.http:req_set_path(path:sub(1, 1) == "/" and path or "/" .. path)
+  if query == "" then return end
+  txn.http:req_set_query(substituted(txn, request, query, "[^%w/._~-]") .. responses.uri(txn, ""):gsub("^%?", "&"))
 end
 
 local STEPS = {
@@ -63,11 +70,7 @@ local STEPS = {
   { "rewrite", function(txn, request, rewrite)
     if rewrite.hostname then txn.http:req_set_header("host", rewrite.hostname) end
     if rewrite.path then txn.http:req_set_path(responses.modified_path(request, rewrite.path)) end
-    if rewrite.template and (request.rule.compiled or rewrite.template ~= "/") then
-      local path, query = substituted(txn, request, rewrite.template):match("^([^?]*)%??(.*)$")
-      txn.http:req_set_path(path)
-      if query ~= "" then txn.http:req_set_query((responses.uri(txn, query):gsub("%?", "&", 1))) end
-    end
+    if rewrite.template then rewrite_target(txn, request, rewrite.template) end
   end },
   { "requestHeaders", function(txn, _, filter) responses.modify(txn.http, "req", filter) end },
   { "mirrors", function(txn, request, mirrors)
@@ -96,10 +99,11 @@ function M.on_request(txn, request, actions)
 end
 
 function M.on_response(txn, request, actions)
-  local affinity, server = actions.affinity, txn.sf:srv_name()
-  if affinity and server ~= request.server and not request.counted then
+  local affinity, server = actions.affinity, txn:get_var("res.server") or txn.sf:srv_name()
+  if affinity and server ~= request.server then
     local secure = (affinity.secure or request.scheme == "https") and "; Secure" or ""
-    txn.http:res_add_header("set-cookie", affinity.name .. "=" .. server .. affinity.attributes .. secure)
+    local path = "; Path=" .. (affinity.path or "/")
+    txn.http:res_add_header("set-cookie", affinity.name .. "=" .. server .. path .. affinity.attributes .. secure)
   end
   for name, value in pairs(actions.cors and request.cors or {}) do
     if name == "vary" then txn.http:res_add_header(name, value) else txn.http:res_set_header(name, value) end

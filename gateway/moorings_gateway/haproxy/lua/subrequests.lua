@@ -1,9 +1,10 @@
 -- The gateway's own requests: to an authentication service, and to mirrors. They go by the frontend `internal` to a slot.
-local matching, responses = require("matching"), require("responses")
+local matching, responses, rules = require("matching"), require("responses"), require("rules")
 local M = {}
 local METHODS = { GET = "get", HEAD = "head", POST = "post", PUT = "put", DELETE = "delete" }
 local HOP = { ["content-length"] = true, ["transfer-encoding"] = true, connection = true, upgrade = true, expect = true, te = true }
 local TIMEOUT, MAX_MIRRORED = 10000, 1000
+local INGRESS_HTTPS = "ingress443"
 local mirrored = 0
 
 local function headers_of(txn)
@@ -28,11 +29,14 @@ local function send(slot, method, uri, headers, body)
 end
 
 -- A URL that names no Service is looked up in the frontend's own rules; their actions are not applied.
+-- Of the Ingresses' two frontends, that for HTTPS has the backends of all hosts: the other may only redirect.
 local function slot_of(txn, request, auth, host, path)
   if auth.slot then return auth.slot end
   host = host:lower():gsub(":%d+$", "")
-  local listener = matching.listener(request.frontend, host)
-  local rule = listener and matching.rule(txn, request.id, request.frontend, listener, host, matching.normalized(path:match("^[^?]*")))
+  local id = request.frontend.ingress and INGRESS_HTTPS or request.id
+  local frontend = rules.get("@" .. id)
+  local listener = frontend and matching.listener(frontend, host)
+  local rule = listener and matching.rule(txn, id, frontend, listener, host, matching.normalized(path:match("^[^?]*")))
   return rule and matching.backend(rule).slot
 end
 
@@ -60,7 +64,10 @@ function M.authorize(txn, request, auth)
   end
   for _, name in ipairs(auth.responseHeaders) do
     txn.http:req_del_header(name:lower())
-    if first(answer, name) then txn.http:req_add_header(name:lower(), first(answer, name)) end
+    local values = answer.headers[name:lower()] or {}
+    for index = 0, #values do
+      if values[index] then txn.http:req_add_header(name:lower(), values[index]) end
+    end
   end
 end
 
