@@ -25,7 +25,8 @@ def route_actions(view: View, route: Object, outcome: Outcome) -> Actions:
 def shared_actions(view: View, obj: Object, annotations: Annotations) -> Actions:
     """Return the actions for access, the size of bodies, timeouts and session affinity."""
     actions = access_actions(view, obj, annotations)
-    if limit := annotations.get("proxy-body-size", values.size):
+    # HAProxy 2.6 ends an aborted request to an endpoint of HTTP/2 like a whole one, so a body can't be cut there.
+    if obj["kind"] != "GRPCRoute" and (limit := annotations.get("proxy-body-size", values.size)):
         actions["maxBody"] = limit
     if timeout := max(annotations.get(name, values.seconds) or 0 for name in ("proxy-read-timeout", "proxy-send-timeout")):
         actions["timeout"] = timeout

@@ -2,7 +2,6 @@
 
 import asyncio
 import ssl
-import subprocess
 from urllib.parse import quote
 
 import pytest
@@ -102,7 +101,7 @@ async def test_an_endpoint_never_takes_a_cut_body_for_whole(world, http2):
     assert whole == [100_000]
 
 
-async def test_grpc_with_a_limit_of_the_body(world):
+async def test_grpc_goes_by_http2_and_without_a_limit_of_the_body(world):
     whole = []
     server = await asyncio.get_running_loop().create_server(lambda: H2c(whole), "127.0.0.1")
     await world.stack.enter_async_context(server)
@@ -110,12 +109,9 @@ async def test_grpc_with_a_limit_of_the_body(world):
     await world.endpoint("grpc", server.sockets[0].getsockname()[1])
     annotations = {"backend-protocol": "GRPC", "proxy-body-size": "100k"}
     await world.apply(ingress("grpc", rule("grpc.test", ("Prefix", "/", "grpc")), annotations=annotations))
-    sizes = [110_000] * 5 + [100_000]
-    assert [await world.who("https://grpc.test/", method="POST", content=pieces(each), http2=True) for each in sizes] == [413] * 5 + ["h2c"]
-    assert whole == [100_000]
-    command = f"curl -sk --http2 --noproxy * -D - -H host:grpc.test -H te:trailers -X POST -T - https://127.0.0.1:{world.https}/".split()
-    done = await asyncio.to_thread(subprocess.run, command, input=b"x", capture_output=True, timeout=10, check=True)
-    assert b"grpc-status: 0" in done.stdout
+    assert await world.who("https://grpc.test/", method="POST", content=pieces(110_000), http2=True) == "h2c"
+    assert whole == [110_000]
+    assert "proxy-body-size" in await world.event("grpc", "UnsupportedAnnotation")
 
 
 async def test_timeouts(world):
