@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from functools import partial
-from typing import Any
+from typing import Any, cast
 from urllib.parse import urlsplit
 
 from moorings_core.ports.objects import Key, Object
@@ -48,8 +48,7 @@ def access_actions(view: View, obj: Object, annotations: Annotations) -> Actions
         found["status"] = 503
     if "auth-tls-secret" in annotations:  # the backend believes them
         found["requestHeaders"] = {"remove": CLIENT_CERTIFICATE_HEADERS}
-    actions: Any = {name: value for name, value in found.items() if value}
-    return Actions(**actions)
+    return cast("Actions", {name: value for name, value in found.items() if value})
 
 
 def _limits(annotations: Annotations) -> dict[str, int]:

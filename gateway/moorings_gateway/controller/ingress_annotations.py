@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 from functools import partial
-from typing import Any
+from typing import Any, cast
 
 from moorings_core.ports.objects import Object
 from moorings_gateway.model import Actions, BackendTls, Condition, Target
@@ -43,8 +43,7 @@ class Options:
 
     def target(self, target: Target) -> Target:
         """Return a Service's port with the protocol of the annotations."""
-        merged: Any = {**target, **self.backend}
-        return Target(**merged)
+        return cast("Target", {**target, **self.backend})
 
 
 def options_of(view: View, ingress: Object, annotations: Annotations) -> Options:
@@ -151,8 +150,7 @@ def _backend_tls(view: View, namespace: str, annotations: Annotations) -> Backen
         "certificate": annotations.get("proxy-ssl-secret", partial(_own_pair, view, namespace)),
         "ca": annotations.get("proxy-ssl-verify", verified),
     }
-    tls: Any = {name: value for name, value in found.items() if value}
-    return BackendTls(**tls)
+    return cast("BackendTls", {name: value for name, value in found.items() if value})
 
 
 def _own_pair(view: View, namespace: str, text: str) -> str:

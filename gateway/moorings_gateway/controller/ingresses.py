@@ -104,13 +104,14 @@ class _Translation:
 
     def _rule(self, field: str, match: tuple[str, str], rank: int) -> Rule:
         route = f"Ingress/{self._namespace}/{self._ingress['metadata']['name']}"
-        about: Any = {"route": route, "field": field, "pathType": match[0], "path": match[1], "order": [rank, *age(self._ingress)]}
-        return Rule(**{**about, "hosts": [], "backends": []})
+        about = {"route": route, "field": field, "pathType": match[0], "path": match[1], "order": [rank, *age(self._ingress)]}
+        return cast("Rule", {**about, "hosts": [], "backends": []})
 
     def _rules(self, field: str, host: str, match: tuple[str, str], backend: Backend, rank: int, written: str = "/") -> Iterator[Rule]:
         rule: Rule = {**self._rule(field, match, rank), "hosts": [(HTTP, host), (HTTPS, host)], "backends": [backend]}
         if self._options.canary is not None:
-            yield from ({**rule, "canary": True, "conditions": conditions} for conditions in self._options.canary)
+            for conditions in self._options.canary:
+                yield {**rule, "canary": True, "conditions": conditions}
             return
         is_challenge, actions = f"{match[1]}/".startswith(ACME), _for_path(self._options.actions, written, is_regex=match[0] == "Regex")
         for name in ("basicAuth", "externalAuth", "rewrite") if is_challenge else ():
@@ -144,7 +145,7 @@ class _Translation:
                 local_issuer.request(self.outcome, key, hosts)
             try:
                 pems = [key_pair(self._view, key, "InvalidCertificate")]
-                yield from ({"frontend": HTTPS, "hostname": host, "pems": pems, "order": age(self._ingress)} for host in hosts)
+                yield from (Certificate(frontend=HTTPS, hostname=host, pems=pems, order=age(self._ingress)) for host in hosts)
             except Problem as problem:
                 if not (self._issues and local_issuer.is_missing(self._view, key)):
                     self._warn(problem.reason, f"spec.tls[{number}]: {problem}; the default certificate is served")
