@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 from functools import partial
-from typing import Any
+from typing import Any, cast
 
 from moorings_core.ports.objects import Object
 from moorings_gateway.model import Actions, BackendTls, Condition, Target
@@ -43,8 +43,7 @@ class Options:
 
     def target(self, target: Target) -> Target:
         """Return a Service's port with the protocol of the annotations."""
-        merged: Any = {**target, **self.backend}
-        return Target(**merged)
+        return cast("Target", {**target, **self.backend})
 
 
 def options_of(view: View, ingress: Object, annotations: Annotations) -> Options:
@@ -107,13 +106,14 @@ def _add_answers(actions: Actions, annotations: Annotations) -> None:
         if url := annotations.get(f"{kind}-redirect", template):
             actions["redirect"] = {"url": url, "statusCode": annotations.get(f"{kind}-redirect-code", _redirect_code) or code}
     if annotations.get("enable-cors", values.boolean):
+        age = annotations.get("cors-max-age", values.number)
         actions["cors"] = {
             "allowOrigins": annotations.get("cors-allow-origin", values.words) or ([] if "cors-allow-origin" in annotations else ["*"]),
             "allowMethods": annotations.get("cors-allow-methods", values.words) or CORS_METHODS,
             "allowHeaders": annotations.get("cors-allow-headers", values.words) or CORS_HEADERS,
             "exposeHeaders": annotations.get("cors-expose-headers", values.words) or [],
             "allowCredentials": annotations.get("cors-allow-credentials", values.boolean) is not False,
-            "maxAge": annotations.get("cors-max-age", values.number) or CORS_SECONDS,
+            "maxAge": CORS_SECONDS if age is None else age,
             "literalWildcard": True,  # echoing any origin would open what browsers refuse today: `*` with credentials
         }
 
@@ -150,8 +150,7 @@ def _backend_tls(view: View, namespace: str, annotations: Annotations) -> Backen
         "certificate": annotations.get("proxy-ssl-secret", partial(_own_pair, view, namespace)),
         "ca": annotations.get("proxy-ssl-verify", verified),
     }
-    tls: Any = {name: value for name, value in found.items() if value}
-    return BackendTls(**tls)
+    return cast("BackendTls", {name: value for name, value in found.items() if value})
 
 
 def _own_pair(view: View, namespace: str, text: str) -> str:
