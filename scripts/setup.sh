@@ -117,6 +117,17 @@ debian_haproxy() {
     [ -x build/bin/haproxy ] || { echo "setup: Debian's package haproxy could not be downloaded" >&2; exit 1; }
 }
 
+# nginx likewise: a benchmark measures the gateway beside it.
+debian_nginx() {
+    debian_packages libpcre2-8-0
+    [ -x build/bin/nginx ] && return 0
+    echo "setup: bringing Debian's nginx into build/bin"
+    mkdir -p build/bin build/nginx
+    (cd build/nginx && apt-get download -qq nginx 2>/dev/null && dpkg -x nginx_*.deb . && mv usr/sbin/nginx ../bin/)
+    rm -rf build/nginx
+    [ -x build/bin/nginx ] || { echo "setup: Debian's package nginx could not be downloaded" >&2; exit 1; }
+}
+
 # A registry of container images likewise: the one that Debian packages.
 debian_registry() {
     [ -x build/bin/docker-registry ] && return 0
@@ -222,7 +233,7 @@ upstream_suites() {
 }
 
 [ "${1:-}" = python ] || debian_packages $PACKAGES
-if [ "${1:-}" = tests ]; then debian_packages $TEST_PACKAGES; debian_etcd; debian_bird; debian_haproxy; debian_bind; debian_resolved; debian_podman; debian_docker; debian_registry; debian_pebble; debian_postgresql; debian_nfs; debian_kernel; fi
+if [ "${1:-}" = tests ]; then debian_packages $TEST_PACKAGES; debian_etcd; debian_bird; debian_haproxy; debian_nginx; debian_bind; debian_resolved; debian_podman; debian_docker; debian_registry; debian_pebble; debian_postgresql; debian_nfs; debian_kernel; fi
 [ "${1:-}" != libvirt ] || debian_packages $LIBVIRT_PACKAGES
 python_environment
 if [ "${1:-}" = tests ]; then upstream_suites; fi

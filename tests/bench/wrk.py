@@ -1,4 +1,4 @@
-"""The load generator wrk (Debian's package) on an API server: one thread, TLS, a bearer token."""
+"""The load generator wrk (Debian's package) on an API server or a proxy: one thread, TLS."""
 
 from __future__ import annotations
 
@@ -21,14 +21,25 @@ request = function()
   return wrk.format("POST", nil, nil, body)
 end
 """
+HOSTS = """
+local requests, number = {}, 0
+init = function()
+  for each = 1, COUNT do requests[each] = wrk.format(nil, nil, {Host = string.format("PATTERN", each - 1)}) end
+end
+request = function()
+  number = number % COUNT + 1
+  return requests[number]
+end
+"""
 
 
 class Rate(NamedTuple):
-    """Requests a second, and milliseconds that half and 99 of 100 took."""
+    """Requests a second, and milliseconds that half and 99 of 100 took; how many were answered."""
 
     rate: float
     p50: float
     p99: float
+    requests: int
 
 
 def creates(port: int, path: str, connections: int, prefix: str) -> Rate:
@@ -41,17 +52,23 @@ def gets(port: int, path: str, connections: int) -> Rate:
     return _run(port, path, connections, "")
 
 
-def _run(port: int, path: str, connections: int, script: str) -> Rate:
+def hosts(port: int, connections: int, pattern: str, count: int, seconds: int) -> Rate:
+    """Ask some hosts in turn; pattern has %d for their numbers, from 0."""
+    return _run(port, "/", connections, HOSTS.replace("COUNT", str(count)).replace("PATTERN", pattern), seconds)
+
+
+def _run(port: int, path: str, connections: int, script: str, seconds: int = SECONDS) -> Rate:
     with tempfile.TemporaryDirectory() as directory:
         lua = Path(directory) / "load.lua"
         lua.write_text(HEAD + script)
-        command = ["wrk", "--latency", "-t1", f"-c{connections}", f"-d{SECONDS}s", "-s", str(lua), f"https://127.0.0.1:{port}{path}"]
-        told = subprocess.run(command, capture_output=True, text=True, check=True, timeout=SECONDS + 60).stdout
+        command = ["wrk", "--latency", "-t1", f"-c{connections}", f"-d{seconds}s", "-s", str(lua), f"https://127.0.0.1:{port}{path}"]
+        told = subprocess.run(command, capture_output=True, text=True, check=True, timeout=seconds + 60).stdout
     if refused := re.search(r"Non-2xx or 3xx responses: \d+|Socket errors: .*", told):
         raise SystemExit(f"{' '.join(command)}: {refused[0]}")
     rate = re.search(r"Requests/sec:\s+([\d.]+)", told)
-    assert rate is not None, told
-    return Rate(float(rate[1]), _latency(told, 50), _latency(told, 99))
+    requests = re.search(r"(\d+) requests in", told)
+    assert rate is not None and requests is not None, told
+    return Rate(float(rate[1]), _latency(told, 50), _latency(told, 99), int(requests[1]))
 
 
 def _latency(told: str, percent: int) -> float:
