@@ -96,7 +96,7 @@ class Bench:
                 process.kill()
         haproxy = int(self.pid_file.read_text())
         os.kill(haproxy, signal.SIGKILL)
-        os.waitpid(haproxy, 0)  # daemons are children of a namespace's first process
+        await asyncio.to_thread(os.waitpid, haproxy, 0)  # daemons are children of a namespace's first process
 
     async def served(self, route: int, endpoint: int, pause: float = POLL_SECONDS) -> None:
         """Wait until a route leads to an endpoint."""

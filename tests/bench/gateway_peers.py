@@ -19,7 +19,7 @@ global
 {DEFAULTS}
 frontend endpoints
   bind :{PORT}
-  http-request return content-type text/plain lf-string "%[dst] %[req.hdr(x-forwarded-proto)] %[req.hdr(x-forwarded-for)] %[req.hdr(x-more)]"
+  http-request return content-type text/plain lf-string "%[dst] %[hdr(x-forwarded-proto)] %[hdr(x-forwarded-for)] %[hdr(x-more)]"
 """
 HAPROXY = """\
 global

@@ -80,7 +80,7 @@ async def measure(folder: Path, routes: int) -> None:
 
 def _report(proxies: dict[str, Proxy], what: str) -> None:
     for name, proxy in proxies.items():
-        figure(f"{name}, {what}, {CONNECTIONS} connections", statistics.median(proxy.rates), "1/s")
+        figure(f"{name}, {what}, {CONNECTIONS} connections", statistics.median(proxy.rates), "/s")
         figure(f"{name}, {what}, CPU a request", statistics.median(proxy.microseconds), "us")
     ratios = [ours / bare for ours, bare in zip(proxies[OURS].rates, proxies[BARE].rates, strict=True)]
     figure(f"gateway, {what}, requests a second to bare HAProxy's", statistics.median(ratios), "x", ">= 0.95")
