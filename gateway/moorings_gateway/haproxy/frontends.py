@@ -81,5 +81,6 @@ def _https(frontend: Frontend) -> str:
 
 
 def _http(frontend: Frontend, *, secure: bool) -> str:
-    more, same_name = (OF_INGRESS.format(port=frontend["port"]), "") if frontend.get("ingress") else ("", SAME_NAME * secure)
+    has_names = secure and any(each["hostname"] for each in frontend["listeners"])
+    more, same_name = (OF_INGRESS.format(port=frontend["port"]), "") if frontend.get("ingress") else ("", SAME_NAME * has_names)
     return HTTP.format(id=frontend_id(frontend["name"]), scheme="https" if secure else "http", more=more, same_name=same_name)
