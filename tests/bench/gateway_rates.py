@@ -26,7 +26,7 @@ from . import wrk
 from .gateway_changes import endpoint_slice
 from .report import figure
 
-ROUNDS, SECONDS, CONNECTIONS = 9, 1, 64
+ROUNDS, SECONDS, CONNECTIONS = 5, 3, 64
 FRONTEND, BARE, OURS = "default/bench:443", "bare HAProxy", "gateway"
 MODIFIER: Actions = {"requestHeaders": {"set": [{"name": "x-more", "value": "set"}]}}
 
@@ -48,7 +48,7 @@ class Proxy:
         answer = connection.getresponse().read().decode()
         connection.close()
         assert answer == f"{peers.ENDPOINTS[0]} https 127.0.0.1 {self.more}", answer
-        wrk.hosts(self.port, CONNECTIONS, peers.HOST, routes, SECONDS)
+        wrk.hosts(self.port, CONNECTIONS, peers.HOST, routes, 1)
 
     def round(self, routes: int) -> None:
         """Measure once."""
