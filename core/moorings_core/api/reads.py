@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 from moorings_core.ports.errors import BadRequest, ServiceUnavailable
 from moorings_core.ports.objects import Key, Object, Resource, key_of
-from moorings_core.ports.store import Compacted, Store, StoreUnavailable
+from moorings_core.ports.store import Compacted, Page, Store, StoreUnavailable
 from moorings_core.scheme import selectors
 from moorings_core.scheme.conversion import storage_group_resource
 
@@ -138,17 +138,34 @@ class Reader:
         prefix = store_key(resource.group, resource.plural, Key(options.namespace, ""))
         if not options.namespace:
             prefix = prefix[:-1]
-        limit = max(options.limit, 0) if selection.all else 0
-        try:
-            page = await self._store.list(prefix, at=at if at != self._cache.revision else 0, after=after, limit=limit)
-        except Compacted as error:
-            raise status_errors.page_expired(continue_token.encode(0, after)) from error
-        except StoreUnavailable as error:
-            raise ServiceUnavailable(f"the store cannot be read: {error}", details={"retryAfterSeconds": 1}) from error
+        limit = max(options.limit, 0)
+        if not selection.all:
+            return self._cut(resource, await self._matches(prefix, selection, at, after, limit), options, selection, at)
+        page = await self._read(prefix, at, after, limit, after)
         items = [stored(r.value, r.revision) for r in page.records]
         if page.more:
             return Listing(items, str(at), continue_token.encode(at, page.records[-1].key), page.remaining)
-        return self._cut(resource, await _selected(items, selection), options, selection, at)
+        return Listing(items, str(at))
+
+    async def _matches(self, prefix: str, selection: Selection, at: int, after: str, limit: int) -> list[Stored]:
+        """Return more matches than the limit, or all. Reading the whole rest for each page would make a paged list quadratic."""
+        found: list[Stored] = []
+        size, last = limit and limit + 1, after
+        while True:
+            page = await self._read(prefix, at, last, size, after)
+            found += await _selected([stored(r.value, r.revision) for r in page.records], selection)
+            if not page.more or len(found) > limit:
+                return found
+            size, last = 2 * size, page.records[-1].key
+
+    async def _read(self, prefix: str, at: int, after: str, limit: int, delivered: str) -> Page:
+        """delivered: the last key that the client has, from which it may go on when the version is compacted."""
+        try:
+            return await self._store.list(prefix, at=at if at != self._cache.revision else 0, after=after, limit=limit)
+        except Compacted as error:
+            raise status_errors.page_expired(continue_token.encode(0, delivered)) from error
+        except StoreUnavailable as error:
+            raise ServiceUnavailable(f"the store cannot be read: {error}", details={"retryAfterSeconds": 1}) from error
 
     def _cut(self, resource: Resource, items: Sequence[Stored], options: ListOptions, selection: Selection, at: int) -> Listing:
         if options.limit <= 0 or len(items) <= options.limit:
