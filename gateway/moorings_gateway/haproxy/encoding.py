@@ -35,10 +35,15 @@ def lua(value: Any) -> str:
     if isinstance(value, str):
         return f"'{value}'" if NAME.fullmatch(value) else f"d'{quote(value, '')}'"
     if isinstance(value, dict):
-        return "{" + ",".join(f"[{lua(name)}]={lua(each)}" for name, each in value.items() if each is not None) + "}"
-    if isinstance(value, list | tuple):
+        return "{" + ",".join([_field(name) + lua(each) for name, each in value.items() if each is not None]) + "}"
+    if isinstance(value, (list, tuple)):
         return "{" + ",".join(map(lua, value)) + "}"
     return str(value).lower()
+
+
+@lru_cache(maxsize=256)
+def _field(name: str) -> str:
+    return f"[{lua(name)}]="
 
 
 def address(endpoint: Address) -> str:
