@@ -67,6 +67,10 @@ defaults slot from base
   timeout http-request 10s
   timeout http-keep-alive {keep_alive}s
 
+# Here the rule is parsed and kept once, not for each slot. HAProxy allows no use-server in defaults.
+defaults timed from slot
+  http-request set-timeout server var(txn.timeout) if {{ var(txn.timeout) -m found }}
+
 backend routes from base
   stick-table type string len 330 size 100k expire 1d store http_req_cnt,http_err_cnt,http_fail_cnt,bytes_in_cnt,bytes_out_cnt
 
@@ -86,7 +90,6 @@ backend counted from slot
   server internal unix@/internal.sock proto h2
 """
 HTTP_SLOT = """\
-  http-request set-timeout server var(txn.timeout) if { var(txn.timeout) -m found }
   use-server %[var(txn.server)] if { var(txn.server) -m found }
 """
 
@@ -137,7 +140,7 @@ def _preload(files: Collection[str]) -> str:
 
 def _slots(slots: Slots) -> Iterator[str]:
     used = {slot.name: slot for slot in slots.by_key.values()}
-    for mode, defaults, rules in (("http", "slot", HTTP_SLOT), ("tcp", "base", "")):
+    for mode, defaults, rules in (("http", "timed", HTTP_SLOT), ("tcp", "base", "")):
         for name in (f"{mode}{number}" for number in range(slots.declared[mode])):
             slot = used.get(name)
             servers = (f"  server {server_name(each)} {address(each)}{slot.options}\n" for each in sorted(slot.servers)) if slot else ()
