@@ -92,6 +92,7 @@ def _https(frontend: Frontend) -> str:
 
 
 def _http(frontend: Frontend, jail: Path, *, secure: bool) -> str:
-    more, same_name = (OF_INGRESS.format(port=frontend["port"]), "") if frontend.get("ingress") else ("", SAME_NAME * secure)
+    has_names = secure and any(each["hostname"] for each in frontend["listeners"])
+    more, same_name = (OF_INGRESS.format(port=frontend["port"]), "") if frontend.get("ingress") else ("", SAME_NAME * has_names)
     about = {"id": frontend_id(frontend["name"]), "port": frontend["nodePort"], "scheme": "https" if secure else "http"}
     return HTTP.format(**about, jail=jail, more=more, same_name=same_name)
