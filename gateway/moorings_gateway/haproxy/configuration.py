@@ -36,8 +36,8 @@ global
   tune.http.maxhdr 200
   tune.pattern.cache-size 0
   ssl-default-bind-options ssl-min-ver TLSv1.2
-  lua-prepend-path {lua}/?.lua
-  lua-load-per-thread {lua}/main.lua
+  lua-prepend-path '{lua}/?.lua'
+  lua-load-per-thread '{lua}/main.lua'
 
 defaults base
   maxconn {connections}
@@ -90,7 +90,7 @@ frontend internal from slot
 # HTTP/1.1, because over HTTP/2 an aborted body would end like a whole one.
 backend counted from slot
   filter lua.body_limit
-  errorfile 400 {lua}/too_large.http
+  errorfile 400 '{lua}/too_large.http'
   http-request set-timeout server var(txn.timeout) if {{ var(txn.timeout) -m found }}
   http-response set-var(res.server) res.fhdr(x-moorings-server)
   http-response del-header x-moorings-server

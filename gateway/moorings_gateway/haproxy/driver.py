@@ -56,7 +56,7 @@ class Haproxy:
         if commands is None or not await self._apply(commands):
             await self._reload(table)
         elif time.monotonic() - self._tidied > TIDY_SECONDS:
-            await self._tidy()
+            await (self._reload(table) if await self._is_stopping() else self._tidy())
 
     def metrics(self) -> Iterable[Metric]:
         """Return the metrics by route, and the number of reloads. Blocks."""
@@ -98,6 +98,10 @@ class Haproxy:
     def _start(self, table: RoutingTable) -> None:
         with self._access_log.opened() if self._access_log else nullcontext(0) as descriptor:
             self._process.start(self._state.files(table, replace(self._settings, log=descriptor)), [descriptor] if descriptor else [])
+
+    async def _is_stopping(self) -> bool:
+        """After another program's SIGUSR1 HAProxy no longer listens but keeps this connection."""
+        return self._api is not None and "\nStopping: 1" in (await self._api.call(["show info"]))[0]
 
     async def _tidy(self) -> None:
         """Delete disabled servers; HAProxy refuses that while they have connections."""

@@ -12,7 +12,7 @@ from .encoding import address, digest, frontend_id
 
 HTTP = """\
   bind unix@{jail}/{port}next accept-proxy
-  http-request allow if {{ stopping }}
+  http-request allow if {{ stopping }} {{ fc_http_major 1 }}
   http-request set-header X-Forwarded-For %[src]
   http-request set-header X-Forwarded-Proto {scheme}
 {more}\
@@ -35,9 +35,9 @@ HTTP = """\
   use_backend %[var(txn.entry),field(1,|)]
 
 backend next{id} from slot
-  server next unix@/{port}next send-proxy-v2 proto h2 ws h1
+  server next unix@/{port}next send-proxy-v2
 """
-"""A replaced process answers one more request on each idle connection. It no longer gets changes, so it passes that to its successor"""
+"""A replaced process answers one more request on an idle HTTP/1 connection. It gets no changes, so it passes that to its successor"""
 OF_INGRESS = """\
   http-request set-header X-Real-IP %[src]
   http-request set-header X-Forwarded-Host %[req.fhdr(host)]

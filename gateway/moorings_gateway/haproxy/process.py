@@ -8,6 +8,7 @@ from __future__ import annotations
 import os
 import shutil
 import signal
+import socket
 import subprocess
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -46,7 +47,7 @@ class Process:
         self._write(files)
         command = [program(), "-D", "-f", str(self._configuration), "-p", str(self._pid)]
         if old := self.running():
-            command += ["-x", str(self.directory / SOCKET), "-sf", str(old)]
+            command += [*(["-x", str(self.directory / SOCKET)] if self._listens() else []), "-sf", str(old)]
         done = subprocess.run(
             command, cwd=self.directory, pass_fds=descriptors, capture_output=True, text=True, timeout=START_SECONDS, check=False
         )
@@ -67,6 +68,11 @@ class Process:
             return pid if bytes(self._configuration) in Path(f"/proc/{pid}/cmdline").read_bytes() else 0
         except (OSError, ValueError):
             return 0
+
+    def _listens(self) -> bool:
+        """One that is stopping has no sockets to hand over."""
+        with socket.socket(socket.AF_UNIX) as connection:
+            return connection.connect_ex(str(self.directory / SOCKET)) == 0
 
     def _write(self, files: Mapping[str, str]) -> None:
         """HAProxy reads files only when it starts, and each start writes them all: none needs to be atomic or durable."""

@@ -160,3 +160,8 @@ async def test_the_limit_of_connections(world):
     assert await world.who("http://few.test/") == 429
     release.set()
     assert await first == ["held", "held"]
+
+
+async def test_an_application_is_not_taken_for_its_own_authorization_service(world):
+    await world.apply(ingress("itself", annotations={"auth-url": "https://$host/oauth2/auth"}))
+    assert await world.who("http://itself.test/") == 500

@@ -1,6 +1,8 @@
 """No connection breaks by a change, whether it goes through the runtime API or takes a reload."""
 
 import asyncio
+import os
+import signal
 import ssl
 from contextlib import asynccontextmanager
 
@@ -12,6 +14,7 @@ from aiohttp import web
 
 from moorings_core.client.resources import ENDPOINT_SLICES, SECRETS
 from moorings_core.pki.authority import Authority
+from moorings_gateway.haproxy.process import Process
 from moorings_gateway.haproxy.slots import SPARE
 from moorings_gateway.resources import GROUP, INGRESSES
 from moorings_testing.waiting import until
@@ -186,3 +189,10 @@ async def test_more_services_than_spare_slots_are_served(world):
     await world.service(names[-1])
     await world.apply(ingress("many", rule("many.test", *(("Prefix", f"/{name}", name) for name in names))))
     assert [await world.who(f"http://many.test/{name}") for name in (names[0], names[-1])] == [503, names[-1]]
+
+
+async def test_a_process_that_another_program_has_stopped_is_replaced(world):
+    before = world.haproxy.reloads
+    os.kill(Process(world.directory / "gateway").running(), signal.SIGUSR1)
+    await until(lambda: world.haproxy.reloads > before, "a new process")
+    await world.settled()

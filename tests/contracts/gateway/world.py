@@ -86,6 +86,7 @@ class World:
         self.context = SimpleNamespace(
             client=api.client, name="node", addresses=(LOOPBACK,), run=directory, root=directory, config=ClusterConfig()
         )
+        self.controller = GatewayController(api.client, self.parameters)
         self.haproxy: Observed | None = None
 
     def data_plane(self) -> Observed:
@@ -111,7 +112,13 @@ class World:
         await self.settled()
 
     async def settled(self) -> None:
-        """Wait until a change that is made now is served, and so those before it."""
+        """Wait until all changes are served. The controller's workers may overtake each other, a node's changes come in order."""
+        queue = self.controller._queue
+        await self._mark()
+        await until(lambda: not (queue._queue or queue._running), "the controller is idle")
+        await self._mark()
+
+    async def _mark(self) -> None:
         host = f"mark{next(self._marks)}.test"
         await self.api.client.patch(INGRESSES, "mark", "default", {"spec": {"rules": [rule(host, ("Exact", "/mark", "mark"))]}})
 
@@ -163,7 +170,7 @@ async def started(**parameters):
             await world.service(name)
         stack.push_async_callback(_end_haproxy, directory)
         node = component.GatewayNode(world.context, world.parameters, world.data_plane)
-        for each in (GatewayController(world.api.client, world.parameters), node):
+        for each in (world.controller, node):
             stack.push_async_callback(_cancel, asyncio.create_task(each.run()))
         await until(lambda: _listens(world.https), "HAProxy listens", timeout=30)
         await world.settled()

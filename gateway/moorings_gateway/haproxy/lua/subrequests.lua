@@ -29,6 +29,7 @@ local function send(slot, method, uri, headers, body)
 end
 
 -- A URL that names no Service is looked up in the frontend's own rules; their actions are not applied.
+-- A rule that itself asks for authorization is not used: it is the protected application, whose 200 would let everybody in.
 -- Of the Ingresses' two frontends, that for HTTPS has the backends of all hosts: the other may only redirect.
 local function slot_of(txn, request, auth, host, path)
   if auth.slot then return auth.slot end
@@ -37,7 +38,7 @@ local function slot_of(txn, request, auth, host, path)
   local frontend = rules.get("@" .. id)
   local listener = frontend and matching.listener(frontend, host)
   local rule = listener and matching.rule(txn, id, frontend, listener, host, matching.normalized(path:match("^[^?]*")))
-  return rule and matching.backend(rule).slot
+  return rule and not rule.actions.externalAuth and matching.backend(rule).slot
 end
 
 local function first(answer, name)
