@@ -147,7 +147,7 @@ class Reader:
             return Listing(items, str(at), continue_token.encode(at, page.records[-1].key), page.remaining)
         return Listing(items, str(at))
 
-    async def _matches(self, prefix: str, selection: Selection, at: int, after: str, limit: int) -> list[Stored]:
+    async def _matches(self, prefix: str, selection: Selection, at: int, after: str, limit: int) -> Sequence[Stored]:
         """Return more matches than the limit, or all. Reading the whole rest for each page would make a paged list quadratic."""
         found: list[Stored] = []
         size, last = limit and limit + 1, after
