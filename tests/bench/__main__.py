@@ -31,10 +31,13 @@ BY_NAME = ("clouds", "moves", "watches", "soak")
 
 
 def main() -> None:
-    """Run the benchmarks named on the command line (the usual ones without names); only a run of these changes the documents."""
+    """Run the benchmarks named on the command line (the usual ones without names).
+
+    A run of the usual ones writes the documents' tables; with --update, named ones replace their own rows there.
+    """
     known = sorted(p.stem.removeprefix("bench_") for p in Path(__file__).parent.glob("bench_*.py"))
     usual = [name for name in known if name not in BY_NAME]
-    names = [name for name in sys.argv[1:] if name != "--peers"] or usual
+    names = [name for name in sys.argv[1:] if name not in ("--peers", "--update")] or usual
     if unknown := set(names) - set(known):
         sys.exit(f"no benchmark {', '.join(sorted(unknown))}; there are {', '.join(known)}")
     results = ROOT / "build" / "bench.json"
@@ -46,10 +49,10 @@ def main() -> None:
     for name in names:
         print(f"\n{name}", flush=True)
         subprocess.run([sys.executable, "-m", f"tests.bench.bench_{name}"], cwd=ROOT, env=environment, check=True)
-    if names == usual:
-        figures = [json.loads(line) for line in results.read_text().splitlines()]
-        write(ROOT / "docs" / "performance.md", figures)
-        write(ROOT / "README.md", [figure for figure in figures if figure["name"] in HEADLINES])
+    if names == usual or "--update" in sys.argv:
+        figures, save = [json.loads(line) for line in results.read_text().splitlines()], write if names == usual else update
+        save(ROOT / "docs" / "performance.md", figures)
+        save(ROOT / "README.md", [figure for figure in figures if figure["name"] in HEADLINES])
 
 
 def machine() -> str:
@@ -69,13 +72,25 @@ def shown(value: object) -> str:
     return f"{number:,.0f}" if number >= 100 else f"{number:.3g}"
 
 
+def rows_of(figures: list[dict[str, object]]) -> dict[str, str]:
+    """Return the rows of what has a budget, by name; the rest is on the screen."""
+    beside = {str(f["name"]): f"{shown(f['value'])} {f['unit']}" for f in figures if f["peer"]}
+    ours = {str(f["name"]): f for f in figures if f["budget"]}
+    return {name: f"| {name} | {shown(f['value'])} {f['unit']} | {beside.get(name, '')} | {f['budget']} |" for name, f in ours.items()}
+
+
+def update(document: Path, figures: list[dict[str, object]]) -> None:
+    """Replace or add rows of the table, which has to be of this machine."""
+    table, _, after = document.read_text().partition(END)
+    if machine() not in table.partition(BEGIN)[2]:
+        sys.exit(f"the table of {document.name} is of another machine: `make bench` writes it anew")
+    before, _, lines = table.partition(BEGIN)
+    rows = {line.split(" | ")[0].removeprefix("| "): line for line in lines.strip().split("\n")} | rows_of(figures)
+    document.write_text(before + "\n".join((BEGIN, *rows.values(), END)) + after)
+
+
 def write(document: Path, figures: list[dict[str, object]]) -> None:
-    """Replace the table between the marks: what has a budget; the rest is on the screen."""
-    beside = {str(f["name"]): f for f in figures if f["peer"]}
-    ours = [f for f in figures if f["budget"]]
-    measured = [f"{shown(f['value'])} {f['unit']}" for f in ours]
-    upstream = [f"{shown(p['value'])} {p['unit']}" if (p := beside.get(str(f["name"]))) else "" for f in ours]
-    rows = [f"| {f['name']} | {own} | {theirs} | {f['budget']} |" for f, own, theirs in zip(ours, measured, upstream, strict=True)]
+    """Replace the table between the marks."""
     day = datetime.now(UTC).date().isoformat()
     lines = [
         BEGIN,
@@ -83,7 +98,7 @@ def write(document: Path, figures: list[dict[str, object]]) -> None:
         "",
         "| what | measured | upstream 1.37.2, same run | budget |",
         "| --- | ---: | ---: | --- |",
-        *rows,
+        *rows_of(figures).values(),
         END,
     ]
     text = document.read_text()
