@@ -64,7 +64,7 @@ def agent_answers(pods, name="served"):
     return pods.lab.exec(name, "true", namespace=pods.namespace, check=False).returncode == 0
 
 
-@pytest.mark.parametrize("start", ["[^ ]*python[^ ]* -m moorings_core.cli [a]gent", "[c]ontainerd --config"], ids=["agent", "containerd"])
+@pytest.mark.parametrize("start", ["[^ ]*python.* -m moorings_core.cli [a]gent", "[c]ontainerd --config"], ids=["agent", "containerd"])
 def test_pods_outlive_the_agent_and_containerd_and_are_taken_over(lab, node, pods, start):
     before, known = facts(pods), identity(pods)
     assert kill(lab, node, start)
