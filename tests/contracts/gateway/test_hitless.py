@@ -195,4 +195,5 @@ async def test_a_process_that_another_program_has_stopped_is_replaced(world):
     before = world.haproxy.reloads
     os.kill(Process(world.directory / "gateway").running(), signal.SIGUSR1)
     await until(lambda: world.haproxy.reloads > before, "a new process")
-    await world.settled()
+    await world.apply(ingress("replaced"))
+    assert (await world.who("http://replaced.test/"), world.haproxy.reloads) == ("a", before + 1)

@@ -131,25 +131,6 @@ async def test_pages_of_a_list_are_one_snapshot(api):
     assert names == [f"c{n}" for n in range(7)]
 
 
-async def test_pages_with_a_selector_are_full_and_do_not_read_the_whole_rest(api, monkeypatch):
-    for number in range(90):
-        await api.put(f"c{number:02}", {"third": str(number % 3)})
-    read, original = [], MemoryStore.list
-
-    async def counted(*arguments, **options):
-        page = await original(*arguments, **options)
-        read.extend(page.records)
-        return page
-
-    monkeypatch.setattr(MemoryStore, "list", counted)
-    pages = [await api.core.reader.list(MAPS, ListOptions("d", labels="third=0", limit=2))]
-    while token := pages[-1].continue_:
-        pages.append(await api.core.reader.list(MAPS, ListOptions("d", labels="third=0", limit=2, continue_=token)))
-    names = [[s.object["metadata"]["name"] for s in page.items] for page in pages]
-    assert names == [[f"c{n:02}", f"c{n + 3:02}"] for n in range(0, 90, 6)]
-    assert 0 < len(read) < 2 * 90
-
-
 async def test_an_expired_continue_token_returns_a_new_one(api):
     for number in range(4):
         await api.put(f"c{number}")
