@@ -132,7 +132,7 @@ class Speaker:
         return [address for node in islice(others, NEIGHBOURS) for address in addresses_of(node)]
 
     def _predecessor(self, address: str, node: str) -> list[str]:
-        """Return the addresses of the node that had an address. An agent that has just started has heard nobody, and reads the Lease."""
+        """Return the addresses of the node that had an address. A new agent has no heartbeats yet, and reads the Lease."""
         if not node and (leader := self._leader(address)) is not None:
             node = self._leases.holder(leader)
         return addresses_of(self._node_objects.get(node) or {}) if node != self._node else []

@@ -1,4 +1,4 @@
-"""Starts the snapshotters with the cluster's first snapshot. Most clusters never have one, and they take half a megabyte of each agent."""
+"""Starts the snapshotters with the cluster's first snapshot. Most clusters never have one, and an agent has little memory to spare."""
 
 from __future__ import annotations
 

@@ -15,6 +15,7 @@ from moorings_core.client.resources import ENDPOINT_SLICES
 from moorings_core.kernel import inbound_traffic
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
+from moorings_core.ports.dns import SERVICE_NAME
 from moorings_core.ports.errors import ApiError, Expired, Gone
 from moorings_core.ports.objects import Object
 from moorings_core.ports.runtime import Runtime, RuntimeFailure
@@ -22,7 +23,6 @@ from moorings_core.ports.runtime import Runtime, RuntimeFailure
 from .endpoint_drain_plan import Port, idle_seconds, readiness, served_ports
 
 log = get_logger(__name__)
-SERVICE_NAME = "kubernetes.io/service-name"
 QUIET_SECONDS = 0.25
 """Several times what a proxy needs from an EndpointSlice's change to the kernel"""
 POLL_SECONDS, RETRY_SECONDS = 0.05, 0.2

@@ -50,14 +50,12 @@ def reconcile_ingress_frontends(view: View, key: Key) -> Outcome:
     """Return the two frontends of all Ingresses, their Service and the default certificate."""
     outcome, ports = Outcome(), view.node_ports.assign(f"IngressFrontends/{key.namespace}/{key.name}", (HTTP, HTTPS))
     local_issuer.request(outcome, DEFAULT_SECRET, [DEFAULT_HOST])
-    frontends = [_frontend(HTTP, 80, ports[HTTP])]
-    if pems := _default_certificate(view, outcome):
-        frontends.append(_frontend(HTTPS, 443, ports[HTTPS]))
+    frontends = [_frontend(HTTP, 80, ports[HTTP]), _frontend(HTTPS, 443, ports[HTTPS])]
+    pems = _default_certificate(view, outcome)
+    if pems:
         outcome.fragment["certificates"] = [{"frontend": HTTPS, "hostname": "", "pems": pems, "order": []}]
-    outcome.fragment["frontends"] = frontends
-    service = load_balancer.service(
-        SERVICE, [_frontend(HTTP, 80, ports[HTTP]), _frontend(HTTPS, 443, ports[HTTPS])], view.parameters.get("address", "")
-    )
+    outcome.fragment["frontends"] = frontends if pems else frontends[:1]
+    service = load_balancer.service(SERVICE, frontends, view.parameters.get("address", ""))
     service["metadata"]["annotations"] = dict(view.parameters.get("serviceAnnotations") or {})
     outcome.objects.append((SERVICES, service))
     return outcome

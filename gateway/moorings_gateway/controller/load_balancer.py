@@ -10,6 +10,7 @@ import zlib
 from collections.abc import Iterator, Sequence
 
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SERVICES
+from moorings_core.ports.dns import SERVICE_NAME
 from moorings_core.ports.objects import Key, Object, key_of
 from moorings_gateway.model import Frontend, is_udp
 from moorings_gateway.resources import GROUP
@@ -60,8 +61,8 @@ def requested_addresses(gateway: Object) -> list[str]:
 
 def addresses(view: View, key: Key) -> list[Object]:
     """Return the addresses of one of this controller's Services: each has `ip` or `hostname`."""
-    found = view.get(SERVICES, key)
-    if found is None or OWNER not in found["metadata"]["annotations"]:
+    found = _own_service(view, key)
+    if found is None:
         return []
     given = (status_of(found).get("loadBalancer") or {}).get("ingress") or ()
     return [
@@ -76,8 +77,8 @@ def shard_of(node: Object) -> int:
 
 def reconcile_slices(shard: int, view: View, key: Key) -> Outcome:
     """Return one shard of the EndpointSlices of one of this controller's Services."""
-    found, outcome = view.get(SERVICES, key), Outcome()
-    if found is None or OWNER not in found["metadata"]["annotations"]:
+    found, outcome = _own_service(view, key), Outcome()
+    if found is None:
         return outcome
     nodes = view.select(NODES, "shard", str(shard))
     for port in found["spec"]["ports"]:
@@ -88,9 +89,14 @@ def reconcile_slices(shard: int, view: View, key: Key) -> Outcome:
     return outcome
 
 
+def _own_service(view: View, key: Key) -> Object | None:
+    found = view.get(SERVICES, key)
+    return found if found is not None and OWNER in found["metadata"]["annotations"] else None
+
+
 def _slices(found: Object, port: Object, nodes: Sequence[Object], shard: int) -> Iterator[Object]:
     namespace, name = key_of(found)
-    labels = dict([("kubernetes.io/service-name", name), MANAGED_BY])
+    labels = dict([(SERVICE_NAME, name), MANAGED_BY])
     for family in found["spec"]["ipFamilies"]:
         endpoints = [
             {"addresses": [node[family]], "nodeName": node["metadata"]["name"], "conditions": {"ready": node["reachable"]}}

@@ -1,4 +1,4 @@
-"""Certificates from users' Secrets and ConfigMaps: checked as the data plane's OpenSSL would, and written anew.
+"""Certificates from users' Secrets and ConfigMaps: checked as the data plane's OpenSSL would, and encoded again.
 
 One certificate that the data plane refuses would keep it from starting, for everybody.
 """
@@ -23,7 +23,9 @@ def key_pair(chain: bytes, key: bytes) -> str:
     if max(len(chain), len(key)) > MAX_CHAIN_BYTES:
         raise ValueError(f"tls.crt and tls.key may have {MAX_CHAIN_BYTES // 1024} KiB each")
     try:
-        private = serialization.load_pem_private_key(key, None, unsafe_skip_rsa_key_validation=True)  # that takes 50 ms
+        private = serialization.load_pem_private_key(
+            key, None, unsafe_skip_rsa_key_validation=True
+        )  # its primality tests would block the loop
     except (ValueError, TypeError, UnsupportedAlgorithm) as error:
         raise ValueError("tls.key is no private key in PEM without a password") from error
     pem = bundle(chain) + private.private_bytes(PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()).decode()
@@ -43,7 +45,7 @@ def bundle(data: bytes) -> str:
 
 
 def _load(pem: str) -> None:
-    """Python's contexts have OpenSSL's security level 2, as Debian's programs do. A key of another type shows only as "no certificate"."""
+    """Python's contexts have OpenSSL's security level 2, as Debian's programs do."""
     with os.fdopen(os.memfd_create("certificate"), "w") as file:
         file.write(pem)
         file.flush()

@@ -72,7 +72,7 @@ def _marked(work: Work, resource: Resource, obj: Object) -> Object:
 
 
 def _object(resource: Resource, obj: Object, present: Object | None) -> Iterator[Write]:
-    """Secrets are written whole, which takes a third of the time of an apply, and only over the version that was read."""
+    """Secrets are created, or replace the version that was read: an apply could overwrite a key that the cache has yet to see."""
     key, ours = key_of(obj), obj["metadata"]["annotations"]
     theirs = present["metadata"]["annotations"] if present else {}
     if present and theirs.get(OWNER) != ours[OWNER]:

@@ -43,7 +43,7 @@ class AccessLog:
             yield writing
 
     def rotate(self) -> None:
-        """Begin anew if the file is full; on a full disk without a copy."""
+        """Truncate the file if it is full; on a full disk without a copy."""
         with suppress(FileNotFoundError):
             if self.path.stat().st_size < self.max_bytes:
                 return

@@ -82,7 +82,7 @@ class Haproxy:
         except OSError as error:
             problem = str(error) or type(error).__name__
         if problem:
-            log.warning("haproxy is started anew", reason=problem)
+            log.warning("haproxy is reloaded", reason=problem)
         return not problem
 
     async def _reload(self, table: RoutingTable) -> None:

@@ -15,7 +15,7 @@ NAME = re.compile(r"[A-Za-z0-9_./*-]*")
 
 
 def digest(text: str | bytes) -> str:
-    """Return a short name for a text, long enough that nobody finds a second text with it."""
+    """Return a short name for a text, long enough to resist collisions."""
     return hashlib.blake2b(text.encode() if isinstance(text, str) else text, digest_size=12).hexdigest()
 
 

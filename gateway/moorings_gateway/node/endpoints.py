@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from moorings_core.ports.dns import SERVICE_NAME
 from moorings_core.ports.objects import Key, Object
 from moorings_gateway.model import Target
 
@@ -21,7 +22,7 @@ def trim_slice(piece: Object) -> Object:
             last += endpoint["addresses"][:1]
     return {
         "metadata": {name: metadata[name] for name in ("namespace", "name", "resourceVersion")},
-        "service": f"{metadata['namespace']}/{(metadata.get('labels') or {}).get('kubernetes.io/service-name', '')}",
+        "service": f"{metadata['namespace']}/{(metadata.get('labels') or {}).get(SERVICE_NAME, '')}",
         "family": piece["addressType"],
         "ports": {port.get("name") or "": port["port"] for port in piece.get("ports") or () if port.get("port")},
         "ready": ready,
