@@ -57,6 +57,18 @@ class Cache:
         """Return the objects that an index holds under value."""
         return list(self._indexes[index].get(value, {}).values())
 
+    def count(self, index: str, value: str) -> int:
+        """Return how many objects an index holds under value."""
+        return len(self._indexes[index].get(value, ()))
+
+    def values(self, index: str, value: str) -> Iterator[Object]:
+        """Iterate over the objects under value, in the order of their arrival there; the cache must not change meanwhile."""
+        return iter(self._indexes[index].get(value, {}).values())
+
+    def index_values(self, index: str) -> Sequence[str]:
+        """Return the values under which an index holds objects."""
+        return list(self._indexes[index])
+
     def has_index(self, name: str) -> bool:
         """Whether an index was added."""
         return name in self._indexes
@@ -67,7 +79,7 @@ class Cache:
 
     def any_large(self, index: str = "", value: str = "") -> bool:
         """Whether there are large objects in the cache, or among those that an index holds under value."""
-        return bool(self._large) and (not index or not self._large.isdisjoint(self._indexes[index].get(value, {})))
+        return bool(self._large) and (not index or not self._indexes[index].get(value, {}).keys().isdisjoint(self._large))
 
     def add_index(self, name: str, function: IndexFunction) -> None:
         """Keep objects findable under every value that function returns; adding the same index again is no change.
@@ -229,6 +241,21 @@ class View:
         """Return the objects that an index declared in a Watch holds under value."""
         self._pass(self.caches[resource].any_large(index, value))
         return self.caches[resource].by_index(index, value)
+
+    def count(self, resource: Resource, index: str, value: str) -> int:
+        """Return how many objects an index holds under value, in constant time."""
+        return self.caches[resource].count(index, value)
+
+    def values(self, resource: Resource, index: str, value: str) -> Iterator[Object]:
+        """Iterate over the objects under value, oldest entry first; to take the first few costs nothing for the others."""
+        if not self.on_loop:  # the event loop changes the cache while a worker thread reads
+            return iter(self.by_index(resource, index, value))
+        self._pass(self.caches[resource].any_large(index, value))
+        return self.caches[resource].values(index, value)
+
+    def index_values(self, resource: Resource, index: str) -> Sequence[str]:
+        """Return the values under which an index holds objects."""
+        return self.caches[resource].index_values(index)
 
     def _pass(self, large: bool) -> None:
         if large and self.on_loop:
