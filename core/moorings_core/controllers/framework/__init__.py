@@ -8,6 +8,7 @@ from .cache import Answer, Cache, View
 from .controller_loop import ControllerLoop
 from .intents import Controller, Intent, PendingEvent, Result, Watch, WorkKey
 from .reads import LiveRead, RawRead, Read
+from .summaries import Summary, summarize
 from .workqueue import WorkQueue
 
 __all__ = [
@@ -21,8 +22,10 @@ __all__ = [
     "RawRead",
     "Read",
     "Result",
+    "Summary",
     "View",
     "Watch",
     "WorkKey",
     "WorkQueue",
+    "summarize",
 ]

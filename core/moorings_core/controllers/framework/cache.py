@@ -12,13 +12,15 @@ from collections import OrderedDict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from moorings_core.client.informer import Handler, IndexFunction, isolated, notify
+from moorings_core.client.informer import Handler, IndexFunction, notify
 from moorings_core.client.large_objects import is_large
 from moorings_core.ports.client import ObjectList
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Key, Object, Resource, key_of
 
+from .index import Index
 from .reads import Read
+from .summaries import S, summarize
 
 ASSUME_SECONDS = 300.0  # as long as upstream's expectations live
 MAX_TOMBSTONES = 8192
@@ -35,9 +37,7 @@ class Cache:
         self._assumed: OrderedDict[Key, float] = OrderedDict()
         self._condemned: dict[Key, tuple[str, str]] = {}
         self._graves: OrderedDict[str, None] = OrderedDict()
-        self._functions: dict[str, IndexFunction] = {}
-        self._given: dict[str, IndexFunction] = {}
-        self._indexes: dict[str, dict[str, dict[Key, Object]]] = {}
+        self._indexes: dict[str, Index] = {}
         self._handlers: list[Handler] = []
         self._large: set[Key] = set()
         self.add_index("namespace", lambda obj: (obj["metadata"].get("namespace", ""),))
@@ -55,19 +55,23 @@ class Cache:
 
     def by_index(self, index: str, value: str) -> Sequence[Object]:
         """Return the objects that an index holds under value."""
-        return list(self._indexes[index].get(value, {}).values())
+        return list(self._indexes[index].objects(value).values())
 
     def count(self, index: str, value: str) -> int:
         """Return how many objects an index holds under value."""
-        return len(self._indexes[index].get(value, ()))
+        return len(self._indexes[index].objects(value))
 
     def values(self, index: str, value: str) -> Iterator[Object]:
         """Iterate over the objects under value, in the order of their arrival there; the cache must not change meanwhile."""
-        return iter(self._indexes[index].get(value, {}).values())
+        return iter(self._indexes[index].objects(value).values())
 
     def index_values(self, index: str) -> Sequence[str]:
         """Return the values under which an index holds objects."""
-        return list(self._indexes[index])
+        return list(self._indexes[index].buckets)
+
+    def summary(self, index: str, value: str, kind: Callable[..., S], parameters: tuple[object, ...]) -> S:
+        """Return a summary of the objects under value, which is kept up to date from now on."""
+        return self._indexes[index].summary(value, kind, parameters)
 
     def has_index(self, name: str) -> bool:
         """Whether an index was added."""
@@ -79,21 +83,20 @@ class Cache:
 
     def any_large(self, index: str = "", value: str = "") -> bool:
         """Whether there are large objects in the cache, or among those that an index holds under value."""
-        return bool(self._large) and (not index or not self._indexes[index].get(value, {}).keys().isdisjoint(self._large))
+        return bool(self._large) and (not index or not self._indexes[index].objects(value).keys().isdisjoint(self._large))
 
     def add_index(self, name: str, function: IndexFunction) -> None:
         """Keep objects findable under every value that function returns; adding the same index again is no change.
 
         Raises ValueError where the name stands for another function: one of the two readers would get the other's objects.
         """
-        if name in self._given:
-            if self._given[name] is not function:
+        if name in self._indexes:
+            if self._indexes[name].function is not function:
                 raise ValueError(f"two functions for the index {name!r} of {self.resource.plural}")
             return
-        self._given[name], self._indexes[name] = function, {}
-        self._functions[name] = isolated(function, f"{self.resource.plural} by {name}")
+        index = self._indexes[name] = Index(function, f"{self.resource.plural} by {name}")
         for key, obj in self._items.items():
-            self._index(name, key, None, obj)
+            index.replace(key, None, obj)
 
     def on_change(self, handler: Handler) -> None:
         """Call handler(old, new) at every change from now on, and at once for what is there."""
@@ -190,21 +193,9 @@ class Cache:
             self._large.discard(key)  # after the handlers, who are given the old object
 
     def _reindex(self, key: Key, old: Object | None, new: Object | None) -> None:
-        for name in self._functions:
-            self._index(name, key, old, new)
-
-    def _index(self, name: str, key: Key, old: Object | None, new: Object | None) -> None:
-        function, index = self._functions[name], self._indexes[name]
-        before, after = () if old is None else function(old), () if new is None else function(new)
-        for value in before if before != after else ():
-            bucket = index.get(value)
-            if bucket is not None:
-                bucket.pop(key, None)
-                if not bucket:
-                    del index[value]
-        if new is not None:
-            for value in after:
-                index.setdefault(value, {})[key] = new
+        large = key in self._large
+        for index in self._indexes.values():
+            index.replace(key, old, new, large=large)
 
 
 class ReadsLargeObject(BaseException):
@@ -256,6 +247,13 @@ class View:
     def index_values(self, resource: Resource, index: str) -> Sequence[str]:
         """Return the values under which an index holds objects."""
         return self.caches[resource].index_values(index)
+
+    def summary(self, resource: Resource, index: str, value: str, kind: Callable[..., S], *parameters: object) -> S:
+        """Return `kind(*parameters)` with the objects under value added; see `summaries`. Never change it, and don't keep it."""
+        if not self.on_loop:
+            return summarize(self.by_index(resource, index, value), kind, *parameters)
+        self._pass(self.caches[resource].any_large(index, value))
+        return self.caches[resource].summary(index, value, kind, parameters)
 
     def _pass(self, large: bool) -> None:
         if large and self.on_loop:
