@@ -12,6 +12,7 @@ from moorings_core.ports.objects import Key, Object, Resource, key_of
 from moorings_core.scheme.selectors import LabelSelector, from_label_selector
 
 from .framework import Intent, LiveRead, View, WorkKey
+from .label_index import ByLabel, BySelector
 
 
 class ClaimedObjects(NamedTuple):
@@ -65,52 +66,51 @@ class ControllerRefManager:
 
     def owners_of(self, view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
         """Return the keys of the owners that a change of a dependent affects; the mapping of a Watch."""
-        for obj in (old, new):
-            if obj is None:
-                continue
-            reference = controller_of(obj)
-            if reference:
-                yield from (key_of(owner) for owner in view.by_index(self.owner, "uid", reference["uid"]))
-        if new is not None and controller_of(new) is None and not new["metadata"].get("deletionTimestamp"):
-            labels = new["metadata"].get("labels") or {}
-            if labels:
-                for owner in view.within(self.owner, new["metadata"]["namespace"]):
-                    if selector_of(owner).matches(labels):
-                        yield key_of(owner)
+        before, after = old and controller_of(old), new and controller_of(new)
+        keys: list[WorkKey] = []
+        if old and before and before.get("kind") == self.owner.kind and before != after:
+            keys.append(Key(old["metadata"].get("namespace", ""), before["name"]))
+        if new and after and after.get("kind") == self.owner.kind:
+            keys.append(Key(new["metadata"].get("namespace", ""), after["name"]))
+        if new and not after and new["metadata"].get("labels") and not new["metadata"].get("deletionTimestamp"):
+            owners = view.summary(self.owner, "namespace", new["metadata"]["namespace"], BySelector, selector_of)
+            keys.extend(owners.selecting(new["metadata"]["labels"]))
+        return keys
 
     def claim(self, owner: Object, view: View) -> ClaimedObjects:
-        """Claim dependents for the owner: keeps its own that match, releases its own that do not, adopts matching orphans.
+        """Claim dependents for the owner: keeps its own that match, releases its own that do not, adopts matching orphans."""
+        selector = selector_of(owner)
+        owned: list[Object] = []
+        others: list[Object] = []
+        for obj in view.by_index(self.dependent, "controller", owner["metadata"]["uid"]):
+            (owned if self.belongs(owner, obj) and selector.matches(obj["metadata"].get("labels") or {}) else others).append(obj)
+        adopted = self.adopt(owner, view)
+        return ClaimedObjects([*owned, *adopted.owned], [*self.release(owner, others), *adopted.intents], adopted.reads)
+
+    def release(self, owner: Object, unselected: Iterable[Object]) -> list[Intent]:
+        """Release dependents that no longer match, unless they or their owner are being deleted."""
+        alive = not owner["metadata"].get("deletionTimestamp")
+        return [self._release(owner, obj) for obj in unselected if alive and not obj["metadata"].get("deletionTimestamp")]
+
+    def adopt(self, owner: Object, view: View) -> ClaimedObjects:
+        """Adopt matching orphans; `owned` has only these.
 
         Adoption is safe only while the owner is alive, which the cache may not know: a live read confirms it (upstream's
         RecheckDeletionTimestamp).
         """
-        metadata, selector = owner["metadata"], selector_of(owner)
-        alive = not metadata.get("deletionTimestamp")
-        owned: list[Object] = []
-        intents: list[Intent] = []
-        for obj in view.by_index(self.dependent, "controller", metadata["uid"]):
-            if self.belongs(owner, obj) and selector.matches(obj["metadata"].get("labels") or {}):
-                owned.append(obj)
-            elif alive and not obj["metadata"].get("deletionTimestamp"):
-                intents.append(self._release(owner, obj))
-        orphans = view.by_index(self.dependent, "controller", f"orphans/{metadata['namespace']}") if alive else ()
-        wanted = [o for o in orphans if self._adoptable(o, selector) and self.belongs(owner, o)]
-        if not wanted:
-            return ClaimedObjects(owned, intents, ())
+        metadata = owner["metadata"]
+        orphans = view.summary(self.dependent, "controller", f"orphans/{metadata['namespace']}", ByLabel).selected(selector_of(owner))
+        wanted = [obj for obj in orphans if not obj["metadata"].get("deletionTimestamp") and self.belongs(owner, obj)]
+        if not wanted or metadata.get("deletionTimestamp"):
+            return ClaimedObjects((), (), ())
         question = LiveRead(self.owner, metadata["namespace"], metadata["name"])
         answer = view.answers.get(question)
         if answer is None:
-            return ClaimedObjects(owned, intents, (question,))
+            return ClaimedObjects((), (), (question,))
         live: Object = answer["metadata"] if isinstance(answer, dict) else {}
-        if live.get("uid") == metadata["uid"] and not live.get("deletionTimestamp"):
-            intents.extend(self._adopt(owner, obj) for obj in wanted)
-            owned.extend(wanted)
-        return ClaimedObjects(owned, intents, ())
-
-    @staticmethod
-    def _adoptable(obj: Object, selector: LabelSelector) -> bool:
-        labels = obj["metadata"].get("labels") or {}
-        return bool(labels) and not obj["metadata"].get("deletionTimestamp") and selector.matches(labels)
+        if live.get("uid") != metadata["uid"] or live.get("deletionTimestamp"):
+            return ClaimedObjects((), (), ())
+        return ClaimedObjects(wanted, [self._adopt(owner, obj) for obj in wanted], ())
 
     def _adopt(self, owner: Object, obj: Object) -> Intent:
         return self._change(obj, [*(obj["metadata"].get("ownerReferences") or ()), reference_to(owner)])

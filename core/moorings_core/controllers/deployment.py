@@ -82,7 +82,7 @@ class DeploymentController:
                 each.replicas = 0
             return self._told(deployment, sets, now, _resize(deployment, sets))
         uids = {each.obj["metadata"]["uid"] for each in sets.old}
-        if any(not pods.is_finished(pod) for uid in uids for pod in view.by_index(PODS, "controller", uid)):
+        if any(view.summary(PODS, "controller", uid, _Unfinished).count for uid in uids):
             return self._told(deployment, sets, now, [])  # a pod that is still going counts until it is gone
         if sets.new is None:
             return self._begin(deployment, sets, view, now)
@@ -131,6 +131,18 @@ class DeploymentController:
         reference = controller_of(old)
         for owner in view.by_index(REPLICA_SETS, "uid", reference["uid"]) if reference else ():
             yield from self._sets.owners_of(view, None, owner)
+
+
+class _Unfinished:
+    """Summary: how many pods have not ended."""
+
+    count = 0
+
+    def add(self, pod: Object) -> None:
+        self.count += not pods.is_finished(pod)
+
+    def remove(self, pod: Object) -> None:
+        self.count -= not pods.is_finished(pod)
 
 
 def _resize(deployment: Object, sets: ReplicaSets) -> list[Intent]:

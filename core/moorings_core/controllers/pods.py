@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from datetime import datetime
 
 from moorings_core.ports.objects import Object
@@ -14,11 +14,17 @@ from .controller_ref import reference_to
 
 DELETION_COST = "controller.kubernetes.io/pod-deletion-cost"
 PHASES = {"Pending": 0, "Unknown": 1, "Running": 2}
+DeletionClass = tuple[bool, int, bool, int]
 
 
 def phase(pod: Object) -> str:
     """Return status.phase, Pending when there is none yet."""
     return str(pod.get("status", {}).get("phase") or "Pending")
+
+
+def node_of(pod: Object) -> str:
+    """Return the name of its node, "" for none."""
+    return str(pod["spec"].get("nodeName") or "")
 
 
 def is_finished(pod: Object) -> bool:
@@ -77,25 +83,31 @@ def from_template(template: Object, owner: Object, prefix: str) -> Object:
 
 
 def to_delete(pods: Sequence[Object], related: Sequence[Object], count: int, now: datetime) -> Sequence[Object]:
-    """Return the `count` pods to delete first (upstream's ActivePodsWithRanks).
+    """Return the `count` pods to delete first; `related` ones crowd their nodes."""
+    crowd = Counter(node_of(pod) for pod in related if is_active(pod))
+    return in_deletion_order(pods, crowd.__getitem__, now)[:count]
 
-    In order: unassigned, pending, not ready, cheap by annotation, on a node crowded by `related` ones, ready for the shortest
-    time (by powers of two, so that the choice is not always the newest), restarted often, young.
+
+def in_deletion_order(pods: Sequence[Object], crowd: Callable[[str], int], now: datetime) -> list[Object]:
+    """Sort pods as upstream's ActivePodsWithRanks does; crowd: how many related pods a node has.
+
+    In order: by `deletion_class`, on a crowded node, ready for the shortest time (by powers of two, so that the choice is not always
+    the newest), restarted often, young.
     """
-    crowd = Counter(pod["spec"].get("nodeName", "") for pod in related if is_active(pod))
 
     def cost(pod: Object) -> tuple[object, ...]:
-        condition = conditions.find(pod, "Ready") or {}
-        ready = condition.get("status") == "True"
-        age = _magnitude(timestamps.since(condition.get("lastTransitionTime"), now)) if ready else 0
+        condition, node = conditions.find(pod, "Ready") or {}, node_of(pod)
+        age = _magnitude(timestamps.since(condition.get("lastTransitionTime"), now)) if condition.get("status") == "True" else 0
         restarts = max((c.get("restartCount", 0) for c in pod.get("status", {}).get("containerStatuses") or ()), default=0)
         young = _magnitude(timestamps.since(pod["metadata"].get("creationTimestamp"), now))
-        node = pod["spec"].get("nodeName", "")
-        place = -crowd[node] if node else 0
-        order = (bool(node), PHASES.get(phase(pod), 2), ready, _deletion_cost(pod), place, age, -restarts, young)
-        return (*order, pod["metadata"].get("uid", ""))
+        return (deletion_class(pod), -crowd(node) if node else 0, age, -restarts, young, pod["metadata"].get("uid", ""))
 
-    return sorted(pods, key=cost)[:count]
+    return sorted(pods, key=cost)
+
+
+def deletion_class(pod: Object) -> DeletionClass:
+    """Return what decides first in a scale-down: unassigned, pending, not ready and cheap by annotation come before the others."""
+    return bool(node_of(pod)), PHASES.get(phase(pod), 2), is_ready(pod), _deletion_cost(pod)
 
 
 def _magnitude(seconds: float) -> int:

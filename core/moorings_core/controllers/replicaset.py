@@ -5,18 +5,22 @@ Source of behaviour: upstream pkg/controller/replicaset. Expectations are not ne
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Container, Sequence
 from datetime import datetime
+from itertools import islice
 
 from moorings_core.client.resources import PODS, REPLICA_SETS, REPLICATION_CONTROLLERS
 from moorings_core.ports.client import Create
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Key, Object, Resource, key_of
 
 from . import conditions, pods, timestamps, writes
-from .controller_ref import ControllerRefManager, by_controller, controller_of, own_key
-from .framework import Intent, PendingEvent, Result, View, Watch, WorkKey
+from .controller_ref import ControllerRefManager, by_controller, controller_of, own_key, selector_of
+from .framework import Intent, PendingEvent, Result, View, Watch, WorkKey, summarize
+from .replica_counts import DeletionOrder, ReplicaCounts
 
 BURST = 500  # pods made or deleted for one key in one tick, as upstream's burstReplicas
+CANDIDATES = 256
+"""A scale-down sorts so many pods, the first of `DeletionOrder`: in a larger set age and restarts decide only among those"""
 
 
 class ReplicaSetController:
@@ -41,59 +45,60 @@ class ReplicaSetController:
         owner = view.get(self._resource, key[1], key[0])
         if owner is None:
             return Result()
-        claim = self._pods.claim(owner, view)
-        if claim.reads:
-            return Result(reads=claim.reads)
-        active = [pod for pod in claim.owned if pods.is_active(pod)]
-        changes = [] if owner["metadata"].get("deletionTimestamp") else self._scale(owner, active, view, now)
-        terminating = sum(1 for pod in claim.owned if pods.is_terminating(pod) and not pods.is_finished(pod))
-        status = self._status(owner, active, terminating, view, now)
+        adopted = self._pods.adopt(owner, view)
+        if adopted.reads:
+            return Result(reads=adopted.reads)
+        labels = ((owner["spec"].get("template") or {}).get("metadata") or {}).get("labels") or {}
+        criteria = (selector_of(owner), labels, owner["spec"].get("minReadySeconds", 0))
+        own = view.summary(PODS, "controller", owner["metadata"]["uid"], ReplicaCounts, *criteria)
+        counts = (own, summarize(adopted.owned, ReplicaCounts, *criteria))
+        missing = 0 if owner["metadata"].get("deletionTimestamp") else _replicas(owner) - sum(each.active for each in counts)
+        doomed = self._doomed(owner, min(-missing, BURST), adopted.owned, own.unselected, view, now) if missing < 0 else ()
+        changes = [*self._create(owner, missing, view), *(self._delete(owner, pod) for pod in doomed)]
+        status = writes.status(self._resource, owner, self._status(owner, counts, view, now))
         return Result(
-            [*claim.intents, *changes, *writes.status(self._resource, owner, status)],
-            requeue_after=pods.until_available(active, owner["spec"].get("minReadySeconds", 0), now),
+            [*self._pods.release(owner, own.unselected.values()), *adopted.intents, *changes, *status],
+            requeue_after=min((wait for each in counts if (wait := each.until_available(now)) is not None), default=None),
         )
 
-    def _scale(self, owner: Object, active: Sequence[Object], view: View, now: datetime) -> list[Intent]:
-        missing = _replicas(owner) - len(active)
-        if missing > 0:
-            most = 1 if view.errors else BURST  # what was refused is tried by one, not by hundreds
-            return [self._create(owner) for _ in range(min(missing, most))]
-        if missing < 0:
-            doomed = pods.to_delete(active, list(self._related(owner, view)), min(-missing, BURST), now)
-            return [self._delete(owner, pod) for pod in doomed]
-        return []
-
-    def _create(self, owner: Object) -> Intent:
+    @staticmethod
+    def _create(owner: Object, missing: int, view: View) -> list[Intent]:
+        if missing <= 0:
+            return []
         pod = pods.from_template(owner["spec"]["template"], owner, f"{owner['metadata']['name']}-")
         done = PendingEvent(owner, "Normal", "SuccessfulCreate", "Created pod: {name}")
-        return Intent(Create(PODS, pod), done, PendingEvent(owner, "Warning", "FailedCreate", "Error creating: {error}"))
+        intent = Intent(Create(PODS, pod), done, PendingEvent(owner, "Warning", "FailedCreate", "Error creating: {error}"))
+        return [intent] * min(missing, 1 if view.errors else BURST)  # what was refused is tried by one, not by hundreds
 
     @staticmethod
     def _delete(owner: Object, pod: Object) -> Intent:
         done = PendingEvent(owner, "Normal", "SuccessfulDelete", f"Deleted pod: {pod['metadata']['name']}")
         return writes.delete(PODS, pod, done=done, failed=PendingEvent(owner, "Warning", "FailedDelete", "Error deleting: {error}"))
 
-    def _related(self, owner: Object, view: View) -> Iterable[Object]:
-        """Pods of every set that has our owner, which are the other revisions of a Deployment: they crowd nodes as ours do."""
+    def _doomed(
+        self, owner: Object, count: int, adopted: Sequence[Object], released: Container[Key], view: View, now: datetime
+    ) -> Sequence[Object]:
+        """Return the pods to delete. Those of the other revisions of a Deployment crowd nodes as ours do."""
         reference = controller_of(owner)
         siblings = view.by_index(self._resource, "controller", reference["uid"]) if reference else (owner,)
-        for sibling in siblings:
-            yield from view.by_index(PODS, "controller", sibling["metadata"]["uid"])
+        orders = {each["metadata"]["uid"]: view.summary(PODS, "controller", each["metadata"]["uid"], DeletionOrder) for each in siblings}
+        first = islice((pod for pod in orders[owner["metadata"]["uid"]] if key_of(pod) not in released), max(count, CANDIDATES))
+        candidates = [*first, *filter(pods.is_active, adopted)]
+        return pods.in_deletion_order(candidates, lambda node: sum(order.on_node[node] for order in orders.values()), now)[:count]
 
-    def _status(self, owner: Object, active: Sequence[Object], terminating: int, view: View, now: datetime) -> Object:
-        old, min_ready = owner.get("status", {}), owner["spec"].get("minReadySeconds", 0)
-        labels = ((owner["spec"].get("template") or {}).get("metadata") or {}).get("labels") or {}
+    def _status(self, owner: Object, parts: Sequence[ReplicaCounts], view: View, now: datetime) -> Object:
+        old = owner.get("status", {})
         counts: Object = {
-            "replicas": len(active),
-            "fullyLabeledReplicas": sum(1 for p in active if labels.items() <= (p["metadata"].get("labels") or {}).items()),
-            "readyReplicas": sum(1 for p in active if pods.is_ready(p)),
-            "availableReplicas": sum(1 for p in active if pods.is_available(p, min_ready, now)),
+            "replicas": sum(each.active for each in parts),
+            "fullyLabeledReplicas": sum(each.fully_labeled for each in parts),
+            "readyReplicas": sum(each.ready for each in parts),
+            "availableReplicas": sum(each.available(now) for each in parts),
         }
         if self._resource == REPLICA_SETS:
-            counts["terminatingReplicas"] = terminating
+            counts["terminatingReplicas"] = sum(each.terminating for each in parts)
         new: Object = {name: number for name, number in counts.items() if number or name in ("replicas", "terminatingReplicas")}
         new["observedGeneration"] = owner["metadata"].get("generation", 0)
-        failure = self._failure(owner, len(active), view, now)
+        failure = self._failure(owner, counts["replicas"], view, now)
         kept = conditions.without(old.get("conditions") or (), "ReplicaFailure")
         if failure or kept:
             new["conditions"] = conditions.put(old.get("conditions") or (), failure) if failure else kept
