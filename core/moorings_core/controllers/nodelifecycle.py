@@ -3,7 +3,7 @@
 The age of a lease counts by the local clock from when its change was seen, so clock skew does no harm. It is kept in memory only: after a
 restart every node has its full grace period again. The pods are evicted by `tainteviction`.
 When all nodes fall silent together, it is more likely the server that is cut off, frozen or unable to write. Then pods stay ready, and
-once a node is heard again all others have their grace period anew. Upstream holds back only evictions, and empties every Service.
+once a node is heard again all others have a new grace period. Upstream holds back only evictions, and empties every Service.
 Source of behaviour: upstream pkg/controller/nodelifecycle.
 """
 
@@ -22,6 +22,7 @@ from moorings_core.ports.objects import Object
 from . import conditions, pods, timestamps, writes
 from .controller_ref import own_key
 from .framework import Intent, PendingEvent, Result, View, Watch, WorkKey
+from .node_heartbeats import Heartbeats
 
 LEASE_NAMESPACE = "kube-node-lease"
 NOT_READY, UNREACHABLE = "node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"
@@ -47,22 +48,20 @@ class NodeLifecycleController:
 
     def __init__(self, timing: Timing) -> None:
         self._grace, self._check = timing.node_grace, max(timing.lease_renew / 2, 0.5)
-        self._seen: dict[str, tuple[object, datetime]] = {}
+        self._heartbeats = Heartbeats(timing.node_grace)
         self._next_eviction: dict[str, datetime] = {}
         self._registered: set[str] = set()
-        self._heard: datetime | None = None
-        self._heard_again: datetime | None = None
-        """The last heartbeat of any node, and the first one after a silence of all"""
 
     def watches(self) -> Sequence[Watch]:
         """Reads nodes, their leases, and the pods on them."""
-        return (Watch(NODES, _and_those_down), Watch(LEASES, _node_of_lease), Watch(PODS, _node_of_ready_pod, {"node": by_node}))
+        nodes = Watch(NODES, own_key, {"health": _by_health})
+        return (nodes, Watch(LEASES, _node_of_lease), Watch(PODS, _node_of_ready_pod, {"node": by_node}))
 
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
         """Judge one node."""
         node, name, known = view.get(NODES, key[1]), key[1], key[1] in self._registered
         if node is None:
-            self._seen.pop(name, None)
+            self._heartbeats.forget(name)
             self._registered.discard(name)
             gone = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": name}}
             return Result(events=[_about(gone, "RemovingNode", f"Removing Node {name} from Controller")] if known else ())
@@ -94,22 +93,11 @@ class NodeLifecycleController:
         lease = view.get(LEASES, name, LEASE_NAMESPACE)
         beat = (conditions.find(node, "Ready") or {}).get("lastHeartbeatTime")
         sign = (node["metadata"].get("uid"), (lease or {}).get("spec", {}).get("renewTime"), beat)
-        known = self._seen.get(name)
-        if known is None or known[0] != sign:
-            self._heard, self._heard_again = now, now if self._all_are_silent(now) else self._heard_again
-            known = self._seen[name] = (sign, now)
-        return (now - known[1]).total_seconds()
-
-    def _all_are_silent(self, now: datetime) -> bool:
-        return len(self._seen) > 1 and self._heard is not None and (now - self._heard).total_seconds() > self._grace / 2
-
-    def _is_disrupted(self, now: datetime) -> bool:
-        """Whether the silence of a node says nothing about it: all are silent, or were within the last grace period."""
-        return self._all_are_silent(now) or (self._heard_again is not None and (now - self._heard_again).total_seconds() < self._grace)
+        return self._heartbeats.observe(name, sign, now, zone=_zone(node), ready=_ready(node) == "True")
 
     def _is_in_doubt(self, node: Object, view: View, now: datetime) -> bool:
         """Whether its pods are left alone for now. An earlier leader may have set Unknown when it was itself frozen or cut off."""
-        return self._is_disrupted(now) or (_ready(node) == "Unknown" and self._silence(node, view, now) < self._grace)
+        return self._heartbeats.is_disrupted(now) or (_ready(node) == "Unknown" and self._silence(node, view, now) < self._grace)
 
     def _taints(self, node: Object, view: View, now: datetime) -> tuple[list[Object], float]:
         """Return the node's taints as they should be, and the seconds after which to look again."""
@@ -129,13 +117,12 @@ class NodeLifecycleController:
         if ready == "True":
             return [], self._check
         key = NOT_READY if ready == "False" else UNREACHABLE
-        nodes = view.all(NODES)
-        if not any(_ready(other) == "True" for other in nodes):
+        if not view.count(NODES, "health", "ready"):
             return [], self._check
         taints = node.get("spec", {}).get("taints") or []
         if any(t["key"] in (NOT_READY, UNREACHABLE) and t["effect"] == "NoExecute" for t in taints):
             return [key], self._check  # begun already: at most the reason changes
-        pace = None if self._is_in_doubt(node, view, now) else self._pace(node, nodes, view, now)
+        pace = None if self._is_in_doubt(node, view, now) else self._pace(_zone(node), view, now)
         if pace is None:
             return [], self._check
         zone = _zone(node)
@@ -145,17 +132,17 @@ class NodeLifecycleController:
         self._next_eviction[zone] = datetime.fromtimestamp(now.timestamp() + pace, now.tzinfo)
         return [key], self._check
 
-    def _pace(self, node: Object, nodes: Sequence[Object], view: View, now: datetime) -> float | None:
+    def _pace(self, zone: str, view: View, now: datetime) -> float | None:
         """Return the seconds from one evicted node of a zone to the next; None: none at all.
 
         Nodes that fail together are tainted one after the other: those that are about to count, or the first would be evicted at once.
         """
-        zone = [other for other in nodes if _zone(other) == _zone(node)]
-        down = sum(1 for other in zone if _ready(other) != "True" or self._silence(other, view, now) > self._grace / 2)
+        size = view.count(NODES, "health", f"zone/{zone}")
+        down = max(view.count(NODES, "health", f"down/{zone}"), self._heartbeats.down(zone, now))
         normal = self._grace / EVICTIONS_A_GRACE
-        if down < PARTIAL_LEAST or down / len(zone) < PARTIAL_SHARE or down == len(zone):
+        if down < PARTIAL_LEAST or down / size < PARTIAL_SHARE or down >= size:
             return normal
-        return normal * SLOWER if len(zone) > LARGE_ZONE else None
+        return normal * SLOWER if size > LARGE_ZONE else None
 
     @staticmethod
     def _unready(name: str, view: View, now: datetime) -> list[Intent]:
@@ -224,14 +211,12 @@ def _node_of_lease(view: View, old: Object | None, new: Object | None) -> Iterab
 
 def _node_of_ready_pod(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     """A pod reported as ready on a node that is not: its status is stale."""
-    name = new["spec"].get("nodeName") if new is not None else None
-    node = view.get(NODES, name) if name else None
-    if new is not None and node is not None and _ready(node) != "True" and pods.is_ready(new):
-        yield ("", node["metadata"]["name"])
+    if new is None or not pods.is_ready(new):
+        return ()
+    node = view.get(NODES, pods.node_of(new))
+    return [("", node["metadata"]["name"])] if node is not None and _ready(node) != "True" else ()
 
 
-def _and_those_down(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
-    """An added or removed node changes the eviction rate for the others."""
-    yield from own_key(view, old, new)
-    if old is None or new is None or _ready(old) != _ready(new):
-        yield from (("", n["metadata"]["name"]) for n in view.all(NODES) if _ready(n) != "True")
+def _by_health(node: Object) -> Iterable[str]:
+    """Index function "health": "zone/ZONE", and "ready" or "down/ZONE"."""
+    return f"zone/{_zone(node)}", "ready" if _ready(node) == "True" else f"down/{_zone(node)}"
