@@ -14,7 +14,6 @@ from moorings_core.component_helpers.tolerations import Tolerations
 from moorings_core.ports.objects import Object, key_of
 
 from . import conditions, pods, timestamps, writes
-from .controller_ref import own_key
 from .framework import Intent, PendingEvent, Result, View, Watch, WorkKey
 from .nodelifecycle import by_node
 
@@ -25,13 +24,14 @@ class TaintEvictionController:
     name = "taint-eviction-controller"
 
     def __init__(self) -> None:
-        self._since: dict[tuple[str, str], datetime] = {}
+        self._since: dict[str, dict[str, datetime]] = {}
+        """By node and key: when a taint without timeAdded was first seen"""
         self._leaving: set[WorkKey] = set()
         """The pods that leave when the time that they tolerate a taint for is over"""
 
     def watches(self) -> Sequence[Watch]:
         """Reads nodes and pods."""
-        return (Watch(NODES, _pods_of), Watch(PODS, own_key, {"node": by_node}))
+        return (Watch(NODES, self._pods_of), Watch(PODS, self._if_concerned, {"node": by_node}))
 
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
         """Decide on one pod."""
@@ -48,6 +48,20 @@ class TaintEvictionController:
             self._leaving.add(key)
             return Result(requeue_after=left)
         return self._evict(pod, now)
+
+    def _if_concerned(self, view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
+        pod = new or old or {}
+        node = view.get(NODES, name) if (name := pod["spec"].get("nodeName")) else None
+        return [key_of(pod)] if node is not None and no_execute(node) else ()
+
+    def _pods_of(self, view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
+        name, taints = (new or old or {})["metadata"]["name"], no_execute(new or {})
+        if taints == no_execute(old or {}):
+            return ()
+        since = self._since.pop(name, {})
+        if still := {taint["key"]: since[taint["key"]] for taint in taints if taint["key"] in since}:
+            self._since[name] = still
+        return [key_of(pod) for pod in view.by_index(PODS, "node", name)]
 
     def _stays(self, key: WorkKey, pod: Object) -> Sequence[PendingEvent]:
         """Record an event that a scheduled eviction was cancelled."""
@@ -71,7 +85,7 @@ class TaintEvictionController:
         """Manually added taints have no timeAdded: then it counts from when the taint was first seen."""
         if taint.get("timeAdded"):
             return timestamps.since(taint["timeAdded"], now)
-        first = self._since.setdefault((node["metadata"].get("uid", ""), str(taint["key"])), now)
+        first = self._since.setdefault(node["metadata"]["name"], {}).setdefault(taint["key"], now)
         return (now - first).total_seconds()
 
     @staticmethod
@@ -98,12 +112,3 @@ def disrupt(pod: Object, reason: str, message: str, now: datetime, phase: str = 
 def no_execute(node: Object) -> Sequence[Object]:
     """Return the taints with the effect NoExecute."""
     return [taint for taint in node.get("spec", {}).get("taints") or () if taint.get("effect") == "NoExecute"]
-
-
-def _pods_of(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
-    node = new if new is not None else old
-    if node is None or (old is not None and new is not None and no_execute(old) == no_execute(new)):
-        return
-    if old is None and not no_execute(node):
-        return
-    yield from (key_of(pod) for pod in view.by_index(PODS, "node", node["metadata"]["name"]))

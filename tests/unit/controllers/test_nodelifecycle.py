@@ -186,6 +186,17 @@ async def test_a_small_zone_mostly_down_is_not_evicted(apart):
     assert cluster.taints("n4") == [("unschedulable", "NoSchedule")]
 
 
+async def test_a_taint_that_is_set_again_is_tolerated_from_the_start():
+    cluster, taint = Cluster(), {"key": "k", "effect": "NoExecute"}
+    cluster.pod("a", "n0", [{**taint, "operator": "Exists", "tolerationSeconds": 100}])
+    for taints in ([taint], [], [taint]):
+        cluster.api.update(NODES, {**cluster.api.read(NODES, "n0"), "spec": {"taints": taints}})
+        await cluster.run(70)
+    assert "deletionTimestamp" not in cluster.api.read(PODS, "a", "d")["metadata"]
+    await cluster.run(50)
+    assert "deletionTimestamp" in cluster.api.read(PODS, "a", "d")["metadata"]
+
+
 async def test_pods_of_a_deleted_node_are_removed_after_a_while():
     cluster = Cluster()
     cluster.pod("a", "n0")
