@@ -8,25 +8,29 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from datetime import datetime
+from typing import Any
+
+from sortedcontainers import SortedDict
 
 from moorings_core.client.resources import NODES, PODS
 from moorings_core.ports.cluster import Timing
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, key_of
 
 from . import conditions, pods, timestamps, writes
 from .framework import Intent, LiveRead, Result, View, Watch, WorkKey
 from .nodelifecycle import by_node
 from .tainteviction import disrupt
 
-SWEEP: WorkKey = ("", "sweep")
+FINISHED, UNSCHEDULED = "finished", "unscheduled and terminating"
+"""Values of the index "garbage", and keys of work as ("", value); a node's key is ("", "node", name)"""
 THRESHOLD = 12_500
 OUT_OF_SERVICE = "node.kubernetes.io/out-of-service"
 BURST = 500
 
 
 class PodGarbageCollector:
-    """Checks all pods at changes that can leave such pods, and periodically."""
+    """Removes the pods that no kubelet and no other controller will."""
 
     name = "pod-garbage-collector-controller"
 
@@ -36,68 +40,91 @@ class PodGarbageCollector:
 
     def watches(self) -> Sequence[Watch]:
         """Reads nodes and pods."""
-        return (Watch(NODES, _sweep_if_gone), Watch(PODS, _sweep_if_odd, {"node": by_node}))
+        return (Watch(NODES, _of_node), Watch(PODS, _of_pod, {"node": by_node, "garbage": _garbage}))
 
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
-        """Look at all pods at once."""
-        every = view.all(PODS)
-        questions, gone, wait = self._gone_nodes(every, view, now)
-        if questions:
-            return Result(reads=questions)
-        intents: list[Intent] = []
-        marked = False
-        for pod in every:
-            reason = self._reason(pod, gone, view)
-            if not reason or len(intents) >= BURST:
-                continue
-            if not pods.is_finished(pod):
-                intents.extend(disrupt(pod, "DeletionByPodGC", f"PodGC: {reason}", now, phase="Failed"))
-                marked = True
-            else:
-                intents.append(writes.delete(PODS, pod, grace=0))
-        intents.extend(self._too_many(every))
-        return Result(intents, requeue_after=0.01 if marked else wait)
-
-    def _gone_nodes(self, every: Sequence[Object], view: View, now: datetime) -> tuple[list[LiveRead], set[str], float]:
-        """Return the nodes that pods name and that do not exist: absent for a while, and confirmed."""
-        named = {str(pod["spec"]["nodeName"]) for pod in every if pod["spec"].get("nodeName")}
-        missing = {name for name in named if view.get(NODES, name) is None}
-        self._missing = {name: self._missing.get(name, now) for name in missing}
-        ripe = [name for name in missing if (now - self._missing[name]).total_seconds() >= self._quarantine]
-        questions = [LiveRead(NODES, "", name) for name in ripe]
-        if any(question not in view.answers for question in questions):
-            return questions, set(), 0
-        gone = {question.name for question in questions if isinstance(view.answers[question], NotFound)}
-        return [], gone, self._quarantine / 2
-
-    @staticmethod
-    def _reason(pod: Object, gone: set[str], view: View) -> str:
-        name = pod["spec"].get("nodeName")
-        if name in gone:
-            return "node no longer exists"
-        if not pods.is_terminating(pod):
-            return ""
-        if not name:
-            return "unscheduled pod is terminating"
+        """Collect the pods of one node, the unscheduled ones, or the finished ones."""
+        if key[1] == FINISHED:
+            surplus = min(view.count(PODS, "garbage", FINISHED) - self._threshold, BURST)
+            oldest = view.summary(PODS, "garbage", FINISHED, _ByAge).first(surplus) if surplus > 0 else ()
+            return Result([writes.delete(PODS, pod, grace=0) for pod in oldest], requeue_after=0 if oldest else None)
+        if key[1] == UNSCHEDULED:
+            return _collect(view.values(PODS, "garbage", UNSCHEDULED), "unscheduled pod is terminating", now)
+        name = key[2]
         node = view.get(NODES, name)
-        taints = (node or {}).get("spec", {}).get("taints") or ()
-        declared = any(taint.get("key") == OUT_OF_SERVICE for taint in taints)
-        return "node out-of-service" if node and declared and not conditions.is_true(node, "Ready") else ""
+        if node is None and view.count(PODS, "node", name):
+            return self._of_missing_node(name, view, now)
+        self._missing.pop(name, None)
+        if node is None or not _is_out_of_service(node):
+            return Result()
+        return _collect(filter(pods.is_terminating, view.values(PODS, "node", name)), "node out-of-service", now)
 
-    def _too_many(self, every: Sequence[Object]) -> list[Intent]:
-        finished = sorted((pod for pod in every if pods.is_finished(pod) and not pods.is_terminating(pod)), key=timestamps.created)
-        return [writes.delete(PODS, pod, grace=0) for pod in finished[: max(len(finished) - self._threshold, 0)][:BURST]]
+    def _of_missing_node(self, name: str, view: View, now: datetime) -> Result:
+        """Its pods are collected once it has been absent for a while, and a live read confirms that."""
+        left = self._quarantine - (now - self._missing.setdefault(name, now)).total_seconds()
+        if left > 0:
+            return Result(requeue_after=left)
+        question = LiveRead(NODES, "", name)
+        if question not in view.answers:
+            return Result(reads=[question])
+        gone = isinstance(view.answers[question], NotFound)
+        intents = _collect(view.values(PODS, "node", name), "node no longer exists", now).intents if gone else ()
+        return Result(intents, requeue_after=self._quarantine / 2)
 
 
-def _sweep_if_gone(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
-    if new is None or old is None or old.get("spec") != new.get("spec"):
-        yield SWEEP
+class _ByAge:
+    """Summary: pods, oldest first."""
+
+    def __init__(self) -> None:
+        self._pods: Any = SortedDict()
+
+    def add(self, pod: Object) -> None:
+        self._pods[timestamps.created(pod), key_of(pod)] = pod
+
+    def remove(self, pod: Object) -> None:
+        del self._pods[timestamps.created(pod), key_of(pod)]
+
+    def first(self, count: int) -> Sequence[Object]:
+        return list(self._pods.values()[:count])
 
 
-def _sweep_if_odd(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
+def _collect(garbage: Iterable[Object], reason: str, now: datetime) -> Result:
+    """A pod is marked as Failed, which brings its key back, and then deleted. Finalizers may keep it after that."""
+    intents: list[Intent] = []
+    for pod in garbage:
+        if not pods.is_finished(pod):
+            intents.extend(disrupt(pod, "DeletionByPodGC", f"PodGC: {reason}", now, phase="Failed"))
+        elif pod["metadata"].get("deletionGracePeriodSeconds") != 0:
+            intents.append(writes.delete(PODS, pod, grace=0))
+        if len(intents) >= BURST:
+            break
+    return Result(intents)
+
+
+def _garbage(pod: Object) -> Iterable[str]:
+    """Index function "garbage"."""
+    if not pod["metadata"].get("deletionTimestamp"):
+        return (FINISHED,) if pods.is_finished(pod) else ()
+    held = pods.is_finished(pod) and pod["metadata"].get("deletionGracePeriodSeconds") == 0
+    return () if held or pod["spec"].get("nodeName") else (UNSCHEDULED,)
+
+
+def _is_out_of_service(node: Object) -> bool:
+    taints = node.get("spec", {}).get("taints")
+    return bool(taints) and any(taint.get("key") == OUT_OF_SERVICE for taint in taints) and not conditions.is_true(node, "Ready")
+
+
+def _of_node(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
+    node = new or old
+    return [("", "node", node["metadata"]["name"])] if node and (old is None or new is None or _is_out_of_service(new)) else ()
+
+
+def _of_pod(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     if new is None:
-        return
-    name = new["spec"].get("nodeName")
-    begins = pods.is_terminating(new) and (old is None or not pods.is_terminating(old))
-    if begins or (pods.is_finished(new) and (old is None or not pods.is_finished(old))) or (name and view.get(NODES, name) is None):
-        yield SWEEP
+        return ()
+    keys: list[WorkKey] = [("", value) for value in _garbage(new)]
+    if name := new["spec"].get("nodeName"):
+        node = view.get(NODES, name)
+        if node is None or _is_out_of_service(node):
+            keys.append(("", "node", name))
+    return keys
