@@ -8,7 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import datetime
+from itertools import islice
 
+from moorings_core.client.informer import IndexFunction
 from moorings_core.ports.client import Delete, Patch, Propagation
 from moorings_core.ports.errors import Invalid, NotFound
 from moorings_core.ports.objects import Object, Resource
@@ -17,6 +19,7 @@ from . import writes
 from .framework import Intent, LiveRead, PendingEvent, Result, View, Watch, WorkKey
 
 FOREGROUND, ORPHAN = "foregroundDeletion", "orphan"
+BURST = 500
 
 
 class GarbageCollector:
@@ -29,6 +32,9 @@ class GarbageCollector:
         self._by_kind = {(resource.api_version, resource.kind): resource for resource in resources}
         for resource in resources:  # an owner may be named by another version of its group
             self._by_kind.setdefault((resource.group, resource.kind), resource)
+        self._indexes: dict[Resource, IndexFunction] = {}
+        self._owned: dict[str, None] = {}
+        """The few resources of which an object has had an owner: dependents are looked for only there"""
 
     def watches(self) -> Sequence[Watch]:
         """Reads everything."""
@@ -41,7 +47,15 @@ class GarbageCollector:
         return self._watch(resource)
 
     def _watch(self, resource: Resource) -> Watch:
-        return Watch(resource, self._mapping(resource), {"owner": _owner_uids})
+        word = _word(resource)
+
+        def owner_uids(obj: Object) -> Iterable[str]:
+            if not (references := obj["metadata"].get("ownerReferences")):
+                return ()
+            self._owned[word] = None
+            return [reference["uid"] for reference in references]
+
+        return Watch(resource, self._mapping(resource), {"owner": self._indexes.setdefault(resource, owner_uids)})
 
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
         """Decide on one object: key is (namespace, resource, name)."""
@@ -58,23 +72,34 @@ class GarbageCollector:
 
     def _mapping(self, resource: Resource) -> Callable[[View, Object | None, Object | None], Iterable[WorkKey]]:
         def keys(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
-            if new is not None and (old is None or _facts(old) != _facts(new)) and _matters(new):
-                yield _key(resource, new)
-            changed = old if new is None else new
-            gone = new is None or (_is_foreground(new) and not (old is not None and _is_foreground(old)))
-            if changed is not None and gone:
-                yield from (_key(r, o) for r, o in self._dependents(changed, view))
-            if (new is None and old is not None) or (
-                old is not None and new is not None and old["metadata"].get("ownerReferences") != new["metadata"].get("ownerReferences")
-            ):
-                yield from self._waiting_owners(old, view)
+            if old is not None and new is not None and _facts(old) == _facts(new):
+                return ()
+            return self._concerned(resource, view, old, new)
 
         return keys
 
+    def _concerned(self, resource: Resource, view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
+        if new is not None and self._needs_work(new, view):
+            yield _key(resource, new)
+        changed = old if new is None else new
+        gone = new is None or (_is_foreground(new) and not (old is not None and _is_foreground(old)))
+        if changed is not None and gone:
+            yield from (_key(r, o) for r, o in self._dependents(changed, view))
+        if old is not None and (new is None or old["metadata"].get("ownerReferences") != new["metadata"].get("ownerReferences")):
+            yield from self._waiting_owners(old, view)
+
+    def _needs_work(self, obj: Object, view: View) -> bool:
+        metadata = obj["metadata"]
+        if metadata.get("deletionTimestamp"):
+            return bool(metadata.get("finalizers"))
+        owners = (self._owner(obj, reference, view) for reference in metadata.get("ownerReferences") or ())
+        return any(found is None or _is_foreground(found[1]) for found in owners)
+
     def _dependents(self, owner: Object, view: View) -> Iterable[tuple[Resource, Object]]:
         uid = owner["metadata"].get("uid", "")
-        for resource in self._resources.values():
-            for obj in view.by_index(resource, "owner", uid):
+        for word in list(self._owned):
+            resource = self._resources[word]
+            for obj in view.values(resource, "owner", uid):
                 yield resource, obj
 
     def _waiting_owners(self, obj: Object, view: View) -> Iterable[WorkKey]:
@@ -153,11 +178,11 @@ class GarbageCollector:
 
     def _deleting(self, resource: Resource, obj: Object, view: View) -> Result:
         finalizers = obj["metadata"].get("finalizers") or ()
-        dependents = list(self._dependents(obj, view))
+        dependents = self._dependents(obj, view)
         if ORPHAN in finalizers:
             uid = obj["metadata"]["uid"]
-            if dependents:
-                return Result([_disown(kind, dependent, {uid}) for kind, dependent in dependents])
+            if released := [_disown(kind, dependent, {uid}) for kind, dependent in islice(dependents, BURST)]:
+                return Result(released)
             return Result([writes.without_finalizer(resource, obj, ORPHAN)])
         if FOREGROUND in finalizers and not any(_blocks(dependent, obj) for _, dependent in dependents):
             return Result([writes.without_finalizer(resource, obj, FOREGROUND)])
@@ -172,17 +197,9 @@ def _key(resource: Resource, obj: Object) -> WorkKey:
     return (obj["metadata"].get("namespace", ""), _word(resource), obj["metadata"]["name"])
 
 
-def _owner_uids(obj: Object) -> Iterable[str]:
-    return [str(reference["uid"]) for reference in obj["metadata"].get("ownerReferences") or ()]
-
-
 def _facts(obj: Object) -> tuple[object, ...]:
     metadata = obj["metadata"]
-    return tuple(metadata.get(field) for field in ("uid", "ownerReferences", "finalizers", "deletionTimestamp"))
-
-
-def _matters(obj: Object) -> bool:
-    return bool(obj["metadata"].get("ownerReferences") or obj["metadata"].get("deletionTimestamp"))
+    return metadata.get("uid"), metadata.get("ownerReferences"), metadata.get("finalizers"), metadata.get("deletionTimestamp")
 
 
 def _is_foreground(obj: Object) -> bool:
