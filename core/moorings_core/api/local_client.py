@@ -13,6 +13,7 @@ from moorings_core.api.admission.attributes import Operation
 from moorings_core.api.committer import Pending
 from moorings_core.api.context import Context, Guard, User, WriteOptions
 from moorings_core.api.json_body import deep_copy
+from moorings_core.api.pod_replicas import another_replica, is_replica
 from moorings_core.api.reads import ListOptions
 from moorings_core.api.rest_storage import RestStorage
 from moorings_core.api.server_side_apply.update_tracking import name_of
@@ -63,8 +64,10 @@ class LocalClient:
     ) -> AsyncIterator[WatchEvent]:
         """Yield changes after a version."""
         watcher = Watcher(self._core.cache, resource, WatchOptions(namespace, labels, fields, since))
+        converted = is_cohabiting(resource)
         async for event in watcher.events(self._core.reader):
-            yield WatchEvent(event.type, to_served_version(resource, event.object) if is_cohabiting(resource) else event.object)
+            size = len(event.change.new.value) if event.change is not None and event.change.new is not None else 0
+            yield WatchEvent(event.type, to_served_version(resource, event.object) if converted else event.object, size)
 
     async def create(self, resource: Resource, obj: Object, *, subresource: str = "", name: str = "") -> Object:
         """Create an object."""
@@ -123,6 +126,10 @@ class LocalClient:
         waiting: builtins.list[int] = []
         turns, concerns = TimeSlice(), functools.cache(self._core.admission.concerns)
         for index, write in enumerate(writes):
+            await turns.maybe_yield()
+            if planned and writes[planned[-1][0]] is write and self._may_copy(write):
+                planned.append((index, another_replica(planned[-1][1], self._core.cache.collection("", "pods"))))
+                continue
             place = (write.resource.plural, _key(write))
             if place in touched and place[1].name:
                 later.append(index)  # a second write to one object must see the first
@@ -142,7 +149,6 @@ class LocalClient:
                 results[index] = error
             except Exception:
                 results[index] = _unforeseen(write)
-            await turns.maybe_yield()
         for start in range(0, len(planned), self._core.store.most):
             await self._commit_all(planned[start : start + self._core.store.most], results)
         for index, result in zip(waiting, await asyncio.gather(*(self._one(writes[i]) for i in waiting)), strict=True):
@@ -189,6 +195,9 @@ class LocalClient:
             self._core.writer.committer.release_reservations(pending)
             results[index] = error
 
+    def _may_copy(self, write: Write) -> bool:
+        return is_replica(write) and self._guard is None and not self._core.admission.policies.concerns("CREATE", write.resource, "")
+
     def _plan(self, write: Write) -> Pending:
         return run_sync(self._planning(write))
 
@@ -203,11 +212,11 @@ class LocalClient:
                 obj = deep_copy(write.object)
                 return await core.writer.planner.plan_create(kind, obj.get("metadata", {}).get("namespace", ""), obj, context)
             case Update():
-                change = core.writer.replacement(kind, key_of(write.object), write.object)
+                change = core.writer.replacement(kind, key_of(write.object), write.object, write.subresource)
                 return await core.writer.planner.plan_change(kind, key_of(write.object), change, context, write.subresource)
             case Patch():
                 key = Key(write.namespace, write.name)
-                change = core.writer.patch_function(kind, key, write.patch, write.type)
+                change = core.writer.patch_function(kind, key, write.patch, write.type, write.subresource)
                 return await core.writer.planner.plan_change(kind, key, change, context, write.subresource)
             case Delete():
                 options = WriteOptions(uid=write.uid, grace=write.grace, propagation=write.propagation, version=write.version)
@@ -240,7 +249,10 @@ class LocalClient:
         """Return how large a write is, or what it changes if that is large."""
         found = self._core.cache.collection(resource.group, resource.plural).get(key)
         stored = 0 if found is None else len(found.value)
-        return stored if obj is None or stored > LARGE_BYTES else size_up_to(LARGE_BYTES, obj)
+        if obj is None or stored > LARGE_BYTES:
+            return stored
+        known = {} if found is None else found.object
+        return max(stored, size_up_to(LARGE_BYTES, {name: part for name, part in obj.items() if part is not known.get(name)}))
 
     def _context(self, options: WriteOptions | None = None, size: int = 0) -> Context:
         return Context(self._user, options or TRUSTED, guard=self._guard, reads_warnings=False, size=size, validates=self._validates)

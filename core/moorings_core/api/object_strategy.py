@@ -18,7 +18,7 @@ from moorings_core.scheme.custom_resources.custom_version import CustomVersion
 from moorings_core.scheme.field_errors import FieldError
 from moorings_core.scheme.kinds import Kind
 from moorings_core.scheme.omitempty import fill_empty_fields
-from moorings_core.scheme.schema import check_types, find_unknown, is_clean, prune
+from moorings_core.scheme.schema import Nulls, check_types, find_unknown, is_clean, prune
 
 from . import body_validation
 from .context import Context
@@ -84,7 +84,10 @@ class BuiltInStrategy:
         schema = self._schema
         if partial:
             configuration_validation.check(obj, schema)
-        if schema is None or (is_clean(obj, schema) and not context.duplicates):
+        nulls: Nulls = []
+        if schema is None or (is_clean(obj, schema, nulls) and not context.duplicates):
+            for holder, name in nulls:
+                holder.pop(name, None)
             obj.setdefault("metadata", {})
             return
         wrong = check_types(obj, schema)

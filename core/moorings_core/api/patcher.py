@@ -72,7 +72,7 @@ def _own(result: Any) -> Any:
 
 def _check_kind(kind: Kind, new: Object, strict: bool) -> None:
     """Refuse a patch whose result is not a valid object of the kind: the error is about the patch, not the request."""
-    if kind.schema is None or kind.custom is not None or is_clean(new, kind.schema):
+    if kind.schema is None or kind.custom is not None or is_clean(new, kind.schema, []):
         return
     wrong = [text for _, text in check_types(new, kind.schema)]
     if strict and not wrong and (unknown := find_unknown(new, kind.schema)):

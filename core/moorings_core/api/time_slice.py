@@ -14,8 +14,10 @@ class TimeSlice:
     def __init__(self) -> None:
         self._end = time.monotonic() + STRETCH_SECONDS
 
-    async def maybe_yield(self) -> None:
-        """Let other tasks run if this one has held the event loop for a whole slice."""
-        if time.monotonic() > self._end:
-            await asyncio.sleep(0)
-            self._end = time.monotonic() + STRETCH_SECONDS
+    async def maybe_yield(self) -> bool:
+        """Let other tasks run if this one has held the event loop for a whole slice; return whether it did."""
+        if time.monotonic() <= self._end:
+            return False
+        await asyncio.sleep(0)
+        self._end = time.monotonic() + STRETCH_SECONDS
+        return True

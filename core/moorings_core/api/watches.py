@@ -20,6 +20,8 @@ from .time_slice import TimeSlice
 from .watch_cache import Change, Stored, WatchCache
 
 MAX_BACKLOG = 20_000
+CATCH_UP_TURNS = 50
+"""A watcher that is behind takes at least this share of its backlog in a turn of the event loop, which slows the writers down"""
 BOOKMARK_SECONDS = 60.0
 INITIAL_END = "k8s.io/initial-events-end"
 
@@ -75,12 +77,15 @@ class Watcher:
                 await time_slice.maybe_yield()
             last = self._cache.revision
             while not self._overflown:
+                time_slice, taken = TimeSlice(), 0
                 while self._backlog:
                     change = self._backlog.popleft()
-                    last = change.revision
+                    last, taken = change.revision, taken + 1
                     found = self._event(change)
                     if found is not None:
                         yield found
+                    if taken > len(self._backlog) // CATCH_UP_TURNS and await time_slice.maybe_yield():
+                        taken = 0
                 self._ready.clear()
                 if not self._backlog and not self._overflown and not await self._changed() and not self._backlog:
                     last = max(last, self._cache.revision)  # clients resume from here, so no change may be waiting

@@ -5,7 +5,6 @@ Source: upstream's apiserver pkg/registry/rest, create.go, update.go and delete.
 
 from __future__ import annotations
 
-import random
 from collections.abc import Callable
 from typing import Any
 
@@ -27,17 +26,18 @@ from .committer import Pending
 from .context import Context
 from .device_admin_access import admin_access, admin_access_given
 from .json_body import equal
-from .name_generator import generate_name
+from .name_generator import generate_name, new_uid
 from .object_strategy import object_strategy
 from .offload import on_loop
 from .pod_binding import bind
+from .pod_status import is_pod_status
 from .scale import apply_scale, replicas_path, scale_of
 from .server_side_apply import update_tracking
 from .version_conversion import Converter
 from .watch_cache import Collection, Stored, WatchCache, put_record, store_key
 
 Change = Callable[[Object], Object]
-"""change(stored object) -> the new one"""
+"""change(stored object) -> the new one, which shares nothing with it; for the exception see `pod_status`"""
 
 
 class WritePlanner:
@@ -68,7 +68,7 @@ class WritePlanner:
         metadata = obj["metadata"]
         if not metadata.get("name") and metadata.get("generateName"):
             metadata["name"] = generate_name(metadata["generateName"])
-        metadata["uid"], metadata["creationTimestamp"] = _uid(), now()
+        metadata["uid"], metadata["creationTimestamp"] = new_uid(), now()
         if context.reads_warnings:
             context.warnings.extend(warnings.of_given(resource, obj))
         obj, kept = strategy.prepare_create(obj)
@@ -137,11 +137,15 @@ class WritePlanner:
         stored = self.stored(resource, key)
         old = strategy.served(stored.object)
         new = change(old)
+        if keeps_spec := is_pod_status(resource, subresource) and new.get("spec") is old["spec"]:
+            new["spec"] = {}
         self.prepare_body(kind, new, context, applied=applying)
         new["metadata"].setdefault("name", key.name)
         if resource.namespaced:
             _match_namespace(new["metadata"], key.namespace)
         rest.set_defaults(resource, new)
+        if keeps_spec:
+            new["spec"] = old["spec"]
         if not applying:
             update_tracking.record_update(kind, new, old, context, subresource)
         attributes = self._update_of(kind, key, new, old, context, subresource)
@@ -236,9 +240,3 @@ def _match_namespace(metadata: Object, namespace: str) -> None:
     given = metadata.setdefault("namespace", namespace)
     if given != namespace:
         raise BadRequest("the namespace of the provided object does not match the namespace sent on the request")
-
-
-def _uid() -> str:
-    """A UUID of version 4 (RFC 9562); it must be new, not secret, so it needs no system call. The class UUID would be 2 % of a create."""
-    digits = f"{random.getrandbits(128) & ~(0xF << 76 | 0x3 << 62) | 0x4 << 76 | 0x2 << 62:032x}"
-    return f"{digits[:8]}-{digits[8:12]}-{digits[12:16]}-{digits[16:20]}-{digits[20:]}"

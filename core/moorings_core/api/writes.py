@@ -30,6 +30,7 @@ from .json_body import deep_copy
 from .object_strategy import object_strategy
 from .offload import Offload
 from .patcher import ANY_VERSION, patch_object
+from .pod_status import is_pod_status, keeping_spec, patches_only_status
 from .server_side_apply import update_tracking
 from .server_side_apply.apply import apply_configuration
 from .server_side_apply.managed_fields import APPLY, Manager
@@ -90,10 +91,10 @@ class Writer:
         if not conditional and not strategy_of(kind.resource).allows_unconditional_update:
             self.planner.stored(kind.resource, key)  # NotFound comes before other errors
             raise to_invalid(replace(kind.resource, kind=kind.resource.plural), key.name, [_required_version()])
-        change = self.replacement(kind, key, body)
+        change = self.replacement(kind, key, body, subresource)
         return await self._change(kind, key, change, context, subresource, conditional=conditional)
 
-    def replacement(self, kind: Kind, key: Key, body: Object) -> Change:
+    def replacement(self, kind: Kind, key: Key, body: Object, subresource: str) -> Change:
         """Return the change that replaces the stored object by body, if its resourceVersion and uid still match."""
         given = body.get("metadata", {})
 
@@ -104,6 +105,8 @@ class Writer:
             if uid and uid != old["metadata"]["uid"]:
                 text = f"Precondition failed: UID in precondition: {uid}, UID in object meta: {old['metadata']['uid']}"
                 raise status_errors.conflict(kind.resource, key.name, text)
+            if is_pod_status(kind.resource, subresource) and body.get("spec") is old["spec"]:
+                return keeping_spec(deep_copy, body)
             return deep_copy(body)
 
         return change
@@ -114,7 +117,7 @@ class Writer:
             return (await self.apply(kind, key, patch, context, subresource))[0]
         metadata = patch.get("metadata") if isinstance(patch, Mapping) else None
         conditional = isinstance(metadata, Mapping) and metadata.get("resourceVersion") not in (None, "", ANY_VERSION)
-        change = self.patch_function(kind, key, patch, patch_type, strict=context.options.field_validation == "Strict")
+        change = self.patch_function(kind, key, patch, patch_type, subresource, strict=context.options.field_validation == "Strict")
         return await self._change(kind, key, change, context, subresource, conditional=conditional)
 
     async def apply(self, kind: Kind, key: Key, config: Any, context: Context, subresource: str = "") -> tuple[Object, bool]:
@@ -153,9 +156,12 @@ class Writer:
         self.planner.prepare_body(kind, config, context, partial=True)
         return config, update_tracking.writable_part(kind, config, subresource), given
 
-    def patch_function(self, kind: Kind, key: Key, patch: Any, patch_type: PatchType, *, strict: bool = False) -> Change:
+    def patch_function(self, kind: Kind, key: Key, patch: Any, patch_type: PatchType, subresource: str, *, strict: bool = False) -> Change:
         """Return the change that a patch makes."""
-        return lambda old: patch_object(kind, key, old, patch, patch_type, strict)
+        change = functools.partial(patch_object, kind, key, patch=patch, patch_type=patch_type, strict=strict)
+        if is_pod_status(kind.resource, subresource) and patches_only_status(patch, patch_type):
+            return functools.partial(keeping_spec, change)
+        return change
 
     async def mutate(
         self, kind: Kind, key: Key, change: Change, context: Context, subresource: str = "", *, applying: bool = False

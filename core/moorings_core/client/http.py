@@ -135,7 +135,7 @@ class HttpClient:
                     event = orjson.loads(line)
                     if event["type"] == "ERROR":
                         raise ApiError.from_status(event["object"])
-                    yield WatchEvent(event["type"], event["object"])
+                    yield WatchEvent(event["type"], event["object"], len(line))
 
     async def create(self, resource: Resource, obj: Object, *, subresource: str = "", name: str = "") -> Object:
         """Create and return an object. Raises AlreadyExists, Invalid, Forbidden."""

@@ -113,6 +113,8 @@ class Informer:
         self._synced = asyncio.Event()
         self.problem = ""
         """Why the cache may be stale: the watch has failed; "" while it works."""
+        self.event_size = 0
+        """For handlers: about how many bytes the new object has as JSON; 0: not known"""
 
     @property
     def items(self) -> Mapping[Key, Object]:
@@ -224,7 +226,9 @@ class Informer:
                 if event.type == "BOOKMARK":
                     continue
                 kept = None if event.type == "DELETED" else self._transformed(event.object)
+                self.event_size = event.size
                 self._apply(key_of(event.object), None if kept is None else self._pack(kept))
+                self.event_size = 0
             await asyncio.sleep(
                 0 if clock() - opened > RETRY_FIRST else RETRY_FIRST
             )  # one that closes at once is not asked without a pause
@@ -244,7 +248,7 @@ class Informer:
             self._kept[key] = kept
         elif before is None:
             return
-        old, new = (None if each is None else self._read(each) for each in (before, kept))
+        old, new = None if before is None else self._read(before), None if kept is None else self._read(kept)
         for name in self._indexes:
             self._index_one(name, key, old, new)
         notify(self._handlers, old, new, self.resource)

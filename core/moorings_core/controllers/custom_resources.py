@@ -69,7 +69,7 @@ class CustomResourceWatcher:
     async def _follow(self, resource: Resource) -> None:
         cache = self._caches.setdefault(resource, Cache(resource, self._clock))
         informer = Informer(self._client, resource)
-        informer.on_change(cache.observe)
+        cache.follow(informer)
         task = asyncio.create_task(informer.run())
         try:
             try:

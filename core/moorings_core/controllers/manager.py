@@ -95,7 +95,7 @@ class Manager:
         recorders = {c.name: EventRecorder(self._client, c.name) for c in self.controllers}
         loops = [ControllerLoop(c, caches, self._client, recorders[c.name], clock=self._clock, now=self._now) for c in self.controllers]
         for informer in informers:
-            informer.on_change(caches[informer.resource].observe)
+            caches[informer.resource].follow(informer)
         async with asyncio.TaskGroup() as tasks:
             for informer in informers:
                 tasks.create_task(informer.run(), name=f"informer {informer.resource.plural}")

@@ -29,6 +29,8 @@ class WatchEvent(NamedTuple):
 
     type: str
     object: Object
+    size: int = 0
+    """About how many bytes the object has as JSON; 0: not known"""
 
 
 @dataclass(frozen=True, slots=True)

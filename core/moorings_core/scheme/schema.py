@@ -20,6 +20,8 @@ from .rfc3339 import parse_error as time_complaint
 QUANTITY = "io.k8s.apimachinery.pkg.api.resource.Quantity"
 _NOT_BASE64 = re.compile(r"[^A-Za-z0-9+/=\r\n]")
 INT_OR_STRING = "io.k8s.apimachinery.pkg.util.intstr.IntOrString"
+Nulls = list[tuple[Object, str]]
+"""Fields that are null, each after its object"""
 
 
 class Schema:
@@ -128,8 +130,11 @@ _JSON_TYPES: Mapping[str, tuple[type, ...]] = {
 }
 
 
-def is_clean(value: Any, schema: Schema) -> bool:
-    """Whether the three walks of this module would find nothing in a value: one quick walk instead, as nearly all objects pass."""
+def is_clean(value: Any, schema: Schema, nulls: Nulls | None = None) -> bool:
+    """Whether the three walks of this module would find nothing in a value: one quick walk instead, as nearly all objects pass.
+
+    nulls: fields that are null are no finding, and are noted here. Go's encoder and stored objects have them: `lastProbeTime: null`.
+    """
     kind = schema.type
     if kind == "object":
         if type(value) is not dict:
@@ -139,27 +144,31 @@ def is_clean(value: Any, schema: Schema) -> bool:
             if child and type(child) is str and name in texts:
                 continue
             node = known.get(name)
-            if node is None or not is_clean(child, node) or (not child and _idle(name, child, schema)):
+            if node is None:
+                return False
+            if child is None and nulls is not None:
+                nulls.append((value, name))
+            elif not is_clean(child, node, nulls) or (not child and _idle(name, child, schema)):
                 return False
         return True
     if kind == "map":
         values = schema.values
-        return type(value) is dict and (values is None or _all_clean(value.values(), values))
+        return type(value) is dict and (values is None or _all_clean(value.values(), values, nulls))
     if kind == "array":
         items = schema.items
-        return type(value) is list and (items is None or _all_clean(value, items))
+        return type(value) is list and (items is None or _all_clean(value, items, nulls))
     wanted = _JSON_TYPES.get(kind)
     if wanted is None or type(value) not in wanted:
         return value is not None and wanted is None
     if kind == "quantity":
         return value != "" and bool(_canonical(value) == value)
-    return _fits(value, schema) and not (kind == "string" and schema.format and _text_complaint(value, schema))
+    return not (schema.format and _text_complaint(value, schema)) if kind == "string" else _fits(value, schema)
 
 
-def _all_clean(values: Iterable[Any], schema: Schema) -> bool:
+def _all_clean(values: Iterable[Any], schema: Schema, nulls: Nulls | None) -> bool:
     any_text = schema.type == "string" and not schema.format
     for value in values:  # noqa: SIM110 - every write comes here, and a generator is a frame more
-        if not (type(value) is str if any_text else is_clean(value, schema)):
+        if not (type(value) is str if any_text else is_clean(value, schema, nulls)):
             return False
     return True
 

@@ -35,6 +35,8 @@ def item_key(item: Any, schema: Schema) -> str | None:
     """Return the element of an item of a keyed list, with the defaults of keys that it leaves out; None without any key."""
     if not isinstance(item, dict):
         return None
+    if len(schema.list_map_keys) == 1 and type(text := item.get(name := schema.list_map_keys[0])) is str:
+        return "k:" + orjson.dumps({name: text}).decode()
     keys = {k: v for k in schema.list_map_keys if (v := item[k] if k in item else _key_default(k, schema.items)) is not None}
     return f"k:{orjson.dumps(keys, option=orjson.OPT_SORT_KEYS).decode()}" if keys else None
 

@@ -30,6 +30,7 @@ NONE: Tree = {}
 _GONE = object()
 """Stands for a value that is not there; None is one that is"""
 _PARENTS = (dict, list)
+_PARENT_TYPES = frozenset(_PARENTS)
 Part = tuple[str, Any, Schema | None]
 
 
@@ -191,10 +192,19 @@ def _all(value: Any, schema: Schema | None, element: str, *, within: bool) -> Tr
     if not has_parts(value, schema):
         return HELD
     assert schema is not None
-    made: dict[str, Tree] = {ITSELF: HELD} if _has_itself(schema, element, within=within) else {}
+    itself = _has_itself(schema, element, within=within)
+    if schema.name and type(value) is dict and len(value) <= len(schema.properties) and _PARENT_TYPES.isdisjoint(map(type, value.values())):
+        return _scalars(tuple(value), itself=itself)
+    made: dict[str, Tree] = {ITSELF: HELD} if itself else {}
     for name, child, node in sorted_parts(value, schema):
         made[name] = _all(child, node, name, within=node is ANYTHING) if isinstance(child, _PARENTS) else HELD
     return made
+
+
+@functools.lru_cache(maxsize=1024)
+def _scalars(names: tuple[str, ...], *, itself: bool) -> Tree:
+    """Return the fields of a built-in object without others in it: conditions and the like come in few shapes."""
+    return dict.fromkeys([*([ITSELF] if itself else []), *(f"f:{name}" for name in sorted(names))], HELD)
 
 
 def _node(below: dict[str, Tree], *, itself: bool) -> Tree | None:

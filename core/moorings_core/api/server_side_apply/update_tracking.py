@@ -90,7 +90,7 @@ def _empty(name: str) -> Object:
 def _noted(kind: Kind, obj: Object, subresource: str = "") -> Object:
     """Return the part of an object that a write may change, as upstream's structures hold it: an empty one of its kind is not empty."""
     if kind.custom is None and kind.schema is not None:
-        obj = with_empty_fields(obj, kind.schema, lists=False)
+        obj = with_empty_fields(writable_part(kind, obj, subresource) if subresource == "status" else obj, kind.schema, lists=False)
     return writable_part(kind, obj, subresource)
 
 

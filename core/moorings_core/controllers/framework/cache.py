@@ -12,8 +12,9 @@ from collections import OrderedDict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from moorings_core.client.informer import Handler, IndexFunction, notify
+from moorings_core.client.informer import Handler, IndexFunction, Informer, notify
 from moorings_core.client.large_objects import is_large
+from moorings_core.limits import LARGE_CACHED_BYTES
 from moorings_core.ports.client import ObjectList
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Key, Object, Resource, key_of
@@ -104,8 +105,12 @@ class Cache:
         for obj in list(self._items.values()):
             notify((handler,), None, obj, self.resource)
 
-    def observe(self, old: Object | None, new: Object | None) -> None:
-        """Take the informer's news in; it is a `Handler`."""
+    def follow(self, informer: Informer) -> None:
+        """Take an informer's changes in."""
+        informer.on_change(lambda old, new: self.observe(old, new, informer.event_size))
+
+    def observe(self, old: Object | None, new: Object | None, size: int = 0) -> None:
+        """Take the informer's news in. size: the bytes of the new object, if known, which saves measuring it."""
         self.expire()
         if new is None:
             if old is not None:
@@ -120,7 +125,7 @@ class Cache:
             self._set(key, doomed)  # news from before our delete: it stays assumed
             return
         self._assumed.pop(key, None)
-        self._set(key, new)
+        self._set(key, new, small=0 < size <= LARGE_CACHED_BYTES)
 
     def assume(self, obj: Object) -> None:
         """Take in the answer to our own write, unless the informer is further already."""
@@ -140,8 +145,7 @@ class Cache:
 
     def expire(self) -> None:
         """Let the informer be right about what it has not confirmed in time."""
-        now = self._clock()
-        while self._assumed and next(iter(self._assumed.values())) <= now:
+        while self._assumed and next(iter(self._assumed.values())) <= self._clock():
             key, _ = self._assumed.popitem(last=False)
             self._condemned.pop(key, None)
             informed = self._told.get(key)
@@ -173,14 +177,14 @@ class Cache:
         self._assumed[key] = self._clock() + ASSUME_SECONDS
         self._set(key, obj)
 
-    def _set(self, key: Key, new: Object | None) -> None:
+    def _set(self, key: Key, new: Object | None, *, small: bool = False) -> None:
         old = self._items.get(key)
         if old is new or (old and new and _version(old) == _version(new) and _same(old, new) and _deleting(old) == _deleting(new)):
             if new is not None:
                 self._items[key] = new
                 self._reindex(key, None, new)  # one version has the same index values
             return
-        large = new is not None and is_large(new)
+        large = new is not None and not small and is_large(new)
         if new is None:
             del self._items[key]
         else:

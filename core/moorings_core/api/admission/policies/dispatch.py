@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
-from moorings_core.api.admission.attributes import Attributes
+from moorings_core.api.admission.attributes import Attributes, Operation
 from moorings_core.api.admission.matching import Match, namespace_of
 from moorings_core.api.watch_cache import WatchCache
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, Resource
 from moorings_core.scheme.kinds import Scheme
 
 from .configuration import BoundPolicy, PolicyConfiguration
@@ -26,6 +26,10 @@ class Policies:
             PolicyConfiguration(cache, scheme, "validating"),
         )
         self.environment = Environment(cache, scheme)
+
+    def concerns(self, operation: Operation, resource: Resource, subresource: str) -> bool:
+        """Whether the rules of a policy match such a write."""
+        return any(each.matching(operation, resource, subresource) for each in (self._mutating, self._validating))
 
     def mutate(self, a: Attributes, plugins: Callable[[], None]) -> None:
         """Run mutating policies; after a change `plugins` run again, and then the policies with reinvocationPolicy IfNeeded."""
