@@ -11,13 +11,13 @@ import asyncio
 import math
 import time
 from collections import OrderedDict, deque
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Literal, TypeVar
 
 from moorings_core.log import get_logger
-from moorings_core.ports.client import Client
+from moorings_core.ports.client import Client, Create
 from moorings_core.ports.errors import ApiError, Forbidden, NotFound
 from moorings_core.ports.objects import Object
 
@@ -26,7 +26,9 @@ from .resources import EVENTS
 log = get_logger(__name__)
 EventType = Literal["Normal", "Warning"]
 T = TypeVar("T")
-MAX_QUEUE = 1000
+MAX_QUEUE = 20_000
+BACKLOG, BATCH = 100, 20
+"""When more events than the first wait, the second number of them is written at once"""
 REMEMBERED = 4096
 MAX_SIMILAR, SIMILAR_SECONDS = 10, 600.0
 BURST, REFILL_SECONDS = 25, 300.0
@@ -87,10 +89,13 @@ class EventRecorder:
         """
         if every and not self._is_due(hash((str(obj["metadata"].get("uid")), field_path, reason, message)), every):
             return
+        about = _reference(obj) | ({"fieldPath": field_path} if field_path else {})
+        if not self._allowed(hash(_identity(about))):
+            self.dropped += 1
+            return
         if len(self._queue) >= MAX_QUEUE:
             self._queue.popleft()
             self.dropped += 1
-        about = _reference(obj) | ({"fieldPath": field_path} if field_path else {})
         self._queue.append(_Entry(about, type, reason, message[:1024], datetime.now(UTC)))
         self._idle.clear()
         self._work.set()
@@ -109,7 +114,10 @@ class EventRecorder:
         while True:
             await self._work.wait()
             while self._queue:
-                await self._write(self._queue.popleft())
+                if len(self._queue) > BACKLOG:
+                    await self._write_batch([self._queue.popleft() for _ in range(BATCH)])
+                else:
+                    await self._write(self._queue.popleft())
             self._work.clear()
             self._idle.set()
 
@@ -118,14 +126,32 @@ class EventRecorder:
         async with asyncio.timeout(timeout):
             await self._idle.wait()
 
-    async def _write(self, entry: _Entry) -> None:
-        who = tuple(str(entry.about.get(name, "")) for name in ("kind", "namespace", "name", "uid"))
-        if not self._allowed(hash(who)):
-            self.dropped += 1
-            return
-        who = (*who, entry.about.get("fieldPath", ""))
+    async def _write_batch(self, entries: Sequence[_Entry]) -> None:
+        """Create the events that begin a series in one commit; the others, and those that fail, are written one by one."""
+        fresh: dict[int, Create] = {}
+        named = [(entry, *self._series_of(entry)) for entry in entries]
+        for entry, key, message in named:
+            if key not in self._known and key not in fresh:
+                fresh[key] = Create(EVENTS, self._event(entry, message))
+        try:
+            results = dict(zip(fresh, await self._client.commit(list(fresh.values())), strict=True))
+        except Exception:  # `_write` reports it
+            results = {}
+        for entry, key, _ in named:
+            if isinstance(created := results.pop(key, None), dict):
+                self._known[key] = _Series(created["metadata"]["name"], 1)
+                _forget(self._known)
+            else:
+                await self._write(entry)
+
+    def _series_of(self, entry: _Entry) -> tuple[int, str]:
+        """Return the key of an event's series, and its message there."""
+        who = (*_identity(entry.about), entry.about.get("fieldPath", ""))
         message = self._told(who, entry)
-        key = hash((*who, entry.type, entry.reason, message))
+        return hash((*who, entry.type, entry.reason, message)), message
+
+    async def _write(self, entry: _Entry) -> None:
+        key, message = self._series_of(entry)
         try:
             series = self._known.get(key)
             if series is None or not await self._count(entry, series):
@@ -171,9 +197,14 @@ class EventRecorder:
         return True
 
     async def _create(self, entry: _Entry, message: str) -> _Series:
+        event = self._event(entry, message)
+        await self._client.create(EVENTS, event)
+        return _Series(event["metadata"]["name"], 1)
+
+    def _event(self, entry: _Entry, message: str) -> Object:
         name, when = f"{entry.about.get('name', '')}.{time.time_ns():x}", _stamp(entry.when)
         combined = "" if message == entry.message else f"{message}: "
-        event: Object = {
+        return {
             "apiVersion": "v1",
             "kind": "Event",
             "metadata": {"name": name, "namespace": _namespace(entry.about)},
@@ -188,8 +219,6 @@ class EventRecorder:
             "reportingComponent": self._component,
             "reportingInstance": self._host,
         }
-        await self._client.create(EVENTS, event)
-        return _Series(name, 1)
 
 
 def _reference(obj: Object) -> Object:
@@ -199,6 +228,10 @@ def _reference(obj: Object) -> Object:
         if metadata.get(source):
             reference[target] = metadata[source]
     return reference
+
+
+def _identity(about: Object) -> tuple[str, ...]:
+    return about["kind"], about.get("namespace", ""), about["name"], about.get("uid", "")
 
 
 def _namespace(about: Object) -> str:

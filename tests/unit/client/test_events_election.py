@@ -67,6 +67,15 @@ async def test_an_event_is_recorded_once_per_interval_when_it_repeats():
     assert {e["message"]: e["count"] for e in client.api.all(EVENTS)} == {"a": 2, "b": 1}
 
 
+async def test_a_backlog_is_written_in_batches_and_whole(api):
+    async with Recording(api.client) as recorder:
+        for number in range(300):
+            about = {**POD, "metadata": {"name": f"p{number // 2}", "namespace": "default"}}
+            recorder.event(about, "Normal", "Scheduled", "there")
+        await recorder.flush()
+    assert [each["count"] for each in (await api.client.list(EVENTS, "default")).items] == [2] * 150
+
+
 async def test_a_repeated_event_increments_its_count():
     client = Client()
     async with Recording(client) as recorder:
@@ -131,7 +140,7 @@ async def test_the_event_queue_never_blocks_and_is_bounded():
     client = Client()
     recorder = EventRecorder(client, "c")
     for number in range(MAX_QUEUE + 5):
-        recorder.event(POD, "Normal", "R", f"{number}")
+        recorder.event({**POD, "metadata": {"name": f"p{number}"}}, "Normal", "R", "text")
     assert recorder.dropped == 5
     with pytest.raises(TimeoutError):
         await recorder.flush(timeout=0.01)
