@@ -53,15 +53,12 @@ CREATE INDEX IF NOT EXISTS log_key ON log (key, revision);
 CREATE TABLE IF NOT EXISTS current (key TEXT PRIMARY KEY, revision INTEGER NOT NULL) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS meta (name TEXT PRIMARY KEY, value INTEGER NOT NULL) WITHOUT ROWID;
 """
-LIST_NEWEST = (
-    "SELECT c.key, l.value, c.revision, l.checksum FROM current c JOIN log l ON l.revision = c.revision "
-    "WHERE c.key > ? AND c.key >= ? AND c.key < ? ORDER BY c.key"
-)
+LIST_NEWEST = "SELECT {} FROM current c JOIN log l ON l.revision = c.revision WHERE c.key >= :first AND c.key < :end AND c.key != :after"
 LIST_AT = (
-    "SELECT l.key, l.value, l.revision, l.checksum FROM log l JOIN (SELECT key, max(revision) AS newest FROM log "
-    "WHERE revision <= ? AND key > ? AND key >= ? AND key < ? GROUP BY key) m ON l.revision = m.newest "
-    "WHERE l.value IS NOT NULL ORDER BY l.key"
+    "SELECT {} FROM log c WHERE key >= :first AND key < :end AND key != :after AND typeof(value) != 'null' "
+    "AND revision = (SELECT max(revision) FROM log WHERE key = c.key AND revision <= :at)"
 )
+"""Both follow an index in the order of keys, so a page ends early; typeof does not load a value"""
 EVENTS = "SELECT key, value, revision FROM log WHERE revision > ? AND key >= ? AND key < ? ORDER BY revision"
 DELETIONS = "SELECT key, revision FROM log WHERE revision > ? AND value IS NULL ORDER BY revision"
 RECENT_REVISIONS = 20_000
@@ -265,11 +262,12 @@ class SqliteStore:
                 raise Compacted(at, self._oldest)
             connection.execute("BEGIN")  # the records and the newest revision are of one moment
             revision = at or max(connection.execute("SELECT max(revision) FROM log").fetchone()[0] or 0, self._oldest)
-            bounds = (after, prefix, _end(prefix))
-            rows = connection.execute(LIST_AT, (at, *bounds)) if at else connection.execute(LIST_NEWEST, bounds)
-            found = [self._record(*row) for row in rows]
-        page = found[:limit] if limit else found
-        return Page(page, revision, len(page) < len(found), len(found) - len(page))
+            query, given = LIST_AT if at else LIST_NEWEST, {"first": max(after, prefix), "after": after, "end": _end(prefix), "at": at}
+            rows = connection.execute(f"{query.format('c.key, value, c.revision, checksum')} ORDER BY c.key LIMIT {limit or -1:d}", given)
+            found, rest = [self._record(*row) for row in rows], 0
+            if 0 < limit == len(found):
+                (rest,) = connection.execute(query.format("count(*)"), given | dict.fromkeys(("first", "after"), found[-1].key)).fetchone()
+        return Page(found, revision, rest > 0, rest)
 
     def _record(self, key: str, value: bytes, revision: int, checksum: int) -> Record:
         if zlib.crc32(value) != checksum:
