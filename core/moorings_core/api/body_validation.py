@@ -17,9 +17,10 @@ from moorings_core.scheme.schema import check_types, find_unknown, named
 from moorings_core.scheme.validation import to_invalid
 
 from . import codec
+from .collection import Stored
 from .context import Context
 from .json_body import TOO_DEEP, count_values, may_have_more_values
-from .watch_cache import Stored, put_record
+from .watch_cache import put_record
 
 ITEMS_AT_ONCE = 1000
 """Items of a list that are encoded at once"""

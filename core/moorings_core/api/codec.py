@@ -24,10 +24,11 @@ from moorings_core.scheme import protobuf_decoding
 from moorings_core.scheme.custom_resources import served_kinds
 
 from . import json_body, json_errors, yaml_body
+from .collection import Pieces, Stored
 from .context import Context
 from .json_encoding import dumps
 from .time_slice import TimeSlice
-from .watch_cache import Pieces, Stored, right_sized, tail
+from .watch_cache import right_sized, tail
 
 Value = TypeVar("Value")
 Form = Literal["object", "table", "metadata"]

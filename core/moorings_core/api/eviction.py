@@ -14,11 +14,12 @@ from moorings_core.scheme.selectors import from_label_selector
 
 from . import status_errors
 from .codec import now
+from .collection import Stored
 from .committer import Pending
 from .context import SYSTEM, Context, WriteOptions
 from .json_body import deep_copy
 from .pod_binding import with_condition
-from .watch_cache import Stored, WatchCache, put_record
+from .watch_cache import WatchCache, put_record
 from .writes import Writer
 
 TRIES = 20

@@ -18,12 +18,12 @@ from .aggregator.aggregation import Aggregator
 from .audit.audit_log import AuditLog
 from .authentication import Authenticator
 from .codec import JSON
+from .collection import Collection
 from .flowcontrol.priority_and_fairness import FlowControl
 from .metrics_endpoint import Metrics
 from .request_info import RequestInfo, find, parse
 from .response_encoding import BROWSERS, MIN_GZIP_BYTES
 from .rest_storage import RestStorage
-from .watch_cache import Collection
 
 UNCONVERTED_ACCEPT = {"", "*/*", JSON, f"{JSON}, */*", f"{JSON},*/*"}
 """Accept headers for which the stored JSON is the response"""

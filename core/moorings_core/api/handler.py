@@ -41,6 +41,7 @@ from .apiextensions.crd_controller import CrdController
 from .audit.audit_log import AuditLog
 from .audit.request_stages import Trail
 from .authentication import Authenticator
+from .collection import Stored
 from .component_statuses import ComponentStatuses
 from .connect import STREAMS, ConnectHandler
 from .connect_options import connect_options
@@ -56,7 +57,6 @@ from .request_info import RequestInfo, find, parse, verb
 from .rest_storage import RestStorage
 from .reviews import Reviews
 from .server_side_apply import update_tracking
-from .watch_cache import Stored
 from .watch_stream import WatchStream
 from .watches import Watcher, WatchOptions
 from .write_options import flag, number, parse_delete_options, parse_write_options, version

@@ -11,9 +11,10 @@ from dataclasses import replace
 from moorings_core.ports.client import Create, Write
 from moorings_core.ports.objects import Key
 
+from .collection import Collection
 from .committer import Pending
 from .name_generator import generate_name, new_uid
-from .watch_cache import Collection, put_record, store_key
+from .watch_cache import put_record, store_key
 
 
 def is_replica(write: Write) -> bool:

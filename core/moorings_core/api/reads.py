@@ -4,20 +4,24 @@ from __future__ import annotations
 
 import asyncio
 import re
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
+from functools import partial
 
 from moorings_core.ports.errors import BadRequest, ServiceUnavailable
 from moorings_core.ports.objects import Key, Object, Resource, key_of
-from moorings_core.ports.store import Compacted, Page, Store, StoreUnavailable
+from moorings_core.ports.store import Compacted, Store, StoreUnavailable
 from moorings_core.scheme import selectors
 from moorings_core.scheme.conversion import storage_group_resource
 
 from . import continue_token, status_errors
+from .cached_pages import StoredPage, cached_page
+from .collection import Stored, bounds
 from .time_slice import TimeSlice
-from .watch_cache import EVENTS, Stored, WatchCache, store_key, stored
+from .watch_cache import EVENTS, WatchCache, store_key, stored
 
 NEWEST_WAIT = 3.0
+READ_AT_ONCE = 4000
 UNESCAPED = re.compile(r"[\w.:-]+", re.ASCII)
 """Text that stands in JSON as it is"""
 LONG_SELECTOR = 4096
@@ -117,7 +121,11 @@ class Reader:
             return await self._page(resource, options, selection, number(options.version), "")
         await self.wait_for_version(options.version)
         collection = self._cache.collection(resource.group, resource.plural)
-        items, at = list(collection.select(options.namespace)), self._cache.revision
+        items, at = collection.few(options.namespace, selection.name, selection.node), self._cache.revision
+        if items is None and options.limit > 0:
+            return await self._page(resource, options, selection, at, "")
+        if items is None:
+            items = list(collection.select(options.namespace))
         return self._cut(resource, await _selected(items, selection), options, selection, at)
 
     async def wait_for_version(self, version: str) -> None:
@@ -135,37 +143,29 @@ class Reader:
         return await self._page(resource, options, selection, at or self._cache.revision, after)
 
     async def _page(self, resource: Resource, options: ListOptions, selection: Selection, at: int, after: str) -> Listing:
-        prefix = store_key(resource.group, resource.plural, Key(options.namespace, ""))
-        if not options.namespace:
-            prefix = prefix[:-1]
-        limit = max(options.limit, 0)
+        """after: the store's key of the last object that the client has."""
+        read = partial(self._read, resource, options.namespace, at, after)
+        limit, last = max(options.limit, 0), after.split("/", 2)[-1]
         if not selection.all:
-            return self._cut(resource, await self._matches(prefix, selection, at, after, limit), options, selection, at)
-        page = await self._read(prefix, at, after, limit, after)
-        items = [stored(r.value, r.revision) for r in page.records]
+            return self._cut(resource, await _matches(read, selection, last, limit), options, selection, at)
+        page = await read(last, limit)
         if page.more:
-            return Listing(items, str(at), continue_token.encode(at, page.records[-1].key), page.remaining)
-        return Listing(items, str(at))
+            return Listing(page.items, str(at), continue_token.encode(at, _root(resource) + page.last), page.remaining)
+        return Listing(page.items, str(at))
 
-    async def _matches(self, prefix: str, selection: Selection, at: int, after: str, limit: int) -> Sequence[Stored]:
-        """Return more matches than the limit, or all. Reading the whole rest for each page would make a paged list quadratic."""
-        found: list[Stored] = []
-        size, last = limit and limit + 1, after
-        while True:
-            page = await self._read(prefix, at, last, size, after)
-            found += await _selected([stored(r.value, r.revision) for r in page.records], selection)
-            if not page.more or len(found) > limit:
-                return found
-            size, last = 2 * size, page.records[-1].key
-
-    async def _read(self, prefix: str, at: int, after: str, limit: int, delivered: str) -> Page:
+    async def _read(self, resource: Resource, namespace: str, at: int, delivered: str, after: str, limit: int) -> StoredPage:
         """delivered: the last key that the client has, from which it may go on when the version is compacted."""
+        collection, root = self._cache.collection(resource.group, resource.plural), _root(resource)
+        if max(collection.forgotten, self._cache.compacted) <= at <= self._cache.revision:
+            return cached_page(collection, namespace, at, after, limit)
         try:
-            return await self._store.list(prefix, at=at if at != self._cache.revision else 0, after=after, limit=limit)
+            page = await self._store.list(root + bounds(namespace)[0], at=at, after=after and root + after, limit=limit)
         except Compacted as error:
             raise status_errors.page_expired(continue_token.encode(0, delivered)) from error
         except StoreUnavailable as error:
             raise ServiceUnavailable(f"the store cannot be read: {error}", details={"retryAfterSeconds": 1}) from error
+        last = page.records[-1].key.removeprefix(root) if page.records else after
+        return StoredPage([stored(r.value, r.revision) for r in page.records], last, page.more, page.remaining)
 
     def _cut(self, resource: Resource, items: Sequence[Stored], options: ListOptions, selection: Selection, at: int) -> Listing:
         if options.limit <= 0 or len(items) <= options.limit:
@@ -175,6 +175,24 @@ class Reader:
         token = continue_token.encode(at, place)
         remaining = len(items) - len(page) if selection.all else None
         return Listing(page, str(at), token, remaining)
+
+
+def _root(resource: Resource) -> str:
+    """Return how the store's keys of a resource begin."""
+    return store_key(resource.group, resource.plural, Key("", ""))[:-1]
+
+
+async def _matches(read: Callable[[str, int], Awaitable[StoredPage]], selection: Selection, after: str, limit: int) -> Sequence[Stored]:
+    """Return more matches than the limit, or all. Reading the whole rest for each page would make a paged list quadratic."""
+    found: list[Stored] = []
+    size = limit and limit + 1
+    while True:
+        page = await read(after, size)
+        found += await _selected(page.items, selection)
+        if not page.more or len(found) > limit:
+            return found
+        size, after = min(2 * size, max(size, READ_AT_ONCE)), page.last
+        await asyncio.sleep(0)
 
 
 async def _selected(items: Sequence[Stored], selection: Selection) -> Sequence[Stored]:

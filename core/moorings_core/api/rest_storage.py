@@ -16,6 +16,7 @@ from moorings_core.scheme.schema import named
 from . import status_errors
 from .admission import Admission, Attributes
 from .codec import now
+from .collection import Stored
 from .committer import Pending
 from .context import SYSTEM, Context
 from .eviction import Evictions
@@ -26,7 +27,7 @@ from .server_side_apply.managed_fields import APPLY, Manager
 from .service_resolver import EndpointResolver
 from .service_transaction import ServiceAllocator
 from .version_conversion import Converter
-from .watch_cache import Stored, WatchCache
+from .watch_cache import WatchCache
 from .write_options import decode_delete_options
 from .write_planner import Change
 from .writes import Writer

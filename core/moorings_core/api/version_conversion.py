@@ -16,11 +16,11 @@ from contextlib import aclosing
 
 import orjson
 
+from moorings_core.api.collection import Stored
 from moorings_core.api.json_body import deep_copy
 from moorings_core.api.offload import await_on_loop, is_worker
 from moorings_core.api.reads import Selection
 from moorings_core.api.time_slice import TimeSlice
-from moorings_core.api.watch_cache import Stored
 from moorings_core.api.watches import Event
 from moorings_core.client.large_objects import size_up_to
 from moorings_core.client.transport import ConnectionBroken

@@ -7,14 +7,9 @@ What is seldom read, older changes and Events, is packed: kept as JSON alone, wh
 from __future__ import annotations
 
 import asyncio
-import itertools
-from collections import deque
-from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, field
-from typing import Any
+from collections.abc import Callable
 
 import orjson
-from sortedcontainers import SortedDict
 
 from moorings_core.limits import LARGE_BYTES
 from moorings_core.log import get_logger
@@ -24,174 +19,17 @@ from moorings_core.ports.store import Compacted, PutRecord, Store, StoreEvent, S
 from moorings_core.scheme.conversion import storage_group_resource
 
 from . import json_body, json_encoding
-from .offload import is_worker, on_loop
+from .collection import Change, Collection, Stored
 from .time_slice import TimeSlice
 
 log = get_logger(__name__)
-Pieces = tuple[bytes | memoryview, ...]
-HISTORY = 10_000
-"""How many changes of a collection a watch can go back to at most; older than the store's history they go earlier (`forget`)"""
-HISTORY_BYTES, MIN_HISTORY = 32 << 20, 100
-"""The JSON of replaced objects that the history of a collection may hold, and the changes that it keeps whatever their size"""
-UNPACKED = 256
-"""The newest changes of a collection, which watchers may still be reading"""
 EVENTS = ("", "events")
 MAX_SHARED_FIELDS = 20_000
 FIRST_RETRY_SECONDS, MAX_RETRY_SECONDS = 0.1, 5.0
 """Seconds between attempts to follow the store"""
 _fields: dict[bytes, Object] = {}
-_HEAD = b'{"metadata":{'
 _KIND = ("apiVersion", "kind")
 _OUTER = frozenset(("metadata", *_KIND))
-
-
-class Stored:
-    """An object as stored; `body` is its JSON: what the store keeps, with the version put in."""
-
-    __slots__ = ("_object", "revision", "value")
-
-    def __init__(self, obj: Object, revision: int, value: bytes) -> None:
-        self._object: Object | None = obj
-        self.revision, self.value = revision, value
-
-    @property
-    def object(self) -> Object:
-        """The object; a packed one is decoded each time."""
-        obj = self._object
-        if obj is None:
-            obj = orjson.loads(self.value)
-            obj["metadata"]["resourceVersion"] = str(self.revision)
-        return obj
-
-    def pack(self) -> None:
-        """Keep only the JSON, unless it is too large to be decoded on the event loop."""
-        if 0 < len(self.value) <= LARGE_BYTES:
-            self._object = None
-
-    @property
-    def body(self) -> bytes:
-        """The object as JSON."""
-        if self.value.startswith(_HEAD):
-            return b'%b"resourceVersion":"%d",%b' % (_HEAD, self.revision, self.value[len(_HEAD) :])
-        return orjson.dumps(self.object)
-
-    def item(self, tail: bytes) -> Pieces:
-        """The object as JSON without its kind, as it stands in a list; tail is what `encode` ends its kind's objects with.
-
-        It comes in pieces: a list of thousands is put together in one go, without a copy of each.
-        """
-        if self.value.startswith(_HEAD) and self.value.endswith(tail):
-            return b'%b"resourceVersion":"%d",' % (_HEAD, self.revision), memoryview(self.value)[len(_HEAD) : -len(tail)], b"}"
-        return (orjson.dumps({k: v for k, v in self.object.items() if k not in ("apiVersion", "kind")}),)
-
-
-@dataclass(slots=True)
-class Change:
-    """One committed change: old None is a creation, new None a removal (then `last` carries the removal's revision)."""
-
-    key: Key
-    revision: int
-    old: Stored | None
-    new: Stored | None
-    last: Object | None = None
-    encoded: dict[str, bytes] | None = field(default_factory=dict)
-    """Encoded events by output format, filled in by watchers; None once the change is packed"""
-    selected_events: dict[tuple[str, str, str], Any] = field(default_factory=dict)
-    """The event that the change is for each selection: filled in by watchers as they are notified"""
-    _nodes: tuple[Any, ...] | None = None
-
-    @property
-    def nodes(self) -> tuple[Any, ...]:
-        """spec.nodeName before and after: every agent watches the pods of one node, and most changes are not its own."""
-        if self._nodes is None:
-            self._nodes = tuple((s.object.get("spec") or {}).get("nodeName", "") for s in (self.old, self.new) if s is not None)
-        return self._nodes
-
-    @property
-    def size(self) -> int:
-        """The bytes of JSON that are kept for this change alone."""
-        return 0 if self.old is None else len(self.old.value)
-
-    def pack(self) -> None:
-        """Drop what can be computed again. The new state is still in use, or is packed with the change that replaces it."""
-        self.last = self.encoded = None
-        if self.old is not None:
-            self.old.pack()
-
-
-Listener = Callable[[Change], None]
-
-
-class Collection:
-    """The objects of one resource (group and plural). packed: so are its objects, soon after they were written."""
-
-    def __init__(self, *, packed: bool = False) -> None:
-        self.packed = packed
-        self.items: Any = SortedDict()
-        self.history: deque[Change] = deque()
-        self._history_bytes = 0
-        self.listeners: dict[Listener, None] = {}
-        self.forgotten = 0
-        """The revision up to which changes are no longer in `history`"""
-
-    def get(self, key: Key) -> Stored | None:
-        """Return an object, or None."""
-        return self.items.get(key)  # type: ignore[no-any-return]
-
-    def select(self, namespace: str = "") -> Iterator[Stored]:
-        """Return the objects of a namespace, or all, by key."""
-        return iter(on_loop(lambda: list(self._select(namespace)))) if is_worker() else self._select(namespace)
-
-    def _select(self, namespace: str) -> Iterator[Stored]:
-        if not namespace:
-            yield from self.items.values()
-            return
-        for key in self.items.irange(Key(namespace, ""), Key(namespace + "\0", ""), inclusive=(True, False)):
-            yield self.items[key]
-
-    def since(self, revision: int) -> Sequence[Change]:
-        """Return the changes after a revision, oldest first."""
-        return list(itertools.takewhile(lambda change: change.revision > revision, reversed(self.history)))[::-1]
-
-    async def forget(self, revision: int) -> None:
-        """Drop the changes up to a revision: each holds an object before and after it, and its events."""
-        time_slice = TimeSlice()
-        while self.history and self.history[0].revision <= revision:
-            self._forget_oldest()
-            await time_slice.maybe_yield()
-
-    def _forget_oldest(self) -> None:
-        change = self.history.popleft()
-        self.forgotten = max(self.forgotten, change.revision)
-        self._history_bytes -= change.size
-        self._pack(change)
-
-    def _remember(self, change: Change) -> None:
-        self.history.append(change)
-        self._history_bytes += change.size
-        if len(self.history) > UNPACKED:
-            self._pack(self.history[-UNPACKED - 1])
-        while len(self.history) > HISTORY or (self._history_bytes > HISTORY_BYTES and len(self.history) > MIN_HISTORY):
-            self._forget_oldest()
-
-    def _pack(self, change: Change) -> None:
-        change.pack()
-        if self.packed and change.new is not None:
-            change.new.pack()
-
-    def apply(self, change: Change) -> None:
-        """Apply a change and notify the listeners; if one raises, the others are still notified."""
-        if change.new is None:
-            self.items.pop(change.key, None)
-        else:
-            self.items[change.key] = change.new
-        self._remember(change)
-        for listener in list(self.listeners):
-            try:
-                listener(change)
-            except Exception:
-                log.exception("cache listener failed", key=change.key, revision=change.revision)
-        change.selected_events.clear()
 
 
 class WatchCache:
@@ -201,6 +39,8 @@ class WatchCache:
         self._store = store
         self._collections: dict[tuple[str, str], Collection] = {}
         self.revision = self._started = 0
+        self.compacted = 0
+        """The revision before which lists have expired"""
         self.problem = ""
         """Why watching the store fails at the moment; "" while it works"""
         self._waiting: list[tuple[int, asyncio.Future[None]]] = []
@@ -213,7 +53,7 @@ class WatchCache:
     def _collection(self, group: str, plural: str) -> Collection:
         found = self._collections.get((group, plural))
         if found is None:
-            found = self._collections[group, plural] = Collection(packed=(group, plural) == EVENTS)
+            found = self._collections[group, plural] = Collection(packed=(group, plural) == EVENTS, by_node=(group, plural) == ("", "pods"))
             found.forgotten = self._started
         return found
 
@@ -221,11 +61,12 @@ class WatchCache:
         """Drop the changes up to a revision, and collections without any content whose resource is not served, as that of a deleted
         CustomResourceDefinition; served: returns the group and plural of those that are.
         """
+        self.compacted = max(self.compacted, revision)
         for collection in list(self._collections.values()):
             await collection.forget(revision)
         kept = {storage_group_resource(*resource) for resource in served()}
         for place, collection in list(self._collections.items()):
-            if place not in kept and not (collection.items or collection.history or collection.listeners):
+            if place not in kept and collection.is_unused():
                 del self._collections[place]
                 self._started = max(self._started, collection.forgotten)  # if it comes again, its history does not
 
@@ -246,7 +87,7 @@ class WatchCache:
         for record in page.records:
             group, plural, key = parse_key(record.key)
             collection = self._collection(group, plural)
-            collection.items[key] = loaded = stored(record.value, record.revision)
+            collection.put(key, loaded := stored(record.value, record.revision))
             collection.forgotten = max(collection.forgotten, record.revision)
             if collection.packed:
                 loaded.pack()

@@ -15,9 +15,10 @@ from typing import NamedTuple
 from moorings_core.ports.objects import Object, Resource
 
 from . import status_errors
+from .collection import Change, Scope, Stored
 from .reads import Reader, Selection, number
 from .time_slice import TimeSlice
-from .watch_cache import Change, Stored, WatchCache
+from .watch_cache import WatchCache
 
 MAX_BACKLOG = 20_000
 CATCH_UP_TURNS = 50
@@ -68,7 +69,7 @@ class Watcher:
         if version not in ("", "0"):
             await reader.wait_for_version(version)
         self._collection = self._cache.collection(self._resource.group, self._resource.plural)  # an unused one may have been dropped
-        self._collection.listeners[self._offer] = None
+        self._collection.listen(self._offer, self._scope())
         try:
             time_slice = TimeSlice()
             for event in self._initial(version):
@@ -91,7 +92,7 @@ class Watcher:
                     last = max(last, self._cache.revision)  # clients resume from here, so no change may be waiting
                     yield self.bookmark(last)
         finally:
-            self._collection.listeners.pop(self._offer, None)
+            self._collection.stop_listening(self._offer, self._scope())
 
     def bookmark(self, revision: int, *, initial_end: bool = False) -> Event:
         """Return a bookmark at a revision."""
@@ -105,13 +106,21 @@ class Watcher:
         """Return the events up to now, None for what does not match; each is computed, and so decoded, only when it is taken."""
         options = self._options
         if options.initial_events or version in ("", "0"):
-            items = list(self._collection.select(options.namespace))
+            few = self._collection.few(options.namespace, self._selection.name, self._selection.node)
+            items = list(self._collection.select(options.namespace)) if few is None else few
             end = [self.bookmark(self._cache.revision, initial_end=True)] if options.initial_events and options.bookmarks else []
             return itertools.chain((Event("ADDED", s.object, None) if self._matches(s) else None for s in items), end)
         since = number(version)
         if since < self._collection.forgotten:
             raise status_errors.expired(since, self._collection.forgotten)
         return map(self._event, self._collection.since(since))
+
+    def _scope(self) -> Scope | None:
+        if self._selection.node and (self._resource.group, self._resource.plural) == ("", "pods"):
+            return "node", self._selection.node
+        if self._selection.name is not None:
+            return "name", self._selection.name
+        return ("namespace", self._options.namespace) if self._options.namespace else None
 
     def _offer(self, change: Change) -> None:
         if not self._concerns(change) or (self._idle and self.push is not None and self._pushed(change, self.push)):

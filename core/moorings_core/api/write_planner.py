@@ -22,6 +22,7 @@ from . import body_validation, deletions, status_errors
 from .admission import Admission, Attributes
 from .allocation_hooks import NOTHING, Allocators
 from .codec import now
+from .collection import Collection, Stored
 from .committer import Pending
 from .context import Context
 from .device_admin_access import admin_access, admin_access_given
@@ -34,7 +35,7 @@ from .pod_status import is_pod_status
 from .scale import apply_scale, replicas_path, scale_of
 from .server_side_apply import update_tracking
 from .version_conversion import Converter
-from .watch_cache import Collection, Stored, WatchCache, put_record, store_key
+from .watch_cache import WatchCache, put_record, store_key
 
 Change = Callable[[Object], Object]
 """change(stored object) -> the new one, which shares nothing with it; for the exception see `pod_status`"""

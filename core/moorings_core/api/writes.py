@@ -24,6 +24,7 @@ from . import status_errors
 from .admission import Admission
 from .allocation_hooks import Allocators
 from .codec import now
+from .collection import Collection
 from .committer import AddressLost, Committer
 from .context import Context
 from .json_body import deep_copy
@@ -37,7 +38,7 @@ from .server_side_apply.managed_fields import APPLY, Manager
 from .service_resolver import EndpointResolver
 from .service_transaction import ServiceAllocator
 from .version_conversion import Converter, NeedsConversion
-from .watch_cache import Collection, WatchCache
+from .watch_cache import WatchCache
 from .write_planner import Change, WritePlanner
 
 PATCH_OPTIONS = Resource("meta.k8s.io", "v1", "patchoptions", "PatchOptions", False)

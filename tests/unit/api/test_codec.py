@@ -6,6 +6,7 @@ import orjson
 import pytest
 
 from moorings_core.api import codec, watch_cache
+from moorings_core.api.collection import Stored
 from moorings_core.api.context import Context, WriteOptions
 from moorings_core.api.list_options import list_errors, watch_errors
 from moorings_core.http.message import Request
@@ -156,7 +157,7 @@ def test_watch_events_and_bookmarks_have_the_requested_format(version):
 
 
 async def test_list_items_have_a_kind_unless_the_client_prefers_protobuf():
-    items = [watch_cache.Stored(MAP, 7, b"")]
+    items = [Stored(MAP, 7, b"")]
     forms = [f"application/{form};as=PartialObjectMetadataList;g=meta.k8s.io;v=v1" for form in ("vnd.kubernetes.protobuf", "json")]
     for accept, keys in ((",".join(forms), {"metadata"}), (forms[1], {"metadata", "kind", "apiVersion"})):
         how = codec.output_options(Request("GET", "/api/v1/configmaps", {"accept": accept}, b"", {}))

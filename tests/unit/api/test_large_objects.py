@@ -8,10 +8,10 @@ import orjson
 import pytest
 
 from moorings_core.api import body_validation, codec, json_body
+from moorings_core.api.collection import Stored
 from moorings_core.api.context import SYSTEM, Context
 from moorings_core.api.json_body import count_values
 from moorings_core.api.local_client import LocalClient
-from moorings_core.api.watch_cache import Stored
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.http.message import Request
 from moorings_core.limits import LARGE_BYTES, MAX_OBJECT_BYTES, MAX_OBJECT_VALUES

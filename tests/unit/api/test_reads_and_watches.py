@@ -9,7 +9,6 @@ from dataclasses import replace
 
 import pytest
 
-from moorings_core.api import watch_cache as caches
 from moorings_core.api.context import Context, WriteOptions
 from moorings_core.api.json_body import deep_copy
 from moorings_core.api.reads import ListOptions
@@ -137,6 +136,7 @@ async def test_an_expired_continue_token_returns_a_new_one(api):
     first = await api.core.reader.list(MAPS, ListOptions("d", limit=2))
     await api.put("late")
     await api.core.store.compact(api.core.store.revision)
+    await api.core.cache.forget(api.core.store.revision, lambda: {("", "configmaps")})
     with pytest.raises(Expired) as caught:
         await api.core.reader.list(MAPS, ListOptions("d", limit=2, continue_=first.continue_))
     assert caught.value.code == 410
@@ -233,10 +233,10 @@ async def test_bookmarks_advance_without_changes_of_the_resource(api, monkeypatc
 
 
 async def test_a_watch_from_compacted_history_is_expired(api, monkeypatch):
-    monkeypatch.setattr(caches, "HISTORY", 5)
+    monkeypatch.setattr("moorings_core.api.collection.HISTORY", 5)
     await api.put("a")
     since = str(api.core.cache.revision)
-    for number in range(caches.HISTORY + 1):
+    for number in range(6):
         await api.patch("a", {"data": {"n": str(number)}})
     with pytest.raises(Expired, match="too old resource version"):
         await api.watch(1, version=since)

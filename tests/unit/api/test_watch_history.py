@@ -8,7 +8,7 @@ from contextlib import aclosing, nullcontext
 import orjson
 import pytest
 
-from moorings_core.api import watch_cache
+from moorings_core.api import collection
 from moorings_core.api.codec import OutputOptions
 from moorings_core.api.watch_stream import WatchStream
 from moorings_core.api.watches import Watcher, WatchOptions
@@ -19,7 +19,7 @@ from moorings_core.ports.objects import Key
 
 @pytest.fixture(autouse=True)
 def few_unpacked(monkeypatch):
-    monkeypatch.setattr(watch_cache, "UNPACKED", 1)
+    monkeypatch.setattr(collection, "UNPACKED", 1)
 
 
 def stream_of(api, **options):
@@ -59,8 +59,8 @@ async def test_packed_changes_give_the_events_that_they_gave_at_first(api, label
 
 
 async def test_history_is_bounded_by_bytes(api, monkeypatch):
-    monkeypatch.setattr(watch_cache, "HISTORY_BYTES", 35_000)
-    monkeypatch.setattr(watch_cache, "MIN_HISTORY", 2)
+    monkeypatch.setattr(collection, "HISTORY_BYTES", 35_000)
+    monkeypatch.setattr(collection, "MIN_HISTORY", 2)
     first = int((await create(api, "a", v=10_000 * "x"))["metadata"]["resourceVersion"])
     for size, kept in ((10_000, 3), (50_000, 2), (10, 6)):
         for letter in "abcdefg":

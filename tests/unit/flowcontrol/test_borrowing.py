@@ -4,6 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from moorings_core.api.collection import Collection, Stored
 from moorings_core.api.flowcontrol.borrowing import (
     SMOOTHING,
     Bounds,
@@ -17,7 +18,6 @@ from moorings_core.api.flowcontrol.borrowing import (
 )
 from moorings_core.api.flowcontrol.work_estimates import max_seats, seats
 from moorings_core.api.request_info import RequestInfo
-from moorings_core.api.watch_cache import Collection, Stored
 from moorings_core.ports.objects import Key
 
 QUIET = DemandSummary()

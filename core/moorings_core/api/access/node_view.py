@@ -11,7 +11,8 @@ from collections.abc import Callable, Hashable, Iterable, Mapping
 from dataclasses import dataclass
 from functools import partial
 
-from moorings_core.api.watch_cache import Change, Collection, WatchCache
+from moorings_core.api.collection import Change, Collection
+from moorings_core.api.watch_cache import WatchCache
 from moorings_core.component_helpers import csi_secrets
 from moorings_core.ports.objects import Key, Object
 

@@ -10,9 +10,10 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from moorings_core.api.collection import Change
 from moorings_core.api.context import User
 from moorings_core.api.offload import on_loop
-from moorings_core.api.watch_cache import Change, WatchCache
+from moorings_core.api.watch_cache import WatchCache
 from moorings_core.ports.objects import Key, Object
 
 from .attributes import RBAC, Attributes, Decision, quoted

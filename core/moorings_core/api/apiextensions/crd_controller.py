@@ -11,9 +11,10 @@ from collections.abc import Callable, Iterator
 from functools import partial
 
 from moorings_core.api.codec import now
+from moorings_core.api.collection import Change
 from moorings_core.api.context import SYSTEM, Context
 from moorings_core.api.json_body import deep_copy
-from moorings_core.api.watch_cache import Change, WatchCache
+from moorings_core.api.watch_cache import WatchCache
 from moorings_core.api.writes import Writer
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import ApiError, NotFound

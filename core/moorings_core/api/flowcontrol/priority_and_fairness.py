@@ -16,10 +16,11 @@ from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
+from moorings_core.api.collection import Change
 from moorings_core.api.collectors import LabelledHistogram
 from moorings_core.api.context import User
 from moorings_core.api.request_info import RequestInfo
-from moorings_core.api.watch_cache import Change, WatchCache
+from moorings_core.api.watch_cache import WatchCache
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import TooManyRequests
 from moorings_core.ports.objects import Object

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from moorings_core.api.collection import Collection
 from moorings_core.api.request_info import RequestInfo
-from moorings_core.api.watch_cache import Collection
 
 BYTES_PER_SEAT = 100_000
 MAX_CACHED_LIST_BYTES = 1_000_000
