@@ -23,6 +23,7 @@ CONTROLLER_RUNTIME=v0.25.2
 CLOUD_PROVIDER_AWS=v1.37.1
 EBS_CSI_DRIVER=v1.63.0
 GATEWAY_API=v1.6.3
+KWOK=v0.8.0
 CONTAINERD_1=v1.7.36
 CONTAINERD_2=v2.4.3
 PATH="$PWD/build/go/bin:$PATH"
@@ -141,6 +142,11 @@ build() {
         ;;
     helm)
         GOBIN="$PWD/build/upstream" go install -ldflags "-s -w" "helm.sh/helm/v3/cmd/helm@$HELM"
+        ;;
+    kwok) # with the stages that it publishes
+        GOBIN="$target.new" go install -ldflags "-s -w" "sigs.k8s.io/kwok/cmd/kwok@$KWOK"
+        rm -rf "$target-stages" && cp -r "$(go env GOMODCACHE)/sigs.k8s.io/kwok@$KWOK/kustomize/stage" "$target-stages"
+        chmod -R u+w "$target-stages" && mv "$target.new/kwok" "$target" && rmdir "$target.new"
         ;;
     metrics-server) # with its manifests
         GOBIN="$PWD/build/upstream" go install -ldflags "-s -w" "sigs.k8s.io/metrics-server/cmd/metrics-server@$METRICS_SERVER"
