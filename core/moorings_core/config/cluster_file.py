@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, replace
 from pathlib import Path
@@ -34,9 +35,10 @@ from moorings_core.ports.cluster import (
     StoreConfig,
     Timing,
 )
+from moorings_core.ports.simulation import SimulatedGroup
 from moorings_core.values.quantity import to_int
 
-from . import published_ports
+from . import published_ports, simulation_section
 from .backends import UnknownBackend, installed
 from .errors import ConfigError
 from .kubelet_section import for_lab, kubelet
@@ -157,7 +159,7 @@ def _cluster(cursor: Cursor) -> ClusterConfig:
     config, fields = ClusterConfig(**values), cursor.fields()
     _check_names([s.name for s in config.storage], fields.get("storage"))
     _check_names([a.name for a in config.addons] + ["gateway"] * (config.gateway.backend != "none"), fields.get("addons"))
-    _check_names([n.name for n in config.lab.nodes], fields.get("lab"))
+    _check_names([n.name for n in config.lab.nodes] + [n for each in config.lab.simulated for n in each.names], fields.get("lab"))
     if "lab" in fields and "podSecurity" not in (fields["server"].fields() if "server" in fields else {}):
         config = replace(config, server=replace(config.server, pod_security=OPEN))
     if "lab" in fields:
@@ -166,7 +168,7 @@ def _cluster(cursor: Cursor) -> ClusterConfig:
 
 
 def _check_names(names: Sequence[str], cursor: Cursor | None) -> None:
-    twice = sorted({n for n in names if names.count(n) > 1})
+    twice = sorted(name for name, times in Counter(names).items() if times > 1)
     if twice and cursor is not None:
         raise cursor.fail(f"the name {twice[0]!r} is given twice")
 
@@ -208,7 +210,9 @@ def _published(cursor: Cursor) -> PublishedPort:
     return port
 
 
-def _lab_group(cursor: Cursor) -> LabGroup:
+def _lab_group(cursor: Cursor) -> LabGroup | SimulatedGroup:
+    if "runtime" in cursor.fields():
+        return simulation_section.group(cursor)
     values: dict[str, Any] = record(dict, _LAB_NODE)(cursor)
     count = values.pop("count", 1)
     if count > 1 and "name" in values:
@@ -219,19 +223,33 @@ def _lab_group(cursor: Cursor) -> LabGroup:
     return LabGroup(LabNode(**({"name": f"{prefix}-", **values})), count)
 
 
-def _lab_nodes(cursor: Cursor) -> tuple[LabNode, ...]:
+def _lab_nodes(cursor: Cursor) -> dict[str, Any]:
+    """Return the fields nodes and simulated of a LabConfig. Beside simulated nodes the server need not be written."""
     nodes: list[LabNode] = []
-    numbers: dict[str, int] = {}
+    simulated: list[SimulatedGroup] = []
+    numbers = Counter[str]()
     for group in list_of(_lab_group)(cursor):
-        if not group.node.name.endswith("-"):
-            nodes.append(group.node)
-            continue
-        for _ in range(group.copies):
-            numbers[group.node.name] = numbers.get(group.node.name, 0) + 1
-            nodes.append(replace(group.node, name=f"{group.node.name}{numbers[group.node.name]}"))
-    if sum("server" in node.roles for node in nodes) != 1:
+        if isinstance(group, SimulatedGroup):
+            simulated.append(replace(group, first=numbers[group.name] + 1))
+            numbers[group.name] += group.count
+        else:
+            nodes += _numbered(group, numbers)
+    servers = sum("server" in node.roles for node in nodes)
+    if servers > 1 or not (servers or simulated):
         raise cursor.fail("expected exactly one node with the role server")
-    return tuple(nodes)
+    if sum(group.count for group in simulated) > simulation_section.MOST_NODES:
+        raise cursor.fail(f"expected at most {simulation_section.MOST_NODES} simulated nodes")
+    return {"nodes": tuple(nodes) if servers else (DEFAULT_NODES[0], *nodes), "simulated": tuple(simulated)}
+
+
+def _numbered(group: LabGroup, numbers: Counter[str]) -> list[LabNode]:
+    node, first = group.node, numbers[group.node.name] + 1
+    numbers[node.name] += group.copies
+    return [replace(node, name=f"{node.name}{first + i}") for i in range(group.copies)] if node.name.endswith("-") else [node]
+
+
+def _lab(nodes: Mapping[str, Any] | None = None, **others: Any) -> LabConfig:
+    return LabConfig(**(nodes or {}), **others)
 
 
 with_schema(_mtu, {"anyOf": [{"const": "auto"}, {"type": "integer", "minimum": 576, "maximum": 65535}]})
@@ -248,7 +266,7 @@ _LAB_NODE: dict[str, tuple[str, Parser[Any]]] = {
     "labels": ("labels", labels),
     "ports": ("ports", list_of(_published)),
 }
-with_schema(_lab_nodes, schema_of(list_of(record(dict, _LAB_NODE))))
+with_schema(_lab_nodes, schema_of(list_of(record(dict, _LAB_NODE | simulation_section.GROUP_FIELDS))))
 _STORE = record(StoreConfig, {"backend": ("backend", text), "parameters": ("parameters", free_form)})
 _DNS = record(
     DnsConfig,
@@ -386,7 +404,14 @@ def _addon(cursor: Cursor) -> AddonConfig:
 
 
 with_schema(_addon, schema_of(_ADDON_FIELDS) | {"required": ["backend"]})
-_LAB = record(LabConfig, {"profile": ("profile", choice("fast", "default")), "nodes": ("nodes", _lab_nodes)})
+_LAB = record(
+    _lab,
+    {
+        "profile": ("profile", choice("fast", "default")),
+        "nodes": ("nodes", _lab_nodes),
+        "simulation": ("simulation", simulation_section.simulation),
+    },
+)
 _ROOT: dict[str, tuple[str, Parser[Any]]] = {
     "apiVersion": ("api_version", choice("moorings/v1")),
     "kind": ("kind", choice("Cluster")),

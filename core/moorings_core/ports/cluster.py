@@ -6,6 +6,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from .simulation import SimulatedGroup, SimulationConfig
+
 
 @dataclass(frozen=True, slots=True)
 class StoreConfig:
@@ -258,10 +260,17 @@ class LabNode:
 
 @dataclass(frozen=True, slots=True)
 class LabConfig:
-    """Only for `moorings up`: the machines to make and the pace of their timers ("fast", "default")."""
+    """Only for `moorings up`: the machines to make and the pace of their timers ("fast", "default"); the nodes that are simulated."""
 
     profile: str = "fast"
     nodes: tuple[LabNode, ...] = ()
+    simulated: tuple[SimulatedGroup, ...] = ()
+    simulation: SimulationConfig = field(default_factory=SimulationConfig)
+
+    @property
+    def simulated_host_bits(self) -> int:
+        """The size of a simulated node's pod range: room for twice its pods, since those that terminate still have addresses."""
+        return max([8, *((2 * group.pods + 2).bit_length() for group in self.simulated)])
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,0 +1,192 @@
+"""The schema of simulated nodes in the cluster file: entries of lab.nodes with `runtime: simulated`, and lab.simulation."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Any
+
+from moorings_core.ports.simulation import SIMULATED, Outage, PodRule, SimulatedGroup, SimulationConfig, Span
+from moorings_core.values import names
+from moorings_core.values.quantity import to_int
+
+from .yaml_reader import (
+    Cursor,
+    Parser,
+    choice,
+    free_form,
+    integer,
+    labels,
+    list_of,
+    name,
+    network,
+    number,
+    record,
+    schema_of,
+    text,
+    with_schema,
+)
+
+MOST_NODES, MOST_PODS, MOST_SECONDS = 50_000, 10_000, 3650 * 86400
+UNITS = {"ms": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86400}
+PART = r"([0-9]{1,9}(?:\.[0-9]{1,9})?)(ms|s|m|h|d)"
+TAINT = r"([^=:]+)(?:=([^=:]*))?:(NoSchedule|PreferNoSchedule|NoExecute)"
+
+
+def amount(cursor: Cursor) -> int:
+    """Parse a quantity that is not negative."""
+    try:
+        if (found := to_int(str(cursor.value()))) >= 0:
+            return found
+    except ValueError:
+        pass
+    raise cursor.fail(f"expected an amount such as 8 or 256Gi, got {cursor.describe()}")
+
+
+def _seconds_of(written: str, cursor: Cursor) -> float:
+    total = sum(float(count) * UNITS[unit] for count, unit in re.findall(PART, written))
+    if not re.fullmatch(f"0|({PART}){{1,5}}", written) or total > MOST_SECONDS:
+        raise cursor.fail(f"expected a duration such as 200ms, 1.5s or 1h30m, of at most 3650d, got {cursor.describe()}")
+    return total
+
+
+def _seconds(cursor: Cursor) -> float:
+    return _seconds_of(str(cursor.value()), cursor)
+
+
+def _span(cursor: Cursor) -> Span:
+    least, dash, most = str(cursor.value()).partition("-")
+    span = Span(_seconds_of(least, cursor), _seconds_of(most if dash else least, cursor))
+    if span.least > span.most:
+        raise cursor.fail(f"expected the shorter duration first, as in 1s-5s, got {cursor.describe()}")
+    return span
+
+
+def _share(cursor: Cursor) -> float:
+    written = re.fullmatch(r"([0-9]{1,3}(\.[0-9]{1,9})?)%", str(cursor.value()))
+    if not written or float(written[1]) > 100:
+        raise cursor.fail(f"expected a share from 0% to 100%, got {cursor.describe()}")
+    return float(written[1]) / 100
+
+
+def _taint(cursor: Cursor) -> Mapping[str, str]:
+    found = re.fullmatch(TAINT, text(cursor))
+    if not found:
+        raise cursor.fail(f"expected a taint such as gpu=true:NoSchedule, got {cursor.describe()}")
+    if wrong := names.label_key(found[1]) or names.label_value(found[2] or ""):
+        raise cursor.fail(f"{found[0]} is not a valid taint: {wrong}")
+    return {"key": found[1], **({"value": found[2]} if found[2] else {}), "effect": found[3]}
+
+
+def _resources(cursor: Cursor) -> dict[str, int]:
+    for key, child in cursor.fields().items():
+        if names.label_key(key) or not ("/" in key or key.startswith("hugepages-")):
+            raise child.fail("expected an extended resource such as example.org/gpu, or hugepages-2Mi")
+    return {key: amount(child) for key, child in cursor.fields().items()}
+
+
+def _zone(cursor: Cursor) -> str:
+    if wrong := names.label_value(text(cursor)):
+        raise cursor.fail(f"{cursor.describe()} is not a valid zone: {wrong}")
+    return text(cursor)
+
+
+for _parser in (_seconds, _span):
+    with_schema(_parser, {"type": ["string", "integer"], "examples": ["200ms", "1h30m"]})
+with_schema(amount, {"type": ["string", "integer"], "examples": ["256Gi"]})
+with_schema(_share, {"type": "string", "pattern": "^[0-9.]+%$"})
+with_schema(_taint, {"type": "string", "pattern": f"^{TAINT}$"})
+with_schema(_resources, {"type": ["object", "null"], "additionalProperties": schema_of(amount)})
+with_schema(_zone, schema_of(text))
+GROUP_FIELDS: dict[str, tuple[str, Parser[Any]]] = {
+    "runtime": ("runtime", choice("simulated")),
+    "name": ("name", name),
+    "prefix": ("prefix", name),
+    "count": ("count", integer(1, MOST_NODES)),
+    "cpu": ("cpu", number(0.001)),
+    "memory": ("memory", amount),
+    "pods": ("pods", integer(0, MOST_PODS)),
+    "ephemeralStorage": ("ephemeral_storage", amount),
+    "resources": ("resources", _resources),
+    "labels": ("labels", labels),
+    "zones": ("zones", list_of(_zone)),
+    "taints": ("taints", list_of(_taint)),
+}
+
+
+def group(cursor: Cursor) -> SimulatedGroup:
+    """Parse an entry of lab.nodes with `runtime: simulated`. Its taints come after the one that keeps ordinary pods away."""
+    values: dict[str, Any] = record(dict, GROUP_FIELDS)(cursor)
+    del values["runtime"]
+    if values.get("count", 1) > 1 and "name" in values:
+        raise cursor.fail("a name and a count do not go together: use `prefix` in place of `name`")
+    if len(prefix := values.pop("prefix", "sim")) > 57:
+        raise cursor.at("prefix").fail("expected at most 57 characters, so that the numbers fit into a name")
+    if values.get("cpu", 0) > 1e6:
+        raise cursor.at("cpu").fail("expected at most 1000000 cores")
+    own = values.get("taints", ())
+    values["taints"] = own if any(taint["key"] == SIMULATED for taint in own) else (*SimulatedGroup().taints, *own)
+    return SimulatedGroup(**({"name": f"{prefix}-"} | values))
+
+
+_POD_RULE = record(
+    PodRule,
+    {
+        "namespace": ("namespace", name),
+        "matchLabels": ("match_labels", labels),
+        "startAfter": ("start_after", _span),
+        "runFor": ("run_for", _span),
+        "failureRate": ("failure_rate", _share),
+        "exitCode": ("exit_code", integer(1, 255)),
+        "stopAfter": ("stop_after", _span),
+    },
+)
+_OUTAGE = record(
+    Outage,
+    {
+        "matchLabels": ("match_labels", labels),
+        "share": ("share", _share),
+        "after": ("after", _seconds),
+        "duration": ("duration", _seconds),
+        "every": ("every", _seconds),
+    },
+)
+
+
+def _pod_rule(cursor: Cursor) -> PodRule:
+    rule = _POD_RULE(cursor)
+    if rule.failure_rate and rule.run_for is None:
+        raise cursor.fail("expected a field runFor beside failureRate: only a run that ends can fail")
+    return rule
+
+
+def _outage(cursor: Cursor) -> Outage:
+    outage = _OUTAGE(cursor)
+    if outage.every and not (0 < outage.duration < outage.every and outage.every >= 1):
+        raise cursor.fail("an outage that repeats needs `every` of at least 1s, and a shorter `duration`")
+    return outage
+
+
+def _lease_renew(cursor: Cursor) -> float:
+    if not 0.1 <= _seconds(cursor) <= 3600:
+        raise cursor.fail(f"expected a duration from 100ms to 1h, got {cursor.describe()}")
+    return _seconds(cursor)
+
+
+def _pod_cidrs(cursor: Cursor) -> tuple[str, ...]:
+    found = list_of(network)(cursor)
+    if not found or len({":" in cidr for cidr in found}) != len(found):
+        raise cursor.fail("expected one range, or one of each address family")
+    return found
+
+
+simulation = record(
+    SimulationConfig,
+    {
+        "podCIDRs": ("pod_cidrs", with_schema(_pod_cidrs, schema_of(list_of(network)))),
+        "leaseRenew": ("lease_renew", with_schema(_lease_renew, schema_of(_seconds))),
+        "pods": ("pods", list_of(with_schema(_pod_rule, schema_of(_POD_RULE)))),
+        "outages": ("outages", list_of(with_schema(_outage, schema_of(_OUTAGE)))),
+        "stages": ("stages", list_of(free_form)),
+    },
+)

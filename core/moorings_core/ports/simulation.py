@@ -1,0 +1,88 @@
+"""Simulated nodes in the cluster file, and the names by which other components know them. Durations are seconds."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from .objects import Object
+
+SIMULATED = "moorings.dev/simulated"
+"""Label ("true") and taint key of every simulated node"""
+REAL_NODES = f"!{SIMULATED}"
+"""Label selector of the nodes that are machines"""
+CUT_OFF = "moorings.dev/cut-off"
+"""Node annotation, "true": a simulated node renews no lease and does nothing for its pods"""
+
+
+def is_simulated(node: Object) -> bool:
+    """Whether a Node has no machine behind it."""
+    return SIMULATED in (node["metadata"].get("labels") or ())
+
+
+class Span(NamedTuple):
+    """A duration that is drawn uniformly from least to most."""
+
+    least: float = 0
+    most: float = 0
+
+
+@dataclass(frozen=True, slots=True)
+class SimulatedGroup:
+    """Nodes that are alike; cpu in cores, amounts in bytes. name: of a single node, or "sim-" for sim-FIRST and the following ones."""
+
+    name: str = "sim-"
+    first: int = 1
+    count: int = 1
+    cpu: float = 32
+    memory: int = 256 << 30
+    pods: int = 110
+    ephemeral_storage: int = 1 << 40
+    resources: Mapping[str, int] = field(default_factory=dict)
+    labels: Mapping[str, str] = field(default_factory=dict)
+    zones: tuple[str, ...] = ()
+    taints: tuple[Mapping[str, str], ...] = ({"key": SIMULATED, "value": "true", "effect": "NoSchedule"},)
+
+    @property
+    def names(self) -> list[str]:
+        """The names of its nodes."""
+        return [f"{self.name}{self.first + i}" for i in range(self.count)] if self.name.endswith("-") else [self.name]
+
+
+@dataclass(frozen=True, slots=True)
+class PodRule:
+    """How the pods with some labels behave. run_for None: they run until deleted. failure_rate: the share of runs that end in exit_code."""
+
+    namespace: str = ""
+    match_labels: Mapping[str, str] = field(default_factory=dict)
+    start_after: Span = Span()
+    run_for: Span | None = None
+    failure_rate: float = 0
+    exit_code: int = 1
+    stop_after: Span = Span()
+
+
+@dataclass(frozen=True, slots=True)
+class Outage:
+    """A share of the nodes with some labels is cut off, counted from a Node's creation. duration 0: for good; every 0: once."""
+
+    match_labels: Mapping[str, str] = field(default_factory=dict)
+    share: float = 1
+    after: float = 0
+    duration: float = 0
+    every: float = 0
+
+
+@dataclass(frozen=True, slots=True)
+class SimulationConfig:
+    """How simulated nodes and their pods behave. stages: kwok's Stage objects, which replace the rules for their kind.
+
+    pod_cidrs: by default a part of the reserved range of RFC 1112, section 4. lease_renew 0: by the number of nodes.
+    """
+
+    pod_cidrs: tuple[str, ...] = ("240.0.0.0/8",)
+    lease_renew: float = 0
+    pods: tuple[PodRule, ...] = ()
+    outages: tuple[Outage, ...] = ()
+    stages: tuple[Object, ...] = ()
