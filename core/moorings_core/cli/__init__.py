@@ -20,6 +20,7 @@ BUILT_IN = {
     "backup": ("moorings_core.cli.backup", "Write all objects and keys of a server to a file."),
     "restore": ("moorings_core.cli.restore", "Restore a server's data from a backup."),
     "agent": ("moorings_core.cli.agent", "Run a node on this machine."),
+    "simulate-nodes": ("moorings_core.cli.simulate_nodes", "Simulate nodes under any API server."),
     "install": ("moorings_core.cli.install", "Make this host a server or a node."),
     "token": ("moorings_core.cli.token", "Create, list and delete the tokens with which nodes join."),
     "cluster": ("moorings_core.cli.cluster", "Show what needs attention in a running cluster."),

@@ -296,7 +296,7 @@ def controller_manager(server: ApiServer, config: ClusterConfig, pki: Path, cert
 
 
 def components(server: ApiServer, config: ClusterConfig, controllers: Run, turn: ComponentElection) -> dict[str, Run]:
-    """Return controllers and scheduler by name; each runs in one server at a time."""
+    """Return controllers, scheduler and simulated nodes by name; each runs in one server at a time."""
     found: dict[str, Run] = {}
     if "controllers" in config.server.run:
         found["controllers"] = turn.of(server.client("system:kube-controller-manager"), "kube-controller-manager", controllers)
@@ -305,6 +305,11 @@ def components(server: ApiServer, config: ClusterConfig, controllers: Run, turn:
 
         client = server.client("system:kube-scheduler")
         found["scheduler"] = turn.of(client, "kube-scheduler", Scheduler(client).run)
+    if "controllers" in config.server.run and config.lab.simulated:
+        from moorings_core.simulated_nodes.simulator import simulate
+
+        client = server.client("system:simulated-nodes")
+        found["simulated nodes"] = turn.of(client, "moorings-simulated-nodes", partial(simulate, client, config))
     return found
 
 

@@ -1,0 +1,36 @@
+"""`moorings simulate-nodes`: the simulated nodes of a cluster file as a process of its own, under any API server."""
+
+from __future__ import annotations
+
+from functools import partial
+from pathlib import Path
+
+import click
+
+from moorings_core.config import load_file
+from moorings_core.log import setup_logging
+from moorings_core.ports.client import Client
+from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.simulated_nodes.simulator import simulate
+from moorings_core.supervise import until_stopped
+
+from .admin_connection import KUBECONFIG, with_client
+
+FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
+
+
+@click.command()
+@click.option("-f", "--config", "config_file", type=FILE, required=True, help="a cluster file with simulated nodes in lab.nodes")
+@KUBECONFIG
+@click.option("--log-level", default="INFO", show_default=True)
+def command(config_file: Path, kubeconfig: Path, log_level: str) -> None:
+    """Simulate nodes under any API server, until stopped. The Nodes stay, and the next run takes them over."""
+    setup_logging(log_level)
+    config = load_file(config_file)
+    if not config.lab.simulated:
+        raise click.UsageError(f"{config_file} has no entry with `runtime: simulated` in lab.nodes")
+    with_client(kubeconfig, partial(_run, config))
+
+
+async def _run(config: ClusterConfig, client: Client) -> None:
+    await until_stopped(simulate(client, config))

@@ -1,0 +1,140 @@
+"""Takes the objects of one kind through their lifecycle: plans a step at every change, and writes the steps that are due in batches."""
+
+from __future__ import annotations
+
+import asyncio
+import heapq
+import time
+from collections.abc import Callable, Mapping, Sequence
+from typing import NamedTuple
+
+from moorings_core.log import get_logger
+from moorings_core.ports.client import Client, Write
+from moorings_core.ports.errors import AlreadyExists, ApiError, Conflict, MooringsError, NotFound
+from moorings_core.ports.objects import Key, Object
+
+log = get_logger(__name__)
+BATCH, SLICE_SECONDS = 500, 0.003
+RETRY_FIRST, RETRY_MOST = 0.2, 30.0
+SUPERSEDED = (Conflict, NotFound, AlreadyExists)
+"""The object has changed since the step was planned: the watch brings that change, and with it the next plan"""
+
+
+class Step(NamedTuple):
+    """What happens to an object next. writes(object, Unix time) is called after `delay` seconds, with the object as it is then.
+
+    A step that is planned again under the same name keeps its time.
+    """
+
+    name: str
+    delay: float
+    writes: Callable[[Object, float], Sequence[Write]]
+
+
+Lifecycle = Callable[[Object, float], Step | None]
+"""lifecycle(object, Unix time) -> its next step; None: it stays as it is"""
+
+
+class Driver:
+    """Runs a lifecycle on the objects of a cache. failed(object, reason): reports a step that can't be made."""
+
+    def __init__(self, client: Client, objects: Mapping[Key, Object], lifecycle: Lifecycle, failed: Callable[[Object, str], None]) -> None:
+        self._client, self._objects, self._lifecycle, self._failed = client, objects, lifecycle, failed
+        self._changed: dict[Key, None] = {}
+        self._waiting: dict[Key, tuple[float, str]] = {}
+        """When the delayed step of an object is due, by the monotonic clock, and its name with the object's uid"""
+        self._timers: list[tuple[float, Key]] = []
+        self._pauses: dict[Key, float] = {}
+        self._wake = asyncio.Event()
+
+    def touch(self, key: Key) -> None:
+        """Have an object's step planned again."""
+        self._changed[key] = None
+        self._wake.set()
+
+    async def run(self) -> None:
+        """Work until cancelled."""
+        while True:
+            await self._wait()
+            keys, self._changed = list(self._changed), {}
+            for start in range(0, len(keys), BATCH):
+                await self._commit(await self._plan_all(keys[start : start + BATCH]))
+
+    async def _wait(self) -> None:
+        """Return when there are objects that have changed or whose time has come."""
+        while True:
+            await asyncio.sleep(0)
+            now = time.monotonic()
+            while self._timers and self._timers[0][0] <= now:
+                self._changed[heapq.heappop(self._timers)[1]] = None
+            if self._changed:
+                return
+            self._wake.clear()
+            timer = asyncio.get_running_loop().call_later(self._timers[0][0] - now + 0.001, self._wake.set) if self._timers else None
+            await self._wake.wait()
+            if timer is not None:
+                timer.cancel()
+
+    async def _plan_all(self, keys: Sequence[Key]) -> list[tuple[Key, Sequence[Write]]]:
+        planned, pause = [], time.monotonic() + SLICE_SECONDS
+        for key in keys:
+            self._changed.pop(key, None)
+            if writes := self._plan(key):
+                planned.append((key, writes))
+            if time.monotonic() > pause:
+                await asyncio.sleep(0)
+                pause = time.monotonic() + SLICE_SECONDS
+        return planned
+
+    def _plan(self, key: Key) -> Sequence[Write]:
+        """Return the writes that are due for an object. One that the lifecycle fails on costs only itself."""
+        obj, now = self._objects.get(key), time.time()
+        try:
+            step = None if obj is None else self._lifecycle(obj, now)
+            if obj is None or step is None:
+                self._waiting.pop(key, None)
+                self._pauses.pop(key, None)
+                return ()
+            return step.writes(obj, now) if self._is_due(key, obj, step) else ()
+        except MooringsError as error:
+            self._failed(obj or {}, str(error))
+        except Exception:
+            log.exception("planning a simulated step failed", object=str(key))
+        return ()
+
+    def _is_due(self, key: Key, obj: Object, step: Step) -> bool:
+        if step.delay > 0:
+            now, name = time.monotonic(), f"{obj['metadata']['uid']} {step.name}"
+            due, known = self._waiting.get(key, (0, ""))
+            if known != name:
+                due = now + step.delay
+                self._waiting[key] = (due, name)
+                self._look_at(due, key)
+            if due > now:
+                return False
+        self._waiting.pop(key, None)
+        return True
+
+    def _look_at(self, due: float, key: Key) -> None:
+        """Set a timer. Those of objects that are gone are dropped when they are the majority, or long delays would pile up."""
+        heapq.heappush(self._timers, (due, key))
+        if len(self._timers) > 2 * (len(self._waiting) + len(self._pauses)) + BATCH:
+            self._timers = [each for each in self._timers if each[1] in self._pauses or self._waiting.get(each[1], (0,))[0] == each[0]]
+            heapq.heapify(self._timers)
+
+    async def _commit(self, planned: Sequence[tuple[Key, Sequence[Write]]]) -> None:
+        """Write in rounds: the writes of one commit are independent, and those of one step are in order."""
+        while planned:
+            results = await self._client.commit([writes[0] for _, writes in planned])
+            done = [each for each, result in zip(planned, results, strict=True) if self._succeeded(each[0], result)]
+            planned = [(key, writes[1:]) for key, writes in done if len(writes) > 1]
+
+    def _succeeded(self, key: Key, result: Object | ApiError) -> bool:
+        if not isinstance(result, ApiError):
+            self._pauses.pop(key, None)
+            return True
+        if not isinstance(result, SUPERSEDED) and (obj := self._objects.get(key)) is not None:
+            self._failed(obj, str(result))
+            pause = self._pauses[key] = min(self._pauses.get(key, RETRY_FIRST / 2) * 2, RETRY_MOST)
+            self._look_at(time.monotonic() + pause, key)
+        return False
