@@ -18,6 +18,7 @@ from moorings_core.ports.client import Update
 from moorings_core.ports.cluster import Timing
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object
+from moorings_core.ports.simulation import is_simulated
 
 from . import conditions, pods, timestamps, writes
 from .controller_ref import own_key
@@ -36,6 +37,7 @@ BY_CONDITION = {
 UNSCHEDULABLE = "node.kubernetes.io/unschedulable"
 OURS = {NOT_READY, UNREACHABLE, UNSCHEDULABLE, *BY_CONDITION.values()}
 ZONE = "topology.kubernetes.io/zone"
+USUAL_GRACE = Timing().node_grace
 LARGE_ZONE, PARTIAL_SHARE, PARTIAL_LEAST = 50, 0.55, 3
 EVICTIONS_A_GRACE = 5  # nodes tainted per node_grace seconds and zone: upstream's 0.1/s with its 50 s
 SLOWER = 10  # by so much in a large zone that is partly down
@@ -73,7 +75,7 @@ class NodeLifecycleController:
 
     def _judge(self, node: Object, view: View, now: datetime) -> Result:
         key = ("", node["metadata"]["name"])
-        fresh_for = self._grace - self._silence(node, view, now)
+        fresh_for = self._grace_of(node, view) - self._silence(node, view, now)
         if fresh_for <= 0 and (status := _unknown(node, now)) != node.get("status", {}):
             said = f"Node {key[1]} status is now: NodeNotReady"
             notes = [PendingEvent(node, "Normal", "NodeNotReady", said)] if _ready(node) == "True" else []
@@ -87,6 +89,12 @@ class NodeLifecycleController:
         unready = [] if _ready(node) == "True" or self._is_in_doubt(node, view, now) else self._unready(key[1], view, now)
         return Result(unready, requeue_after=min(again, wait) if _ready(node) != "True" else max(fresh_for, 0.01))
 
+    def _grace_of(self, node: Object, view: View) -> float:
+        """Simulated nodes renew more slowly than a lab with short timers asks: their leases say how slowly, up to the usual time."""
+        lease = view.get(LEASES, node["metadata"]["name"], LEASE_NAMESPACE)
+        asked = (lease.get("spec", {}).get("leaseDurationSeconds") or 0) if lease else USUAL_GRACE if is_simulated(node) else 0
+        return max(self._grace, min(asked, USUAL_GRACE))
+
     def _silence(self, node: Object, view: View, now: datetime) -> float:
         """Return the seconds since the last heartbeat that was seen."""
         name = node["metadata"]["name"]
@@ -97,7 +105,9 @@ class NodeLifecycleController:
 
     def _is_in_doubt(self, node: Object, view: View, now: datetime) -> bool:
         """Whether its pods are left alone for now. An earlier leader may have set Unknown when it was itself frozen or cut off."""
-        return self._heartbeats.is_disrupted(now) or (_ready(node) == "Unknown" and self._silence(node, view, now) < self._grace)
+        return self._heartbeats.is_disrupted(now) or (
+            _ready(node) == "Unknown" and self._silence(node, view, now) < self._grace_of(node, view)
+        )
 
     def _taints(self, node: Object, view: View, now: datetime) -> tuple[list[Object], float]:
         """Return the node's taints as they should be, and the seconds after which to look again."""

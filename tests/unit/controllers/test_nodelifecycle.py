@@ -24,7 +24,7 @@ from moorings_core.controllers.podgc import PodGarbageCollector
 from moorings_core.controllers.pvc_pv_protection import ClaimProtection, VolumeProtection
 from moorings_core.controllers.serviceaccount import RootCaPublisher, ServiceAccountController
 from moorings_core.controllers.tainteviction import TaintEvictionController
-from moorings_core.ports.cluster import NetworkConfig, Timing
+from moorings_core.ports.cluster import FAST, NetworkConfig, Timing
 from moorings_testing import pod
 
 from .simulator import Api, World, stamp
@@ -35,10 +35,10 @@ EVERY = [{"key": "node.kubernetes.io/unreachable", "operator": "Exists", "effect
 class Cluster:
     """Nodes that beat their hearts until told to stop."""
 
-    def __init__(self, count=3):
+    def __init__(self, count=3, timing=None):
         self.api = Api()
         self.silent = set()
-        timing = Timing()
+        timing = timing or Timing()
         controllers = [NodeLifecycleController(timing), TaintEvictionController(), PodGarbageCollector(timing)]
         self.sim = World(self.api, controllers)
         self.nodes = [f"n{i}" for i in range(count)]
@@ -184,6 +184,19 @@ async def test_a_small_zone_mostly_down_is_not_evicted(apart):
     cluster.api.update(NODES, {**cluster.api.read(NODES, "n4"), "spec": {"unschedulable": True}})
     await cluster.sim.settle()
     assert cluster.taints("n4") == [("unschedulable", "NoSchedule")]
+
+
+@pytest.mark.parametrize(("duration", "grace"), [(1, 4), (20, 20), (3600, 50)])
+async def test_a_lease_may_ask_for_more_time_than_a_lab_gives_up_to_upstream_s(duration, grace):
+    cluster = Cluster(1, FAST)
+    cluster.api.update(LEASES, {**cluster.api.read(LEASES, "n0", "kube-node-lease"), "spec": {"leaseDurationSeconds": duration}})
+    await cluster.sim.settle()
+    await cluster.sim.pass_time(grace - 1)
+    assert cluster.taints("n0") == []
+    cluster.api.now += timedelta(seconds=2)
+    for _ in range(4):
+        await cluster.sim.step(cluster.sim.loops[0])
+    assert cluster.taints("n0") == [("unreachable", "NoSchedule")]
 
 
 async def test_a_taint_that_is_set_again_is_tolerated_from_the_start():
