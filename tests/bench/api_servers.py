@@ -82,10 +82,10 @@ def built() -> bool:
 
 
 @contextmanager
-def moorings(folder: Path, settings: str = "") -> Iterator[Server]:
+def moorings(folder: Path, settings: str = "", lab: str = "{profile: fast}") -> Iterator[Server]:
     """Run ours: one process with API, controllers and scheduler, on SQLite. settings: more lines of its cluster file."""
     server = _prepared("", folder)
-    (folder / "cluster.yaml").write_text(f"server: {{port: {server.port}}}\nlab: {{profile: fast}}\n{settings}")
+    (folder / "cluster.yaml").write_text(f"server: {{port: {server.port}}}\nlab: {lab}\n{settings}")
     command = ["server", "--config", str(folder / "cluster.yaml"), "--data", str(folder), "--advertise", "127.0.0.1", "--bind", "127.0.0.1"]
     try:
         server.start(sys.executable, "-m", "moorings_core.cli", *command)
@@ -96,8 +96,12 @@ def moorings(folder: Path, settings: str = "") -> Iterator[Server]:
 
 
 @contextmanager
-def upstream(folder: Path) -> Iterator[Server]:
-    """Run upstream's: etcd, kube-apiserver, kube-controller-manager, kube-scheduler. Ready is counted from the start of the API server."""
+def upstream(folder: Path, qps: int = 0) -> Iterator[Server]:
+    """Run upstream's: etcd, kube-apiserver, kube-controller-manager, kube-scheduler. Ready is counted from the start of the API server.
+
+    qps: in place of the limits of 20 and 50 requests a second that the last two give themselves.
+    """
+    limits = (f"--kube-api-qps={qps}", f"--kube-api-burst={qps}") if qps else ()
     server = _prepared("upstream 1.37.2", folder)
     pki, client, member = folder / "pki", free_port(), free_port()
     to_client, to_member = f"http://127.0.0.1:{client}", f"http://127.0.0.1:{member}"
@@ -120,9 +124,9 @@ def upstream(folder: Path) -> Iterator[Server]:
         server.wait_ready()
         server.start(
             UPSTREAM / "kube-controller-manager", f"--kubeconfig={folder}/kubeconfig", "--secure-port=0", f"--root-ca-file={pki}/ca.crt",
-            f"--service-account-private-key-file={pki}/sa.key", "--use-service-account-credentials=true",
+            f"--service-account-private-key-file={pki}/sa.key", "--use-service-account-credentials=true", *limits,
         )  # fmt: skip
-        server.start(UPSTREAM / "kube-scheduler", f"--kubeconfig={folder}/kubeconfig", "--secure-port=0")
+        server.start(UPSTREAM / "kube-scheduler", f"--kubeconfig={folder}/kubeconfig", "--secure-port=0", *limits)
         yield server
     finally:
         server.close()
