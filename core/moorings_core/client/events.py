@@ -29,6 +29,8 @@ T = TypeVar("T")
 MAX_QUEUE = 20_000
 BACKLOG, BATCH = 100, 20
 """When more events than the first wait, the second number of them is written at once"""
+MAX_RATE = 400
+"""Events a second of a backlog: they yield to the work that they are about"""
 REMEMBERED = 4096
 MAX_SIMILAR, SIMILAR_SECONDS = 10, 600.0
 BURST, REFILL_SECONDS = 25, 300.0
@@ -116,6 +118,7 @@ class EventRecorder:
             while self._queue:
                 if len(self._queue) > BACKLOG:
                     await self._write_batch([self._queue.popleft() for _ in range(BATCH)])
+                    await asyncio.sleep(BATCH / MAX_RATE)
                 else:
                     await self._write(self._queue.popleft())
             self._work.clear()
