@@ -13,13 +13,14 @@ from moorings_core.api.admission.attributes import Operation
 from moorings_core.api.committer import Pending
 from moorings_core.api.context import Context, Guard, User, WriteOptions
 from moorings_core.api.json_body import deep_copy
-from moorings_core.api.pod_replicas import another_replica, is_replica
+from moorings_core.api.pod_replicas import Precedent
 from moorings_core.api.reads import ListOptions
 from moorings_core.api.rest_storage import RestStorage
 from moorings_core.api.server_side_apply.update_tracking import name_of
 from moorings_core.api.time_slice import TimeSlice
 from moorings_core.api.watches import Watcher, WatchOptions
 from moorings_core.client.large_objects import size_up_to
+from moorings_core.client.resources import PODS
 from moorings_core.limits import LARGE_BYTES
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Create, Delete, ObjectList, Patch, PatchType, Propagation, Update, WatchEvent, Write
@@ -124,17 +125,18 @@ class LocalClient:
         touched: set[tuple[str, Key]] = set()
         later: builtins.list[int] = []
         waiting: builtins.list[int] = []
+        precedent: Precedent | None = None
         turns, concerns = TimeSlice(), functools.cache(self._core.admission.concerns)
         for index, write in enumerate(writes):
             await turns.maybe_yield()
-            if planned and writes[planned[-1][0]] is write and self._may_copy(write):
-                planned.append((index, another_replica(planned[-1][1], self._core.cache.collection("", "pods"))))
-                continue
             place = (write.resource.plural, _key(write))
             if place in touched and place[1].name:
                 later.append(index)  # a second write to one object must see the first
                 continue
             touched.add(place)
+            if precedent is not None and (copy := self._copy(precedent, write)) is not None:
+                planned.append((index, copy))
+                continue
             if _waits(write, place[1].namespace, concerns) or self._is_large(write, place[1]):
                 waiting.append(index)
                 continue
@@ -145,6 +147,7 @@ class LocalClient:
                     waiting.append(index)
                 else:
                     planned.append((index, pending))
+                    precedent = self._precedent(write, pending) if len(writes) > 1 else None
             except ApiError as error:
                 results[index] = error
             except Exception:
@@ -195,8 +198,18 @@ class LocalClient:
             self._core.writer.committer.release_reservations(pending)
             results[index] = error
 
-    def _may_copy(self, write: Write) -> bool:
-        return is_replica(write) and self._guard is None and not self._core.admission.policies.concerns("CREATE", write.resource, "")
+    def _precedent(self, write: Write, decided: Pending) -> Precedent | None:
+        if write.resource != PODS or not isinstance(write, Create | Update) or write.subresource == "binding" or self._guard is not None:
+            return None
+        if self._core.admission.policies.concerns("CREATE" if isinstance(write, Create) else "UPDATE", PODS, write.subresource):
+            return None
+        return Precedent(write, decided, self._core.cache.collection("", "pods"))
+
+    def _copy(self, precedent: Precedent, write: Write) -> Pending | None:
+        try:
+            return precedent.copy(write, self._context()) if write.resource == PODS else None
+        except ApiError:
+            return None  # the general path reports it
 
     def _plan(self, write: Write) -> Pending:
         return run_sync(self._planning(write))

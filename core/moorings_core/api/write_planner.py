@@ -11,6 +11,7 @@ from typing import Any
 from moorings_core.apis import rest, warnings
 from moorings_core.apis.registry import strategy_of
 from moorings_core.apis.validation import validate_create, validate_status, validate_update
+from moorings_core.limits import LARGE_BYTES
 from moorings_core.ports.errors import ApiError, BadRequest
 from moorings_core.ports.objects import Key, Object, Resource
 from moorings_core.ports.store import DeleteRecord
@@ -27,6 +28,7 @@ from .committer import Pending
 from .context import Context
 from .device_admin_access import admin_access, admin_access_given
 from .json_body import equal
+from .lease_renewal import is_lease, renewed
 from .name_generator import generate_name, new_uid
 from .object_strategy import object_strategy
 from .offload import on_loop
@@ -138,6 +140,8 @@ class WritePlanner:
         stored = self.stored(resource, key)
         old = strategy.served(stored.object)
         new = change(old)
+        if is_lease(resource) and not applying and (renewal := self._plan_renewal(resource, key, new, stored, context)) is not None:
+            return renewal
         if keeps_spec := is_pod_status(resource, subresource) and new.get("spec") is old["spec"]:
             new["spec"] = {}
         self.prepare_body(kind, new, context, applied=applying)
@@ -181,6 +185,22 @@ class WritePlanner:
             return Pending(resource, old, None)
         put = body_validation.record(place, strategy.to_store(new, kept), context, stored)
         return Pending(resource, new, put, strategy=strategy, charge=charge, related=self._allocators.records(resource, new, old))
+
+    def _plan_renewal(self, resource: Resource, key: Key, new: Object, stored: Stored, context: Context) -> Pending | None:
+        """Decide on an update that only renews a Lease; None for any other, and where a policy or a webhook has to see it."""
+        admission = self._admission
+        if (
+            context.duplicates
+            or admission.policies.concerns("UPDATE", resource, "")
+            or admission.concerns("UPDATE", resource, "", key.namespace)
+        ):
+            return None
+        lease = renewed(new, stored.object, update_tracking.name_of(context)) if len(stored.value) <= LARGE_BYTES else None
+        if lease is None:
+            return None
+        if context.guard is not None:
+            context.guard("UPDATE", resource, "", lease, stored.object)
+        return Pending(resource, lease, put_record(store_key(resource.group, resource.plural, key), lease, stored.revision))
 
     def plan_binding(self, resource: Resource, key: Key, binding: Object, context: Context) -> Pending:
         """Decide on the binding of a pod, which admission sees as a creation of its own: only the binding's fields are validated."""

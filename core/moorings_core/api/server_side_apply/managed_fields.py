@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 
+from moorings_core.api.json_body import equal
 from moorings_core.ports.objects import Object
 from moorings_core.scheme.schema import Schema
 
@@ -50,7 +51,8 @@ def track_update(old: Object, new: Object, schema: Schema | None, manager: Manag
     given = None if manager.subresource else new["metadata"].get("managedFields")
     if given in ([], [{}]):
         return None
-    held = given if given and all(map(_is_sound, given)) else old["metadata"].get("managedFields") or []
+    stored = old["metadata"].get("managedFields") or []
+    held = given if given and not equal(given, stored) and all(map(_is_sound, given)) else stored
     differing = changes(old, new, schema)
     if differing == (None, None):
         return list(held)
@@ -69,6 +71,8 @@ def _is_sound(raw: Object) -> bool:
 
 def _capped(trees: Trees) -> Trees:
     """Return the managers with the oldest of too many updaters merged into one for each version. Source: upstream's capmanagers.go."""
+    if len(trees) <= MAX_UPDATE_MANAGERS:
+        return trees
     updates = sorted((m for m in trees if m.operation == UPDATE and trees[m][0]), key=lambda m: (trees[m][1], m.name))
     if len(updates) <= MAX_UPDATE_MANAGERS:
         return trees

@@ -6,6 +6,7 @@ Source: apimachinery's util/validation/ip.go (IsValidIPForLegacyField, IsValidCI
 from __future__ import annotations
 
 import ipaddress
+import re
 from collections.abc import Callable
 
 from moorings_core.addresses import strip_leading_zeros
@@ -18,11 +19,19 @@ ZEROS_IN_RANGE, MAPPED_RANGE = f"{ZEROS} in IP or prefix length", "must not have
 BITS = "must not have bits set beyond the prefix length"
 STRICT = (ZEROS, MAPPED, ZEROS_IN_RANGE, MAPPED_RANGE, BITS)
 """Rules that are younger than the fields: what is stored may break them"""
+_PLAIN_IPV4 = re.compile(r"\.".join(["(?:25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])"] * 4))
 Network = ipaddress.IPv4Network | ipaddress.IPv6Network
+
+
+def is_plain_ipv4(text: str) -> bool:
+    """Whether a text is an IPv4 address in its usual form, as nearly all are: quicker than parsing it."""
+    return _PLAIN_IPV4.fullmatch(text) is not None
 
 
 def address(text: str, path: Path) -> list[FieldError]:
     """Validate an address."""
+    if is_plain_ipv4(text):
+        return []
     sloppy = strip_leading_zeros(text)
     try:
         parsed = ipaddress.ip_address(sloppy)
