@@ -14,8 +14,9 @@ from moorings_core.client.resources import PERSISTENT_VOLUMES, PODS
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Create, Patch
 from moorings_core.ports.errors import ApiError, NotFound
-from moorings_core.ports.objects import Key
+from moorings_core.ports.objects import Key, Object
 
+from .framework import Rejected
 from .nominator import Nominator
 from .pending_writes import PendingWrites
 from .scheduler_cache import SchedulerCache, unassigned_pod
@@ -35,17 +36,40 @@ class BindingCycle:
     ) -> None:
         self._events, self._cache, self._queue, self._nominations, self._volumes = events, cache, queue, nominations, volumes
 
-    def assume(self, decision: Decision, claims: PodClaims) -> PendingWrites:
-        """Count the pod on its node from now on; return the writes that bind it, or its claims if they are unbound."""
+    def assume(self, decision: Decision, claims: PodClaims) -> PendingWrites | None:
+        """Count the pod on its node from now on; return the writes that bind it, or those that have to come first."""
         waiting, node = decision.waiting, decision.result.node
         self._nominations.drop(waiting.key)
-        self._cache.assume_pod(unassigned_pod(waiting.key, waiting.pod, decision.pods, node))
+        try:
+            self._cache.assume_pod(unassigned_pod(waiting.key, waiting.pod, decision.pods, node), decision.states)
+        except Rejected as reason:
+            self._reject(waiting, reason)
+            return None
         if claims.waiting:
-            return self._bind_claims(waiting, claims, node)
+            return PendingWrites(waiting, node, writes_before_binding(claims, node, self._volumes.assume(claims, node)), False)
+        if not decision.states:
+            return PendingWrites(waiting, node, [binding(waiting, node)], True)
+        waiting.reserved = decision.states
+        before = [(state, state.pre_bind()) for _, state in decision.states]
+        if writes := [write for _, own in before for write in own]:
+            return PendingWrites(waiting, node, writes, False, pre_binds=[(state, len(own)) for state, own in before])
+        return self.bind_when_ready(waiting)
+
+    def bind_when_ready(self, waiting: QueuedPodInfo) -> PendingWrites | None:
+        """Return the Binding of a pod for which plugins have reserved, or hold it until they are ready."""
+        try:
+            if not all(state.is_ready() for _, state in waiting.reserved):
+                self._queue.hold(waiting, time.monotonic())
+                return None
+        except Rejected as reason:
+            self._reject(waiting, reason)
+            return None
+        node = self._cache.nodes.node_of(waiting.key)
         return PendingWrites(waiting, node, [binding(waiting, node)], True)
 
-    def finish(self, one: PendingWrites, errors: Sequence[ApiError]) -> None:
+    def finish(self, one: PendingWrites, results: Sequence[Object | ApiError]) -> None:
         """Handle the outcome of the writes."""
+        errors = [result for result in results if isinstance(result, ApiError)]
         now = time.monotonic()
         if errors:
             self._handle_error(one, errors[0], now)
@@ -53,16 +77,18 @@ class BindingCycle:
             self._queue.drop(one.waiting.key)
             place = f"{one.waiting.key} to {one.node}"
             self._events.event(one.waiting.pod, "Normal", "Scheduled", f"Successfully assigned {place}")
+        elif one.pre_binds:
+            stored = (result for result in results if not isinstance(result, ApiError))
+            for state, count in one.pre_binds:
+                state.written([next(stored) for _ in range(count)])
+            self._queue.resume(one.waiting)
         else:  # what it takes of the node stays taken until its claims are bound and it is decided on again
             self._wait_for_claims(one, now)
 
-    def _bind_claims(self, waiting: QueuedPodInfo, claims: PodClaims, name: str) -> PendingWrites:
-        """Return the writes that get the claims of a pod bound, or provisioned, on its node."""
-        node = self._cache.nodes.nodes[self._cache.nodes.index[name]]
-        given = claims.existing.on(node) or {} if node is not None else {}
-        for volume in given.values():
-            self._volumes.available.assume(volume)
-        return PendingWrites(waiting, name, writes_before_binding(claims, name, given), False)
+    def _reject(self, waiting: QueuedPodInfo, reason: Rejected) -> None:
+        self._events.event(waiting.pod, "Warning", "FailedScheduling", str(reason))
+        self._cache.forget_pod(waiting.key)
+        self._queue.retry(waiting, time.monotonic())
 
     def _wait_for_claims(self, one: PendingWrites, now: float) -> None:
         """Hold a pod until each of its claims is bound, or one can't be provisioned."""
@@ -80,7 +106,7 @@ class BindingCycle:
         self._cache.forget_pod(one.waiting.key)
         reserved = (write.name for write in one.writes if isinstance(write, Patch) and write.resource == PERSISTENT_VOLUMES)
         self._volumes.available.revert_assumed(reserved)
-        if isinstance(error, NotFound):
+        if one.binds and isinstance(error, NotFound):
             self._queue.drop(one.waiting.key)
             return
         log.warning("failed to bind pod", pod=one.waiting.key, node=one.node, error=str(error))

@@ -24,7 +24,7 @@ class CachedFilterResults:
     """The results of one class: the reason against each node, and the raw scores of taints and preferred node affinity."""
 
     def __init__(self, pods: EquivalenceClass) -> None:
-        self.pods, self.resource_scores = pods, ResourceScores(pods.resources)
+        self.pods, self.resource_scores = pods, ResourceScores(pods.resources, pods.profile)
         self._rejections: Counter[str] | None = None
         self._resize(0)
 

@@ -12,6 +12,7 @@ from moorings_core.component_helpers.tolerations import Tolerations
 from moorings_core.ports.objects import Key, Object
 
 from .pod_resources import PodResources, pod_resources
+from .profile import DEFAULT_PROFILE, Profile
 from .topology_spread import TopologySpreadConstraint, constraints_of
 
 
@@ -30,11 +31,12 @@ class EquivalenceClass:
     never_preempts: bool = False
     features: tuple[str, ...] = ()
     """what only some nodes can do and the pods need"""
-    wants_devices: bool = False
-    """whether they have ResourceClaims"""
+    profile: Profile = DEFAULT_PROFILE
 
 
-def equivalence_class(pod: Object, key: Key, default_selector: Object | None = None) -> EquivalenceClass:
+def equivalence_class(
+    pod: Object, key: Key, default_selector: Object | None = None, profile: Profile = DEFAULT_PROFILE
+) -> EquivalenceClass:
     """Return the class of a pod; default_selector selects the pods among which it is spread by default."""
     spec = pod["spec"]
     spread = constraints_of(pod, key.namespace, default_selector)
@@ -42,7 +44,7 @@ def equivalence_class(pod: Object, key: Key, default_selector: Object | None = N
     affinity = spec.get("affinity", {}).get("nodeAffinity", {})
     selector, tolerations = spec.get("nodeSelector", {}), spec.get("tolerations", ())
     priority, never = spec.get("priority") or 0, spec.get("preemptionPolicy") == "Never"
-    features, devices = required_features(spec), bool(spec.get("resourceClaims"))
+    features = required_features(spec)
     parts = [
         sorted(taken.requests.items()),
         taken.nonzero_requested,
@@ -56,8 +58,8 @@ def equivalence_class(pod: Object, key: Key, default_selector: Object | None = N
         priority,
         never,
         features,
-        devices,
+        profile.name,
     ]
     name = orjson.dumps(parts, option=orjson.OPT_SORT_KEYS)
     place = (spec.get("nodeName", ""), selector, affinity, Tolerations(tolerations))
-    return EquivalenceClass(name, taken, *place, spread, priority, never, features, devices)
+    return EquivalenceClass(name, taken, *place, spread, priority, never, features, profile)

@@ -5,6 +5,8 @@ Source: kube-scheduler's pkg/scheduler/eventhandlers.go. Which changes requeue i
 
 from __future__ import annotations
 
+from collections.abc import Collection
+
 from moorings_core.ports.objects import Key, Object, key_of
 
 from .cluster_events import (
@@ -20,6 +22,7 @@ from .equivalence_class import equivalence_class
 from .informers import SchedulerInformers, claim_reference
 from .pod_resources import finished
 from .preemption import PreemptionEvaluator
+from .profile import DEFAULT_SCHEDULER
 from .requeuer import Requeuer
 from .scheduler_cache import SchedulerCache, assigned_pod, unassigned_pod
 from .volume_binding import claim_names, is_bound
@@ -30,9 +33,9 @@ class EventHandlers:
     """The handlers of one scheduler."""
 
     def __init__(
-        self, scheduler_name: str, cache: SchedulerCache, requeuer: Requeuer, preemption: PreemptionEvaluator, volumes: VolumeListers
+        self, names: Collection[str], cache: SchedulerCache, requeuer: Requeuer, preemption: PreemptionEvaluator, volumes: VolumeListers
     ) -> None:
-        self._name, self._cache, self._requeuer = scheduler_name, cache, requeuer
+        self._names, self._cache, self._requeuer = names, cache, requeuer
         self._preemption, self._nominations, self._volumes = preemption, preemption.nominations, volumes
 
     def add_all(self, informers: SchedulerInformers, services: ServiceSelectors) -> None:
@@ -80,7 +83,7 @@ class EventHandlers:
 
     def _is_responsible_for(self, pod: Object) -> bool:
         spec = pod["spec"]
-        return spec.get("schedulerName", self._name) == self._name and not is_terminating(pod) and not spec.get("schedulingGates")
+        return spec.get("schedulerName", DEFAULT_SCHEDULER) in self._names and not is_terminating(pod) and not spec.get("schedulingGates")
 
     def _pod_gone(self, key: Key) -> None:
         """Requeue pods if it counted on a node; the deletion of one that waited in the queue makes no room."""
@@ -106,7 +109,7 @@ class EventHandlers:
             self._nominations.drop(key)
 
     def _assigned_pod_changed(self, key: Key, old: Object | None, new: Object) -> None:
-        self._cache.finish_binding(key)
+        self._cache.finish_binding(key, new["spec"]["nodeName"])
         self._requeuer.delete(key)
         self._nominations.drop(key)
         if not assigned_pod_changed(old, new):

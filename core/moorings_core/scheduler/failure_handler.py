@@ -49,7 +49,7 @@ class FailureHandler:
         """Park an unschedulable pod; return the writes of its preemption, if there is one."""
         waiting, plan = decision.waiting, decision.preemption
         self._remember_reason(decision)
-        message = decision.result.message(plan.message if plan else "")
+        message = decision.message()
         self._events.event(waiting.pod, "Warning", "FailedScheduling", message)
         self._queue.unschedulable(waiting, time.monotonic())
         self._nominate(decision)
@@ -58,7 +58,8 @@ class FailureHandler:
             return self._executor.prepare(waiting, plan, patch, decision.pods.priority)
         if patch is not None:
             self._start_patch(waiting.key, patch)
-        return None
+        writes = [write for each in decision.post_filter for write in each.writes]
+        return PendingWrites(waiting, "", writes, False, post_filter=True) if writes else None
 
     def error(self, waiting: QueuedPodInfo, error: Exception) -> None:
         """Retry a pod later whose scheduling raised an error, e.g. as its objects are malformed; other pods are not affected."""

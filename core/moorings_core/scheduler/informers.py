@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from moorings_core.client.informer import Informer
 from moorings_core.client.resources import (
     CSI_DRIVERS,
     CSI_NODES,
@@ -20,37 +19,32 @@ from moorings_core.client.resources import (
     VOLUME_ATTACHMENTS,
 )
 from moorings_core.component_helpers.storage_class import class_of
-from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Key, Object
 
 from .default_selector import CONTROLLERS
+from .listers import Lister, ListerOf
 
 
 class SchedulerInformers:
     """One informer for each resource."""
 
-    def __init__(self, client: Client) -> None:
-        self.pods, self.nodes = Informer(client, PODS), Informer(client, NODES)
-        self.claims, self.volumes = Informer(client, PERSISTENT_VOLUME_CLAIMS), Informer(client, PERSISTENT_VOLUMES)
-        self.storage_classes, self.csi_drivers = Informer(client, STORAGE_CLASSES), Informer(client, CSI_DRIVERS)
-        self.capacities, self.csi_nodes = Informer(client, CSI_STORAGE_CAPACITIES), Informer(client, CSI_NODES)
-        self.attachments = Informer(client, VOLUME_ATTACHMENTS)
-        self.budgets, self.namespaces = Informer(client, POD_DISRUPTION_BUDGETS), Informer(client, NAMESPACES)
-        self.services = Informer(client, SERVICES)
-        self.controllers = {resource: Informer(client, resource) for resource in CONTROLLERS}
+    def __init__(self, lister: ListerOf) -> None:
+        self.pods, self.nodes = lister(PODS), lister(NODES)
+        self.claims, self.volumes = lister(PERSISTENT_VOLUME_CLAIMS), lister(PERSISTENT_VOLUMES)
+        self.storage_classes, self.csi_drivers = lister(STORAGE_CLASSES), lister(CSI_DRIVERS)
+        self.capacities, self.csi_nodes = lister(CSI_STORAGE_CAPACITIES), lister(CSI_NODES)
+        self.attachments = lister(VOLUME_ATTACHMENTS)
+        self.budgets, self.namespaces = lister(POD_DISRUPTION_BUDGETS), lister(NAMESPACES)
+        self.services = lister(SERVICES)
+        self.controllers = {resource: lister(resource) for resource in CONTROLLERS}
         self.attachments.add_index("node", lambda attachment: (attachment["spec"]["nodeName"],))
         self.volumes.add_index("claim", lambda volume: filter(None, (claim_reference(volume),)))
         self.volumes.add_index("free", lambda volume: () if volume["spec"].get("claimRef") else (class_of(volume),))
 
     @property
-    def of_volumes(self) -> Sequence[Informer]:
+    def of_volumes(self) -> Sequence[Lister]:
         """Those that decide where a pod's claims can be bound."""
         return self.claims, self.volumes, self.storage_classes, self.csi_drivers, self.capacities, self.csi_nodes
-
-    def all(self) -> Sequence[Informer]:
-        """Return all of them, pods last: then most of what pods need is known."""
-        others = (*self.of_volumes, self.services, *self.controllers.values(), self.attachments, self.budgets, self.namespaces)
-        return self.nodes, *others, self.pods
 
     def pod(self, key: Key) -> Object | None:
         """Return a pod, or None."""

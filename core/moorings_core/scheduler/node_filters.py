@@ -16,8 +16,6 @@ NODE_NAME_MISMATCH = "node(s) didn't match the requested node name"
 UNTOLERATED_TAINT = "node(s) had untolerated taint(s)"
 NODE_AFFINITY_MISMATCH = "node(s) didn't match Pod's node affinity/selector"
 MISSING_FEATURES = "node(s) didn't match Pod's required features"
-NO_DEVICES = "cannot allocate all claims"
-"""Devices are not allocated to ResourceClaims: a pod that has some must not run without them"""
 CORDON = {"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"}
 FATAL_EFFECTS = ("NoSchedule", "NoExecute")
 
@@ -33,9 +31,7 @@ def filter_node(pods: EquivalenceClass, node: Object) -> str:
         return UNTOLERATED_TAINT
     if not matches_affinity(pods, node):
         return NODE_AFFINITY_MISMATCH
-    if missing_features(pods.features, node):
-        return MISSING_FEATURES
-    return NO_DEVICES if pods.wants_devices else ""
+    return MISSING_FEATURES if missing_features(pods.features, node) else ""
 
 
 def matches_affinity(pods: EquivalenceClass, node: Object) -> bool:

@@ -138,6 +138,11 @@ class NodeInfoTable:
             self._count(pod, position, -1)
         return pod
 
+    def node_of(self, key: Key) -> str:
+        """Return the node on which a pod counts, or ""."""
+        pod = self._placed.get(key)
+        return pod.node if pod else ""
+
     def is_nominated(self, key: Key) -> bool:
         """Whether a pod is here only as a nominated one."""
         return key in self._placed and self._placed[key].nominated

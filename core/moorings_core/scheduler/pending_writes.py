@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from moorings_core.ports.client import Write
 from moorings_core.ports.objects import Object
 
+from .framework import CycleState
 from .scheduling_queue import QueuedPodInfo
 
 
@@ -22,3 +23,7 @@ class PendingWrites:
     preempts: bool = False
     victims: Sequence[Object] = ()
     """The pods that are deleted once the writes are stored"""
+    pre_binds: Sequence[tuple[CycleState, int]] = ()
+    """The plugins whose writes these are, each with their number"""
+    post_filter: bool = False
+    """The writes make room for a pod that fits nowhere"""

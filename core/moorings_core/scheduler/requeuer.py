@@ -40,6 +40,11 @@ class Requeuer:
         self._queue.retry_unschedulable(time.monotonic())
         self._wake.set()
 
+    def requeue(self, pods: Iterable[Key]) -> None:
+        """Retry those of the pods that are unschedulable, after their back-off."""
+        self._queue.wake(list(pods), time.monotonic())
+        self._wake.set()
+
     def activate(self, pods: Iterable[Key]) -> None:
         """Retry parked pods without back-off: what they waited for is there."""
         for pod in pods:

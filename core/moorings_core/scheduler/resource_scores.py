@@ -10,13 +10,15 @@ import numpy as np
 from .node_array_types import Integers
 from .node_info import NodeInfoTable
 from .pod_resources import CPU, MEMORY, PodResources
+from .profile import Profile
+from .scoring_strategies import ResourceUsage
 
 
 class ResourceScores:
     """The sum of both scores for pods with the same requests: after a binding only that node is evaluated again."""
 
-    def __init__(self, resources: PodResources) -> None:
-        self._resources = resources
+    def __init__(self, resources: PodResources, profile: Profile) -> None:
+        self._resources, self._profile = resources, profile
         self._scores = np.zeros(0, np.int16)
         self._seen = 0
 
@@ -26,18 +28,21 @@ class ResourceScores:
         if len(self._scores) < columns.capacity:
             self._scores, changed = np.zeros(columns.capacity, np.int16), np.arange(columns.capacity)
         if len(changed):
-            self._scores[changed] = _least_allocated(columns, self._resources, changed) + _balanced(columns, self._resources, changed)
+            weight, wanted = self._profile.weight, self._resources
+            fit = weight("NodeResourcesFit") * _fit(columns, wanted, self._profile, changed)
+            self._scores[changed] = fit + weight("NodeResourcesBalancedAllocation") * _balanced(columns, wanted, changed)
         self._seen = columns.usage_changes.last
         return self._scores.astype(np.int64)
 
 
-def _least_allocated(columns: NodeInfoTable, wanted: PodResources, positions: Integers) -> Integers:
-    total = np.zeros(len(positions), np.int64)
-    for i, name in enumerate((CPU, MEMORY)):
-        capacity = columns.allocatable[columns.resource(name), positions]
-        free = np.maximum(capacity - columns.nonzero_requested[i, positions] - wanted.nonzero_requested[i], 0)
-        total += free * 100 // np.maximum(capacity, 1)
-    return total // 2
+def _fit(columns: NodeInfoTable, wanted: PodResources, profile: Profile, positions: Integers) -> Integers:
+    usage = []
+    for name, weight in profile.scored_resources:
+        row = columns.resource(name)
+        amount = wanted.nonzero_requested[row] if name in (CPU, MEMORY) else wanted.requests.get(name, 0)
+        requested = columns.nonzero_requested if name in (CPU, MEMORY) else columns.requested
+        usage.append(ResourceUsage(name, weight, columns.allocatable[row, positions], requested[row, positions] + amount, amount))
+    return profile.scoring_strategy(usage)
 
 
 def _balanced(columns: NodeInfoTable, wanted: PodResources, positions: Integers) -> Integers:

@@ -19,6 +19,7 @@ from moorings_core.component_helpers.host_ports import collides
 
 from .equivalence_cache import CachedFilterResults
 from .equivalence_class import EquivalenceClass
+from .framework import CycleState, States
 from .inter_pod_affinity import InterPodAffinity
 from .node_array_types import Booleans, Integers
 from .node_info import NodeInfoTable
@@ -50,15 +51,20 @@ class ScheduleResult:
     never: bool = False
     detail: str = ""
 
-    def message(self, preemption: str = "") -> str:
+    def message(self, preemption: str = "", others: Sequence[str] = ()) -> str:
         """Return the text of the FailedScheduling event, in upstream's form (FitError.Error, DefaultPreemption.PostFilter).
 
-        preemption is the outcome of preemption, if it was tried.
+        preemption is the outcome of preemption, if it was tried; others are those of the plugins that ran before it.
         """
         if not self.nodes:
             return "no nodes available to schedule pods"
         said = preemption or self._no_preemption()
-        return " ".join(filter(None, (fit_error(self.nodes, self.reasons, self.detail), said and f"preemption: {said}")))
+        return " ".join(
+            filter(
+                None,
+                (fit_error(self.nodes, self.reasons, self.detail), ", ".join([*others, *filter(None, [said and f"preemption: {said}"])])),
+            )
+        )
 
     def _no_preemption(self) -> str:
         if self.never:
@@ -109,6 +115,7 @@ def schedule_pod(
     nominated: str = "",
     also: Booleans | None = None,
     neighbours: InterPodAffinity | None = None,
+    states: States = (),
 ) -> ScheduleResult:
     """Choose a node for one pod of the row's class; `against` holds further reasons by node position (volumes).
 
@@ -118,6 +125,9 @@ def schedule_pod(
     sieve, pods = filter_nodes(columns, row, against, neighbours), row.pods
     if also is not None:
         sieve.drop(~also, NOT_SPREAD, resolvable=True)
+    for name, state in states:
+        for reason, unfit, may_help in state.filter(sieve.feasible) if pods.profile.runs("filter", name) else ():
+            sieve.drop(unfit, reason, resolvable=may_help)
     if not sieve.feasible.any():
         resolvable = np.flatnonzero(sieve.resolvable)
         lower = columns.lowest_priority() < pods.priority
@@ -126,8 +136,11 @@ def schedule_pod(
         return ScheduleResult(nominated)
     eligible = Eligibility(row.affine, row.tolerated)
     total = score_nodes(columns, row, eligible, sieve.feasible)
-    liked = neighbours.score(sieve.feasible) if neighbours else None
-    best = _best(total if liked is None else total + 2 * liked, sieve.feasible, tie)
+    scorers: list[tuple[str, InterPodAffinity | CycleState]] = [("InterPodAffinity", neighbours)] if neighbours else []
+    for name, scorer in (*scorers, *states):
+        if (weight := pods.profile.weight(name)) and (scores := scorer.score(sieve.feasible)) is not None:
+            total += weight * scores
+    best = _best(total, sieve.feasible, tie)
     node = columns.nodes[best]
     return ScheduleResult(node["metadata"]["name"] if node else "")
 
@@ -152,12 +165,13 @@ def filter_nodes(
 def score_nodes(columns: NodeInfoTable, row: CachedFilterResults, eligible: Eligibility, feasible: Booleans) -> Integers:
     """Return the weighted score of every node; only those of feasible nodes are meaningful."""
     total = row.resource_scores.of(columns)
-    total += 3 * _normalised(row.soft_taints, feasible, reverse=True)
+    weight = row.pods.profile.weight
+    total += weight("TaintToleration") * _normalised(row.soft_taints, feasible, reverse=True)
     if row.preferred.any():
-        total += 2 * _normalised(row.preferred, feasible, reverse=False)
+        total += weight("NodeAffinity") * _normalised(row.preferred, feasible, reverse=False)
     spread = soft_score(columns, row.pods.spread, eligible, feasible)
     if spread is not None:
-        total += 2 * spread
+        total += weight("PodTopologySpread") * spread
     return total
 
 

@@ -8,26 +8,22 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Sequence
-from random import Random
 
 from moorings_core.client.events import EventRecorder
+from moorings_core.client.informer import Informer
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, NotFound
+from moorings_core.ports.objects import Resource
 
 from .binding_cycle import BindingCycle
-from .default_selector import DefaultSelector, ServiceSelectors
-from .event_handlers import EventHandlers
+from .built_in_profiles import BUILT_IN
+from .components import Components
 from .failure_handler import FailureHandler
-from .informers import SchedulerInformers
 from .pending_writes import PendingWrites
-from .preemption import PreemptionEvaluator
 from .preemption_executor import PreemptionExecutor
-from .requeuer import Requeuer
-from .scheduler_cache import SchedulerCache
-from .scheduling_cycle import SchedulingCycle
+from .profile import Profile
 from .scheduling_queue import FLUSH_AFTER, QueuedPodInfo, SchedulingQueue
-from .volume_listers import VolumeListers
 
 log = get_logger(__name__)
 MAX_BATCH = 512
@@ -38,24 +34,22 @@ SLICE_SECONDS = 0.004
 class Scheduler:
     """Assigns nodes to the pods that name it as their scheduler."""
 
-    def __init__(self, client: Client, *, name: str = "default-scheduler", seed: int = 0) -> None:
-        self._client, self._queue, self._wake, tie = client, SchedulingQueue(), asyncio.Event(), Random(seed)
-        self._events, self._informers = EventRecorder(client, name), SchedulerInformers(client)
-        informers, queue, requeuer = self._informers, self._queue, Requeuer(self._queue, self._wake)
-        self._cache = cache = SchedulerCache(informers.namespace_labels)
-        volumes, services = VolumeListers(informers, cache.nodes), ServiceSelectors()
-        default_selector = DefaultSelector(services, {resource: each.get for resource, each in informers.controllers.items()})
-        evaluator = PreemptionEvaluator(cache.nodes, informers.pod, tie)
+    def __init__(self, client: Client, profiles: Sequence[Profile] = BUILT_IN, *, seed: int = 0) -> None:
+        self._client, self._queue, self._events = client, SchedulingQueue(), EventRecorder(client, profiles[0].name)
+        self._informers: dict[Resource, Informer] = {}
+        parts = Components(self._informer, profiles, self._queue, seed)
+        cache, queue, requeuer, evaluator = parts.cache, parts.queue, parts.requeuer, parts.preemption
+        self._cache, self._scheduling, self._wake = cache, parts.cycle, parts.wake
         self._preemption = PreemptionExecutor(client, self._events, cache, queue, requeuer, evaluator)
-        self._scheduling = SchedulingCycle(cache, volumes, default_selector, evaluator, tie)
-        self._binding = BindingCycle(self._events, cache, queue, evaluator.nominations, volumes)
+        self._binding = BindingCycle(self._events, cache, queue, evaluator.nominations, parts.volumes)
         self._failures = FailureHandler(client, self._events, cache, queue, requeuer, evaluator, self._preemption)
-        self._handlers, self._services = EventHandlers(name, cache, requeuer, evaluator, volumes), services
+
+    def _informer(self, resource: Resource) -> Informer:
+        return self._informers.setdefault(resource, Informer(self._client, resource))
 
     async def run(self) -> None:
         """Schedule until cancelled."""
-        informers = self._informers.all()
-        self._handlers.add_all(self._informers, self._services)
+        informers = self._informers.values()
         async with asyncio.TaskGroup() as tasks:
             for informer in informers:
                 tasks.create_task(informer.run())
@@ -102,6 +96,13 @@ class Scheduler:
         return decided
 
     async def _schedule_one(self, waiting: QueuedPodInfo) -> PendingWrites | None:
+        if waiting.reserved and self._cache.is_assumed_pod(waiting.key):
+            return self._binding.bind_when_ready(waiting)
+        waiting.reserved = ()
+        if not self._scheduling.may_enqueue(waiting.pod):
+            self._cache.forget_pod(waiting.key)
+            self._queue.hold(waiting, time.monotonic())
+            return None
         pods = await self._scheduling.classify(waiting)
         if self._cache.is_assumed_pod(waiting.key):
             self._cache.forget_pod(waiting.key)
@@ -115,9 +116,13 @@ class Scheduler:
         results = iter(await self._client.commit([write for one in decided for write in one.writes]))
         preempting = []
         for one in decided:
-            errors = [result for result in [next(results) for _ in one.writes] if isinstance(result, ApiError)]
-            if not one.preempts:
-                self._binding.finish(one, errors)
+            own = [next(results) for _ in one.writes]
+            if not (one.preempts or one.post_filter):
+                self._binding.finish(one, own)
+                continue
+            errors = [result for result in own if isinstance(result, ApiError)]
+            if one.post_filter:
+                self._queue.retry(one.waiting, time.monotonic())
             elif all(isinstance(error, NotFound) for error in errors):
                 preempting.append(one)
             else:

@@ -10,6 +10,7 @@ from moorings_core.ports.objects import Key, Object
 
 from .affinity_terms import LabelsOf, affinity_terms
 from .equivalence_class import EquivalenceClass
+from .framework import States
 from .node_info import NodeInfoTable
 from .pod_info import PodInfo, pod_labels
 from .pod_resources import pod_resources
@@ -25,7 +26,7 @@ class SchedulerCache:
         self.nodes.affinity_index.labels_of = labels_of
         self.waiting_for_binding = PodsWaitingForBinding()
         """Assumed pods whose claims are not bound yet"""
-        self._assumed: set[Key] = set()
+        self._assumed: dict[Key, States] = {}
         self._large_nodes: set[str] = set()
         self.large_node_changes = 0
         """How often a node came or changed that is large"""
@@ -49,23 +50,36 @@ class SchedulerCache:
         self._large_nodes.discard(name)
         self.nodes.remove_node(name)
 
-    def assume_pod(self, pod: PodInfo) -> None:
-        """Count a pod on its node before the API shows it there, so that the next decision sees it."""
-        self._assumed.add(pod.key)
+    def assume_pod(self, pod: PodInfo, states: States = ()) -> None:
+        """Count a pod on its node before the API shows it there, so that the next decision sees it; plugins reserve what it takes.
+
+        If one of them raises, the pod is forgotten again.
+        """
         self.nodes.add_pod(pod)
+        self._assumed[pod.key] = ()
+        try:
+            for count, (_, state) in enumerate(states, 1):
+                self._assumed[pod.key] = states[:count]
+                state.reserve(pod.node)
+        except Exception:
+            self.forget_pod(pod.key)
+            raise
 
     def is_assumed_pod(self, key: Key) -> bool:
         """Whether a pod is assumed on a node."""
         return key in self._assumed
 
-    def finish_binding(self, key: Key) -> None:
+    def finish_binding(self, key: Key, node: str) -> None:
         """End the assumption: the API shows the pod on a node."""
-        self._assumed.discard(key)
+        if self._assumed.get(key) and self.nodes.node_of(key) != node:
+            self.forget_pod(key)
+        self._assumed.pop(key, None)
 
     def forget_pod(self, key: Key) -> PodInfo | None:
         """Remove a pod from its node, assumed or assigned, and return it; None if it was on none."""
         self.waiting_for_binding.drop(key)
-        self._assumed.discard(key)
+        for _, state in reversed(self._assumed.pop(key, ())):
+            state.unreserve()
         return self.nodes.remove_pod(key)
 
 

@@ -6,7 +6,7 @@ Source: schedulingCycle of kube-scheduler's pkg/scheduler/schedule_one.go. What 
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Container, Mapping, Sequence
 from dataclasses import dataclass
 from random import Random
 
@@ -17,10 +17,12 @@ from .affinity_terms import affinity_terms
 from .default_selector import DefaultSelector
 from .equivalence_cache import CachedFilterResults, EquivalenceCache
 from .equivalence_class import EquivalenceClass, equivalence_class
+from .framework import Plugin, PostFilterResult, Rejected, States
 from .inter_pod_affinity import InterPodAffinity
 from .node_array_types import Booleans
 from .pod_info import pod_labels
 from .preemption import PreemptionEvaluator
+from .profile import DEFAULT_PROFILE, Profile
 from .schedule_one import ScheduleResult, filter_nodes, schedule_pod
 from .scheduler_cache import SchedulerCache
 from .scheduling_queue import QueuedPodInfo
@@ -45,17 +47,47 @@ class Decision:
     preemption: PreemptionPlan | None = None
     awaited: Key | None = None
     """The claim that must be created or bound first"""
+    states: States = ()
+    post_filter: Sequence[PostFilterResult] = ()
+
+    def message(self) -> str:
+        """Return the text of the FailedScheduling event."""
+        return self.result.message(self.preemption.message if self.preemption else "", [each.message for each in self.post_filter])
 
 
 class SchedulingCycle:
     """Decides for one pod after the other."""
 
     def __init__(
-        self, cache: SchedulerCache, volumes: VolumeListers, default_selector: DefaultSelector, preemption: PreemptionEvaluator, tie: Random
+        self,
+        cache: SchedulerCache,
+        volumes: VolumeListers,
+        default_selector: DefaultSelector,
+        preemption: PreemptionEvaluator,
+        tie: Random,
+        profiles: Sequence[Profile] = (DEFAULT_PROFILE,),
+        plugins: Sequence[Plugin] = (),
     ) -> None:
         self._cache, self._nodes, self._volumes, self._default_selector = cache, cache.nodes, volumes, default_selector
         self._preemption, self._nominations, self._tie = preemption, preemption.nominations, tie
-        self._rows = EquivalenceCache()
+        self._rows, self._plugins = EquivalenceCache(), plugins
+        self._profiles, self._first_profile = {each.name: each for each in profiles}, profiles[0]
+
+    def profile_of(self, pod: Object) -> Profile:
+        """Return the profile that a pod names, else the first."""
+        return self._profiles.get(pod["spec"].get("schedulerName", ""), self._first_profile)
+
+    def may_enqueue(self, pod: Object) -> bool:
+        """Whether no plugin's PreEnqueue keeps the pod from being scheduled."""
+        for plugin in self._plugins:
+            if plugin.concerns(pod) and self.profile_of(pod).runs("preEnqueue", plugin.name) and not plugin.pre_enqueue(pod):
+                return False
+        return True
+
+    def class_of(self, waiting: QueuedPodInfo) -> EquivalenceClass:
+        """Return the equivalence class of a pod, however long that takes."""
+        selector = self._default_selector.of(waiting.pod, waiting.key.namespace)
+        return equivalence_class(waiting.pod, waiting.key, selector, self.profile_of(waiting.pod))
 
     async def classify(self, waiting: QueuedPodInfo) -> EquivalenceClass:
         """Return the equivalence class of a pod; with a large pod, selector or node, the node filters run in a worker thread first.
@@ -65,7 +97,7 @@ class SchedulingCycle:
         await self._preemption.budgets.parse_large()
         selector = self._default_selector.of(waiting.pod, waiting.key.namespace)
         if not (self._cache.has_large_nodes or is_large(waiting.pod["spec"]) or is_large(selector)):
-            return equivalence_class(waiting.pod, waiting.key, selector)
+            return equivalence_class(waiting.pod, waiting.key, selector, self.profile_of(waiting.pod))
         for _ in range(MAX_COMPARISONS):
             before = self._cache.large_node_changes
             pods = await run_in_worker_thread(self._compared, waiting, selector)
@@ -74,7 +106,7 @@ class SchedulingCycle:
         return pods
 
     def _compared(self, waiting: QueuedPodInfo, default_selector: Object) -> EquivalenceClass:
-        pods = equivalence_class(waiting.pod, waiting.key, default_selector)
+        pods = equivalence_class(waiting.pod, waiting.key, default_selector, self.profile_of(waiting.pod))
         self._rows.of(pods, self._nodes)
         return pods
 
@@ -82,29 +114,40 @@ class SchedulingCycle:
         """Decide for a pod of the class `pods`; it must not count on a node any more."""
         try:
             claims = claims_of(waiting.pod, self._volumes.view)
-        except Unschedulable as reason:
+            concerned = [each for each in self._plugins if each.concerns(waiting.pod) and pods.profile.runs("preFilter", each.name)]
+            states = [(each.name, each.pre_filter(waiting.pod, pods.profile)) for each in concerned]
+            with self._nominations.ignoring_lower_priority(waiting.key, pods.priority):
+                return self._schedule(waiting, pods, claims, states)
+        except (Unschedulable, Rejected) as reason:
             nowhere = ScheduleResult("", len(self._nodes.index), never=pods.never_preempts, detail=str(reason))
-            return Decision(waiting, pods, nowhere, awaited=reason.awaited)
-        with self._nominations.ignoring_lower_priority(waiting.key, pods.priority):
-            return self._schedule(waiting, pods, claims)
+            return Decision(waiting, pods, nowhere, awaited=reason.awaited if isinstance(reason, Unschedulable) else None)
 
-    def _schedule(self, waiting: QueuedPodInfo, pods: EquivalenceClass, claims: PodClaims) -> Decision:
+    def _schedule(self, waiting: QueuedPodInfo, pods: EquivalenceClass, claims: PodClaims, states: States) -> Decision:
         row = self._rows.of(pods, self._nodes)
         places = VolumeFilter(waiting.pod, claims, self._nodes, self._volumes.view, self._volumes.node_view)
         neighbours = InterPodAffinity(self._nodes, affinity_terms(waiting.pod), waiting.key.namespace, pod_labels(waiting.pod)) or None
-        result = self._choose_node(waiting.key, row, places, neighbours)
+        result = self._choose_node(waiting.key, row, places, neighbours, states)
         if result.node:
-            return Decision(waiting, pods, result, claims)
-        plan = self._preemption.plan(waiting.key, row, result, places.reason if places else None, neighbours)
-        return Decision(waiting, pods, result, claims, plan)
+            return Decision(waiting, pods, result, claims, states=states)
+        outcomes = [found for name, state in states if pods.profile.runs("postFilter", name) and (found := state.post_filter())]
+        if any(each.writes for each in outcomes):
+            return Decision(waiting, pods, result, claims, post_filter=outcomes)
 
-    def _choose_node(self, key: Key, row: CachedFilterResults, places: VolumeFilter, neighbours: InterPodAffinity | None) -> ScheduleResult:
+        def reason(position: int, leaving: Container[Key]) -> str:
+            return places.reason(position, leaving) or next(filter(None, (state.reason(position, leaving) for _, state in states)), "")
+
+        plan = self._preemption.plan(waiting.key, row, result, reason if places or states else None, neighbours)
+        return Decision(waiting, pods, result, claims, plan, post_filter=outcomes)
+
+    def _choose_node(
+        self, key: Key, row: CachedFilterResults, places: VolumeFilter, neighbours: InterPodAffinity | None, states: States
+    ) -> ScheduleResult:
         """Select among the nodes that have matching volumes for the pod, else among all feasible ones."""
         against, nominated = places.rejected_nodes(), self._nominations.node_of(key)
 
         def choose(against: Mapping[int, str]) -> ScheduleResult:
             also = self._without_nominated(row, against, neighbours)
-            return schedule_pod(self._nodes, row, self._tie, against, nominated=nominated, also=also, neighbours=neighbours)
+            return schedule_pod(self._nodes, row, self._tie, against, nominated=nominated, also=also, neighbours=neighbours, states=states)
 
         if second := places.nodes_without_matching_volumes(against):
             decision = choose({**against, **second})

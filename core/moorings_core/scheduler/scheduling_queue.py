@@ -15,6 +15,8 @@ from dataclasses import dataclass, field
 
 from moorings_core.ports.objects import Key, Object
 
+from .framework import States
+
 INITIAL_BACKOFF, MAX_BACKOFF, FLUSH_AFTER = 1.0, 10.0, 300.0
 PARKED = ("held", "unschedulable", "backoff")
 
@@ -30,6 +32,8 @@ class QueuedPodInfo:
     parked: float = 0
     moves: int = 0
     state: str = field(default="active")
+    reserved: States = ()
+    """The plugins that have reserved for it, once their writes are stored: what is left is to wait for them, and to bind"""
 
 
 class SchedulingQueue:
@@ -92,12 +96,19 @@ class SchedulingQueue:
         if self._pods.get(waiting.key) is waiting:
             self._park(waiting, "held", self._held, now)
 
+    def resume(self, waiting: QueuedPodInfo) -> None:
+        """Let a pod go on whose writes are stored."""
+        if self._pods.get(waiting.key) is waiting:
+            self._activate(waiting)
+
     def release(self, key: Key) -> None:
         """Activate a parked pod whose volumes are bound, without back-off, as nothing has failed."""
         waiting = self._pods.get(key)
         if waiting is not None and waiting.state in PARKED:
             waiting.attempts = 0
             self._activate(waiting)
+        elif waiting is not None:
+            waiting.moves = -1  # its writes are on their way: it must not be parked afterwards
 
     def retry_held(self, key: Key, now: float) -> bool:
         """Retry a held pod after its back-off because its node was given to another; return whether it was held."""

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+
+from moorings_core.ports.objects import Object
+
 from .available_volumes import AvailableVolumes
 from .informers import SchedulerInformers
 from .node_info import NodeInfoTable
 from .node_volume_limits import NodeView
 from .storage_capacities import StorageCapacities
-from .volume_binding import VolumeView
+from .volume_binding import PodClaims, VolumeView
 
 
 class VolumeListers:
@@ -16,7 +20,7 @@ class VolumeListers:
     def __init__(self, informers: SchedulerInformers, nodes: NodeInfoTable) -> None:
         volumes, attachments = informers.volumes, informers.attachments
         self.available = AvailableVolumes(lambda claim: volumes.by_index("claim", claim), lambda name: volumes.by_index("free", name))
-        self.capacities = StorageCapacities()
+        self.capacities, self._nodes = StorageCapacities(), nodes
         self.view = VolumeView(
             informers.claims.get,
             volumes.get,
@@ -27,3 +31,11 @@ class VolumeListers:
             nodes.users_of,
         )
         self.node_view = NodeView(informers.csi_nodes.get, nodes.claims_on, lambda node: attachments.by_index("node", node))
+
+    def assume(self, claims: PodClaims, name: str) -> Mapping[str, Object]:
+        """Take the existing volumes that unbound claims get on a node; return them by the names of the claims."""
+        node = self._nodes.nodes[self._nodes.index[name]]
+        given = claims.existing.on(node) or {} if node is not None else {}
+        for volume in given.values():
+            self.available.assume(volume)
+        return given

@@ -215,11 +215,6 @@ def test_pods_with_required_features_need_a_node_that_declares_them():
     assert "1 node(s) didn't match Pod's required features" in World(node("other")).decide(wanting).message()
 
 
-def test_a_pod_with_device_claims_does_not_run_without_its_devices():
-    wish = pod(resourceClaims=[{"name": "gpu", "resourceClaimName": "gpu"}])
-    assert World(node("a"), node("b")).decide(wish).message().startswith("0/2 nodes are available: 2 cannot allocate all claims.")
-
-
 def test_a_new_extended_resource_is_counted():
     first, second = node("first"), node("second")
     second["status"]["allocatable"]["example.org/gpu"] = "1"

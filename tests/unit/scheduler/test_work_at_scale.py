@@ -4,22 +4,21 @@ from __future__ import annotations
 
 import asyncio
 from random import Random
-from typing import cast
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.client.resources import CSI_DRIVERS, CSI_STORAGE_CAPACITIES, PERSISTENT_VOLUME_CLAIMS, STORAGE_CLASSES
-from moorings_core.ports.client import Client
+from moorings_core.client.resources import CSI_DRIVERS, CSI_STORAGE_CAPACITIES, PERSISTENT_VOLUME_CLAIMS, PODS, STORAGE_CLASSES
 from moorings_core.ports.objects import Key, Object
 from moorings_core.scheduler import resource_scores, volume_binding
 from moorings_core.scheduler.node_filters import NODE_AFFINITY_MISMATCH, UNSCHEDULABLE
 from moorings_core.scheduler.node_info import NodeInfoTable
+from moorings_core.scheduler.offline import OfflineScheduler
 from moorings_core.scheduler.pod_info import PodInfo
 from moorings_core.scheduler.pod_resources import pod_resources
 from moorings_core.scheduler.preemption import PreemptionEvaluator
-from moorings_core.scheduler.scheduler import Scheduler
+from moorings_core.scheduler.profile import DEFAULT_PROFILE
 from moorings_core.scheduler.scheduling_cycle import SchedulingCycle
 from moorings_core.scheduler.scheduling_queue import SchedulingQueue
 from moorings_core.scheme.selectors import from_label_selector
@@ -124,14 +123,14 @@ def test_changes_of_nodes_leave_nothing_behind():
 )
 def test_only_the_deletion_of_a_pod_that_counts_on_a_node_requeues_unschedulable_pods(spec, status, requeued):
     """Source: deletePodFromSchedulingQueue and deleteAssignedPodFromCache of upstream's pkg/scheduler/eventhandlers.go"""
-    scheduler = Scheduler(cast("Client", object()))
-    queue, gone = scheduler._queue, {**pod("gone", **spec), "status": status}
+    scheduler = OfflineScheduler()
+    queue, gone = scheduler._parts.queue, {**pod("gone", **spec), "status": status}
     queue.put(Key("d", "waits"), pod("waits"), 0)
     queue.unschedulable(queue.pop(0), 0)
-    scheduler._handlers._pod_changed(None, gone)
+    scheduler.add(PODS, [gone])
     queue.pop(0)
     assert queue.next_time(0) is None, "the other one is parked"
-    scheduler._handlers._pod_changed(gone, None)
+    scheduler.remove(PODS, Key("d", "gone"))
     assert (queue.next_time(0) is not None) == requeued
 
 
@@ -165,7 +164,7 @@ def test_scores_by_resources_are_those_of_an_evaluation_of_all_nodes(changes):
                 made.columns.remove_node(name)
             case "decide":
                 made.row(one).resource_scores.of(made.columns)
-    fresh = resource_scores.ResourceScores(made.row(one).pods.resources).of(made.columns)
+    fresh = resource_scores.ResourceScores(made.row(one).pods.resources, DEFAULT_PROFILE).of(made.columns)
     present = made.columns.present
     assert (made.row(one).resource_scores.of(made.columns)[present] == fresh[present]).all()
 

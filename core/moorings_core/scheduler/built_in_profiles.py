@@ -1,0 +1,9 @@
+"""The profiles of a scheduler without a KubeSchedulerConfiguration."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from .profile import DEFAULT_PROFILE, Profile
+
+BUILT_IN: Sequence[Profile] = (DEFAULT_PROFILE,)

@@ -1,0 +1,38 @@
+"""The parts of a scheduler that need no client, put together: the live scheduler and the offline one decide by the same."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+from random import Random
+
+from .default_selector import DefaultSelector, ServiceSelectors
+from .event_handlers import EventHandlers
+from .framework import Handle
+from .informers import SchedulerInformers
+from .listers import ListerOf
+from .plugins import PLUGINS
+from .preemption import PreemptionEvaluator
+from .profile import Profile
+from .requeuer import Requeuer
+from .scheduler_cache import SchedulerCache
+from .scheduling_cycle import SchedulingCycle
+from .scheduling_queue import SchedulingQueue
+from .volume_listers import VolumeListers
+
+
+class Components:
+    """Cache, queue and scheduling cycle, kept up to date by the handlers of listers."""
+
+    def __init__(self, lister: ListerOf, profiles: Sequence[Profile], queue: SchedulingQueue, seed: int) -> None:
+        tie, services = Random(seed), ServiceSelectors()
+        self.informers = informers = SchedulerInformers(lister)
+        self.queue, self.wake = queue, asyncio.Event()
+        self.requeuer = requeuer = Requeuer(queue, self.wake)
+        self.cache = cache = SchedulerCache(informers.namespace_labels)
+        self.volumes = VolumeListers(informers, cache.nodes)
+        self.preemption = PreemptionEvaluator(cache.nodes, informers.pod, tie)
+        EventHandlers({each.name for each in profiles}, cache, requeuer, self.preemption, self.volumes).add_all(informers, services)
+        plugins = [plugin(Handle(lister, cache.nodes, requeuer.requeue, requeuer.activate)) for plugin in PLUGINS]
+        selector = DefaultSelector(services, {resource: each.get for resource, each in informers.controllers.items()})
+        self.cycle = SchedulingCycle(cache, self.volumes, selector, self.preemption, tie, profiles, plugins)
