@@ -13,7 +13,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from .affinity_terms import NONE, AffinityTerm, LabelsOf
-from .label_index import LabelIndex, required_labels
+from .label_index import LabelIndex, LabelKeys, required_labels
 from .node_array_types import Integers
 from .pod_info import PodInfo
 
@@ -38,6 +38,9 @@ class PodAffinityIndex:
         self._owners: dict[str, TermOwners] = {}
         self._by_label = LabelIndex[str, TermOwners]()
         self._about: dict[str, tuple[Sequence[AffinityTerm], Integers]] = {}
+        self._about_by_label = LabelIndex[str, None]()
+        self.keys = LabelKeys()
+        """Those that the counts of selected pods depend on"""
 
     def __bool__(self) -> bool:
         """Whether any pod, scheduled or pending, has a term or had one recently."""
@@ -49,7 +52,8 @@ class PodAffinityIndex:
             owners = self._owners.get(term.name) or self._add(term)
             owners.counts[position] += sign
             self._add_pods(owners, sign)
-        for terms, counts in self._about.values():
+        for name, _ in self._about_by_label.candidates(pod.labels.items()) if self._about else ():
+            terms, counts = self._about[name]
             if self.all_select(terms, pod):
                 counts[position] += sign
 
@@ -58,13 +62,23 @@ class PodAffinityIndex:
         return all(term.matches(pod.key.namespace, pod.labels, self.labels_of) for term in terms)
 
     def count_selected(self, terms: Sequence[AffinityTerm], placed: Iterable[tuple[int, PodInfo]]) -> Integers:
-        """Return how many pods on each node are selected by all of the terms; placed: (position, pod) of all pods."""
+        """Return how many pods on each node are selected by all of the terms; placed: (position, pod) of all that may be."""
         name = "\n".join(term.name for term in terms)
-        found = self._about.pop(name, None) or (terms, self._counted(terms, placed))
+        found = self._about.pop(name, None)
+        if found is None:
+            found = terms, self._counted(terms, placed)
+            self._about_by_label.put(name, (label for term in terms for label in required_labels(term.selector)), None)
+            for term in terms:
+                self.keys.count(term.selector, 1)
         self._about[name] = found
         if len(self._about) > MAX_CACHED_TERMS:
-            del self._about[next(iter(self._about))]
+            self._forget(next(iter(self._about)))
         return found[1]
+
+    def _forget(self, name: str) -> None:
+        self._about_by_label.remove(name)
+        for term in self._about.pop(name)[0]:
+            self.keys.count(term.selector, -1)
 
     def terms_selecting(self, namespace: str, labels: Mapping[str, str]) -> list[tuple[AffinityTerm, Integers]]:
         """Return the terms of existing pods that select a pod, with the number of their owners on each node."""
@@ -73,7 +87,8 @@ class PodAffinityIndex:
 
     def forget_matches(self) -> None:
         """Drop the cached counts: labels of namespaces have changed, so terms may select other pods."""
-        self._about.clear()
+        for name in list(self._about):
+            self._forget(name)
 
     def clear(self, position: int) -> None:
         """Reset the counts of a removed node."""

@@ -9,7 +9,6 @@ from __future__ import annotations
 import time
 from collections.abc import Sequence
 
-from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import PERSISTENT_VOLUMES, PODS
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Create, Patch
@@ -19,6 +18,7 @@ from moorings_core.ports.objects import Key, Object
 from .framework import Rejected
 from .nominator import Nominator
 from .pending_writes import PendingWrites
+from .recorders import Recorders
 from .scheduler_cache import SchedulerCache, unassigned_pod
 from .scheduling_cycle import Decision
 from .scheduling_queue import QueuedPodInfo, SchedulingQueue
@@ -32,7 +32,7 @@ class BindingCycle:
     """Carries out the decisions that found a node."""
 
     def __init__(
-        self, events: EventRecorder, cache: SchedulerCache, queue: SchedulingQueue, nominations: Nominator, volumes: VolumeListers
+        self, events: Recorders, cache: SchedulerCache, queue: SchedulingQueue, nominations: Nominator, volumes: VolumeListers
     ) -> None:
         self._events, self._cache, self._queue, self._nominations, self._volumes = events, cache, queue, nominations, volumes
 
@@ -41,7 +41,7 @@ class BindingCycle:
         waiting, node = decision.waiting, decision.result.node
         self._nominations.drop(waiting.key)
         try:
-            self._cache.assume_pod(unassigned_pod(waiting.key, waiting.pod, decision.pods, node), decision.states)
+            self._cache.assume_pod(unassigned_pod(waiting.key, waiting.pod, decision.pods, node), decision.states, waiting.pod)
         except Rejected as reason:
             self._reject(waiting, reason)
             return None
@@ -75,8 +75,7 @@ class BindingCycle:
             self._handle_error(one, errors[0], now)
         elif one.binds:
             self._queue.drop(one.waiting.key)
-            place = f"{one.waiting.key} to {one.node}"
-            self._events.event(one.waiting.pod, "Normal", "Scheduled", f"Successfully assigned {place}")
+            self._events.scheduled.add(one.waiting.pod, one.node)
         elif one.pre_binds:
             stored = (result for result in results if not isinstance(result, ApiError))
             for state, count in one.pre_binds:

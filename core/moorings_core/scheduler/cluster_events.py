@@ -9,22 +9,43 @@ from __future__ import annotations
 from moorings_core.ports.objects import Object
 
 from .pod_info import pod_labels
-from .pod_resources import allocated_resources
+from .pod_resources import allocated_resources, finished
 
 
 def node_scheduling_properties_changed(old: Object | None, new: Object) -> bool:
-    """Whether a node is new, or differs in what filters and scores read: labels, spec or allocatable resources."""
+    """Whether a node is new, or differs in what filters and scores read: labels, spec, allocatable resources or features."""
     return (
         old is None
         or old["metadata"].get("labels") != new["metadata"].get("labels")
         or old.get("spec") != new.get("spec")
         or old.get("status", {}).get("allocatable") != new.get("status", {}).get("allocatable")
+        or old.get("status", {}).get("declaredFeatures") != new.get("status", {}).get("declaredFeatures")
     )
+
+
+def node_images_changed(old: Object | None, new: Object) -> bool:
+    """Whether a node reports other images: that changes a score, and makes no pod schedulable."""
+    return old is not None and bool(old.get("status", {}).get("images") != new.get("status", {}).get("images"))
 
 
 def unscheduled_pod_changed(old: Object | None, new: Object) -> bool:
     """Whether a pod without a node is new, or differs in what decides where it fits: then it is requeued itself."""
     return old is None or bool(old["spec"] != new["spec"] or old["metadata"].get("labels") != new["metadata"].get("labels"))
+
+
+def only_progress_changed(old: Object, new: Object) -> bool:
+    """Whether a running pod on a node differs in nothing that counts there, as at most changes of its status."""
+    before, now = old["metadata"], new["metadata"]
+    return (
+        "nodeName" in old["spec"]
+        and "status" in old
+        and "deletionTimestamp" not in now
+        and before.get("uid") == now.get("uid")
+        and before.get("labels") == now.get("labels")
+        and not (finished(new) or finished(old))
+        and old["spec"] == new["spec"]
+        and allocated_resources(old) == allocated_resources(new)
+    )
 
 
 def assigned_pod_changed(old: Object | None, new: Object) -> bool:
@@ -39,8 +60,10 @@ def assigned_pod_changed(old: Object | None, new: Object) -> bool:
 
 
 def assigned_pod_gives_way(old: Object | None, new: Object) -> bool:
-    """Whether a changed pod may leave room, as one that became smaller, or be no obstacle any more, as one with other labels."""
-    return old is not None and bool(allocated_resources(old) or pod_labels(old) != pod_labels(new))
+    """Whether a changed pod may leave room, as one that became smaller, or be no obstacle any more, as a relabelled or terminating one."""
+    return old is not None and bool(
+        allocated_resources(old) or pod_labels(old) != pod_labels(new) or is_terminating(old) != is_terminating(new)
+    )
 
 
 def namespace_labels_changed(old: Object | None, new: Object | None) -> bool:

@@ -34,9 +34,13 @@ class ServiceSelectors:
         if selector:  # a Service without one selects nothing
             self._index.put(key, ((key.namespace, *label) for label in selector.items()), selector)
 
+    def __bool__(self) -> bool:
+        """Whether there is any."""
+        return bool(self._index)
+
     def selecting(self, namespace: str, labels: Labels) -> Mapping[Key, Labels]:
         """Return the Services that select a pod with these labels, with their selectors."""
-        candidates = self._index.candidates((namespace, *label) for label in labels.items())
+        candidates = self._index.candidates([(namespace, *label) for label in labels.items()])
         return {key: selector for key, selector in candidates if selector.items() <= labels.items()}
 
 
@@ -51,6 +55,8 @@ class DefaultSelector:
     def of(self, pod: Object, namespace: str) -> Object:
         """Return a pod's default selector, a metav1.LabelSelector; an empty one if neither a Service nor a controller selects the pod."""
         own = self._of_controller(pod, namespace)
+        if not self._services and own.keys() == {"matchLabels"} and own["matchLabels"]:
+            return own
         labels: dict[str, str] = {}
         for selector in self._services.selecting(namespace, pod["metadata"].get("labels") or {}).values():
             labels |= selector
@@ -59,7 +65,8 @@ class DefaultSelector:
         return {name: part for name, part in merged.items() if part}
 
     def _of_controller(self, pod: Object, namespace: str) -> Object:
-        owner = next((each for each in pod["metadata"].get("ownerReferences") or () if each.get("controller")), None)
+        owners = [each for each in pod["metadata"].get("ownerReferences") or () if each.get("controller")]
+        owner = owners[0] if owners else None
         get = self._controllers.get((owner["apiVersion"], owner["kind"])) if owner else None
         controller = get(owner["name"], namespace) if owner and get else None
         if owner is None or controller is None:

@@ -34,8 +34,14 @@ class DisruptionBudgets:
     def __init__(self, budgets: Iterable[Object] = ()) -> None:
         self._of: dict[str, dict[str, Budget]] = {}
         self._unparsed: dict[Key, Budget] = {}
+        self.changes = 0
         for budget in budgets:
             self.changed(None, budget)
+
+    @property
+    def has_unparsed(self) -> bool:
+        """Whether `parse_large` has anything to do."""
+        return bool(self._unparsed)
 
     async def parse_large(self) -> None:
         """Parse selectors for which that takes long, in a worker thread."""
@@ -51,6 +57,7 @@ class DisruptionBudgets:
         assert budget is not None
         key = Key(budget["metadata"]["namespace"], budget["metadata"]["name"])
         before = self._remove(key)
+        self.changes += 1
         selector, status = (new or {}).get("spec", {}).get("selector") or {}, (new or {}).get("status") or {}
         if not any(selector.values()):  # an empty selector matches no pods here, as upstream
             return

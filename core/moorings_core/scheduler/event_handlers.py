@@ -14,7 +14,9 @@ from .cluster_events import (
     assigned_pod_gives_way,
     is_terminating,
     namespace_labels_changed,
+    node_images_changed,
     node_scheduling_properties_changed,
+    only_progress_changed,
     unscheduled_pod_changed,
 )
 from .default_selector import ServiceSelectors
@@ -61,6 +63,8 @@ class EventHandlers:
     def _node_changed(self, old: Object | None, new: Object | None) -> None:
         if new is not None:
             if not node_scheduling_properties_changed(old, new):
+                if node_images_changed(old, new):
+                    self._cache.nodes.set_images(new)
                 return
             self._cache.update_node(new)
         elif old is not None:
@@ -68,9 +72,16 @@ class EventHandlers:
         self._requeuer.move_all()
 
     def _pod_changed(self, old: Object | None, new: Object | None) -> None:
+        if old is not None and new is not None and only_progress_changed(old, new):
+            if "startTime" not in old["status"]:
+                self._preemption.pod_started(new["spec"]["nodeName"])
+            return
         pod = new or old
         assert pod is not None
         key = key_of(pod)
+        if old is not None and new is not None and old["metadata"].get("uid") != new["metadata"].get("uid"):
+            self._pod_gone(key)  # a list shows a pod that was deleted and created again as one change
+            old = None
         if new is None or finished(new):
             self._requeuer.waiting_for_claims.drop(key, claim_names(pod))
             self._pod_gone(key)
@@ -93,7 +104,7 @@ class EventHandlers:
         there = self._cache.forget_pod(key)
         self._requeuer.delete(key)
         if there is not None or was_nominated:
-            self._requeuer.move_all()
+            self._requeuer.pod_gave_way()
         if there is not None:
             self._requeuer.activate(self._preemption.nominated_without_victims(there.node))
 
@@ -109,17 +120,22 @@ class EventHandlers:
             self._nominations.drop(key)
 
     def _assigned_pod_changed(self, key: Key, old: Object | None, new: Object) -> None:
-        self._cache.finish_binding(key, new["spec"]["nodeName"])
-        self._requeuer.delete(key)
-        self._nominations.drop(key)
-        if not assigned_pod_changed(old, new):
-            return
+        if old is not None and old["spec"].get("nodeName"):
+            if old.get("status", {}).get("startTime") != new.get("status", {}).get("startTime"):
+                self._preemption.pod_started(new["spec"]["nodeName"])
+            if not assigned_pod_changed(old, new):
+                return
+        else:
+            self._requeuer.delete(key)
+            self._nominations.drop(key)
+            old = None
         if is_terminating(new):
             self._preemption.forget_victim(key)
-        self._cache.nodes.add_pod(assigned_pod(key, new))
+        if not self._cache.finish_binding(key, new):
+            self._cache.nodes.add_pod(assigned_pod(key, new))
         self._requeuer.pod_assigned()
         if assigned_pod_gives_way(old, new):
-            self._requeuer.move_all()
+            self._requeuer.pod_gave_way()
 
     def _claim_changed(self, old: Object | None, new: Object | None) -> None:
         claim = new or old

@@ -8,24 +8,29 @@ from __future__ import annotations
 import asyncio
 import time
 
-from moorings_core.client.events import EventRecorder
+from moorings_core.client.large_objects import is_large
 from moorings_core.client.resources import PODS
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Key, Object
 
+from .closest_node import closest_node
 from .inter_pod_affinity import AFFINITY_MISMATCH
 from .pending_writes import PendingWrites
 from .pod_scheduled_condition import unschedulable_patch
 from .preemption import PreemptionEvaluator
 from .preemption_executor import PreemptionExecutor
+from .recorders import Recorders
 from .requeuer import Requeuer
 from .scheduler_cache import SchedulerCache, unassigned_pod
 from .scheduling_cycle import Decision
 from .scheduling_queue import QueuedPodInfo, SchedulingQueue
+from .topology_spread import NOT_SPREAD
 
 log = get_logger(__name__)
+REPEAT_SECONDS = 600.0
+"""An unchanged ClosestNode event is written again after so long: events are kept for an hour"""
 
 
 class FailureHandler:
@@ -34,7 +39,7 @@ class FailureHandler:
     def __init__(
         self,
         client: Client,
-        events: EventRecorder,
+        events: Recorders,
         cache: SchedulerCache,
         queue: SchedulingQueue,
         requeuer: Requeuer,
@@ -51,7 +56,9 @@ class FailureHandler:
         self._remember_reason(decision)
         message = decision.message()
         self._events.event(waiting.pod, "Warning", "FailedScheduling", message)
-        self._queue.unschedulable(waiting, time.monotonic())
+        self._explain(decision)
+        sieve = decision.result.sieve
+        self._queue.unschedulable(waiting, time.monotonic(), by_nodes_alone=sieve is not None and sieve.by_nodes_alone)
         self._nominate(decision)
         patch = unschedulable_patch(self._evaluator.pod(waiting.key) or waiting.pod, message, self._nominations.node_of(waiting.key))
         if plan is not None and plan.node:
@@ -68,12 +75,27 @@ class FailureHandler:
         self._cache.forget_pod(waiting.key)
         self._queue.retry(waiting, time.monotonic())
 
+    def _explain(self, decision: Decision) -> None:
+        """Say which node came closest, unless preemption is making room."""
+        waiting, plan, sieve, now = decision.waiting, decision.preemption, decision.result.sieve, time.monotonic()
+        if (
+            sieve is None
+            or (plan is not None and (plan.node or plan.awaited))
+            or self._cache.has_large_nodes
+            or is_large(waiting.pod["spec"])
+        ):
+            return
+        text = closest_node(self._cache.nodes, sieve)
+        if text and (text != waiting.closest[0] or now - waiting.closest[1] > REPEAT_SECONDS):
+            waiting.closest = text, now
+            self._events.closest_node(waiting.pod, text)
+
     def _remember_reason(self, decision: Decision) -> None:
         if decision.awaited is not None:
             self._requeuer.waiting_for_claims.put(decision.waiting.key, decision.awaited)
         if decision.claims is None or decision.claims:
             self._requeuer.wait_for_volumes(decision.waiting.key)
-        if AFFINITY_MISMATCH in decision.result.reasons:
+        if AFFINITY_MISMATCH in decision.result.reasons or NOT_SPREAD in decision.result.reasons:
             self._requeuer.wait_for_affinity(decision.waiting.key)
 
     def _nominate(self, decision: Decision) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator
 from itertools import islice
 from typing import Generic, TypeVar
@@ -24,6 +25,10 @@ class LabelIndex(Generic[N, V]):
         self._values: dict[Hashable, dict[N, V]] = {}
         self._label_of: dict[N, Hashable] = {}
 
+    def __bool__(self) -> bool:
+        """Whether there is any value."""
+        return bool(self._values)
+
     def put(self, name: N, required: Iterable[Hashable], value: V) -> None:
         """Add or replace a value; without a required label it is a candidate for every pod."""
         self.remove(name)
@@ -39,10 +44,21 @@ class LabelIndex(Generic[N, V]):
             if not self._values[label]:
                 del self._values[label]
 
-    def candidates(self, labels: Iterable[Hashable]) -> Iterator[tuple[N, V]]:
-        """Yield (name, value) of those that may select a pod with these labels."""
-        for label in (None, *labels):
-            yield from self._values.get(label, {}).items()
+    def candidates(self, labels: Iterable[Hashable]) -> list[tuple[N, V]]:
+        """Return (name, value) of those that may select a pod with these labels."""
+        values = self._values
+        return [each for label in (None, *labels) if label in values for each in values[label].items()]
+
+
+class LabelKeys(Counter[str]):
+    """The label keys that selectors read."""
+
+    def count(self, selector: LabelSelector, sign: int) -> None:
+        """Add (1) or remove (-1) a selector."""
+        for requirement in selector.requirements:
+            self[requirement.key] += sign
+            if not self[requirement.key]:
+                del self[requirement.key]
 
 
 def required_labels(selector: LabelSelector) -> Iterator[tuple[str, str]]:

@@ -9,7 +9,7 @@ import numpy as np
 
 from moorings_core.scheme.selectors import LabelSelector
 
-from .label_index import LabelIndex, required_labels
+from .label_index import LabelIndex, LabelKeys, required_labels
 from .node_array_types import Integers
 from .pod_info import PodInfo
 
@@ -25,6 +25,8 @@ class MatchCounts:
 
     selector: LabelSelector
     counts: Integers
+    required: frozenset[tuple[str, str]]
+    """Its labels, if it asks for nothing else: these are quicker to compare"""
 
 
 class MatchingPods:
@@ -34,19 +36,29 @@ class MatchingPods:
         self._capacity = capacity
         self._used: dict[Name, MatchCounts] = {}
         self._index = LabelIndex[Name, MatchCounts]()
+        self.keys = LabelKeys()
 
-    def of(self, namespace: str, selector_text: str, selector: LabelSelector, placed: Iterable[tuple[int, PodInfo]]) -> Integers:
-        """Return how many pods match a selector on each node; placed: (position, pod) of all pods of the namespace."""
+    def get(self, namespace: str, selector_text: str) -> Integers | None:
+        """Return how many pods match a selector on each node; None if it is not counted."""
         name = namespace, selector_text
         found = self._used.pop(name, None)
         if found is None:
-            found = MatchCounts(selector, self._counted(selector, placed))
-            required = [(namespace, *label) for label in required_labels(selector)]
-            self._index.put(name, required or [(namespace,)], found)
+            return None
         self._used[name] = found
+        return found.counts
+
+    def add(self, namespace: str, selector_text: str, selector: LabelSelector, placed: Iterable[tuple[int, PodInfo]]) -> Integers:
+        """Begin to count a selector, and return its counts; placed: (position, pod) of all pods that it may select."""
+        own = (each for each in placed if each[1].key.namespace == namespace)
+        labels = frozenset(required_labels(selector))
+        plain = labels if len(labels) == len(selector.requirements) else frozenset()
+        found = self._used[namespace, selector_text] = MatchCounts(selector, self._counted(selector, own), plain)
+        required = [(namespace, label) for label in required_labels(selector)]
+        self._index.put((namespace, selector_text), required or [namespace], found)
+        self.keys.count(selector, 1)
         if len(self._used) > MAX_SELECTORS:
             oldest = next(iter(self._used))
-            del self._used[oldest]
+            self.keys.count(self._used.pop(oldest).selector, -1)
             self._index.remove(oldest)
         return found.counts
 
@@ -55,9 +67,9 @@ class MatchingPods:
         if pod.terminating or not self._used:
             return
         namespace = pod.key.namespace
-        for _, found in self._index.candidates([(namespace,), *((namespace, *label) for label in pod.labels.items())]):
-            if found.selector.matches(pod.labels):
-                found.counts[position] += sign
+        for _, found in self._index.candidates([namespace, *[(namespace, label) for label in pod.labels.items()]]):
+            if found.required <= pod.labels.items() if found.required else found.selector.matches(pod.labels):
+                found.counts[position] = found.counts.item(position) + sign
 
     def clear(self, position: int) -> None:
         """Reset the counts of a removed node."""

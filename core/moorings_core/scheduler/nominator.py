@@ -7,11 +7,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from typing import TypeVar
 
 from moorings_core.ports.objects import Key
 
 from .node_info import NodeInfoTable
 from .pod_info import PodInfo
+
+T = TypeVar("T")
 
 
 class Nominator:
@@ -20,6 +23,8 @@ class Nominator:
     def __init__(self, columns: NodeInfoTable) -> None:
         self._columns = columns
         self._pods: dict[Key, PodInfo] = {}
+        self._by_node: dict[str, dict[Key, PodInfo]] = {}
+        self._by_priority: dict[int, dict[Key, PodInfo]] = {}
 
     def __bool__(self) -> bool:
         """Whether there are any."""
@@ -27,12 +32,19 @@ class Nominator:
 
     def put(self, pod: PodInfo) -> None:
         """Reserve resources for a pod on its nominated node, in place of an earlier nomination."""
+        self.drop(pod.key)
         self._pods[pod.key] = pod
+        self._by_node.setdefault(pod.node, {})[pod.key] = self._by_priority.setdefault(pod.priority, {})[pod.key] = pod
         self._columns.add_pod(pod)
 
     def drop(self, key: Key) -> None:
         """Remove a nomination; a pod that is assumed or bound to a node still counts there."""
-        if self._pods.pop(key, None) is not None and self._columns.is_nominated(key):
+        pod = self._pods.pop(key, None)
+        if pod is None:
+            return
+        _remove(self._by_node, pod.node, key)
+        _remove(self._by_priority, pod.priority, key)
+        if self._columns.is_nominated(key):
             self._columns.remove_pod(key)
 
     def node_of(self, key: Key) -> str:
@@ -42,12 +54,13 @@ class Nominator:
 
     def on(self, node: str) -> list[PodInfo]:
         """Return the pods that are nominated to a node."""
-        return [pod for pod in self._pods.values() if pod.node == node]
+        return list(self._by_node.get(node, {}).values())
 
     @contextmanager
     def ignoring_lower_priority(self, key: Key, priority: int) -> Iterator[None]:
         """Schedule a pod in this block: what is reserved for itself or for pods of lower priority counts as free."""
-        aside = [pod for pod in self._pods.values() if pod.priority < priority or pod.key == key]
+        aside = [pod for lower, pods in self._by_priority.items() if lower < priority for pod in pods.values() if pod.key != key]
+        aside += [self._pods[key]] if key in self._pods else []
         with self._without(aside):
             yield
 
@@ -67,3 +80,9 @@ class Nominator:
             for pod in pods:
                 if self._pods.get(pod.key) is pod:  # neither assumed on a node meanwhile nor nominated again
                     self._columns.add_pod(pod)
+
+
+def _remove(index: dict[T, dict[Key, PodInfo]], value: T, key: Key) -> None:
+    del index[value][key]
+    if not index[value]:
+        del index[value]

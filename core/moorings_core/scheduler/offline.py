@@ -64,7 +64,7 @@ class OfflineScheduler:
         """Count a pod on the node that was found for it, with the volumes and devices that it takes. Raises framework.Rejected."""
         waiting, node, parts = decision.waiting, decision.result.node, self._parts
         parts.preemption.nominations.drop(waiting.key)
-        parts.cache.assume_pod(unassigned_pod(waiting.key, waiting.pod, decision.pods, node), decision.states)
+        parts.cache.assume_pod(unassigned_pod(waiting.key, waiting.pod, decision.pods, node), decision.states, waiting.pod)
         if decision.claims:
             parts.volumes.assume(decision.claims, node)
 

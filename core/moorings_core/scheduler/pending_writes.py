@@ -12,7 +12,7 @@ from .framework import CycleState
 from .scheduling_queue import QueuedPodInfo
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class PendingWrites:
     """A decision and its writes: a binding, the selected node of unbound claims, or a preemption with its victims."""
 

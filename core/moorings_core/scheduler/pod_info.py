@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from typing import NamedTuple
 
 from moorings_core.ports.objects import Key, Object
 
@@ -11,8 +11,7 @@ from .affinity_terms import AffinityTerm
 from .pod_resources import PodResources
 
 
-@dataclass(frozen=True, slots=True)
-class PodInfo:
+class PodInfo(NamedTuple):
     """A pod that counts on a node: bound, assumed or nominated."""
 
     key: Key

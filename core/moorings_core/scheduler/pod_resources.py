@@ -51,8 +51,10 @@ def _bounded(total: Amounts) -> Amounts:
 def allocated_resources(pod: Object) -> dict[str, Mapping[str, str]]:
     """Return status.allocatedResources of the containers where it differs from their requests: those being resized."""
     spec, status = pod["spec"], pod.get("status", {})
-    listed = [*status.get("containerStatuses", ()), *status.get("initContainerStatuses", ())]
-    found = {s["name"]: s["allocatedResources"] for s in listed if s.get("allocatedResources")}
+    found = {}
+    for each in (*status.get("containerStatuses", ()), *status.get("initContainerStatuses", ())):
+        if each.get("allocatedResources"):
+            found[each["name"]] = each["allocatedResources"]
     if not found:
         return {}
     containers = [*spec.get("containers", ()), *spec.get("initContainers", ())]

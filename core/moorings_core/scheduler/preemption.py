@@ -10,6 +10,7 @@ from random import Random
 
 from moorings_core.ports.objects import Key, Object
 
+from .candidate_cache import CandidateCache
 from .disruption_budgets import DisruptionBudgets
 from .equivalence_cache import CachedFilterResults
 from .inter_pod_affinity import InterPodAffinity
@@ -29,6 +30,7 @@ class PreemptionEvaluator:
         self.nominations, self.budgets = Nominator(columns), DisruptionBudgets()
         self._columns, self.pod, self._tie = columns, pod, tie
         self._victims: set[Key] = set()
+        self._candidates = CandidateCache(columns)
 
     def plan(
         self,
@@ -39,12 +41,17 @@ class PreemptionEvaluator:
         neighbours: InterPodAffinity | None = None,
     ) -> PreemptionPlan | None:
         """Return the preemption for a pod that fits nowhere; None without pods of lower priority, or with preemptionPolicy Never."""
-        if decision.never or not decision.lower:
+        if decision.never or not decision.lower or not row.pods.profile.runs("postFilter", "DefaultPreemption"):
             return None
         if is_waiting_for_victims(self._columns, row.pods, decision, self.nominations.node_of(key), self.is_victim):
             return PreemptionPlan(WAITING_FOR_VICTIMS, awaited=True)
         search = VictimSearch(self._columns, row, self.budgets, self._started, volumes, neighbours)
-        return plan_preemption(self._columns, row.pods, decision, search, self._tie)
+        return plan_preemption(self._columns, row.pods, decision, search, self._tie, self._candidates if search.is_local else None)
+
+    def pod_started(self, node: str) -> None:
+        """Note a new start time, by which victims are ordered."""
+        if node in self._columns.index:
+            self._candidates.forget(self._columns.index[node])
 
     def is_victim(self, pod: PodInfo) -> bool:
         """Whether a pod is a victim that has been or is being deleted."""

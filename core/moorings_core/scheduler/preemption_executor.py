@@ -9,7 +9,6 @@ import datetime
 import time
 from collections.abc import Sequence
 
-from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import PODS
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client, Delete, Patch, Write
@@ -18,6 +17,7 @@ from moorings_core.ports.objects import Key, Object, key_of
 
 from .pending_writes import PendingWrites
 from .preemption import PreemptionEvaluator
+from .recorders import Recorders
 from .requeuer import Requeuer
 from .scheduler_cache import SchedulerCache
 from .scheduling_queue import QueuedPodInfo, SchedulingQueue
@@ -32,7 +32,7 @@ class PreemptionExecutor:
     def __init__(
         self,
         client: Client,
-        events: EventRecorder,
+        events: Recorders,
         cache: SchedulerCache,
         queue: SchedulingQueue,
         requeuer: Requeuer,

@@ -40,6 +40,11 @@ class Requeuer:
         self._queue.retry_unschedulable(time.monotonic())
         self._wake.set()
 
+    def pod_gave_way(self) -> None:
+        """Retry the unschedulable pods but those that the Node objects alone reject."""
+        self._queue.retry_unschedulable(time.monotonic(), nodes_changed=False)
+        self._wake.set()
+
     def requeue(self, pods: Iterable[Key]) -> None:
         """Retry those of the pods that are unschedulable, after their back-off."""
         self._queue.wake(list(pods), time.monotonic())
@@ -58,7 +63,7 @@ class Requeuer:
             self._wake.set()
 
     def wait_for_affinity(self, key: Key) -> None:
-        """Remember an unschedulable pod whose required pod affinity matches no pod."""
+        """Remember an unschedulable pod that another pod's arrival may help: by its affinity, or by evening out a spread."""
         self._unmatched_affinity.add(key)
 
     def wait_for_volumes(self, key: Key) -> None:

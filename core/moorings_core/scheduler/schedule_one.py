@@ -1,8 +1,7 @@
 """Scheduling of one pod: filter the nodes, score the feasible ones, select the best, or report why there is none. Pure.
 
 All nodes are evaluated, also on large clusters; the given random generator breaks ties.
-Scores and weights as kube-scheduler's default profile: TaintToleration 3,
-NodeAffinity 2, PodTopologySpread 2, InterPodAffinity 2, NodeResourcesFit (least allocated) 1, NodeResourcesBalancedAllocation 1.
+The profile says which filters and scores there are. `node_ranking` is the quicker way to the same choice.
 """
 
 from __future__ import annotations
@@ -15,16 +14,16 @@ from types import MappingProxyType
 
 import numpy as np
 
-from moorings_core.component_helpers.host_ports import collides
-
 from .equivalence_cache import CachedFilterResults
 from .equivalence_class import EquivalenceClass
 from .framework import CycleState, States
 from .inter_pod_affinity import InterPodAffinity
 from .node_array_types import Booleans, Integers
+from .node_filters import filter_node
 from .node_info import NodeInfoTable
 from .node_volume_limits import TOO_MANY
 from .pod_resources import PODS
+from .position_changes import NO_POSITIONS
 from .topology_spread import NOT_SPREAD, Eligibility, soft_score, violations
 from .volume_binding import IN_USE
 
@@ -35,7 +34,7 @@ OF_PODS = frozenset({IN_USE, TOO_MANY})
 NOTHING: Mapping[int, str] = MappingProxyType({})
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@dataclass(slots=True, eq=False)
 class ScheduleResult:
     """The node chosen, or "" with the reasons counted over nodes.
 
@@ -45,11 +44,12 @@ class ScheduleResult:
 
     node: str
     nodes: int = 0
-    reasons: Counter[str] = field(default_factory=Counter)
-    resolvable: Integers = field(default_factory=lambda: np.zeros(0, np.int64))
+    reasons: Mapping[str, int] = field(default_factory=dict)
+    resolvable: Integers = field(default_factory=lambda: NO_POSITIONS)
     lower: bool = False
     never: bool = False
     detail: str = ""
+    sieve: FilterResults | None = None
 
     def message(self, preemption: str = "", others: Sequence[str] = ()) -> str:
         """Return the text of the FailedScheduling event, in upstream's form (FitError.Error, DefaultPreemption.PostFilter).
@@ -82,13 +82,16 @@ class FilterResults:
     """
 
     def __init__(self, columns: NodeInfoTable, row: CachedFilterResults) -> None:
-        self._present, self._row = columns.present, row
+        self._present, self.row = columns.present, row
         self._dropped: list[tuple[str, Booleans]] = []
+        self.failed: list[tuple[str, Booleans]] = []
+        """What each filter but that of resources rejects, whatever the others say"""
         self.feasible: Booleans = columns.present & row.fits
         self.resolvable: Booleans = np.zeros(columns.capacity, bool)
 
     def drop(self, against: Booleans, reason: str, *, resolvable: bool | Booleans) -> None:
         """Reject nodes; resolvable: for which of them preemption could help."""
+        self.failed.append((reason, against))
         hit = self.feasible & against
         self.note(hit, reason)
         self.resolvable |= hit & resolvable
@@ -98,11 +101,16 @@ class FilterResults:
         """Record the reason why nodes are rejected."""
         self._dropped.append((reason, hit))
 
+    @property
+    def by_nodes_alone(self) -> bool:
+        """Whether the Node objects alone reject all nodes, so that no change of a pod can help."""
+        return not (self._present & self.row.fits).any()
+
     def reasons(self) -> Counter[str]:
         """Return the number of rejected nodes by reason."""
-        found = self._row.rejections(self._present)
+        found = self.row.rejections(self._present)
         for reason, hit in self._dropped:
-            found[reason] += int(hit.sum())
+            found[reason] += int(np.count_nonzero(hit))
         return +found
 
 
@@ -131,7 +139,7 @@ def schedule_pod(
     if not sieve.feasible.any():
         resolvable = np.flatnonzero(sieve.resolvable)
         lower = columns.lowest_priority() < pods.priority
-        return ScheduleResult("", len(columns.index), sieve.reasons(), resolvable, lower, pods.never_preempts)
+        return ScheduleResult("", len(columns.index), sieve.reasons(), resolvable, lower, pods.never_preempts, sieve=sieve)
     if nominated in columns.index and sieve.feasible[columns.index[nominated]]:
         return ScheduleResult(nominated)
     eligible = Eligibility(row.affine, row.tolerated)
@@ -140,9 +148,7 @@ def schedule_pod(
     for name, scorer in (*scorers, *states):
         if (weight := pods.profile.weight(name)) and (scores := scorer.score(sieve.feasible)) is not None:
             total += weight * scores
-    best = _best(total, sieve.feasible, tie)
-    node = columns.nodes[best]
-    return ScheduleResult(node["metadata"]["name"] if node else "")
+    return ScheduleResult(columns.name_at(_best(total, sieve.feasible, tie)))
 
 
 def filter_nodes(
@@ -150,7 +156,8 @@ def filter_nodes(
 ) -> FilterResults:
     """Return which nodes are feasible for one pod of the row's class, and why the others are not."""
     sieve, pods = FilterResults(columns, row), row.pods
-    _free_ports(columns, pods, sieve)
+    if pods.ports:
+        sieve.drop(columns.port_conflicts(pods.ports), PORTS_TAKEN, resolvable=True)
     _enough(columns, pods, sieve)
     for reason in sorted(set(against.values())):
         sieve.drop(_at([p for p, r in against.items() if r == reason], columns.capacity), reason, resolvable=reason in OF_PODS)
@@ -162,20 +169,37 @@ def filter_nodes(
     return sieve
 
 
+def with_room(columns: NodeInfoTable, row: CachedFilterResults) -> Booleans:
+    """Return the nodes that pass the filters which look at no other node and no volume."""
+    sieve = FilterResults(columns, row)
+    _enough(columns, row.pods, sieve)
+    return sieve.feasible & ~columns.port_conflicts(row.pods.ports)
+
+
+def fits_on(columns: NodeInfoTable, pods: EquivalenceClass, position: int) -> bool:
+    """Whether one node passes these filters."""
+    rows = [(columns.resource(name), amount) for name, amount in pods.checked.items()]
+    room = all(columns.requested[row, position] + amount <= columns.allocatable[row, position] for row, amount in rows)
+    return room and not columns.has_conflict(position, pods.ports) and not filter_node(pods, columns.nodes[position] or {})
+
+
 def score_nodes(columns: NodeInfoTable, row: CachedFilterResults, eligible: Eligibility, feasible: Booleans) -> Integers:
     """Return the weighted score of every node; only those of feasible nodes are meaningful."""
     total = row.resource_scores.of(columns)
     weight = row.pods.profile.weight
-    total += weight("TaintToleration") * _normalised(row.soft_taints, feasible, reverse=True)
+    if row.soft_taints.any():
+        total += weight("TaintToleration") * _normalised(row.soft_taints, feasible, reverse=True)
     if row.preferred.any():
         total += weight("NodeAffinity") * _normalised(row.preferred, feasible, reverse=False)
     spread = soft_score(columns, row.pods.spread, eligible, feasible)
     if spread is not None:
         total += weight("PodTopologySpread") * spread
+    if (images := columns.images.scores(row.pods.images, len(columns.index), columns.capacity)) is not None:
+        total += weight("ImageLocality") * images
     return total
 
 
-def fit_error(nodes: int, reasons: Counter[str], detail: str = "") -> str:
+def fit_error(nodes: int, reasons: Mapping[str, int], detail: str = "") -> str:
     """Return upstream's FitError message: the reasons, each with its number of nodes, or one detail that holds for all."""
     listed = detail or ", ".join(sorted(f"{count} {reason}" for reason, count in reasons.items()))
     return f"0/{nodes} nodes are available:" + (f" {listed}." if listed else "")
@@ -185,9 +209,7 @@ def _enough(columns: NodeInfoTable, pods: EquivalenceClass, sieve: FilterResults
     """Resources are one filter: a node that lacks two of them is counted under both."""
     before, short = sieve.feasible, np.zeros(columns.capacity, bool)
     hopeless = short.copy()
-    for name, amount in pods.resources.requests.items():
-        if amount == 0:
-            continue
+    for name, amount in pods.checked.items():
         row = columns.resource(name)
         lacking = before & (columns.requested[row] + amount > columns.allocatable[row])
         sieve.note(lacking, "Too many pods" if name == PODS else f"Insufficient {name}")
@@ -196,14 +218,6 @@ def _enough(columns: NodeInfoTable, pods: EquivalenceClass, sieve: FilterResults
             hopeless |= lacking & (amount > columns.allocatable[row])
     sieve.resolvable |= short & ~hopeless
     sieve.feasible = before & ~short
-
-
-def _free_ports(columns: NodeInfoTable, pods: EquivalenceClass, sieve: FilterResults) -> None:
-    if not pods.resources.ports:
-        return
-    candidates = map(int, np.flatnonzero(sieve.feasible))
-    taken = [p for p in candidates if collides(pods.resources.ports, columns.ports_in_use(p))]
-    sieve.drop(_at(taken, columns.capacity), PORTS_TAKEN, resolvable=True)
 
 
 def _at(positions: Sequence[int], capacity: int) -> Booleans:
@@ -221,6 +235,6 @@ def _normalised(raw: Integers, feasible: Booleans, *, reverse: bool) -> Integers
 
 
 def _best(total: Integers, feasible: Booleans, tie: Random) -> int:
-    among = np.where(feasible, total, -1)
+    among = np.where(feasible, total, np.iinfo(np.int64).min)
     best = np.flatnonzero(among == among.max())
     return int(best[tie.randrange(len(best))]) if len(best) > 1 else int(best[0])

@@ -9,7 +9,6 @@ import asyncio
 import time
 from collections.abc import Sequence
 
-from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
@@ -23,6 +22,7 @@ from .failure_handler import FailureHandler
 from .pending_writes import PendingWrites
 from .preemption_executor import PreemptionExecutor
 from .profile import Profile
+from .recorders import Recorders
 from .scheduling_queue import FLUSH_AFTER, QueuedPodInfo, SchedulingQueue
 
 log = get_logger(__name__)
@@ -35,7 +35,7 @@ class Scheduler:
     """Assigns nodes to the pods that name it as their scheduler."""
 
     def __init__(self, client: Client, profiles: Sequence[Profile] = BUILT_IN, *, seed: int = 0) -> None:
-        self._client, self._queue, self._events = client, SchedulingQueue(), EventRecorder(client, profiles[0].name)
+        self._client, self._queue, self._events = client, SchedulingQueue(), Recorders(client, [each.name for each in profiles])
         self._informers: dict[Resource, Informer] = {}
         parts = Components(self._informer, profiles, self._queue, seed)
         cache, queue, requeuer, evaluator = parts.cache, parts.queue, parts.requeuer, parts.preemption

@@ -13,7 +13,8 @@ from .equivalence_class import EquivalenceClass
 from .framework import States
 from .node_info import NodeInfoTable
 from .pod_info import PodInfo, pod_labels
-from .pod_resources import pod_resources
+from .pod_resources import allocated_resources, pod_resources
+from .topology_spread import HOSTNAME, ZONE
 from .volume_binding import claim_names
 from .waiting_for_claims import PodsWaitingForBinding
 
@@ -26,7 +27,7 @@ class SchedulerCache:
         self.nodes.affinity_index.labels_of = labels_of
         self.waiting_for_binding = PodsWaitingForBinding()
         """Assumed pods whose claims are not bound yet"""
-        self._assumed: dict[Key, States] = {}
+        self._assumed: dict[Key, tuple[States, Object | None]] = {}
         self._large_nodes: set[str] = set()
         self.large_node_changes = 0
         """How often a node came or changed that is large"""
@@ -44,22 +45,26 @@ class SchedulerCache:
             self.large_node_changes += 1
         else:
             self._large_nodes.discard(node["metadata"]["name"])
+        if not self._large_nodes:  # most pods need these columns: built for all nodes at once, they would hold up the event loop
+            self.nodes.kinds()
+            self.nodes.topology(HOSTNAME)
+            self.nodes.topology(ZONE)
 
     def remove_node(self, name: str) -> None:
         """Remove a node."""
         self._large_nodes.discard(name)
         self.nodes.remove_node(name)
 
-    def assume_pod(self, pod: PodInfo, states: States = ()) -> None:
+    def assume_pod(self, pod: PodInfo, states: States = (), source: Object | None = None) -> None:
         """Count a pod on its node before the API shows it there, so that the next decision sees it; plugins reserve what it takes.
 
-        If one of them raises, the pod is forgotten again.
+        If one of them raises, the pod is forgotten again. source: the object that it was made from.
         """
         self.nodes.add_pod(pod)
-        self._assumed[pod.key] = ()
+        self._assumed[pod.key] = (), source
         try:
             for count, (_, state) in enumerate(states, 1):
-                self._assumed[pod.key] = states[:count]
+                self._assumed[pod.key] = states[:count], source
                 state.reserve(pod.node)
         except Exception:
             self.forget_pod(pod.key)
@@ -69,16 +74,25 @@ class SchedulerCache:
         """Whether a pod is assumed on a node."""
         return key in self._assumed
 
-    def finish_binding(self, key: Key, node: str) -> None:
-        """End the assumption: the API shows the pod on a node."""
-        if self._assumed.get(key) and self.nodes.node_of(key) != node:
+    def finish_binding(self, key: Key, pod: Object) -> bool:
+        """End the assumption: the API shows the pod on a node. Return whether it counts there as it is, so that nothing is left to do."""
+        if key not in self._assumed:
+            return False
+        spec = pod["spec"]
+        if self.nodes.node_of(key) != spec["nodeName"]:
             self.forget_pod(key)
-        self._assumed.pop(key, None)
+            return False
+        source = self._assumed.pop(key)[1]
+        if source is None or {**source["spec"], "nodeName": spec["nodeName"]} != spec or "deletionTimestamp" in pod["metadata"]:
+            return False
+        if pod_labels(source) != pod_labels(pod):
+            self.nodes.relabel_pod(key, pod_labels(pod))
+        return not allocated_resources(pod)
 
     def forget_pod(self, key: Key) -> PodInfo | None:
         """Remove a pod from its node, assumed or assigned, and return it; None if it was on none."""
         self.waiting_for_binding.drop(key)
-        for _, state in reversed(self._assumed.pop(key, ())):
+        for _, state in reversed(self._assumed.pop(key, ((), None))[0]):
             state.unreserve()
         return self.nodes.remove_pod(key)
 
@@ -92,4 +106,4 @@ def assigned_pod(key: Key, pod: Object) -> PodInfo:
 
 def unassigned_pod(key: Key, pod: Object, pods: EquivalenceClass, node: str, *, nominated: bool = False) -> PodInfo:
     """Return what counts of a pod of a class on the node where it is assumed or nominated."""
-    return PodInfo(key, node, pods.resources, pod_labels(pod), False, pods.priority, claim_names(pod), nominated, affinity_terms(pod))
+    return PodInfo(key, node, pods.resources, pod_labels(pod), False, pods.priority, claim_names(pod), nominated, pods.terms)

@@ -13,17 +13,18 @@ from random import Random
 from moorings_core.client.large_objects import is_large, run_in_worker_thread
 from moorings_core.ports.objects import Key, Object
 
-from .affinity_terms import affinity_terms
 from .default_selector import DefaultSelector
 from .equivalence_cache import CachedFilterResults, EquivalenceCache
-from .equivalence_class import EquivalenceClass, equivalence_class
+from .equivalence_class import EquivalenceClass, RecentTemplates, equivalence_class
 from .framework import Plugin, PostFilterResult, Rejected, States
 from .inter_pod_affinity import InterPodAffinity
 from .node_array_types import Booleans
+from .node_filters import only_node
+from .node_ranking import Rankings
 from .pod_info import pod_labels
 from .preemption import PreemptionEvaluator
 from .profile import DEFAULT_PROFILE, Profile
-from .schedule_one import ScheduleResult, filter_nodes, schedule_pod
+from .schedule_one import ScheduleResult, filter_nodes, fits_on, schedule_pod
 from .scheduler_cache import SchedulerCache
 from .scheduling_queue import QueuedPodInfo
 from .victim_selection import PreemptionPlan
@@ -35,7 +36,7 @@ MAX_COMPARISONS = 5
 """How often a pod is compared with large nodes in a worker thread while they change"""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class Decision:
     """The result for one pod of the class `pods`; without a node also the preemption that would make room, if any."""
 
@@ -71,6 +72,7 @@ class SchedulingCycle:
         self._cache, self._nodes, self._volumes, self._default_selector = cache, cache.nodes, volumes, default_selector
         self._preemption, self._nominations, self._tie = preemption, preemption.nominations, tie
         self._rows, self._plugins = EquivalenceCache(), plugins
+        self._templates, self._rankings = RecentTemplates(), Rankings(cache.nodes)
         self._profiles, self._first_profile = {each.name: each for each in profiles}, profiles[0]
 
     def profile_of(self, pod: Object) -> Profile:
@@ -87,17 +89,26 @@ class SchedulingCycle:
     def class_of(self, waiting: QueuedPodInfo) -> EquivalenceClass:
         """Return the equivalence class of a pod, however long that takes."""
         selector = self._default_selector.of(waiting.pod, waiting.key.namespace)
-        return equivalence_class(waiting.pod, waiting.key, selector, self.profile_of(waiting.pod))
+        return self._templates.get(waiting.pod, selector) or self._new_class(waiting, selector)
+
+    def _new_class(self, waiting: QueuedPodInfo, default_selector: Object) -> EquivalenceClass:
+        pods = equivalence_class(waiting.pod, waiting.key, default_selector, self.profile_of(waiting.pod))
+        self._templates.put(waiting.pod, default_selector, pods)
+        return pods
 
     async def classify(self, waiting: QueuedPodInfo) -> EquivalenceClass:
         """Return the equivalence class of a pod; with a large pod, selector or node, the node filters run in a worker thread first.
 
         So does the parsing of large selectors of PodDisruptionBudgets.
         """
-        await self._preemption.budgets.parse_large()
+        if self._preemption.budgets.has_unparsed:
+            await self._preemption.budgets.parse_large()
         selector = self._default_selector.of(waiting.pod, waiting.key.namespace)
-        if not (self._cache.has_large_nodes or is_large(waiting.pod["spec"]) or is_large(selector)):
-            return equivalence_class(waiting.pod, waiting.key, selector, self.profile_of(waiting.pod))
+        if not self._cache.has_large_nodes:
+            if known := self._templates.get(waiting.pod, selector):
+                return known
+            if not (is_large(waiting.pod["spec"]) or is_large(selector)):
+                return self._new_class(waiting, selector)
         for _ in range(MAX_COMPARISONS):
             before = self._cache.large_node_changes
             pods = await run_in_worker_thread(self._compared, waiting, selector)
@@ -107,15 +118,18 @@ class SchedulingCycle:
 
     def _compared(self, waiting: QueuedPodInfo, default_selector: Object) -> EquivalenceClass:
         pods = equivalence_class(waiting.pod, waiting.key, default_selector, self.profile_of(waiting.pod))
-        self._rows.of(pods, self._nodes)
+        self._rows.of(pods, self._nodes, singly=True)
         return pods
 
     def schedule(self, waiting: QueuedPodInfo, pods: EquivalenceClass) -> Decision:
         """Decide for a pod of the class `pods`; it must not count on a node any more."""
         try:
-            claims = claims_of(waiting.pod, self._volumes.view)
-            concerned = [each for each in self._plugins if each.concerns(waiting.pod) and pods.profile.runs("preFilter", each.name)]
-            states = [(each.name, each.pre_filter(waiting.pod, pods.profile)) for each in concerned]
+            claims, states = claims_of(waiting.pod, self._volumes.view), []
+            for plugin in self._plugins:
+                if plugin.concerns(waiting.pod) and pods.profile.runs("preFilter", plugin.name):
+                    states.append((plugin.name, plugin.pre_filter(waiting.pod, pods.profile)))
+            if not self._nominations:
+                return self._schedule(waiting, pods, claims, states)
             with self._nominations.ignoring_lower_priority(waiting.key, pods.priority):
                 return self._schedule(waiting, pods, claims, states)
         except (Unschedulable, Rejected) as reason:
@@ -123,10 +137,13 @@ class SchedulingCycle:
             return Decision(waiting, pods, nowhere, awaited=reason.awaited if isinstance(reason, Unschedulable) else None)
 
     def _schedule(self, waiting: QueuedPodInfo, pods: EquivalenceClass, claims: PodClaims, states: States) -> Decision:
+        neighbours = self._neighbours(waiting, pods)
+        places = VolumeFilter(waiting.pod, claims, self._nodes, self._volumes.view, self._volumes.node_view) if claims else None
+        against = places.rejected_nodes() if places else {}
+        if not (states or against or claims.waiting) and (node := self._quick_choice(waiting.key, pods, neighbours)):
+            return Decision(waiting, pods, ScheduleResult(node), claims)
         row = self._rows.of(pods, self._nodes)
-        places = VolumeFilter(waiting.pod, claims, self._nodes, self._volumes.view, self._volumes.node_view)
-        neighbours = InterPodAffinity(self._nodes, affinity_terms(waiting.pod), waiting.key.namespace, pod_labels(waiting.pod)) or None
-        result = self._choose_node(waiting.key, row, places, neighbours, states)
+        result = self._choose_node(waiting.key, row, against, places, neighbours, states)
         if result.node:
             return Decision(waiting, pods, result, claims, states=states)
         outcomes = [found for name, state in states if pods.profile.runs("postFilter", name) and (found := state.post_filter())]
@@ -134,22 +151,44 @@ class SchedulingCycle:
             return Decision(waiting, pods, result, claims, post_filter=outcomes)
 
         def reason(position: int, leaving: Container[Key]) -> str:
-            return places.reason(position, leaving) or next(filter(None, (state.reason(position, leaving) for _, state in states)), "")
+            filters = (each for each in (places, *(state for _, state in states)) if each)
+            return next(filter(None, (each.reason(position, leaving) for each in filters)), "")
 
         plan = self._preemption.plan(waiting.key, row, result, reason if places or states else None, neighbours)
         return Decision(waiting, pods, result, claims, plan, post_filter=outcomes)
 
+    def _neighbours(self, waiting: QueuedPodInfo, pods: EquivalenceClass) -> InterPodAffinity | None:
+        if not (pods.terms or self._nodes.affinity_index):
+            return None
+        return InterPodAffinity(self._nodes, pods.terms, waiting.key.namespace, pod_labels(waiting.pod), pods.profile) or None
+
+    def _quick_choice(self, key: Key, pods: EquivalenceClass, neighbours: InterPodAffinity | None) -> str:
+        """Return a node without evaluating all nodes, or "": the one that the pod is nominated to or names, or the best of a ranking."""
+        named = self._nominations.node_of(key) or (only_node(pods) if pods.affinity else "")
+        if (named or self._nominations) and _has_rules_across_nodes(pods, neighbours):
+            return ""
+        if named:
+            return named if named in self._nodes.index and fits_on(self._nodes, pods, self._nodes.index[named]) else ""
+        position = self._rankings.best(self._rows.of(pods, self._nodes), neighbours, self._tie)
+        return "" if position is None else self._nodes.name_at(position)
+
     def _choose_node(
-        self, key: Key, row: CachedFilterResults, places: VolumeFilter, neighbours: InterPodAffinity | None, states: States
+        self,
+        key: Key,
+        row: CachedFilterResults,
+        against: Mapping[int, str],
+        places: VolumeFilter | None,
+        neighbours: InterPodAffinity | None,
+        states: States,
     ) -> ScheduleResult:
         """Select among the nodes that have matching volumes for the pod, else among all feasible ones."""
-        against, nominated = places.rejected_nodes(), self._nominations.node_of(key)
+        nominated = self._nominations.node_of(key)
 
         def choose(against: Mapping[int, str]) -> ScheduleResult:
             also = self._without_nominated(row, against, neighbours)
             return schedule_pod(self._nodes, row, self._tie, against, nominated=nominated, also=also, neighbours=neighbours, states=states)
 
-        if second := places.nodes_without_matching_volumes(against):
+        if places and (second := places.nodes_without_matching_volumes(against)):
             decision = choose({**against, **second})
             if decision.node:
                 return decision
@@ -159,8 +198,12 @@ class SchedulingCycle:
         self, row: CachedFilterResults, against: Mapping[int, str], neighbours: InterPodAffinity | None
     ) -> Booleans | None:
         """Return the nodes feasible without nominated pods where that can differ: they can satisfy a hard spread or an affinity."""
-        hard = neighbours is not None or any(constraint.hard for constraint in row.pods.spread)
-        if not self._nominations or not hard:
+        if not self._nominations or not _has_rules_across_nodes(row.pods, neighbours):
             return None
         with self._nominations.ignoring_all():
             return filter_nodes(self._nodes, row, against, neighbours).feasible
+
+
+def _has_rules_across_nodes(pods: EquivalenceClass, neighbours: InterPodAffinity | None) -> bool:
+    """Whether a filter looks at the pods of other nodes."""
+    return bool(neighbours and (neighbours.near or neighbours.far)) or any(constraint.hard for constraint in pods.spread)

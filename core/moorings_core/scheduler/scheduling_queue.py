@@ -32,6 +32,8 @@ class QueuedPodInfo:
     parked: float = 0
     moves: int = 0
     state: str = field(default="active")
+    closest: tuple[str, float] = ("", 0)
+    """The last ClosestNode event, and when it was"""
     reserved: States = ()
     """The plugins that have reserved for it, once their writes are stored: what is left is to wait for them, and to bind"""
 
@@ -42,6 +44,7 @@ class SchedulingQueue:
     def __init__(self) -> None:
         self._pods: dict[Key, QueuedPodInfo] = {}
         self._unschedulable: dict[Key, QueuedPodInfo] = {}
+        self._without_node: dict[Key, QueuedPodInfo] = {}
         self._held: dict[Key, QueuedPodInfo] = {}
         """Parked pods, the longest parked first: neither an event nor a flush looks at all others"""
         self._active: list[tuple[int, float, int, Key]] = []
@@ -66,12 +69,14 @@ class SchedulingQueue:
 
     def drop(self, key: Key) -> None:
         """Remove a pod that was bound or deleted."""
-        self._pods.pop(key, None)
-        self._unpark(key)
+        waiting = self._pods.pop(key, None)
+        if waiting is not None and waiting.state in PARKED:
+            self._unpark(key)
 
     def pop(self, now: float) -> QueuedPodInfo | None:
         """Return the next pod to schedule, or None; it stays in the queue until `drop`."""
-        self._end_backoffs(now)
+        if self._backoff:
+            self._end_backoffs(now)
         while self._active:
             key = heapq.heappop(self._active)[3]
             waiting = self._pods.get(key)
@@ -82,14 +87,14 @@ class SchedulingQueue:
                 return waiting
         return None
 
-    def unschedulable(self, waiting: QueuedPodInfo, now: float) -> None:
+    def unschedulable(self, waiting: QueuedPodInfo, now: float, *, by_nodes_alone: bool = False) -> None:
         """Park a pod until the cluster changes or the flush; if it changed while the pod was being scheduled, only for its back-off."""
         if self._pods.get(waiting.key) is not waiting:
             return
         if waiting.moves != self._moves:
             self._back_off(waiting, now)
         else:
-            self._park(waiting, "unschedulable", self._unschedulable, now)
+            self._park(waiting, "unschedulable", self._without_node if by_nodes_alone else self._unschedulable, now)
 
     def hold(self, waiting: QueuedPodInfo, now: float) -> None:
         """Park a pod until `release` or the flush, whatever else changes."""
@@ -123,10 +128,10 @@ class SchedulingQueue:
         if self._pods.get(waiting.key) is waiting:
             self._back_off(waiting, now)
 
-    def retry_unschedulable(self, now: float) -> None:
-        """Retry all unschedulable pods after their back-off: the cluster has changed."""
+    def retry_unschedulable(self, now: float, *, nodes_changed: bool = True) -> None:
+        """Retry unschedulable pods after their back-off; those that Node objects alone reject only if nodes have changed."""
         self._moves += 1
-        for waiting in list(self._unschedulable.values()):
+        for waiting in (*self._unschedulable.values(), *(self._without_node.values() if nodes_changed else ())):
             self._wake(waiting, now)
 
     def wake(self, keys: Collection[Key], now: float) -> None:
@@ -137,7 +142,7 @@ class SchedulingQueue:
 
     def flush(self, now: float) -> int:
         """Retry the pods that were parked too long and return their number: each is a missed event."""
-        parked = (self._unschedulable, self._held)
+        parked = (self._unschedulable, self._without_node, self._held)
         late = [waiting for each in parked for waiting in itertools.takewhile(lambda w: now - w.parked >= FLUSH_AFTER, each.values())]
         for waiting in late:
             self._wake(waiting, now)
@@ -162,10 +167,12 @@ class SchedulingQueue:
 
     def _unpark(self, key: Key) -> None:
         self._unschedulable.pop(key, None)
+        self._without_node.pop(key, None)
         self._held.pop(key, None)
 
     def _activate(self, waiting: QueuedPodInfo) -> None:
-        self._unpark(waiting.key)
+        if waiting.state in PARKED:
+            self._unpark(waiting.key)
         waiting.state = "active"
         priority = waiting.pod["spec"].get("priority", 0)
         heapq.heappush(self._active, (-priority, waiting.since, next(self._sequence), waiting.key))

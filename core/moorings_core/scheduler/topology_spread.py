@@ -16,6 +16,9 @@ import orjson
 from moorings_core.ports.objects import Object
 from moorings_core.scheme.selectors import LabelSelector, from_label_selector
 
+from .domain_tally import DomainCount
+from .profile import DEFAULT_PROFILE, Profile
+
 if TYPE_CHECKING:
     from .node_array_types import Booleans, Integers
     from .node_info import NodeInfoTable
@@ -24,7 +27,7 @@ if TYPE_CHECKING:
 HOSTNAME, ZONE = "kubernetes.io/hostname", "topology.kubernetes.io/zone"
 NOT_SPREAD = "node(s) didn't match pod topology spread constraints"
 NO_LABEL = f"{NOT_SPREAD} (missing required label)"
-SYSTEM_DEFAULTS = ((HOSTNAME, 3), (ZONE, 5))
+SYSTEM_DEFAULTS = [{"topologyKey": key, "maxSkew": skew, "whenUnsatisfiable": "ScheduleAnyway"} for key, skew in ((HOSTNAME, 3), (ZONE, 5))]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -53,22 +56,38 @@ class Eligibility:
     tolerated: Booleans
 
 
-def constraints_of(pod: Object, namespace: str, default_selector: Object | None = None) -> Sequence[TopologySpreadConstraint]:
-    """Return the pod's constraints, or else the system's soft defaults, which count the pods of default_selector, if there is one.
+def constraints_of(
+    pod: Object, namespace: str, default_selector: Object | None = None, profile: Profile = DEFAULT_PROFILE
+) -> Sequence[TopologySpreadConstraint]:
+    """Return those of the pod's constraints that the profile evaluates; without any, its defaults, for the pods of default_selector.
 
     Source: buildDefaultConstraints of the PodTopologySpread plugin
     """
-    labels = pod["metadata"].get("labels", {})
-    given = pod["spec"].get("topologySpreadConstraints")
-    if given:
-        return [_constraint(raw, labels, namespace) for raw in given]
-    if not default_selector:
-        return ()
-    defaults = {"whenUnsatisfiable": "ScheduleAnyway", "labelSelector": default_selector}
-    return [
-        _constraint({"topologyKey": key, "maxSkew": skew, **defaults}, labels, namespace, require_labels=False)
-        for key, skew in SYSTEM_DEFAULTS
-    ]
+    labels, given = pod["metadata"].get("labels", {}), pod["spec"].get("topologySpreadConstraints")
+    require_labels = bool(given) or profile.default_constraints is not None
+    if not given:
+        defaults = SYSTEM_DEFAULTS if profile.default_constraints is None else profile.default_constraints
+        given = [{**each, "labelSelector": default_selector} for each in defaults] if default_selector else ()
+    found = (_constraint(raw, labels, namespace, require_labels) for raw in given)
+    return [each for each in found if (profile.runs("filter", "PodTopologySpread") if each.hard else profile.weight("PodTopologySpread"))]
+
+
+def domain_count(
+    columns: NodeInfoTable, constraint: TopologySpreadConstraint, constraints: Sequence[TopologySpreadConstraint], eligible: Eligibility
+) -> DomainCount:
+    """Return what one of a pod's constraints counts: pods on the nodes that its policies admit and that have the labels of its like."""
+    pods, domains = (
+        columns.matching_pods(constraint.namespace, constraint.selector_text, constraint.selector),
+        columns.topology(constraint.topology_key),
+    )
+    if not constraint.hard and constraint.topology_key == HOSTNAME:
+        return DomainCount(pods, domains, columns.present, by_node=True)
+    counted = _with_labels(columns, [each for each in constraints if each.hard == constraint.hard])
+    if constraint.honor_affinity:
+        counted &= eligible.affine
+    if constraint.honor_taints:
+        counted &= eligible.tolerated
+    return DomainCount(pods, domains, counted)
 
 
 def violations(
@@ -76,53 +95,50 @@ def violations(
 ) -> list[tuple[str, Booleans]]:
     """Return (reason, the rejected nodes) for each hard constraint."""
     found: list[tuple[str, Booleans]] = []
-    for constraint in constraints:
-        if not constraint.hard:
-            continue
-        domains = columns.domains(constraint.topology_key)
-        counts, known, _ = _domain_counts(columns, constraint, domains, eligible)
-        fewest = int(counts[known].min()) if known.any() else 0
-        if constraint.min_domains > int(known.sum()):
-            fewest = 0
-        here = np.where(domains >= 0, counts[np.maximum(domains, 0)] if len(counts) else 0, 0)
+    for constraint in (each for each in constraints if each.hard):
+        count = domain_count(columns, constraint, constraints, eligible)
+        (counts, known), domains = count.of_domains(), count.domains.column
+        fewest = int(counts[known].min()) if np.count_nonzero(known) >= max(constraint.min_domains, 1) else 0
         found.append((NO_LABEL, domains < 0))
-        found.append((NOT_SPREAD, (domains >= 0) & (here + constraint.matches_itself - fewest > constraint.max_skew)))
+        found.append((NOT_SPREAD, (domains >= 0) & (counts[domains] + constraint.matches_itself - fewest > constraint.max_skew)))
     return found
 
 
 def soft_score(
     columns: NodeInfoTable, constraints: Sequence[TopologySpreadConstraint], eligible: Eligibility, feasible: Booleans
 ) -> Integers | None:
-    """Return 0..100 per node from the soft constraints, or None without any."""
-    raw = np.zeros(columns.capacity)
-    scored = feasible.copy()
-    used = False
-    for constraint in constraints:
-        domains = columns.domains(constraint.topology_key)
-        if constraint.hard or (not constraint.require_labels and not (domains[feasible] >= 0).any()):
-            continue
-        used = True
-        if constraint.require_labels:
-            scored &= domains >= 0
-        counts, _, _ = _domain_counts(columns, constraint, domains, eligible)
-        sizes = len(np.unique(domains[feasible & (domains >= 0)]))
-        here = np.where(domains >= 0, counts[np.maximum(domains, 0)] if len(counts) else 0, 0)
-        raw += here * math.log(sizes + 2) + (constraint.max_skew - 1)
-    if not used or not scored.any():
+    """Return 0..100 per node from the soft constraints, or None if all nodes are equal."""
+    soft = [each for each in constraints if not each.hard]
+    if not soft or not (scored := feasible & _with_labels(columns, soft)).any():
         return None
-    raw = np.round(raw)
-    low, high = raw[scored].min(), raw[scored].max()
-    result = np.full(columns.capacity, 100.0) if high == 0 else 100 * (high + low - raw) / high
-    return np.where(scored, result, 0).astype(np.int64)
+    raw = np.zeros(columns.capacity)
+    for constraint in soft:
+        count = domain_count(columns, constraint, constraints, eligible)
+        domains = count.domains.column
+        size = np.count_nonzero(scored if count.by_node else np.bincount(domains[scored] + 1))  # nodes without the label are one domain
+        raw += (count.of_nodes() * math.log(size + 2) + (constraint.max_skew - 1)) * (domains >= 0)
+    rounded = (raw + 0.5).astype(np.int64)
+    low, high = int(rounded[scored].min()), int(rounded[scored].max())
+    scores: Integers = (100 * (high + low - rounded) // high if high else 100) * scored.astype(np.int64)
+    return scores
+
+
+def _with_labels(columns: NodeInfoTable, constraints: Sequence[TopologySpreadConstraint]) -> Booleans:
+    found = columns.present.copy()
+    for constraint in constraints:
+        if constraint.require_labels:
+            found &= columns.domains(constraint.topology_key) >= 0
+    return found
 
 
 class SpreadAfterPreemption:
     """Evaluates a hard constraint for one node at a time, without some of the node's pods (preemption victims)."""
 
-    def __init__(self, columns: NodeInfoTable, constraint: TopologySpreadConstraint, eligible: Eligibility) -> None:
-        self._constraint, self._domains = constraint, columns.domains(constraint.topology_key)
-        self._counts, self._known, self._counted = _domain_counts(columns, constraint, self._domains, eligible)
-        self._least = sorted((int(self._counts[d]), int(d)) for d in np.flatnonzero(self._known))[:2]
+    def __init__(self, constraint: TopologySpreadConstraint, count: DomainCount) -> None:
+        self._constraint, self._domains, self._counted = constraint, count.domains.column, count.counted
+        self._counts, self._known = count.of_domains()
+        known = np.flatnonzero(self._known)
+        self._least = [(int(self._counts[domain]), int(domain)) for domain in known[np.argsort(self._counts[known])[:2]]]
         """The two domains with the fewest pods: one of them is not the node's own"""
 
     def reason(self, position: int, leaving: Collection[PodInfo]) -> str:
@@ -141,23 +157,7 @@ class SpreadAfterPreemption:
         return sum(bool(wanted.selector.matches(pod.labels)) for pod in living)
 
 
-def _domain_counts(
-    columns: NodeInfoTable, constraint: TopologySpreadConstraint, domains: Integers, eligible: Eligibility
-) -> tuple[Integers, Booleans, Booleans]:
-    """Return matching pods per domain number, which domains have an eligible node, and which nodes are eligible."""
-    counted = columns.present & (domains >= 0)
-    if constraint.honor_affinity:
-        counted &= eligible.affine
-    if constraint.honor_taints:
-        counted &= eligible.tolerated
-    pods = columns.matching_pods(constraint.namespace, constraint.selector_text, constraint.selector)
-    size = int(domains.max(initial=-1)) + 1
-    counts = np.bincount(domains[counted], weights=pods[counted], minlength=size).astype(np.int64)
-    known = np.bincount(domains[counted], minlength=size) > 0
-    return counts, known, counted
-
-
-def _constraint(raw: Object, labels: Mapping[str, str], namespace: str, require_labels: bool = True) -> TopologySpreadConstraint:
+def _constraint(raw: Object, labels: Mapping[str, str], namespace: str, require_labels: bool) -> TopologySpreadConstraint:
     selector = raw.get("labelSelector")
     keys = [key for key in raw.get("matchLabelKeys", ()) if key in labels]
     if keys:
@@ -176,7 +176,7 @@ def _constraint(raw: Object, labels: Mapping[str, str], namespace: str, require_
         honor_taints=raw.get("nodeTaintsPolicy", "Ignore") == "Honor",
         require_labels=require_labels,
         namespace=namespace,
-        selector=matcher,
+        selector=matcher or LabelSelector(nothing=True),  # an empty selector counts no pod, but matches the pod itself
         selector_text=text,
         matches_itself=bool(matcher.matches(labels)),
     )

@@ -15,6 +15,7 @@ import numpy as np
 
 from moorings_core.ports.objects import Object
 
+from .candidate_cache import CandidateCache, cost
 from .equivalence_class import EquivalenceClass
 from .node_array_types import Integers
 from .node_info import NodeInfoTable
@@ -24,11 +25,9 @@ from .schedule_one import NO_PREEMPTION_VICTIMS, PREEMPTION_NOT_HELPFUL, Schedul
 from .victims import Victims, VictimSearch
 
 MAX_CANDIDATES = 100
-"""So many nodes with victims are compared; upstream compares more of more than a thousand, which would hold up the event loop."""
+"""Victims are searched on so many nodes at most for one pod; upstream takes more of more than a thousand, which would hold up the loop."""
 PREEMPTED = "PreemptionByScheduler"
 WAITING_FOR_VICTIMS = "not eligible due to a terminating pod on the nominated node."
-OFFSET = 1 << 31
-"""Makes every priority positive, so that fewer pods of negative priority are not dearer than more."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,25 +39,41 @@ class PreemptionPlan:
     victims: Sequence[PodInfo] = field(default_factory=tuple)
     awaited: bool = False
     """Victims of an earlier preemption for this pod are still terminating: wait for them"""
+    candidates: Sequence[Victims] = ()
+    """All that were compared, where extenders may have to choose among them"""
 
 
 def plan_preemption(
-    columns: NodeInfoTable, pods: EquivalenceClass, decision: ScheduleResult, search: VictimSearch, tie: Random
+    columns: NodeInfoTable,
+    pods: EquivalenceClass,
+    decision: ScheduleResult,
+    search: VictimSearch,
+    tie: Random,
+    cache: CandidateCache | None = None,
 ) -> PreemptionPlan:
-    """Return the victims for a pod of the class `pods` that `decision` found no node for."""
+    """Return the victims for a pod of the class `pods` that `decision` found no node for; with a cache, also its nodes compete."""
     resolvable, reasons = decision.resolvable, Counter[str]()
     reasons[PREEMPTION_NOT_HELPFUL] = decision.nodes - len(resolvable)
     below = columns.requested_below(pods.priority)
     anybody = below[columns.resource(PODS), resolvable] > 0
     reasons[NO_PREEMPTION_VICTIMS] = len(resolvable) - int(anybody.sum())
     possible = _with_room(columns, pods, resolvable[anybody], below, reasons)
-    found = _candidates(possible, search, tie, reasons)
-    if not found:
-        return PreemptionPlan(fit_error(decision.nodes, +reasons))
-    best = max(found, key=_worth)
-    return PreemptionPlan(
-        f"found a potential placement for pod on node {best.node}, preempting {len(best.pods)} victims", best.node, best.pods
-    )
+    if cache is not None:
+        possible = possible[~cache.known(search.identity)[possible]]
+    profile = pods.profile
+    wanted = max(len(resolvable) * profile.min_candidate_nodes_percentage // 100, profile.min_candidate_nodes_absolute, 1)
+    found = _candidates(possible, search, tie, reasons, min(wanted, MAX_CANDIDATES))
+    if cache is not None:
+        for each in found:
+            cache.put(columns.index[each.node], each)
+    best = min(found, key=cost, default=None) if cache is None else cache.best()
+    return plan_of(best, found) if best else PreemptionPlan(fit_error(decision.nodes, +reasons))
+
+
+def plan_of(best: Victims, candidates: Sequence[Victims] = ()) -> PreemptionPlan:
+    """Return the plan to preempt these victims."""
+    message = f"found a potential placement for pod on node {best.node}, preempting {len(best.pods)} victims"
+    return PreemptionPlan(message, best.node, best.pods, candidates=candidates)
 
 
 def is_waiting_for_victims(
@@ -83,9 +98,7 @@ def is_preempted(pod: Object) -> bool:
 def _with_room(columns: NodeInfoTable, pods: EquivalenceClass, positions: Integers, below: Integers, reasons: Counter[str]) -> Integers:
     """Return the nodes with enough resources without all lower-priority pods; count what the others would lack."""
     short = np.zeros(len(positions), bool)
-    for name, amount in pods.resources.requests.items():
-        if not amount:
-            continue
+    for name, amount in pods.checked.items():
         row = columns.resource(name)
         staying = columns.requested[row, positions] - below[row, positions]
         lacking = staying + amount > columns.allocatable[row, positions]
@@ -94,7 +107,7 @@ def _with_room(columns: NodeInfoTable, pods: EquivalenceClass, positions: Intege
     return positions[~short]
 
 
-def _candidates(positions: Integers, search: VictimSearch, tie: Random, reasons: Counter[str]) -> list[Victims]:
+def _candidates(positions: Integers, search: VictimSearch, tie: Random, reasons: Counter[str], wanted: int) -> list[Victims]:
     """Return candidate nodes with their victims, those without budget violations first; count the reasons against the others."""
     kept: list[Victims] = []
     breaking: list[Victims] = []
@@ -105,12 +118,6 @@ def _candidates(positions: Integers, search: VictimSearch, tie: Random, reasons:
             reasons[found if isinstance(found, str) else PREEMPTION_NOT_HELPFUL] += 1
             continue
         (breaking if found.violations else kept).append(found)
-        if kept and len(kept) + len(breaking) >= MAX_CANDIDATES:
+        if kept and len(kept) + len(breaking) >= wanted:
             break
     return kept + breaking
-
-
-def _worth(victims: Victims) -> tuple[int, int, int, int, str]:
-    pods = victims.pods
-    total = sum(pod.priority + OFFSET for pod in pods)
-    return -victims.violations, -max(pod.priority for pod in pods), -total, -len(pods), victims.started

@@ -19,7 +19,7 @@ from .inter_pod_affinity import InterPodAffinity
 from .node_info import NodeInfoTable
 from .pod_info import PodInfo
 from .schedule_one import PORTS_TAKEN
-from .topology_spread import Eligibility, SpreadAfterPreemption
+from .topology_spread import Eligibility, SpreadAfterPreemption, domain_count
 
 NOT_STARTED = "~"
 """The start time of a pod without one: later than all others."""
@@ -53,12 +53,16 @@ class VictimSearch:
         neighbours: InterPodAffinity | None = None,
     ) -> None:
         self._columns, self._pods, self._budgets, self._started, self._volumes = columns, row.pods, budgets, started, volumes
-        self._wanted = {name: amount for name, amount in row.pods.resources.requests.items() if amount}  # a place in PODS at least
+        self._wanted = row.pods.checked
         self._rows = [columns.resource(name) for name in self._wanted]
         eligible = Eligibility(row.affine, row.tolerated)
-        spread = [SpreadAfterPreemption(columns, constraint, eligible) for constraint in row.pods.spread if constraint.hard]
+        hard = [each for each in row.pods.spread if each.hard]
+        spread = [SpreadAfterPreemption(each, domain_count(columns, each, hard, eligible)) for each in hard]
         self._placing: list[SpreadAfterPreemption | InterPodAffinity] = [*spread, *([neighbours] if neighbours else [])]
-        self._only_room = not (row.pods.resources.ports or volumes or self._placing)
+        self.is_local = not (volumes or self._placing)
+        """Whether the victims on a node depend on no other node"""
+        self.identity = row.pods.name, budgets.changes
+        self._only_room = self.is_local and not row.pods.ports
 
     def victims(self, position: int) -> Victims | str:
         """Return the victims on the node at `position`, or why the pod does not fit there even without all lower-priority pods.
@@ -95,7 +99,7 @@ class VictimSearch:
         """Reprieve the pods that still fit; return what remains of each resource then."""
         for pod in pods:
             after = list(map(sub, left, takes[pod.key]))
-            if min(after) < 0:
+            if min(after, default=0) < 0:
                 continue
             del leaving[pod.key]
             if self._reason(position, leaving):
@@ -108,7 +112,7 @@ class VictimSearch:
         """Return the reason against the node other than resources."""
         if self._only_room:
             return ""
-        ports = self._pods.resources.ports
+        ports = self._pods.ports
         if ports and collides(ports, self._columns.ports_in_use(position, leaving)):
             return PORTS_TAKEN
         if self._volumes is not None and (reason := self._volumes(position, leaving)):
@@ -119,8 +123,8 @@ class VictimSearch:
         priority = self._pods.priority
         return (pod for pod in self._columns.pods_at(position) if pod.priority < priority and not pod.nominated)
 
-    def _importance(self, pod: PodInfo) -> tuple[int, str]:
-        return -pod.priority, self._started(pod.key)
+    def _importance(self, pod: PodInfo) -> tuple[int, str, Key]:
+        return -pod.priority, self._started(pod.key), pod.key
 
     def _started_first(self, pods: Collection[PodInfo]) -> str:
         highest = max((pod.priority for pod in pods), default=0)

@@ -82,8 +82,13 @@ class PodClaims:
         return any(rival not in leaving for rival in self.rivals)
 
 
+NO_CLAIMS = PodClaims((), (), StaticBindings((), lambda _claim: MatchingVolumes(())))
+
+
 def claims_of(pod: Object, view: VolumeView) -> PodClaims:
     """Sort the pod's claims. Raises Unschedulable where one is missing, lost or not yet bound and not waiting for a node."""
+    if not claim_names(pod):
+        return NO_CLAIMS
     namespace, bound, waiting, rivals = pod["metadata"]["namespace"], [], [], set[Key]()
     for name in claim_names(pod):
         claim = view.claim(name, namespace)

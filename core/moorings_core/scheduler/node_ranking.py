@@ -1,0 +1,132 @@
+"""The fast path for many pods of one class: a decision looks at the nodes that have changed and at groups of equal nodes. Pure.
+
+It chooses among the same best nodes as `schedule_one`, each as likely. It gives no answer where it would not be quicker, or no node fits.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from random import Random
+
+from .equivalence_cache import CachedFilterResults
+from .group_rules import GroupRules, domain_counts
+from .inter_pod_affinity import InterPodAffinity
+from .node_groups import NodeGroups
+from .node_info import NodeInfoTable
+from .position_changes import LOGGED
+from .schedule_one import with_room
+from .scores_ahead import ScoresAhead
+
+MAX_RANKINGS, MAX_GROUPS = 32, 96
+FEW_CHANGES = 24
+"""To take in so many changed nodes costs about as much as to evaluate all nodes at once"""
+WARM_UP, COOL_DOWN = 4, 256
+"""Pods of a class in close succession before a ranking is built, and before it is built again if it had too many groups"""
+
+
+class NodeRanking:
+    """The nodes that pass the filters of a node alone, in groups by what the other rules read, and by their scores by resources."""
+
+    def __init__(self, columns: NodeInfoTable, row: CachedFilterResults, neighbours: InterPodAffinity | None) -> None:
+        self._columns, self._row, self._rules = columns, row, GroupRules(columns, row, neighbours)
+        self._nodes = NodeGroups(with_room(columns, row), self._rules.keys(), row.resource_scores.of(columns))
+        self._checked = [(columns.resource(name), amount) for name, amount in row.pods.checked.items()]
+        self._scores = ScoresAhead(columns, row)
+        self._selectors = list(
+            {each.selector_text: (each.namespace, each.selector_text, each.selector) for each in row.pods.spread}.values()
+        )
+        self._sources = self._sources_now(neighbours)
+        self.seen, self._seen_nodes = columns.usage_changes.last, columns.node_changes.last
+
+    @property
+    def groups(self) -> int:
+        """How many there are."""
+        return len(self._nodes.groups)
+
+    def refresh(self, row: CachedFilterResults, neighbours: InterPodAffinity | None) -> bool:
+        """Take in what has changed; return False if the ranking has to be built again instead."""
+        columns = self._columns
+        if row is not self._row or columns.usage_changes.last - self.seen > LOGGED or self._sources != self._sources_now(neighbours):
+            return False
+        if self._seen_nodes != columns.node_changes.last and not self._refresh_domains(neighbours):
+            return False
+        for position in columns.usage_changes.recent(self.seen):
+            key = self._rules.update(position)
+            self._nodes.move(position, (key, self._scores.of(position)) if self._has_room(position) else None)
+        self.seen = columns.usage_changes.last
+        return True
+
+    def best(self, tie: Random) -> int | None:
+        """Return the position of one of the best nodes, None if none is feasible."""
+        groups = self._rules.feasible(self._nodes.groups)
+        if not groups:
+            return None
+        totals = self._rules.scores(groups) if len(groups) > 1 else [0]
+        highest = max(totals)
+        best = [group.by_score[group.top] for group, total in zip(groups.values(), totals, strict=True) if total == highest]
+        number = int(tie.random() * sum(map(len, best)))
+        for equals in best:
+            if number < len(equals):
+                break
+            number -= len(equals)
+        return equals[number]
+
+    def _sources_now(self, neighbours: InterPodAffinity | None) -> object:
+        """Return what says whether the rules are the same, and read the same arrays; the tallies keep those, so an id is not reused."""
+        columns, pods = self._columns, self._row.pods
+        spread = [id(columns.matching_pods(*each)) for each in self._selectors]
+        return columns.capacity, spread, neighbours and neighbours.identity(), columns.images.known(pods.images)
+
+    def _refresh_domains(self, neighbours: InterPodAffinity | None) -> bool:
+        for tally, count in zip(self._rules.tallies.values(), domain_counts(self._columns, self._row, neighbours), strict=True):
+            if count.domains is not tally.count.domains or tally.is_local != (count.by_node or count.domains.is_local):
+                return False
+            tally.count = count
+        self._seen_nodes = self._columns.node_changes.last
+        return True
+
+    def _has_room(self, position: int) -> bool:
+        columns, ports = self._columns, self._row.pods.ports
+        for row, amount in self._checked:
+            if columns.requested.item(row, position) + amount > columns.allocatable.item(row, position):
+                return False
+        return self._row.fits.item(position) and not (ports and columns.has_conflict(position, ports))
+
+
+@dataclass(slots=True)
+class Use:
+    """How a class has been used: the change at its last decision, its decisions in close succession, and its ranking."""
+
+    change: int
+    streak: int = 0
+    ranking: NodeRanking | None = None
+
+
+class Rankings:
+    """The rankings of recently used classes (LRU)."""
+
+    def __init__(self, columns: NodeInfoTable) -> None:
+        self._columns = columns
+        self._uses: dict[bytes, Use] = {}
+
+    def best(self, row: CachedFilterResults, neighbours: InterPodAffinity | None, tie: Random) -> int | None:
+        """Return the position of one of the best nodes; None: all nodes have to be evaluated."""
+        use, last = self._use(row.pods.name), self._columns.usage_changes.last
+        use.streak, use.change = use.streak + 1 if last - use.change <= FEW_CHANGES else min(use.streak, 0), last
+        if use.streak < WARM_UP and (use.ranking is None or last - use.ranking.seen > FEW_CHANGES):
+            return None
+        if use.ranking is not None and not use.ranking.refresh(row, neighbours):
+            use.ranking, use.streak = None, 0  # pods of one class may differ in their neighbours: don't build one for each
+            return None
+        ranking = use.ranking = use.ranking or NodeRanking(self._columns, row, neighbours)
+        if ranking.groups > MAX_GROUPS:
+            use.ranking, use.streak = None, -COOL_DOWN
+            return None
+        return ranking.best(tie)
+
+    def _use(self, name: bytes) -> Use:
+        known = self._uses.pop(name, None)
+        use = self._uses[name] = known or Use(self._columns.usage_changes.last)
+        if len(self._uses) > MAX_RANKINGS:
+            del self._uses[next(iter(self._uses))]
+        return use

@@ -1,0 +1,41 @@
+"""The scheduler's events, each in the name of the pod's profile."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterable
+
+from moorings_core.client.events import EventRecorder, EventType
+from moorings_core.ports.client import Client
+from moorings_core.ports.objects import Object
+
+from .scheduled_events import ScheduledEvents
+
+
+class Recorders:
+    """`run` must be going for anything to be written."""
+
+    def __init__(self, client: Client, profiles: Iterable[str]) -> None:
+        self.scheduled = ScheduledEvents(client)
+        self._by_profile = {name: EventRecorder(client, name) for name in profiles}
+        self._closest = {name: EventRecorder(client, name) for name in self._by_profile}
+        """Recorders of their own, so that these events don't use up a pod's allowance for FailedScheduling"""
+
+    async def run(self) -> None:
+        """Write events until cancelled."""
+        async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(self.scheduled.run())
+            for recorder in (*self._by_profile.values(), *self._closest.values()):
+                tasks.create_task(recorder.run())
+
+    def event(self, pod: Object, type: EventType, reason: str, message: str) -> None:
+        """Queue an event about a pod."""
+        _of(pod, self._by_profile).event(pod, type, reason, message)
+
+    def closest_node(self, pod: Object, message: str) -> None:
+        """Queue the event that says what is missing on the node that came closest."""
+        _of(pod, self._closest).event(pod, "Normal", "ClosestNode", message)
+
+
+def _of(pod: Object, recorders: dict[str, EventRecorder]) -> EventRecorder:
+    return recorders.get(pod["spec"].get("schedulerName", "")) or next(iter(recorders.values()))
