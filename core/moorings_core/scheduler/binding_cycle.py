@@ -46,13 +46,16 @@ class BindingCycle:
             self._reject(waiting, reason)
             return None
         if claims.waiting:
-            return PendingWrites(waiting, node, writes_before_binding(claims, node, self._volumes.assume(claims, node)), False)
+            writes = writes_before_binding(claims, node, self._volumes.assume(claims, node))
+            return PendingWrites(waiting, node, [*writes, expectation(waiting, node)], False)
         if not decision.states:
             return PendingWrites(waiting, node, [binding(waiting, node)], True)
         waiting.reserved = decision.states
         before = [(state, state.pre_bind()) for _, state in decision.states]
         if writes := [write for _, own in before for write in own]:
-            return PendingWrites(waiting, node, writes, False, pre_binds=[(state, len(own)) for state, own in before])
+            return PendingWrites(
+                waiting, node, [*writes, expectation(waiting, node)], False, pre_binds=[(state, len(own)) for state, own in before]
+            )
         return self.bind_when_ready(waiting)
 
     def bind_when_ready(self, waiting: QueuedPodInfo) -> PendingWrites | None:
@@ -102,7 +105,8 @@ class BindingCycle:
 
     def _handle_error(self, one: PendingWrites, error: ApiError, now: float) -> None:
         """Forget the pod on its node, and what was assumed of its volumes; retry it unless it is gone."""
-        self._cache.forget_pod(one.waiting.key)
+        if self._cache.is_assumed_pod(one.waiting.key):  # else the API shows it on a node
+            self._cache.forget_pod(one.waiting.key)
         reserved = (write.name for write in one.writes if isinstance(write, Patch) and write.resource == PERSISTENT_VOLUMES)
         self._volumes.available.revert_assumed(reserved)
         if one.binds and isinstance(error, NotFound):
@@ -110,6 +114,12 @@ class BindingCycle:
             return
         log.warning("failed to bind pod", pod=one.waiting.key, node=one.node, error=str(error))
         self._queue.retry(one.waiting, now)
+
+
+def expectation(waiting: QueuedPodInfo, node: str) -> Patch:
+    """Return the write that shows autoscalers, and a scheduler that takes over, where a pod is about to be bound (KEP-5278)."""
+    patch = {"metadata": {"uid": waiting.pod["metadata"]["uid"]}, "status": {"nominatedNodeName": node}}
+    return Patch(PODS, waiting.key.namespace, waiting.key.name, patch, "merge", "status")
 
 
 def binding(waiting: QueuedPodInfo, node: str) -> Create:

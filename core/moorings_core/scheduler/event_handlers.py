@@ -49,6 +49,8 @@ class EventHandlers:
         for informer in informers.of_volumes:
             informer.on_change(lambda _old, _new: self._requeuer.volumes_changed())
         informers.capacities.on_change(self._volumes.capacities.changed)
+        informers.csi_nodes.on_change(self._volumes.attach_room.changed)
+        informers.attachments.on_change(self._volumes.attach_room.changed)
         informers.claims.on_change(self._claim_changed)
         informers.volumes.on_change(self._volume_changed)
         informers.budgets.on_change(self._preemption.budgets.changed)

@@ -16,6 +16,7 @@ from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Key, Object
 
 from .closest_node import closest_node
+from .extender import ExtenderError
 from .inter_pod_affinity import AFFINITY_MISMATCH
 from .pending_writes import PendingWrites
 from .pod_scheduled_condition import unschedulable_patch
@@ -70,9 +71,14 @@ class FailureHandler:
 
     def error(self, waiting: QueuedPodInfo, error: Exception) -> None:
         """Retry a pod later whose scheduling raised an error, e.g. as its objects are malformed; other pods are not affected."""
-        log.exception("error scheduling pod; retrying", pod=waiting.key)
-        self._events.event(waiting.pod, "Warning", "FailedScheduling", f"internal error: {type(error).__name__}: {error}")
-        self._cache.forget_pod(waiting.key)
+        if isinstance(error, ExtenderError):
+            log.warning("extender failed; retrying", pod=waiting.key, error=str(error))
+        else:
+            log.exception("error scheduling pod; retrying", pod=waiting.key)
+        message = str(error) if isinstance(error, ExtenderError) else f"internal error: {type(error).__name__}: {error}"
+        self._events.event(waiting.pod, "Warning", "FailedScheduling", message)
+        if self._cache.is_assumed_pod(waiting.key):
+            self._cache.forget_pod(waiting.key)
         self._queue.retry(waiting, time.monotonic())
 
     def _explain(self, decision: Decision) -> None:

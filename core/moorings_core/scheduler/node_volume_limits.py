@@ -54,7 +54,7 @@ def filter_node(wanted: Volumes, node: str, view: VolumeView, nodes: NodeView, l
             count = (entry.get("allocatable") or {}).get("count")
             if count is not None:
                 limits[entry["name"]] = count
-    missing = sorted(driver for driver in needed if _must_be_there(driver, view))
+    missing = sorted(driver for driver in needed if must_be_there(driver, view))
     if missing:
         return f"{missing[0]} CSI driver is not installed on the node"
     if not limits:
@@ -65,7 +65,8 @@ def filter_node(wanted: Volumes, node: str, view: VolumeView, nodes: NodeView, l
     return TOO_MANY if any(counts[driver] > limits[driver] for driver in more if driver in limits) else ""
 
 
-def _must_be_there(driver: str, view: VolumeView) -> bool:
+def must_be_there(driver: str, view: VolumeView) -> bool:
+    """Whether a driver keeps pods off the nodes where it is not installed."""
     declared = view.driver(driver)
     return declared is not None and bool(declared["spec"].get("preventPodSchedulingIfMissing"))
 

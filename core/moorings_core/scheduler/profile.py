@@ -8,22 +8,15 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
+from moorings_core.config.scheduler_plugins import resolved
 from moorings_core.ports.objects import Object
 
 from .scoring_strategies import ScoringStrategy, least_allocated
 
 DEFAULT_SCHEDULER = "default-scheduler"
-DEFAULT_WEIGHTS = {
-    "TaintToleration": 3,
-    "NodeAffinity": 2,
-    "NodeResourcesFit": 1,
-    "VolumeBinding": 1,
-    "PodTopologySpread": 2,
-    "InterPodAffinity": 2,
-    "DynamicResources": 2,
-    "NodeResourcesBalancedAllocation": 1,
-    "ImageLocality": 1,
-}
+DEFAULT_WEIGHTS = dict(resolved({})["score"])
+EXTENDERS = "extenders"
+"""In place of a plugin's name; their scores have their weights already"""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -48,6 +41,10 @@ class Profile:
     ignore_preferred_terms_of_existing_pods: bool = False
     min_candidate_nodes_percentage: int = 10
     min_candidate_nodes_absolute: int = 100
+    volume_shape: Sequence[tuple[int, int]] = ((0, 10), (100, 0))
+    """(utilization, score 0..10) of VolumeBinding's score"""
+    percentage_of_nodes_to_score: int = 0
+    """Of the nodes, how many extenders are shown at once; 0: by the size of the cluster"""
     arguments: Mapping[str, Object] = field(default_factory=dict)
     """pluginConfig by the plugin's name, for those of `plugins.py`"""
 
@@ -57,7 +54,7 @@ class Profile:
 
     def weight(self, plugin: str) -> int:
         """Return the weight of a score plugin, 0 if it is disabled."""
-        return self.weights.get(plugin, 0)
+        return self.weights.get(plugin, int(plugin == EXTENDERS))
 
 
 DEFAULT_PROFILE = Profile()

@@ -11,12 +11,13 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from random import Random
 from types import MappingProxyType
+from typing import Protocol
 
 import numpy as np
 
 from .equivalence_cache import CachedFilterResults
 from .equivalence_class import EquivalenceClass
-from .framework import CycleState, States
+from .framework import States
 from .inter_pod_affinity import InterPodAffinity
 from .node_array_types import Booleans, Integers
 from .node_filters import filter_node
@@ -32,6 +33,13 @@ NO_PREEMPTION_VICTIMS, PREEMPTION_NOT_HELPFUL = "No preemption victims found for
 OF_PODS = frozenset({IN_USE, TOO_MANY})
 """Volume-related reasons that preemption can resolve."""
 NOTHING: Mapping[int, str] = MappingProxyType({})
+
+
+class Scorer(Protocol):
+    """A score plugin's part in one attempt."""
+
+    def score(self, feasible: Booleans) -> Integers | None:
+        """Return 0..100 for each node, or None if all are equal."""
 
 
 @dataclass(slots=True, eq=False)
@@ -124,6 +132,7 @@ def schedule_pod(
     also: Booleans | None = None,
     neighbours: InterPodAffinity | None = None,
     states: States = (),
+    scorers: Sequence[tuple[str, Scorer]] = (),
 ) -> ScheduleResult:
     """Choose a node for one pod of the row's class; `against` holds further reasons by node position (volumes).
 
@@ -142,10 +151,12 @@ def schedule_pod(
         return ScheduleResult("", len(columns.index), sieve.reasons(), resolvable, lower, pods.never_preempts, sieve=sieve)
     if nominated in columns.index and sieve.feasible[columns.index[nominated]]:
         return ScheduleResult(nominated)
+    if np.count_nonzero(sieve.feasible) == 1:
+        return ScheduleResult(columns.name_at(int(sieve.feasible.argmax())))
     eligible = Eligibility(row.affine, row.tolerated)
     total = score_nodes(columns, row, eligible, sieve.feasible)
-    scorers: list[tuple[str, InterPodAffinity | CycleState]] = [("InterPodAffinity", neighbours)] if neighbours else []
-    for name, scorer in (*scorers, *states):
+    others: list[tuple[str, Scorer]] = [*scorers, *states]
+    for name, scorer in [*([("InterPodAffinity", neighbours)] if neighbours else []), *others]:
         if (weight := pods.profile.weight(name)) and (scores := scorer.score(sieve.feasible)) is not None:
             total += weight * scores
     return ScheduleResult(columns.name_at(_best(total, sieve.feasible, tie)))

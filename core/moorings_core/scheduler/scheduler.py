@@ -1,11 +1,13 @@
 """The scheduler: informers feed the scheduling queue and the cache; decisions are written in batches, one commit each.
 
 A pod goes through `scheduling_cycle`, then through `binding_cycle` or `failure_handler`; `event_handlers` takes in what changes meanwhile.
+Pods that concern extenders are decided in a task of their own, so that no other pod waits for these.
 """
 
 from __future__ import annotations
 
 import asyncio
+import itertools
 import time
 from collections.abc import Sequence
 
@@ -16,54 +18,64 @@ from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.objects import Resource
 
 from .binding_cycle import BindingCycle
-from .built_in_profiles import BUILT_IN
 from .components import Components
+from .configuration import Configuration
+from .extender import Extender, ExtenderError
+from .extender_cycle import ExtenderCycle
 from .failure_handler import FailureHandler
 from .pending_writes import PendingWrites
 from .preemption_executor import PreemptionExecutor
 from .profile import Profile
 from .recorders import Recorders
+from .scheduling_cycle import Decision
 from .scheduling_queue import FLUSH_AFTER, QueuedPodInfo, SchedulingQueue
 
 log = get_logger(__name__)
 MAX_BATCH = 512
 SLICE_SECONDS = 0.004
 """How long scheduling may block the event loop before it yields."""
+DEFAULT = Configuration()
 
 
 class Scheduler:
-    """Assigns nodes to the pods that name it as their scheduler."""
+    """Assigns nodes to the pods that name one of its profiles as their scheduler."""
 
-    def __init__(self, client: Client, profiles: Sequence[Profile] = BUILT_IN, *, seed: int = 0) -> None:
-        self._client, self._queue, self._events = client, SchedulingQueue(), Recorders(client, [each.name for each in profiles])
+    def __init__(self, client: Client, config: Configuration | Sequence[Profile] = DEFAULT, *, seed: int = 0) -> None:
+        config = config if isinstance(config, Configuration) else Configuration(config)
+        self._client, self._events = client, Recorders(client, [each.name for each in config.profiles])
         self._informers: dict[Resource, Informer] = {}
-        parts = Components(self._informer, profiles, self._queue, seed)
-        cache, queue, requeuer, evaluator = parts.cache, parts.queue, parts.requeuer, parts.preemption
+        self._queue = queue = SchedulingQueue(*config.backoff, pops_early=True)
+        parts = Components(self._informer, config.profiles, queue, seed)
+        cache, requeuer, evaluator = parts.cache, parts.requeuer, parts.preemption
         self._cache, self._scheduling, self._wake = cache, parts.cycle, parts.wake
         self._preemption = PreemptionExecutor(client, self._events, cache, queue, requeuer, evaluator)
         self._binding = BindingCycle(self._events, cache, queue, evaluator.nominations, parts.volumes)
         self._failures = FailureHandler(client, self._events, cache, queue, requeuer, evaluator, self._preemption)
+        self._extenders = [Extender(each) for each in config.extenders]
+        self._extended, self._arrivals = ExtenderCycle(self._extenders, parts), itertools.count()
+        self._to_extenders = asyncio.PriorityQueue[tuple[int, int, QueuedPodInfo]]()
+        self._tasks = asyncio.TaskGroup()
 
     def _informer(self, resource: Resource) -> Informer:
         return self._informers.setdefault(resource, Informer(self._client, resource))
 
     async def run(self) -> None:
         """Schedule until cancelled."""
-        informers = self._informers.values()
-        async with asyncio.TaskGroup() as tasks:
-            for informer in informers:
-                tasks.create_task(informer.run())
-            tasks.create_task(self._events.run())
-            for informer in informers:
-                await informer.synced()
-            tasks.create_task(self._schedule())
+        try:
+            async with asyncio.TaskGroup() as self._tasks:
+                for work in (*(informer.run() for informer in self._informers.values()), self._events.run(), self._ask_extenders()):
+                    self._tasks.create_task(work)
+                for informer in self._informers.values():
+                    await informer.synced()
+                self._tasks.create_task(self._schedule())
+        finally:
+            for extender in self._extenders:
+                extender.disconnect()
 
     async def _schedule(self) -> None:
         while True:
             await self._wait_for_work()
-            decided = await self._decide_batch()
-            if decided:
-                await self._write(decided)
+            await self._write(await self._decide_batch())
 
     async def _wait_for_work(self) -> None:
         now = time.monotonic()
@@ -71,6 +83,7 @@ class Scheduler:
             log.warning("unschedulable pods retried after timeout", count=late)
         due = self._queue.next_time(now)
         if due == 0:
+            await asyncio.sleep(0)  # a batch without writes has not yielded
             return
         try:
             async with asyncio.timeout(min(due, FLUSH_AFTER) if due is not None else FLUSH_AFTER):
@@ -82,50 +95,94 @@ class Scheduler:
     async def _decide_batch(self) -> list[PendingWrites]:
         decided: list[PendingWrites] = []
         slice_end = time.monotonic() + SLICE_SECONDS
-        while len(decided) < MAX_BATCH and (waiting := self._queue.pop(time.monotonic())) is not None:
-            try:
-                result = await self._schedule_one(waiting)
-            except Exception as error:
-                self._failures.error(waiting, error)
-                continue
-            if result is not None:
-                decided.append(result)
-            if time.monotonic() > slice_end:
+        for _ in range(MAX_BATCH):
+            if (now := time.monotonic()) > slice_end:
                 await asyncio.sleep(0)
                 slice_end = time.monotonic() + SLICE_SECONDS
+            if (waiting := self._queue.pop(now)) is None:
+                break
+            try:
+                if result := await self._schedule_one(waiting):
+                    decided.append(result)
+            except Exception as error:
+                self._failures.error(waiting, error)
         return decided
 
     async def _schedule_one(self, waiting: QueuedPodInfo) -> PendingWrites | None:
-        if waiting.reserved and self._cache.is_assumed_pod(waiting.key):
+        if self._cache.is_assumed_pod(waiting.key) and waiting.reserved:
             return self._binding.bind_when_ready(waiting)
         waiting.reserved = ()
         if not self._scheduling.may_enqueue(waiting.pod):
             self._cache.forget_pod(waiting.key)
             self._queue.hold(waiting, time.monotonic())
             return None
+        if self._extenders and self._extended.with_verb(waiting.pod, "filterVerb", "prioritizeVerb", "preemptVerb"):
+            self._to_extenders.put_nowait((-(waiting.pod["spec"].get("priority") or 0), next(self._arrivals), waiting))
+            return None
         pods = await self._scheduling.classify(waiting)
+        return self._carry_out(self._scheduling.schedule(waiting, pods)) if self._begin(waiting) else None
+
+    def _begin(self, waiting: QueuedPodInfo) -> bool:
+        """Take a pod off the node where it has waited for its volumes; return False if it was deleted or bound meanwhile."""
+        if not self._queue.has(waiting):
+            return False
         if self._cache.is_assumed_pod(waiting.key):
             self._cache.forget_pod(waiting.key)
-        decision = self._scheduling.schedule(waiting, pods)
+        return True
+
+    def _carry_out(self, decision: Decision) -> PendingWrites | None:
         if decision.claims is None or not decision.result.node:
             return self._failures.unschedulable(decision)
         return self._binding.assume(decision, decision.claims)
 
+    async def _ask_extenders(self) -> None:
+        while True:
+            waiting = (await self._to_extenders.get())[2]
+            try:
+                one = await self._schedule_with_extenders(waiting) if self._begin(waiting) else None
+            except Exception as error:
+                one = None
+                self._failures.error(waiting, error)
+            self._tasks.create_task(self._write_and_wake([one] if one else []))
+
+    async def _schedule_with_extenders(self, waiting: QueuedPodInfo) -> PendingWrites | None:
+        decision = await self._extended.schedule(waiting)
+        if decision is None:
+            self._queue.resume(waiting)
+        return self._carry_out(decision) if decision is not None and self._queue.has(waiting) else None
+
+    async def _write_and_wake(self, decided: Sequence[PendingWrites]) -> None:
+        await self._write(decided)
+        self._wake.set()  # pods may be active again, or in a back-off that the scheduling loop has not seen
+
+    async def _bind_by_extender(self, one: PendingWrites, extender: Extender) -> None:
+        try:
+            await extender.bind(one.waiting.pod, one.node)
+            self._binding.finish(one, ())
+        except ExtenderError as error:
+            self._failures.error(one.waiting, error)
+            self._wake.set()
+
+    def _is_left_to_extender(self, one: PendingWrites) -> bool:
+        binders = self._extended.with_verb(one.waiting.pod, "bindVerb") if one.binds else ()
+        for extender in binders:
+            self._tasks.create_task(self._bind_by_extender(one, extender))
+        return bool(binders)
+
     async def _write(self, decided: Sequence[PendingWrites]) -> None:
         """Store the writes of a batch; preemptions go on with the deletion of their victims."""
-        results = iter(await self._client.commit([write for one in decided for write in one.writes]))
-        preempting = []
+        decided = [one for one in decided if not self._is_left_to_extender(one)] if self._extenders else decided
+        writes = [write for one in decided for write in one.writes]
+        results, preempting = iter(await self._client.commit(writes) if writes else ()), []
         for one in decided:
-            own = [next(results) for _ in one.writes]
-            if not (one.preempts or one.post_filter):
-                self._binding.finish(one, own)
-                continue
-            errors = [result for result in own if isinstance(result, ApiError)]
+            own = list(itertools.islice(results, len(one.writes)))
             if one.post_filter:
                 self._queue.retry(one.waiting, time.monotonic())
-            elif all(isinstance(error, NotFound) for error in errors):
-                preempting.append(one)
-            else:
+            elif not one.preempts:
+                self._binding.finish(one, own)
+            elif errors := [result for result in own if isinstance(result, ApiError) and not isinstance(result, NotFound)]:
                 self._preemption.finish(one, errors)
+            else:
+                preempting.append(one)
         if preempting:
             await self._preemption.delete_victims(preempting)

@@ -7,7 +7,7 @@ Source: schedulingCycle of kube-scheduler's pkg/scheduler/schedule_one.go. What 
 from __future__ import annotations
 
 from collections.abc import Container, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from random import Random
 
 from moorings_core.client.large_objects import is_large, run_in_worker_thread
@@ -28,7 +28,7 @@ from .schedule_one import ScheduleResult, filter_nodes, fits_on, schedule_pod
 from .scheduler_cache import SchedulerCache
 from .scheduling_queue import QueuedPodInfo
 from .victim_selection import PreemptionPlan
-from .volume_binding import PodClaims, Unschedulable, claims_of
+from .volume_binding import NO_CLAIMS, PodClaims, Unschedulable, claims_of
 from .volume_filter import VolumeFilter
 from .volume_listers import VolumeListers
 
@@ -121,41 +121,51 @@ class SchedulingCycle:
         self._rows.of(pods, self._nodes, singly=True)
         return pods
 
-    def schedule(self, waiting: QueuedPodInfo, pods: EquivalenceClass) -> Decision:
-        """Decide for a pod of the class `pods`; it must not count on a node any more."""
+    def schedule(self, waiting: QueuedPodInfo, pods: EquivalenceClass, last: States = (), *, post_filter: bool = True) -> Decision:
+        """Decide for a pod of the class `pods`; it must not count on a node any more. last: run after the plugins."""
         try:
-            claims, states = claims_of(waiting.pod, self._volumes.view), []
-            for plugin in self._plugins:
-                if plugin.concerns(waiting.pod) and pods.profile.runs("preFilter", plugin.name):
-                    states.append((plugin.name, plugin.pre_filter(waiting.pod, pods.profile)))
+            claims = claims_of(waiting.pod, self._volumes.view)
+            if claims.waiting and not pods.profile.runs("preBind", "VolumeBinding"):
+                claims = replace(claims, waiting=(), existing=NO_CLAIMS.existing)
+            states = [*self._pre_filter(waiting.pod, pods.profile), *last]
             if not self._nominations:
-                return self._schedule(waiting, pods, claims, states)
+                return self._schedule(waiting, pods, claims, states, post_filter)
             with self._nominations.ignoring_lower_priority(waiting.key, pods.priority):
-                return self._schedule(waiting, pods, claims, states)
+                return self._schedule(waiting, pods, claims, states, post_filter)
         except (Unschedulable, Rejected) as reason:
             nowhere = ScheduleResult("", len(self._nodes.index), never=pods.never_preempts, detail=str(reason))
             return Decision(waiting, pods, nowhere, awaited=reason.awaited if isinstance(reason, Unschedulable) else None)
 
-    def _schedule(self, waiting: QueuedPodInfo, pods: EquivalenceClass, claims: PodClaims, states: States) -> Decision:
+    def _pre_filter(self, pod: Object, profile: Profile) -> States:
+        return [
+            (each.name, each.pre_filter(pod, profile))
+            for each in self._plugins
+            if each.concerns(pod) and profile.runs("preFilter", each.name)
+        ]
+
+    def _schedule(self, waiting: QueuedPodInfo, pods: EquivalenceClass, claims: PodClaims, states: States, post_filter: bool) -> Decision:
         neighbours = self._neighbours(waiting, pods)
-        places = VolumeFilter(waiting.pod, claims, self._nodes, self._volumes.view, self._volumes.node_view) if claims else None
+        places = None if claims is NO_CLAIMS else self._volumes.filter(waiting.pod, claims, pods.profile)
         against = places.rejected_nodes() if places else {}
-        if not (states or against or claims.waiting) and (node := self._quick_choice(waiting.key, pods, neighbours)):
+        if not (states or against or (places and places.has_scores)) and (node := self._quick_choice(waiting.key, pods, neighbours)):
             return Decision(waiting, pods, ScheduleResult(node), claims)
-        row = self._rows.of(pods, self._nodes)
-        result = self._choose_node(waiting.key, row, against, places, neighbours, states)
-        if result.node:
-            return Decision(waiting, pods, result, claims, states=states)
-        outcomes = [found for name, state in states if pods.profile.runs("postFilter", name) and (found := state.post_filter())]
-        if any(each.writes for each in outcomes):
-            return Decision(waiting, pods, result, claims, post_filter=outcomes)
+        result = self._choose_node(waiting.key, self._rows.of(pods, self._nodes), against, places, neighbours, states)
+        decision = Decision(waiting, pods, result, claims, states=states)
+        return self._post_filter(decision, places, neighbours) if post_filter and not result.node else decision
+
+    def _post_filter(self, decision: Decision, places: VolumeFilter | None, neighbours: InterPodAffinity | None) -> Decision:
+        """Add what plugins or a preemption can do for a pod that fits nowhere."""
+        pods, states = decision.pods, decision.states
+        decision.post_filter = [found for name, state in states if pods.profile.runs("postFilter", name) and (found := state.post_filter())]
+        filters = [each.reason for each in (places, *(state for _, state in states)) if each]
 
         def reason(position: int, leaving: Container[Key]) -> str:
-            filters = (each for each in (places, *(state for _, state in states)) if each)
-            return next(filter(None, (each.reason(position, leaving) for each in filters)), "")
+            return next(filter(None, (each(position, leaving) for each in filters)), "")
 
-        plan = self._preemption.plan(waiting.key, row, result, reason if places or states else None, neighbours)
-        return Decision(waiting, pods, result, claims, plan, post_filter=outcomes)
+        if not any(each.writes for each in decision.post_filter):
+            row = self._rows.of(pods, self._nodes)
+            decision.preemption = self._preemption.plan(decision.waiting.key, row, decision.result, reason if filters else None, neighbours)
+        return decision
 
     def _neighbours(self, waiting: QueuedPodInfo, pods: EquivalenceClass) -> InterPodAffinity | None:
         if not (pods.terms or self._nodes.affinity_index):
@@ -182,11 +192,13 @@ class SchedulingCycle:
         states: States,
     ) -> ScheduleResult:
         """Select among the nodes that have matching volumes for the pod, else among all feasible ones."""
-        nominated = self._nominations.node_of(key)
+        nominated, scorers = self._nominations.node_of(key), [("VolumeBinding", places)] if places and places.has_scores else []
 
         def choose(against: Mapping[int, str]) -> ScheduleResult:
             also = self._without_nominated(row, against, neighbours)
-            return schedule_pod(self._nodes, row, self._tie, against, nominated=nominated, also=also, neighbours=neighbours, states=states)
+            return schedule_pod(
+                self._nodes, row, self._tie, against, nominated=nominated, also=also, neighbours=neighbours, states=states, scorers=scorers
+            )
 
         if places and (second := places.nodes_without_matching_volumes(against)):
             decision = choose({**against, **second})

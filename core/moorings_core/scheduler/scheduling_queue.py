@@ -18,6 +18,9 @@ from moorings_core.ports.objects import Key, Object
 from .framework import States
 
 INITIAL_BACKOFF, MAX_BACKOFF, FLUSH_AFTER = 1.0, 10.0, 300.0
+MAX_EARLY, EARLY_SECONDS = 16, 0.1
+"""Pods are popped before the end of their back-off only if the queue has so few, and so long after their last attempt: upstream's
+SchedulerPopFromBackoffQ has no such bounds, but its scheduler does not share an event loop with the API"""
 PARKED = ("held", "unschedulable", "backoff")
 
 
@@ -41,7 +44,9 @@ class QueuedPodInfo:
 class SchedulingQueue:
     """Active, backing off and unschedulable pods."""
 
-    def __init__(self) -> None:
+    def __init__(self, initial_backoff: float = INITIAL_BACKOFF, max_backoff: float = MAX_BACKOFF, *, pops_early: bool = False) -> None:
+        """pops_early: while no pod is active, a few that a change of the cluster has woken need not wait for the end of their back-off."""
+        self._initial_backoff, self._max_backoff, self._pops_early = initial_backoff, max_backoff, pops_early
         self._pods: dict[Key, QueuedPodInfo] = {}
         self._unschedulable: dict[Key, QueuedPodInfo] = {}
         self._without_node: dict[Key, QueuedPodInfo] = {}
@@ -55,6 +60,10 @@ class SchedulingQueue:
 
     def __len__(self) -> int:
         return len(self._pods)
+
+    def has(self, waiting: QueuedPodInfo) -> bool:
+        """Whether a pod is still in the queue."""
+        return self._pods.get(waiting.key) is waiting
 
     def put(self, key: Key, pod: Object, now: float) -> None:
         """Add or update a pod; an unschedulable one that has changed is retried."""
@@ -92,7 +101,8 @@ class SchedulingQueue:
         if self._pods.get(waiting.key) is not waiting:
             return
         if waiting.moves != self._moves:
-            self._back_off(waiting, now)
+            waiting.parked = now
+            self._wake(waiting, now)
         else:
             self._park(waiting, "unschedulable", self._without_node if by_nodes_alone else self._unschedulable, now)
 
@@ -102,7 +112,7 @@ class SchedulingQueue:
             self._park(waiting, "held", self._held, now)
 
     def resume(self, waiting: QueuedPodInfo) -> None:
-        """Let a pod go on whose writes are stored."""
+        """Let a pod go on without back-off: nothing has failed."""
         if self._pods.get(waiting.key) is waiting:
             self._activate(waiting)
 
@@ -113,7 +123,7 @@ class SchedulingQueue:
             waiting.attempts = 0
             self._activate(waiting)
         elif waiting is not None:
-            waiting.moves = -1  # its writes are on their way: it must not be parked afterwards
+            waiting.moves = -1  # it is being decided on, and must not be parked afterwards
 
     def retry_held(self, key: Key, now: float) -> bool:
         """Retry a held pod after its back-off because its node was given to another; return whether it was held."""
@@ -137,7 +147,7 @@ class SchedulingQueue:
     def wake(self, keys: Collection[Key], now: float) -> None:
         """Retry these pods, if unschedulable, after their back-off: what they waited for may be there."""
         self._moves += 1
-        for waiting in filter(None, map(self._unschedulable.get, keys)):
+        for waiting in filter(None, [self._unschedulable.get(key) or self._without_node.get(key) for key in keys]):
             self._wake(waiting, now)
 
     def flush(self, now: float) -> int:
@@ -155,10 +165,12 @@ class SchedulingQueue:
         return max(0.0, self._backoff[0][0] - now) if self._backoff else None
 
     def _wake(self, waiting: QueuedPodInfo, now: float) -> None:
-        if waiting.parked + self._delay(waiting) <= now:
+        is_early = self._pops_early and not self._active and len(self._pods) <= MAX_EARLY
+        end = waiting.parked + (EARLY_SECONDS if is_early else self._delay(waiting))
+        if end <= now:
             self._activate(waiting)
         else:
-            self._back_off(waiting, waiting.parked)
+            self._back_off(waiting, end - self._delay(waiting))
 
     def _park(self, waiting: QueuedPodInfo, state: str, among: dict[Key, QueuedPodInfo], now: float) -> None:
         self._unpark(waiting.key)
@@ -188,9 +200,8 @@ class SchedulingQueue:
             if waiting is not None and waiting.state == "backoff":
                 self._activate(waiting)
 
-    @staticmethod
-    def _delay(waiting: QueuedPodInfo) -> float:
-        return min(INITIAL_BACKOFF * 2.0 ** max(waiting.attempts - 1, 0), MAX_BACKOFF)
+    def _delay(self, waiting: QueuedPodInfo) -> float:
+        return min(self._initial_backoff * 2.0 ** min(max(waiting.attempts - 1, 0), 32), self._max_backoff)
 
 
 _GONE = QueuedPodInfo(Key("", ""), {}, 0, state="gone")

@@ -45,8 +45,7 @@ def most_allocated(resources: Sequence[ResourceUsage]) -> Integers:
 
 def requested_to_capacity_ratio(shape: Sequence[tuple[int, int]]) -> ScoringStrategy:
     """Return the strategy of a broken line through points (utilization 0..100, score 0..10), given by rising utilization."""
-    points = [(utilization, score * 10) for utilization, score in shape]
-    table = np.array([_on_line(points, utilization) for utilization in range(MAX_SCORE + 1)], np.int64)
+    table = np.array([broken_line(shape, utilization) for utilization in range(MAX_SCORE + 1)], np.int64)
 
     def strategy(resources: Sequence[ResourceUsage]) -> Integers:
         scores = [table[_utilization(each)] * (each.allocatable > 0) for each in resources]
@@ -58,7 +57,9 @@ def requested_to_capacity_ratio(shape: Sequence[tuple[int, int]]) -> ScoringStra
     return strategy
 
 
-def _on_line(points: Sequence[tuple[int, int]], x: int) -> int:
+def broken_line(shape: Sequence[tuple[int, int]], x: int) -> int:
+    """Return 0..100 for a utilization x, by points (utilization, score 0..10)."""
+    points = [(utilization, score * 10) for utilization, score in shape]
     if x <= points[0][0]:
         return points[0][1]
     found = (y0 + int((y1 - y0) * (x - x0) / (x1 - x0)) for (x0, y0), (x1, y1) in pairwise(points) if x <= x1)

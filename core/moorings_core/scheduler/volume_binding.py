@@ -176,19 +176,35 @@ def _reason_against_making(claim: Object, storage_class: Object, node: Object, v
     return "" if _has_room(claim, storage_class, labels, view) else NO_ROOM
 
 
-def _has_room(claim: Object, storage_class: Object, labels: Mapping[str, str], view: VolumeView) -> bool:
-    """Whether a driver that publishes its storage capacity has enough of it on the node; maximumVolumeSize takes precedence."""
+def depends_on_node(claims: PodClaims, view: VolumeView) -> bool:
+    """Whether anything but the node affinity of bound volumes can make `filter_node` reject a node."""
+    return bool(claims.existing) or any(
+        _chosen(claim)
+        or _reason_against_making(claim, storage_class, {"metadata": {}}, view)
+        or storage_class.get("allowedTopologies")
+        or _publishes_capacity(storage_class, view)
+        for claim, storage_class in claims.waiting
+    )
+
+
+def _publishes_capacity(storage_class: Object, view: VolumeView) -> bool:
     declared = view.driver(storage_class["provisioner"])
-    if declared is None or not declared["spec"].get("storageCapacity"):
-        return True
+    return declared is not None and bool(declared["spec"].get("storageCapacity"))
+
+
+def _has_room(claim: Object, storage_class: Object, labels: Mapping[str, str], view: VolumeView) -> bool:
+    return not _publishes_capacity(storage_class, view) or capacity_for(claim, storage_class, labels, view) is not None
+
+
+def capacity_for(claim: Object, storage_class: Object, labels: Mapping[str, str], view: VolumeView) -> Object | None:
+    """Return a CSIStorageCapacity that suffices for a claim on a node with these labels; maximumVolumeSize takes precedence."""
     wanted = parse(str(claim["spec"].get("resources", {}).get("requests", {}).get("storage", "0")))
-    name = storage_class["metadata"]["name"]
-    for capacity in view.capacities(name, labels):
-        if not _is_in(capacity.get("nodeTopology"), labels):
-            continue
-        if wanted <= parse(str(capacity.get("maximumVolumeSize") or capacity.get("capacity") or "0")):
-            return True
-    return False
+    for capacity in view.capacities(storage_class["metadata"]["name"], labels) if _publishes_capacity(storage_class, view) else ():
+        if _is_in(capacity.get("nodeTopology"), labels) and wanted <= parse(
+            str(capacity.get("maximumVolumeSize") or capacity.get("capacity") or "0")
+        ):
+            return capacity
+    return None
 
 
 def _is_in(topology: Object | None, labels: Mapping[str, str]) -> bool:

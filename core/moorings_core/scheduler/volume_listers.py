@@ -6,12 +6,15 @@ from collections.abc import Mapping
 
 from moorings_core.ports.objects import Object
 
+from .attach_room import AttachRoom
 from .available_volumes import AvailableVolumes
 from .informers import SchedulerInformers
 from .node_info import NodeInfoTable
 from .node_volume_limits import NodeView
+from .profile import Profile
 from .storage_capacities import StorageCapacities
 from .volume_binding import PodClaims, VolumeView
+from .volume_filter import VolumeFilter
 
 
 class VolumeListers:
@@ -31,6 +34,11 @@ class VolumeListers:
             nodes.users_of,
         )
         self.node_view = NodeView(informers.csi_nodes.get, nodes.claims_on, lambda node: attachments.by_index("node", node))
+        self.attach_room = AttachRoom(nodes, self.view, self.node_view)
+
+    def filter(self, pod: Object, claims: PodClaims, profile: Profile) -> VolumeFilter:
+        """Return the volume filters for a pod."""
+        return VolumeFilter(pod, claims, self._nodes, self.view, self.node_view, profile, self.attach_room.near_limits)
 
     def assume(self, claims: PodClaims, name: str) -> Mapping[str, Object]:
         """Take the existing volumes that unbound claims get on a node; return them by the names of the claims."""

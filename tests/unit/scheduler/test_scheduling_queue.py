@@ -1,7 +1,7 @@
 """The queue: priority, then age; back-off; the parked wait for the world to change."""
 
 from moorings_core.ports.objects import Key
-from moorings_core.scheduler.scheduling_queue import FLUSH_AFTER, SchedulingQueue
+from moorings_core.scheduler.scheduling_queue import EARLY_SECONDS, FLUSH_AFTER, MAX_EARLY, SchedulingQueue
 
 from .objects import pod
 
@@ -110,3 +110,25 @@ def test_held_pods_are_retried_after_the_flush_timeout():
     queue.hold(queue.pop(0), 0)
     assert queue.flush(FLUSH_AFTER) == 1
     assert names(queue, FLUSH_AFTER) == ["a"]
+
+
+def test_a_few_woken_pods_do_not_wait_for_the_end_of_their_back_off():
+    def due(pods: int) -> float:
+        queue = SchedulingQueue(5, 10, pops_early=True)
+        for number in range(pods):
+            queue.put(Key("d", str(number)), {"spec": {}}, 0)
+            queue.unschedulable(queue.pop(0), 0)
+        queue.retry_unschedulable(0)
+        return round(queue.next_time(0), 6)
+
+    assert (due(MAX_EARLY), due(MAX_EARLY + 1)) == (EARLY_SECONDS, 5)
+
+
+def test_only_a_change_of_nodes_wakes_a_pod_that_the_nodes_alone_reject():
+    queue = SchedulingQueue()
+    queue.put(Key("d", "p"), {"spec": {}}, 0)
+    queue.unschedulable(queue.pop(0), 0, by_nodes_alone=True)
+    queue.retry_unschedulable(5, nodes_changed=False)
+    assert queue.pop(5) is None
+    queue.retry_unschedulable(5)
+    assert queue.pop(5) is not None

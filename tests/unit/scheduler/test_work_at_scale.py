@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.client.resources import CSI_DRIVERS, CSI_STORAGE_CAPACITIES, PERSISTENT_VOLUME_CLAIMS, PODS, STORAGE_CLASSES
+from moorings_core.client.resources import CSI_DRIVERS, CSI_STORAGE_CAPACITIES, NODES, PERSISTENT_VOLUME_CLAIMS, PODS, STORAGE_CLASSES
 from moorings_core.ports.objects import Key, Object
 from moorings_core.scheduler import resource_scores, volume_binding
 from moorings_core.scheduler.node_filters import NODE_AFFINITY_MISMATCH, UNSCHEDULABLE
@@ -232,3 +232,35 @@ async def test_a_node_is_compared_only_with_its_own_storage_capacity(api, monkey
                 await asyncio.sleep(0.01)
     assert node_name == "n7"
     assert len(compared) == len(names)
+
+
+@pytest.mark.slow
+def test_a_pod_of_a_run_is_scheduled_without_a_look_at_all_nodes(monkeypatch):
+    def place(scheduler: OfflineScheduler, name: str) -> None:
+        scheduler.assume(scheduler.schedule(pod(name, cpu="100m", labels={"app": "a"}, topologySpreadConstraints=spread)))
+
+    def warm(size: int) -> OfflineScheduler:
+        made = OfflineScheduler()
+        made.add(NODES, [node(f"n{number}", labels={"zone": str(number % 3)}) for number in range(size)])
+        for number in range(10):
+            place(made, f"p{number}")
+        return made
+
+    spread = [{"maxSkew": 1, "topologyKey": "zone", "labelSelector": {"matchLabels": {"app": "a"}}}]
+    schedulers = [warm(size) for size in SIZES]
+    monkeypatch.setattr(SchedulingCycle, "_choose_node", None)
+    small, large = (steps(place, each, "next") for each in schedulers)
+    assert large < 1.5 * small
+
+
+@pytest.mark.slow
+def test_a_new_class_is_not_compared_with_each_node_nor_its_selector_with_each_pod():
+    def cluster(size: int) -> OfflineScheduler:
+        made = OfflineScheduler()
+        made.add(NODES, [node(f"n{number}") for number in range(size)])
+        made.add(PODS, [pod(f"p{number}", labels={"app": "other"}, nodeName=f"n{number}") for number in range(size)])
+        return made
+
+    spread = [{"maxSkew": 1, "topologyKey": "kubernetes.io/hostname", "labelSelector": {"matchLabels": {"app": "a"}}}]
+    small, large = (steps(cluster(size).schedule, pod(topologySpreadConstraints=spread)) for size in SIZES)
+    assert large < 1.5 * small
