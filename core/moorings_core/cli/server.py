@@ -301,10 +301,11 @@ def components(server: ApiServer, config: ClusterConfig, controllers: Run, turn:
     if "controllers" in config.server.run:
         found["controllers"] = turn.of(server.client("system:kube-controller-manager"), "kube-controller-manager", controllers)
     if "scheduler" in config.server.run:
+        from moorings_core.scheduler.configuration import configuration
         from moorings_core.scheduler.scheduler import Scheduler
 
         client = server.client("system:kube-scheduler")
-        found["scheduler"] = turn.of(client, "kube-scheduler", Scheduler(client).run)
+        found["scheduler"] = turn.of(client, "kube-scheduler", Scheduler(client, configuration(config.server.scheduler)).run)
     return found
 
 

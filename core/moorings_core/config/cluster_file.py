@@ -326,6 +326,18 @@ _POD_SECURITY = record(
         "exemptNamespaces": ("exempt_namespaces", list_of(name)),
     },
 )
+
+
+def _scheduler(cursor: Cursor) -> str | dict[str, Any]:
+    if cursor.is_empty() or isinstance(cursor.value(), str):
+        return cursor.value() or ""
+    from .scheduler_configuration import check_inline  # few files have one, and every agent reads the file
+
+    check_inline(cursor)
+    return free_form(cursor)
+
+
+with_schema(_scheduler, {"type": ["object", "string", "null"]})
 _SERVER = record(
     ServerConfig,
     {
@@ -337,6 +349,7 @@ _SERVER = record(
         "encryption": ("encryption", record(EncryptionConfig, {"resources": ("resources", list_of(text))})),
         "podSecurity": ("pod_security", _POD_SECURITY),
         "backups": ("backups", _BACKUPS),
+        "scheduler": ("scheduler", _scheduler),
     },
 )
 _NETWORK = record(

@@ -162,6 +162,13 @@ def _files(config: ClusterConfig) -> Iterator[Problem]:
             audit_policy.load(Path(path))
         except (OSError, MooringsError) as error:
             yield Problem("server.audit.policy", _reason(path, error))
+    if isinstance(named := config.server.scheduler, str) and named:
+        from .scheduler_configuration import load
+
+        try:
+            load(named)
+        except MooringsError as error:
+            yield Problem("server.scheduler", str(error))
     for issuer in config.server.oidc:
         try:
             _ = pem(Path(issuer.ca_file).read_bytes(), issuer.ca_file) if issuer.ca_file else b""

@@ -96,6 +96,8 @@ class ServerConfig:
     audit: AuditConfig = field(default_factory=AuditConfig)
     pod_security: PodSecurityConfig = field(default_factory=PodSecurityConfig)
     backups: BackupsConfig = field(default_factory=BackupsConfig)
+    scheduler: str | Mapping[str, Any] = ""
+    """A KubeSchedulerConfiguration, or the path of one"""
 
 
 @dataclass(frozen=True, slots=True)
