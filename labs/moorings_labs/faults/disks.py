@@ -10,6 +10,7 @@ import re
 import shutil
 import signal
 import subprocess
+import time
 from pathlib import Path
 
 from moorings_labs import cgroups
@@ -22,6 +23,7 @@ SYNCS = "fsync,fdatasync,syncfs"
 WRITES = f"{SYNCS},pwrite64,pwritev,pwritev2,fallocate"
 TITLE = "moorings-fault-{}"
 """The name of strace's process, by which `heal` tells it from a user's own tracer"""
+DETACH_SECONDS = 2.0
 
 
 def fail(lab: Lab, kind: str, node: str, program: str, error: str) -> None:
@@ -39,8 +41,21 @@ def heal(lab: Lab, kind: str, node: str) -> None:
     members = cgroups.members(lab.layout.cgroup, node)
     ours = {tracer for tracer in {_tracer(Path(f"/proc/{pid}")) for pid in members} if _title(tracer) == TITLE.format(kind)}
     for tracer in ours:
-        send(tracer, signal.SIGTERM)
-    wait_until(lambda: not any(map(_title, ours)), f"strace has not left {node}")
+        end_tracer(tracer)
+
+
+def end_tracer(tracer: int | None) -> None:
+    """End strace and wait until it is gone. Raises LabTimeout.
+
+    At SIGTERM it stops and detaches one tracee after the other, and waits for ever for a parent in vfork(2) whose child it has not resumed;
+    Go starts all programs so. SIGKILL has the kernel detach all, but would lose a signal that strace is passing on. Source: ptrace(2).
+    """
+    send(tracer, signal.SIGTERM)
+    end = time.monotonic() + DETACH_SECONDS
+    wait_until(lambda: not _title(tracer) or time.monotonic() > end, "strace has not ended")
+    if _title(tracer):
+        send(tracer, signal.SIGKILL)
+    wait_until(lambda: not _title(tracer), "strace has not ended")
 
 
 def _trace(lab: Lab, kind: str, node: str, program: str, calls: str, change: str) -> None:
