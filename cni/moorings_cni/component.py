@@ -147,7 +147,7 @@ class CniComponent:
             try:
                 await self._reconcile(network, blocks)
                 await network.sweep()
-                await server.drain_spool()
+                await server.repair()
             except (NetworkError, RtnetlinkError, OSError) as error:
                 log.warning("repairing the pod network failed", error=error)
 

@@ -32,6 +32,15 @@ class Server:
         self._server = await asyncio.start_unix_server(self._serve, self._socket, backlog=512)
         self._socket.chmod(0o600)
 
+    async def repair(self) -> None:
+        """Listen again if another program has deleted the socket, and do what the spool holds. Raises OSError."""
+        if self._server is None or self._socket.exists():
+            await self.drain_spool()
+            return
+        log.warning("the CNI socket was deleted by another program, listening again", socket=str(self._socket))
+        self._server.close()
+        await self.start()
+
     async def close(self) -> None:
         """Stop listening and let calls that are being done end: half an ADD would be worse than a slow stop."""
         if self._server:

@@ -82,7 +82,7 @@ async def serve(options: Options) -> None:
                 try:
                     await _keep(options, network, masquerade)
                     await network.sweep()
-                    await server.drain_spool()
+                    await server.repair()
                 except (NetworkError, RtnetlinkError, OSError) as error:
                     log.warning("repairing the pod network failed", error=error)
     finally:

@@ -31,7 +31,7 @@ from .identity import Identity
 from .ledger import Ledger, Role
 from .node import Node
 from .pool import Pool
-from .registration import registered
+from .registration import registered, until_deleted
 from .server import Service, serving
 from .snapshots import Snapshots
 from .volume_locks import VolumeLocks
@@ -71,9 +71,10 @@ class Driver:
         ledger = await asyncio.to_thread(open_ledger, options)
         try:
             services = await asyncio.to_thread(_services, options, ledger)
-            async with serving(options.socket, services), registered(options.name, options.socket, options.registry):
-                log.info("CSI driver is serving", driver=options.name, role=options.role, socket=str(options.socket))
-                await asyncio.Event().wait()
+            while True:
+                async with serving(options.socket, services), registered(options.name, options.socket, options.registry):
+                    log.info("CSI driver is serving", driver=options.name, role=options.role, socket=str(options.socket))
+                    await until_deleted(options.name, options.socket, options.registry)
         finally:
             ledger.close()
 

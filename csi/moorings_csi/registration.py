@@ -5,6 +5,7 @@ Source: kubelet plugin registration v1; the agent watches plugins_registry/ and 
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
@@ -16,6 +17,7 @@ from moorings_core.protos.services import REGISTRATION
 from .server import serving
 
 log = get_logger(__name__)
+CHECK_SECONDS = 2.0
 
 
 class Registration:
@@ -43,5 +45,17 @@ async def registered(driver: str, endpoint: Path, registry: Path | None) -> Asyn
     if registry is None:
         yield
         return
-    async with serving(registry / f"{driver}-reg.sock", [(REGISTRATION, Registration(driver, endpoint))]):
+    async with serving(_socket(driver, registry), [(REGISTRATION, Registration(driver, endpoint))]):
         yield
+
+
+async def until_deleted(driver: str, endpoint: Path, registry: Path | None) -> None:
+    """Return when another program has deleted one of a driver's sockets: it has to listen and register again."""
+    sockets = [endpoint, *([_socket(driver, registry)] if registry else [])]
+    while not (missing := [path for path in sockets if not path.exists()]):
+        await asyncio.sleep(CHECK_SECONDS)
+    log.warning("a CSI socket was deleted by another program, listening again", socket=str(missing[0]))
+
+
+def _socket(driver: str, registry: Path) -> Path:
+    return registry / f"{driver}-reg.sock"

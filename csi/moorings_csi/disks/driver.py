@@ -5,7 +5,6 @@ Parameters beside those of the cloud: driver (the driver's name), attachLimit (v
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import partial
@@ -22,7 +21,7 @@ from moorings_core.protos.services import CONTROLLER, IDENTITY, NODE
 from moorings_csi.errors import StorageError
 from moorings_csi.identity import Identity
 from moorings_csi.ledger import Role
-from moorings_csi.registration import registered
+from moorings_csi.registration import registered, until_deleted
 from moorings_csi.server import Service, serving
 
 from . import volume_request
@@ -60,12 +59,14 @@ class DiskDriver:
         given = {**self.parameters, CLUSTER: self.parameters.get(CLUSTER) or await self._cluster()}
         disks = await in_thread(partial(backends.disks, self.backend, given))
         machine = NodeMachine(disks, self.node, self.client, self.provider_id)
-        async with serving(self.socket, self._services(disks, machine)):
-            log.info("CSI driver is serving", driver=self.name, role=self.role, socket=str(self.socket))
-            if self.registry is not None:
-                await machine.wait()
-            async with registered(self.name, self.socket, self.registry):
-                await asyncio.Event().wait()
+        services = self._services(disks, machine)
+        while True:
+            async with serving(self.socket, services):
+                log.info("CSI driver is serving", driver=self.name, role=self.role, socket=str(self.socket))
+                if self.registry is not None:
+                    await machine.wait()
+                async with registered(self.name, self.socket, self.registry):
+                    await until_deleted(self.name, self.socket, self.registry)
 
     def _services(self, disks: Disks, machine: NodeMachine) -> list[Service]:
         features = volume_request.features(shared="multi_attach" in disks.features)

@@ -13,6 +13,7 @@ import pytest
 from moorings_core.kernel import loop_devices, mounts
 from moorings_core.protos import csi_pb2 as csi
 from moorings_core.protos.services import CONTROLLER, IDENTITY, NODE, REGISTRATION
+from moorings_testing import until
 
 from .driver_process import mount_capability
 
@@ -77,6 +78,21 @@ async def test_the_controller_and_the_node_are_processes_of_their_own_and_the_ku
         for file in (tmp_path / "pool" / "volumes").glob("*"):
             with contextlib.suppress(OSError):
                 loop_devices.detach(loop_devices.identity(file))
+
+
+async def test_it_listens_again_when_one_of_its_sockets_was_deleted(tmp_path):
+    node = Role(tmp_path, "node", "--registration-directory", str(tmp_path / "r"))
+    registration = node.registry / "image.csi.moorings.dev-reg.sock"
+    try:
+        for deleted in (node.socket, registration):
+            await node.call("GetInfo", socket=registration)
+            deleted.unlink()
+            await until(deleted.is_socket, "a new socket")
+            assert (await node.call("NodeGetInfo")).node_id == "here"
+        assert node.stop() == 0
+    finally:
+        node.process.kill()
+        node.process.wait()
 
 
 def test_a_pool_that_the_machine_cannot_hold_is_refused_with_what_to_do(tmp_path):

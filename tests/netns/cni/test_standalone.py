@@ -100,6 +100,14 @@ def test_it_serves_with_no_cluster_at_all_and_pods_outlive_its_death(machine):
 
 
 @needs_cnitool
+def test_it_listens_again_when_its_socket_was_deleted(machine):
+    machine.start("--pod-cidr", "10.99.0.0/24")
+    (path := machine.directory / "run/cni.sock").unlink()
+    until(path.is_socket, what="a new socket")
+    assert machine.cnitool("add", machine.sandbox())["ips"]
+
+
+@needs_cnitool
 def test_in_a_cluster_it_claims_blocks_of_the_pod_cidr_for_a_node_that_has_none(machine, tmp_path):
     for words in ("link add eth0 type bridge", "address add 192.168.77.1/24 dev eth0", "link set eth0 up"):
         sh("ip", "-n", machine.name, *words.split())
