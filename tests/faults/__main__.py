@@ -14,7 +14,8 @@ from moorings_core.ports.errors import MooringsError
 from moorings_labs import pytest_plugin
 from moorings_labs.cluster import Cluster
 
-from .cells import CELLS, SPLIT, TARGETS, Cell
+from . import matrix
+from .cells import CELLS, SPLIT, Cell
 from .split_control_plane import SplitControlPlane
 from .trial import Trials
 from .workloads import CLUSTER
@@ -25,17 +26,16 @@ LOGS = Path(__file__).parents[2] / "build" / "faults"
 def main() -> None:
     """After a failure the next cell gets a new lab; the logs of the old one are kept."""
     left = [cell for cell in CELLS if not sys.argv[1:] or any(word in cell.name for word in sys.argv[1:])]
-    results: dict[tuple[str, str], str] = {}
+    results: dict[str, bool] = {}
     while left:
         is_split = left[0].target in SPLIT
         with _lab() as lab, SplitControlPlane(lab) if is_split else nullcontext() as split:
             trials, passed = Trials(lab), True
             while left and passed and (left[0].target in SPLIT) == is_split:
                 cell = left.pop(0)
-                passed = _run(lab, trials, cell, split)
-                results[cell.target, cell.fault] = "ok" if passed else "FAILED"
-    _print_matrix(results)
-    sys.exit("FAILED" in results.values())
+                passed = results[cell.name] = _run(lab, trials, cell, split)
+    print(f"\n{matrix.render(results)}")
+    sys.exit(not all(results.values()))
 
 
 @contextmanager
@@ -60,13 +60,6 @@ def _run(lab: Cluster, trials: Trials, cell: Cell, split: SplitControlPlane | No
         return False
     print(f"{cell.name:22}{found}", flush=True)
     return True
-
-
-def _print_matrix(results: dict[tuple[str, str], str]) -> None:
-    print(f"\n{'':14}" + "".join(f"{target:12}" for target in TARGETS))
-    for fault in dict.fromkeys(fault for _, fault in results):
-        print(f"{fault:14}" + "".join(f"{results.get((target, fault), '-'):12}" for target in TARGETS))
-    print("\n" + "\n".join(f"{target}: {parts}" for target, parts in TARGETS.items() if parts))
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""The cells of the matrix. Components of one process fail together, and every cell checks all components."""
+"""The cells of the matrix. Every cell checks all components; `gaps` has the places without a cell."""
 
 from __future__ import annotations
 
@@ -6,15 +6,20 @@ from dataclasses import dataclass, field
 
 VICTIM = "node-1"
 TARGETS = {
-    "server": "store, API server, scheduler, controllers",
     "store": "one member of etcd",
+    "server": "the API server, with store, scheduler and controllers in its process",
     "scheduler": "",
     "controllers": "",
-    "agent": "kubelet, CNI, CSI, proxy, DNS",
+    "agent": "the kubelet, with CNI, CSI, proxy and DNS in its process",
     "containerd": "",
+    "cni": "its socket, journal and nftables tables",
+    "csi": "its socket and pool",
+    "proxy": "its nftables tables",
+    "dns": "its port",
     "link": "between two nodes",
     "node": "with its pods",
 }
+FAULTS = ("kill", "freeze", "partition", "loss", "disk-full", "io-error", "slow-disk", "clock", "memory", "truncate")
 SPLIT = ("store", "scheduler", "controllers")
 """The targets whose cells run in a lab with a split control plane"""
 
@@ -24,6 +29,7 @@ class Cell:
     """serves: no request to the victim's pods may fail. keeps: none of its containers may restart.
 
     reported: the file is beyond repair: the log has to say this, and the file is put back.
+    shows: what agent or containerd has to log during the fault, which shows that it has hit.
     """
 
     target: str
@@ -33,10 +39,16 @@ class Cell:
     serves: bool = True
     keeps: bool = True
     reported: str = ""
+    shows: str = ""
 
     @property
     def name(self) -> str:
         return f"{self.target}:{self.fault}"
+
+    @property
+    def place(self) -> tuple[str, str]:
+        """Its target and fault in the matrix. Tables and sockets are state, too."""
+        return self.target, "truncate" if self.kind == "flush" else self.kind
 
     @property
     def node(self) -> str:
@@ -51,6 +63,11 @@ def _clocks(program: str) -> list[Cell]:
     return [Cell(program, f"clock{seconds:+d}", "clock", {"seconds": seconds}) for seconds in (90, -90)]
 
 
+def _of_component(component: str, shows: dict[str, str]) -> list[Cell]:
+    return [Cell(component, kind, kind, {"component": component}, shows=text) for kind, text in shows.items()]
+
+
+DISK_ERRORS = {"disk-full": "No space left on device", "io-error": "Input/output error", "slow-disk": ""}
 CELLS = [
     *_of_program("server"),
     *_clocks("server"),
@@ -59,8 +76,13 @@ CELLS = [
     *_of_program("agent"),
     *_clocks("agent"),
     *(Cell("agent", kind, kind, {"peer": "server"}) for kind in ("partition", "loss")),
-    Cell("agent", "truncate", "truncate", {"program": "agent", "file": "agent/cni/attachments.journal"}),
-    Cell("agent", "truncate-csi", "truncate", {"program": "agent", "file": "agent/volumes/*/meta/volumes/*.json"}, reported="restore it"),
+    Cell("agent", "truncate", "truncate", {"program": "agent", "file": "agent/sandbox-seccomp.json"}),
+    *_of_component("cni", {"partition": "network server of this node is not running", **DISK_ERRORS, "flush": "CNI socket was deleted"}),
+    Cell("cni", "truncate", "truncate", {"program": "agent", "file": "agent/cni/attachments.journal"}),
+    *_of_component("csi", {"partition": "driver gone", **DISK_ERRORS, "flush": "CSI socket was deleted"}),
+    Cell("csi", "truncate", "truncate", {"program": "agent", "file": "agent/volumes/*/meta/volumes/*.json"}, reported="restore it"),
+    *_of_component("proxy", {"flush": "Service rules were changed by another program, repaired"}),
+    *_of_component("dns", {"partition": "", "loss": ""}),
     *_of_program("containerd"),
     Cell("containerd", "truncate", "truncate", {"file": "containerd/io.containerd.metadata.v1.bolt/meta.db"}, serves=False, keeps=False),
     Cell("link", "partition", "partition", {"peer": "node-3"}, serves=False),
@@ -68,5 +90,5 @@ CELLS = [
     Cell("link", "loss", "loss", {"peer": "node-3"}, serves=False),
     *(Cell("node", kind, kind, serves=False) for kind in ("freeze", "partition", "loss", "disk-full", "io-error", "slow-disk")),
     *(Cell("node", kind, kind, serves=False, keeps=False) for kind in ("kill", "memory")),
-    *(Cell(part, kind, kind) for part in SPLIT for kind in ("kill", "freeze", "partition")),
+    *(Cell(part, kind, kind) for part in SPLIT for kind in ("kill", "freeze", "partition", "loss")),
 ]

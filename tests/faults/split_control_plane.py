@@ -12,6 +12,7 @@ import subprocess
 import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
+from functools import partial
 from typing import Self
 
 import yaml
@@ -30,10 +31,10 @@ from .workloads import REPLICAS
 LEASES = {"scheduler": "kube-scheduler", "controllers": "kube-controller-manager"}
 CUT = """
 add table inet cut
-add chain inet cut input { type filter hook input priority 0; }
-add chain inet cut output { type filter hook output priority 0; }
-add rule inet cut input iif != lo drop
-add rule inet cut output oif != lo drop
+add chain inet cut input {{ type filter hook input priority 0; }}
+add chain inet cut output {{ type filter hook output priority 0; }}
+add rule inet cut input iif != lo numgen random mod 100 <= {last} drop
+add rule inet cut output oif != lo numgen random mod 100 <= {last} drop
 """
 
 
@@ -58,11 +59,13 @@ class SplitControlPlane:
         self._stack.close()
 
     def inject(self, cell: Cell, submit_more: Callable[[], None]) -> None:
-        """Keep one part from working for a while; its work must stop, and nothing but the store may take the API with it."""
-        with {"kill": self._killed, "freeze": self._frozen, "partition": self._cut_off}[cell.kind](cell.target):
+        """Disturb one part for a while; unless it only loses packets its work must stop, and only the store may stop the API."""
+        faults = {"kill": self._killed, "freeze": self._frozen, "partition": self._cut_off, "loss": partial(self._cut_off, percent=20)}
+        with faults[cell.kind](cell.target):
             submit_more()
             time.sleep(FAULT_SECONDS)  # the fault's duration
-            self._require_stopped(cell.target)
+            if cell.kind != "loss":
+                self._require_stopped(cell.target)
 
     def _require_stopped(self, part: str) -> None:
         if part == "store":
@@ -132,8 +135,8 @@ class SplitControlPlane:
         self._processes[part].send_signal(signal.SIGCONT)
 
     @contextmanager
-    def _cut_off(self, part: str) -> Iterator[None]:
-        libnftables.run_sync(CUT, netns=self._hosts[part].netns)
+    def _cut_off(self, part: str, percent: int = 100) -> Iterator[None]:
+        libnftables.run_sync(CUT.format(last=percent - 1), netns=self._hosts[part].netns)
         yield
         libnftables.run_sync("delete table inet cut", netns=self._hosts[part].netns)
 

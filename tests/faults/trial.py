@@ -6,6 +6,8 @@ import time
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
 
 from moorings_labs.cluster import Cluster
 from tests.e2e.lab import places
@@ -14,7 +16,7 @@ from tests.e2e.lab.pods_support import Room, room
 
 from . import audit, truncations, workloads
 from .api_clients import ApiClients
-from .cells import Cell
+from .cells import VICTIM, Cell
 
 FAULT_SECONDS = 6.0
 """Longer than the grace period of nodes and the toleration of pods in the profile fast"""
@@ -56,11 +58,17 @@ class Trials:
             if cell.kind == "truncate" and (cell.reported or not cell.keeps):
                 (truncations.cut_and_put_back if cell.reported else truncations.cut_and_start_anew)(self._lab, cell, submit_more)
                 return
+            logged = {log: log.stat().st_size for log in logs}
             with self._lab.fault(cell.kind, cell.node, **cell.options):
                 submit_more()
-                time.sleep(0 if cell.kind in ("kill", "truncate") and cell.keeps else FAULT_SECONDS)  # the fault's duration
+                time.sleep(0 if cell.kind in ("kill", "truncate", "flush") and cell.keeps else FAULT_SECONDS)  # the fault's duration
+                self._lab.wait_for(f"a log has {cell.shows!r}", partial(_has_logged, logged, cell.shows))
 
-        return self.withstand(inject, serves=cell.serves, keeps=cell.keeps)
+        logs = [places.layout(self._lab).node_root(VICTIM) / f"logs/{program}.log" for program in ("agent", "containerd")]
+        agent = places.agent_pid(self._lab, VICTIM)
+        outcome = self.withstand(inject, serves=cell.serves, keeps=cell.keeps)
+        assert "component" not in cell.options or places.agent_pid(self._lab, VICTIM) == agent, "the agent has restarted"
+        return outcome
 
     def withstand(self, disturb: Callable[[Callable[[], None]], None], *, serves: bool = True, keeps: bool = True) -> Outcome:
         """The same for any disturbance; it is given a function that submits more workloads."""
@@ -105,6 +113,10 @@ class Trials:
             return True
 
         self._lab.wait_for("nothing is left", is_as_before, RECOVERY_SECONDS)
+
+
+def _has_logged(since: dict[Path, int], text: str) -> bool:
+    return any(text.encode() in log.read_bytes()[size:] for log, size in since.items())
 
 
 def _ready(pod: dict) -> dict:

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from typing import TYPE_CHECKING
+from collections.abc import Callable
+from typing import TYPE_CHECKING, TypeVar
 
 import click
 
@@ -14,12 +15,24 @@ from .options import WAIT
 if TYPE_CHECKING:
     from moorings_labs.lab import Lab
 
+F = TypeVar("F", bound=Callable[..., None])
 PROGRAMS = click.Choice(["server", "agent", "containerd"], case_sensitive=False)
 PROGRAM = click.option("--program", type=PROGRAMS, help="only this program; default: the whole node")
 PEER = click.option("--peer", default="", metavar="NODE", help="only traffic with this node; default: all, that of this machine too")
 ONE_WAY = click.option("--one-way", is_flag=True, help="only what the node sends")
-KINDS = ("kill", "freeze", "partition", "loss", "disk-full", "io-error", "slow-disk", "clock", "memory", "truncate")
+KINDS = ("kill", "freeze", "partition", "loss", "disk-full", "io-error", "slow-disk", "clock", "memory", "truncate", "flush")
 MAX_SKEW_SECONDS = 20 * 365 * 86400
+
+
+def _component(*names: str, required: bool = False) -> Callable[[F], F]:
+    choice = click.Choice(names, case_sensitive=False)
+    return click.option("--component", type=choice, required=required, help="only this component of the agent")
+
+
+def _require_alone(component: str | None, **others: object) -> None:
+    given = [f"--{name.replace('_', '-')}" for name, value in others.items() if value]
+    if component and given:
+        raise click.UsageError(f"give --component or {given[0]}, not both")
 
 
 def _target(node_name: str, name: str | None) -> tuple[Lab, str]:
@@ -67,12 +80,19 @@ def freeze(node_name: str, name: str | None, program: str | None) -> None:
 @OPTION
 @PEER
 @ONE_WAY
-def partition(node_name: str, name: str | None, peer: str, one_way: bool) -> None:
-    """Cut a node off. Example: moorings fault partition node-1 --peer server"""
-    from moorings_labs.faults import links
+@_component("cni", "csi", "dns")
+def partition(node_name: str, name: str | None, peer: str, one_way: bool, component: str | None) -> None:
+    """Cut a node off, or a component from its clients. Example: moorings fault partition node-1 --peer server"""
+    from moorings_labs.faults import links, unix_sockets
 
+    _require_alone(component, peer=peer, one_way=one_way)
     lab, node = _target(node_name, name)
-    links.drop(lab, "partition", node, peer, one_way=one_way)
+    if component == "dns":
+        links.drop_dns(lab, "partition", node)
+    elif component:
+        unix_sockets.cut(lab, node, component)
+    else:
+        links.drop(lab, "partition", node, peer, one_way=one_way)
 
 
 @fault.command()
@@ -81,36 +101,45 @@ def partition(node_name: str, name: str | None, peer: str, one_way: bool) -> Non
 @PEER
 @ONE_WAY
 @click.option("--percent", type=click.IntRange(1, 100), default=20, show_default=True, help="of the frames in each direction")
-def loss(node_name: str, name: str | None, peer: str, one_way: bool, percent: int) -> None:
+@_component("dns")
+def loss(node_name: str, name: str | None, peer: str, one_way: bool, percent: int, component: str | None) -> None:
     """Drop packets at random. Example: moorings fault loss node-1 --percent 5"""
     from moorings_labs.faults import links
 
+    _require_alone(component, peer=peer, one_way=one_way)
     lab, node = _target(node_name, name)
-    links.drop(lab, "loss", node, peer, percent=percent, one_way=one_way)
+    if component:
+        links.drop_dns(lab, "loss", node, percent=percent)
+    else:
+        links.drop(lab, "loss", node, peer, percent=percent, one_way=one_way)
 
 
 @fault.command("disk-full")
 @NODE
 @OPTION
 @PROGRAM
-def disk_full(node_name: str, name: str | None, program: str | None) -> None:
+@_component("cni", "csi")
+def disk_full(node_name: str, name: str | None, program: str | None, component: str | None) -> None:
     """Fail writes and syncs with ENOSPC; needs strace. Example: moorings fault disk-full server"""
     from moorings_labs.faults import disks
 
+    _require_alone(component, program=program)
     lab, node = _target(node_name, name)
-    disks.fail(lab, "disk-full", node, program or "", "ENOSPC")
+    disks.fail(lab, "disk-full", node, program or component or "", "ENOSPC")
 
 
 @fault.command("io-error")
 @NODE
 @OPTION
 @PROGRAM
-def io_error(node_name: str, name: str | None, program: str | None) -> None:
+@_component("cni", "csi")
+def io_error(node_name: str, name: str | None, program: str | None, component: str | None) -> None:
     """Fail writes and syncs with EIO; needs strace. Example: moorings fault io-error node-1 --program containerd"""
     from moorings_labs.faults import disks
 
+    _require_alone(component, program=program)
     lab, node = _target(node_name, name)
-    disks.fail(lab, "io-error", node, program or "", "EIO")
+    disks.fail(lab, "io-error", node, program or component or "", "EIO")
 
 
 @fault.command("slow-disk")
@@ -118,12 +147,14 @@ def io_error(node_name: str, name: str | None, program: str | None) -> None:
 @OPTION
 @PROGRAM
 @click.option("--milliseconds", type=click.IntRange(1, 60_000), default=50, show_default=True, help="added to each sync")
-def slow_disk(node_name: str, name: str | None, program: str | None, milliseconds: int) -> None:
+@_component("cni", "csi")
+def slow_disk(node_name: str, name: str | None, program: str | None, milliseconds: int, component: str | None) -> None:
     """Delay syncs; needs strace. Example: moorings fault slow-disk server --milliseconds 200"""
     from moorings_labs.faults import disks
 
+    _require_alone(component, program=program)
     lab, node = _target(node_name, name)
-    disks.delay(lab, "slow-disk", node, program or "", milliseconds)
+    disks.delay(lab, "slow-disk", node, program or component or "", milliseconds)
 
 
 @fault.command()
@@ -163,6 +194,17 @@ def truncate(node_name: str, name: str | None, program: str, file: str) -> None:
     from moorings_labs.faults import processes
 
     processes.truncate(*_target(node_name, name), program, file)
+
+
+@fault.command()
+@NODE
+@OPTION
+@_component("cni", "csi", "proxy", required=True)
+def flush(node_name: str, name: str | None, component: str) -> None:
+    """Delete a component's nftables tables and unix sockets, once. Example: moorings fault flush node-1 --component proxy"""
+    from moorings_labs.faults import flushing
+
+    flushing.flush(*_target(node_name, name), component)
 
 
 @fault.command()

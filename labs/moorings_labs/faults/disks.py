@@ -17,6 +17,7 @@ from moorings_labs import cgroups
 from moorings_labs.lab import Lab, LabError
 from moorings_labs.node_processes import command_line, send
 
+from . import components
 from .processes import FaultError, process_of, require_running, wait_until
 
 SYNCS = "fsync,fdatasync,syncfs"
@@ -26,14 +27,14 @@ TITLE = "moorings-fault-{}"
 DETACH_SECONDS = 2.0
 
 
-def fail(lab: Lab, kind: str, node: str, program: str, error: str) -> None:
-    """Have writes fail with an errno, for a program or else for all of a node's programs, and for what they start."""
-    _trace(lab, kind, node, program, WRITES, f"error={error}")
+def fail(lab: Lab, kind: str, node: str, part: str, error: str) -> None:
+    """Have writes fail with an errno. part: a program with what it starts, a component of the agent, or "" for all of a node's programs."""
+    _trace(lab, kind, node, part, WRITES, f"error={error}")
 
 
-def delay(lab: Lab, kind: str, node: str, program: str, milliseconds: int) -> None:
+def delay(lab: Lab, kind: str, node: str, part: str, milliseconds: int) -> None:
     """Have each sync take longer."""
-    _trace(lab, kind, node, program, SYNCS, f"delay_enter={milliseconds}ms")
+    _trace(lab, kind, node, part, SYNCS, f"delay_enter={milliseconds}ms")
 
 
 def heal(lab: Lab, kind: str, node: str) -> None:
@@ -58,18 +59,20 @@ def end_tracer(tracer: int | None) -> None:
     wait_until(lambda: not _title(tracer), "strace has not ended")
 
 
-def _trace(lab: Lab, kind: str, node: str, program: str, calls: str, change: str) -> None:
+def _trace(lab: Lab, kind: str, node: str, part: str, calls: str, change: str) -> None:
     strace = shutil.which("strace")
     if strace is None:
         raise FaultError(f"strace is not installed, and {kind} needs it: apt-get install strace")
     require_running(lab, node)
+    paths = components.files(lab, node, part) if part in components.FILES else []
+    program = "agent" if paths else part
     pids = [process_of(lab, node, program)] if program else cgroups.members(lab.layout.cgroup, f"{node}/{cgroups.SYSTEM}")
     if any(_tracer(Path(f"/proc/{pid}")) for pid in pids):
         raise FaultError(f"{program or 'a program'} of {node} is traced already: a node has one fault of its disk at a time")
     log = lab.plan(node).root / "logs" / "fault.log"
     options = ["-f", "-qq", "-o", "/dev/null", "-e", "signal=none", "-e", f"trace={calls}", "-e", f"inject={calls}:{change}"]
     with log.open("wb") as said:
-        command = [TITLE.format(kind), *options, *(f"--attach={pid}" for pid in pids)]
+        command = [TITLE.format(kind), *options, *(f"--trace-path={path}" for path in paths), *(f"--attach={pid}" for pid in pids)]
         tracer = subprocess.Popen(command, executable=strace, stdin=subprocess.DEVNULL, stdout=said, stderr=said, start_new_session=True)
     wait_until(lambda: tracer.poll() is not None or all(map(_is_traced, pids)), f"strace has not attached to {node}")
     if tracer.returncode is not None:

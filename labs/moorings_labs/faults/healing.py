@@ -9,7 +9,7 @@ from functools import partial
 from moorings_labs import cgroups, lab_lifecycle, node_processes
 from moorings_labs.lab import Lab
 
-from . import clocks, disks, links, processes
+from . import clocks, disks, links, processes, unix_sockets
 
 
 def heal(lab: Lab, nodes: Collection[str], kinds: Collection[str], timeout: float) -> None:
@@ -28,7 +28,13 @@ def _ends(lab: Lab, node: str) -> Mapping[str, Callable[[], None]]:
     return {
         "memory": partial(cgroups.limit_memory, lab.layout.cgroup, node, lab.plan(node).node.memory),
         "freeze": partial(processes.thaw, lab, node),
-        **{kind: partial(links.heal, lab, kind, node) for kind in ("partition", "loss")},
+        "partition": partial(_reconnect, lab, node),
+        "loss": partial(links.heal, lab, "loss", node),
         **{kind: partial(disks.heal, lab, kind, node) for kind in ("disk-full", "io-error", "slow-disk")},
         "clock": partial(clocks.heal, lab, node),
     }
+
+
+def _reconnect(lab: Lab, node: str) -> None:
+    links.heal(lab, "partition", node)
+    unix_sockets.heal(lab, node)

@@ -79,6 +79,19 @@ def test_loss_drops_about_its_share(faulty):
     assert arriving(faulty, "node-3", "node-2", 200) == 200
 
 
+@pytest.mark.usefixtures("trials")
+@pytest.mark.parametrize(("kind", "options"), [("partition", {}), ("loss", {"percent": 100})])
+def test_a_fault_of_dns_hits_the_names_of_one_node_and_not_its_services(faulty, kind, options):
+    def fetches(pod, host):
+        return faulty.exec(pod, "timeout", "1", "wget", "-qO-", f"http://{host}/name", check=False).returncode == 0
+
+    address = faulty.get("service", "standing")["spec"]["clusterIP"]
+    with faulty.fault(kind, cells.VICTIM, component="dns", **options):
+        faulty.wait_for("all else works", lambda: fetches("one", address) and fetches("two", "standing"))
+        assert not fetches("one", "standing")
+    faulty.wait_for("names are resolved again", lambda: fetches("one", "standing"))
+
+
 @pytest.mark.parametrize("options", [{}, {"program": "server"}], ids=["node", "program"])
 def test_a_frozen_server_answers_only_after_it_is_thawed(faulty, options):
     with faulty.fault("freeze", "server", **options):
@@ -140,6 +153,8 @@ def test_a_frozen_node_can_be_powered_off_and_heal_starts_it(faulty):
         (("kill", "node-9"), 4, "has no node 'node-9'"),
         (("kill", "server", "--program", "agent"), 4, "node server has no agent; it has server"),
         (("partition", "node-1", "--peer", "node-1"), 2, "expected another node"),
+        (("partition", "node-1", "--peer", "server", "--component", "dns"), 2, "give --component or --peer, not both"),
+        (("flush", "server", "--component", "proxy"), 4, "node server has no proxy"),
         (("truncate", "node-1", "--program", "agent", "--file", "../../state.json"), 2, "expected a file below"),
     ],
 )
