@@ -4,12 +4,14 @@ import asyncio
 import socket
 import struct
 from contextlib import asynccontextmanager, closing
+from functools import partial
 
 import pytest
 from tests.bare_metal_cluster import Node, cluster
 
 from moorings_cloud.metal.pools import parse_pools
 from moorings_core.client.resources import NODES
+from moorings_core.kernel import nftables
 from moorings_core.kernel.conntrack import Conntrack
 from moorings_testing import until
 
@@ -33,9 +35,15 @@ async def connected(segment, client, address):
         for name, number in NUMBERS.items():
             own = [{"type": "InternalIP", "address": each} for each in (f"172.31.0.{number}", f"fd31::{number}")]
             await client.patch(NODES, name, "", {"status": {"addresses": own}}, subresource="status")
+        for name in NUMBERS:  # a speaker does not wait for its proxy, and a flow that begins before the rules is never translated
+            await until(partial(has_rules, segment, name, address), f"the proxy of {name} has the address")
         await until(lambda: asked(segment, address), "the address answers")
         with await asyncio.to_thread(segment.connect, "client", address, 80, 10) as connection:
             yield nodes, connection, connection.recv(100).split()[0].decode()
+
+
+async def has_rules(segment, node, address):
+    return f"{address} . tcp . 80" in await nftables.run("list ruleset", netns=segment.path(node))
 
 
 async def asked(segment, address):
