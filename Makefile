@@ -115,7 +115,7 @@ upgrades: setup  ## a lab of the first release is upgraded at work, and downgrad
 	@scripts/setup.sh tests
 	@python -m tests.upgrades
 
-security: setup  ## the tests of the rows of `moorings cis`, by name; `make test` runs them among the others
+security: setup  ## the tests of the rows of `moorings cis`, by name; `make test` runs all but the long ones
 	@scripts/setup.sh tests
 	@pytest -v -m security tests/unit tests/contracts/volume_copy tests/contracts/storage tests/netns tests/e2e
 
