@@ -13,6 +13,7 @@ CNITOOL=github.com/containernetworking/cni/cnitool@v1.3.1
 CNI_PLUGINS=github.com/containernetworking/plugins
 CNI_PLUGINS_VERSION=v1.9.1
 GO_TOOLCHAIN=v0.0.1-go1.26.8.linux-amd64
+GO_TOOLCHAIN_SUM=h1:ZOmGe1OnfREDMIdb1Qi4G9JSuDPBLGExZMQ4nis1RXM=  # as `go mod download -json golang.org/toolchain@VERSION` prints it
 MODULES="$CNI_PLUGINS@$CNI_PLUGINS_VERSION k8s.io/kubernetes@v1.37.2 k8s.io/api@v0.37.2 k8s.io/apimachinery@v0.37.2 k8s.io/apiextensions-apiserver@v0.37.2 k8s.io/kube-aggregator@v0.37.2 github.com/coredns/coredns@v1.15.0 sigs.k8s.io/gateway-api@v1.6.3"
 
 installed() { dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null | grep -qx installed; }
@@ -173,7 +174,7 @@ debian_nfs() {
 python_environment() {
     uv=$(command -v uv || true)
     if [ -z "$uv" ] || ! "$uv" --version >/dev/null 2>&1; then
-        [ -x build/uv/bin/uv ] || { python3 -m venv build/uv && build/uv/bin/pip install -q --disable-pip-version-check "uv>=0.9"; }
+        [ -x build/uv/bin/uv ] || { python3 -m venv build/uv && build/uv/bin/pip install -q --disable-pip-version-check --require-hashes -r scripts/uv-requirements.txt; }
         uv=build/uv/bin/uv
     fi
     # Debian's Python is compiled with profiles: others that may stand first in PATH take half as long again for the same work.
@@ -188,19 +189,10 @@ find_go() {
     command -v go >/dev/null 2>&1 && return 0
     if [ ! -x build/go/bin/go ]; then
         echo "setup: bringing Go's tool chain for upstream's test suites"
-        .venv/bin/python - "$GO_TOOLCHAIN" <<'PYTHON' || return 1
-import io, os, pathlib, sys, urllib.request, zipfile
-name = f"golang.org/toolchain@{sys.argv[1]}"
-proxy = os.environ.get("GOPROXY", "https://proxy.golang.org").split(",")[0]
-with urllib.request.urlopen(f"{proxy}/golang.org/toolchain/@v/{sys.argv[1]}.zip", timeout=300) as answer:
-    archive = zipfile.ZipFile(io.BytesIO(answer.read()))
-for member in archive.namelist():
-    target = pathlib.Path("build/go") / member.removeprefix(name + "/")
-    target.parent.mkdir(parents=True, exist_ok=True)
-    target.write_bytes(archive.read(member))
-    if "/bin/" in member or "/pkg/tool/" in member:
-        target.chmod(0o755)
-PYTHON
+        .venv/bin/python scripts/go_toolchain.py "$GO_TOOLCHAIN" "$GO_TOOLCHAIN_SUM" build/go || {
+            [ $? != 3 ] || exit 1  # without a proxy some tests are skipped; one that serves other files is an error
+            return 1
+        }
     fi
     PATH="$PWD/build/go/bin:$PATH"
     export PATH GOTOOLCHAIN=local

@@ -1,5 +1,6 @@
 """Every row of `moorings cis` has tests by the marker `security` (`make security` runs them); here are those without another home."""
 
+import base64
 import hashlib
 import io
 import json
@@ -8,6 +9,7 @@ import subprocess
 import sys
 import tarfile
 import tomllib
+import zipfile
 from pathlib import Path
 
 import pytest
@@ -44,6 +46,37 @@ def test_python_packages_are_pinned_by_digest_and_go_modules_by_version():
     files = [file for each in packages for file in (each.get("sdist"), *each.get("wheels", ())) if file]
     assert len(files) >= len(packages) > 20 and [file for file in files if not file.get("hash", "").startswith("sha256:")] == []
     assert not [file.name for file in TESTS.parent.glob("scripts/*.sh") if re.search(r"@(latest|main|master)\b", file.read_text())]
+
+
+@pytest.mark.security(18)
+def test_uv_is_pinned_by_digest():
+    assert "--require-hashes -r scripts/uv-requirements.txt" in (TESTS.parent / "scripts/setup.sh").read_text()
+    assert re.search(r"^uv==[\d.]+ \\\n +--hash=sha256:", (TESTS.parent / "scripts/uv-requirements.txt").read_text(), re.MULTILINE)
+
+
+@pytest.mark.slow
+@pytest.mark.security(18)
+def test_set_up_ends_at_a_go_tool_chain_with_another_checksum_and_unpacks_nothing(tmp_path):
+    script = (TESTS.parent / "scripts/setup.sh").read_text()
+    version, pinned = (re.search(rf"^{name}=(\S+)", script, re.MULTILINE)[1] for name in ("GO_TOOLCHAIN", "GO_TOOLCHAIN_SUM"))
+    file, name = tmp_path / f"golang.org/toolchain/@v/{version}.zip", f"golang.org/toolchain@{version}/bin/go"
+    file.parent.mkdir(parents=True)
+    with zipfile.ZipFile(file, "w") as archive:
+        archive.writestr(name, b"other")
+    (tmp_path / "scripts").symlink_to(TESTS.parent / "scripts")
+    (tmp_path / ".venv").symlink_to(sys.prefix)
+
+    def find_go(checksum):
+        function = re.search(r"^find_go\(\) \{.*?^\}", script, re.MULTILINE | re.DOTALL)[0]
+        variables = {"PATH": str(tmp_path), "GOPROXY": tmp_path.as_uri(), "GO_TOOLCHAIN": version, "GO_TOOLCHAIN_SUM": checksum}
+        command = ["/bin/sh", "-c", f"{function}; find_go || echo skipped"]
+        return subprocess.run(command, cwd=tmp_path, env=variables, capture_output=True, text=True, check=False)
+
+    refused = find_go(pinned)
+    assert refused.returncode == 1 and f"expected {pinned}" in refused.stderr and not (tmp_path / "build").exists()
+    listing = f"{hashlib.sha256(b'other').hexdigest()}  {name}\n".encode()
+    assert find_go(f"h1:{base64.b64encode(hashlib.sha256(listing).digest()).decode()}").returncode == 0
+    assert (tmp_path / "build/go/bin/go").read_bytes() == b"other"
 
 
 @pytest.mark.security(15)
