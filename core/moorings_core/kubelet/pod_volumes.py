@@ -65,16 +65,21 @@ class PodVolumes:
         state.mount_failures += 1
         return min(RETRY_SECONDS * 2.0 ** (state.mount_failures - 1), self._settings.timing.volume_refresh)
 
-    async def refresh(self, pod: Object, state: PodState) -> None:
-        """Bring live volumes up to date, unless that was done lately."""
+    async def refresh(self, pod: Object, state: PodState) -> float:
+        """Bring live volumes up to date, unless that was done lately; return the seconds until they are due.
+
+        Their age counts from when the API was asked, which may have been for another pod.
+        """
         age = self._settings.timing.volume_refresh * 0.9
-        if time.monotonic() - state.refreshed < age:
-            return
-        state.refreshed = time.monotonic()
-        try:
-            await self._volumes.refresh(pod, await self._sources.fetch(pod, age), self._settings.allocatable)
-        except (MooringsError, OSError, TimeoutError) as error:
-            log.warning("volume refresh failed", pod=pod["metadata"]["name"], error=str(error))
+        if time.monotonic() - state.refreshed >= age:
+            state.refreshed = time.monotonic()
+            try:
+                snapshot = await self._sources.fetch(pod, age)
+                await self._volumes.refresh(pod, snapshot, self._settings.allocatable)
+                state.refreshed = snapshot.asked
+            except (MooringsError, OSError, TimeoutError) as error:
+                log.warning("volume refresh failed", pod=pod["metadata"]["name"], error=str(error))
+        return max(state.refreshed + age - time.monotonic(), age / 20)
 
     def has_live(self, pod: Object) -> bool:
         """Whether a pod has volumes whose contents follow the API or a driver."""

@@ -412,8 +412,8 @@ class PodWorkers:
         left = None if state.next_sync == math.inf else max(state.next_sync - time.monotonic(), 0)
         if not self._pod_volumes.has_live(pod):
             return left
-        await self._pod_volumes.refresh(pod, state)
-        return _soonest(left, self._settings.timing.volume_refresh)
+        due = await self._pod_volumes.refresh(pod, state)
+        return _soonest(left, due)
 
     async def _wind_down(self, pod: Object, observed: RuntimePodStatus, state: PodState) -> None:
         await self._endings.wind_down(pod, observed, state)

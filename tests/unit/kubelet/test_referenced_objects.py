@@ -2,10 +2,14 @@
 
 import asyncio
 import datetime
+from types import SimpleNamespace
 
 import pytest
 
+from moorings_core.kubelet import pod_volumes
+from moorings_core.kubelet.volumes import referenced_objects
 from moorings_core.kubelet.volumes.referenced_objects import ReferencedObjects
+from moorings_core.ports.cluster import Timing
 from moorings_core.ports.errors import NotFound
 
 from .builders import container, pod
@@ -54,6 +58,25 @@ async def test_refreshing_pods_share_what_was_fetched_a_moment_ago(api):
         found = await sources.fetch(mounting(), age=60)
     assert api.asked == ["m"]
     assert found.raw("ConfigMap", "m") == {"a": b"1"}
+
+
+async def test_a_pod_that_shares_an_old_answer_is_due_when_that_is(api, monkeypatch):
+    now, shown = [1000.0], []
+
+    async def write(pod, snapshot, allocatable):
+        shown.append(snapshot.raw("ConfigMap", "m")["a"])
+
+    for module in (pod_volumes, referenced_objects):
+        monkeypatch.setattr(module, "time", SimpleNamespace(monotonic=lambda: now[0]))
+    volumes = pod_volumes.PodVolumes(api, SimpleNamespace(refresh=write), SimpleNamespace(timing=Timing(), allocatable={}), None)
+    first, second = SimpleNamespace(refreshed=0), SimpleNamespace(refreshed=0)
+    await volumes.refresh(mounting(), first)
+    api.objects["m"] = {"data": {"a": "2"}}
+    now[0] += 50
+    due = await volumes.refresh(mounting(), second)
+    now[0] += due + 0.001
+    await volumes.refresh(mounting(), second)
+    assert shown == [b"1", b"1", b"2"] and now[0] < 1060
 
 
 async def test_pods_that_start_together_ask_together(api, monkeypatch):

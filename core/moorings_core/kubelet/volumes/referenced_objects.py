@@ -39,18 +39,19 @@ class ReferencedObjects:
         found = await asyncio.gather(*(self._get(kind, name, namespace, oldest) for kind, name in names))
         tokens = {key: (await self._tokens.get(pod, *key)).text for key in map(_token_key, _token_sources(pod))}
         issued = {place: await self._certificates.get(pod, place, s) for place, s in pod_certificates.sources(pod).items()}
-        return Snapshot(dict(zip(names, found, strict=True)), tokens, issued)
+        objects = {name: each for name, (_, each) in zip(names, found, strict=True)}
+        return Snapshot(objects, tokens, issued, min((asked for asked, _ in found), default=time.monotonic()))
 
-    async def _get(self, kind: str, name: str, namespace: str, oldest: float) -> Object | None:
+    async def _get(self, kind: str, name: str, namespace: str, oldest: float) -> tuple[float, Object | None]:
         key = (kind, namespace, name)
         turn = self._turns.setdefault(key, asyncio.Lock())
         async with turn:  # who comes while others are asking shares the next answer
             asked, known = time.monotonic(), self._known.get(key)
             if known is not None and known[0] >= oldest:
-                return known[1]
+                return known
             found = await self._ask(kind, name, namespace)
             self._known[key] = (asked, found)
-            return found
+            return asked, found
 
     async def _ask(self, kind: str, name: str, namespace: str) -> Object | None:
         try:
@@ -72,9 +73,15 @@ class Snapshot:
     """The objects a pod refers to."""
 
     def __init__(
-        self, objects: Mapping[tuple[str, str], Object | None], tokens: Mapping[tuple[str, int], str], issued: Mapping[str, Credentials]
+        self,
+        objects: Mapping[tuple[str, str], Object | None],
+        tokens: Mapping[tuple[str, int], str],
+        issued: Mapping[str, Credentials],
+        asked: float = 0,
     ) -> None:
         self._objects, self._tokens, self._issued = objects, tokens, issued
+        self.asked = asked
+        """When the API was asked for the oldest of them, by time.monotonic()"""
 
     def raw(self, kind: str, name: str) -> dict[str, bytes] | None:
         """Return the data of a ConfigMap or Secret, the anchors of a trust bundle under "", or None."""
