@@ -25,7 +25,7 @@ _SUBSCRIPT = re.compile(r"metadata\.(labels|annotations)\['(.+)'\]")
 
 
 class MissingSource(MooringsError):
-    """A ConfigMap, Secret, key or field that a container needs is not there (CreateContainerConfigError)."""
+    """A ConfigMap, Secret, key or field that a container needs is not there, or unusable (CreateContainerConfigError)."""
 
 
 def environment(
@@ -45,6 +45,9 @@ def environment(
         value = _from_file(reference, files) if reference else _value(variable, container, pod, lookup, found, allocatable)
         if value is not None:
             found[variable["name"]] = value
+    for name, text in found.items():
+        if "\0" in text:  # runc refuses it, too, but quotes the value: a Secret would be in events and logs
+            raise MissingSource(f"the value of the environment variable {name} has a NUL byte: mount it as a file")
     return found
 
 

@@ -147,3 +147,10 @@ def test_service_variables_have_both_forms_and_skip_headless_services():
     assert found["MY_SVC_PORT"] == found["MY_SVC_PORT_80_TCP"] == "tcp://10.96.0.5:80"
     assert found["MY_SVC_PORT_53_UDP_PROTO"] == "udp"
     assert not [name for name in found if name.startswith("H_")]
+
+
+@pytest.mark.security(17)
+def test_a_value_with_a_nul_byte_is_refused_without_being_quoted():
+    with pytest.raises(MissingSource, match="variable KEY has a NUL byte") as raised:
+        variables({"name": "KEY", "value": "hidden\0"})
+    assert "hidden" not in str(raised.value)
