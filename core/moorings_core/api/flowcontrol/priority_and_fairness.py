@@ -11,6 +11,7 @@ import time
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from types import MappingProxyType
+from weakref import WeakValueDictionary
 
 from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
@@ -169,6 +170,7 @@ class FlowControl:
         self._schemas: list[Object] = []
         self._uids: dict[str, str] = {}
         self._flows: dict[tuple[object, ...], Flow | None] = {}
+        self._turns: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
         self.watch_tracker = WatchTracker()
         self.metrics = FlowMetrics(registry, self._levels, self._bounds)
 
@@ -191,6 +193,8 @@ class FlowControl:
         flow = self._flow(user, verb, target, path)
         if flow is None:
             return NO_SEAT
+        if verb == "list" and flow.level.limits.seats is not None:
+            await self._take_turn(flow)
         width, latency = 1, 0.0
         if target is not None and verb in work_estimates.WRITES:
             woken = self.watch_tracker.interested_watches(target)
@@ -215,6 +219,14 @@ class FlowControl:
         self.metrics.waited.labels(*flow.names, "true").observe(now - before)
         flow.dispatched.count_dispatched()
         return Seat(flow, queue, now, width, flow.headers, latency)
+
+    async def _take_turn(self, flow: Flow) -> None:
+        """Let one list of a flow pass in each turn of the event loop.
+
+        A list from the cache begins and ends within a turn, so seats never run out, and other flows would wait for all that are pending.
+        """
+        async with self._turns.setdefault(flow.hash, asyncio.Lock()):
+            await asyncio.sleep(0)
 
     def enter_without_seat(self, user: User, verb: str, target: RequestInfo, path: str) -> Mapping[str, str] | None:
         """Count a request that is answered at once, without a seat; return its response headers. None: it has to `enter`."""
