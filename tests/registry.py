@@ -2,8 +2,13 @@
 
 from __future__ import annotations
 
+import gzip
+import hashlib
+import io
+import json
 import shutil
 import subprocess
+import tarfile
 import time
 import urllib.error
 import urllib.request
@@ -18,6 +23,7 @@ from .etcd_process import HERE
 
 STARTS_WITHIN = 90.0
 PORT = 5000
+OCI = "application/vnd.oci.image"
 CONFIGURATION = """
 version: 0.1
 storage:
@@ -83,6 +89,25 @@ class Registry:
             there = f"{self.address}/{image.removeprefix(f'{self._name}/')}"
             self._lab.node(node, *ctr, "--plain-http", "--user", f"{USER}:{PASSWORD}", there, image, timeout=120)
 
+    def push_zeros(self, name: str, size: int) -> None:
+        """Give a public registry the image NAME:1, whose one layer unpacks to so many bytes. Source: OCI image-spec, manifest.md."""
+        with io.BytesIO() as layer, open("/dev/zero", "rb") as zeros:
+            with tarfile.open(fileobj=layer, mode="w") as archive:
+                entry = tarfile.TarInfo("zeros")
+                entry.size = size
+                archive.addfile(entry, zeros)
+            packed, layers = gzip.compress(layer.getvalue(), 1), {"type": "layers", "diff_ids": [_digest(layer.getvalue())]}
+        config = json.dumps({"architecture": "amd64", "os": "linux", "config": {}, "rootfs": layers}).encode()
+        parts = {"config": self._push_blob(name, "config.v1+json", config), "layers": [self._push_blob(name, "layer.v1.tar+gzip", packed)]}
+        manifest = json.dumps({"schemaVersion": 2, "mediaType": f"{OCI}.manifest.v1+json", **parts}).encode()
+        _send("PUT", f"http://{self.address}/v2/{name}/manifests/1", manifest, f"{OCI}.manifest.v1+json")
+
+    def _push_blob(self, name: str, kind: str, content: bytes) -> dict[str, str | int]:
+        """Return its descriptor. Source: OCI distribution-spec, "Pushing a blob monolithically"."""
+        upload = _send("POST", f"http://{self.address}/v2/{name}/blobs/uploads/")
+        _send("PUT", f"{upload}&digest={_digest(content)}", content)
+        return {"mediaType": f"{OCI}.{kind}", "digest": _digest(content), "size": len(content)}
+
     def answers(self) -> bool:
         """Whether it serves."""
         try:
@@ -92,6 +117,16 @@ class Registry:
             return error.code == 401
         except OSError:
             return False
+
+
+def _digest(content: bytes) -> str:
+    return f"sha256:{hashlib.sha256(content).hexdigest()}"
+
+
+def _send(method: str, url: str, body: bytes = b"", kind: str = "application/octet-stream") -> str:
+    """Return the answer's Location."""
+    with urllib.request.urlopen(urllib.request.Request(url, body, {"Content-Type": kind}, method=method), timeout=60) as answer:
+        return str(answer.headers["Location"])
 
 
 @contextmanager

@@ -28,7 +28,7 @@ from . import places
 from .pods_support import container, pod, room, secret
 
 pytestmark = pytest.mark.lab
-NODE, API, AGENT = "node-1", 6443, 10250
+NODE, API, AGENT, PROXY_METRICS = "node-1", 6443, 10250, 10249
 IN_CLEAR = {53: "DNS", 9153: "metrics of DNS", 10256: "health of the proxy"}
 LISTEN, EXECS = "0A", 30
 WEBSOCKET = (
@@ -117,6 +117,34 @@ def test_an_agent_refuses_a_pod_without_credentials_with_a_foreign_or_a_node_s_c
         assert [ask_agent(lab, source, path, **caller) for caller in callers] == [401, 401, 403, 403], path
     with pytest.raises((ssl.SSLError, ConnectionError)):
         ask_agent(lab, source, "/pods", (tmp_path / "foreign.crt", tmp_path / "foreign.key"))
+
+
+def reached(source, address, ports):
+    def answers(port):
+        with suppress(OSError), call_in(source.netns, lambda: socket.create_connection((address, port), timeout=1)):
+            return port
+
+    with ThreadPoolExecutor() as threads:
+        return set(threads.map(answers, ports)) - {None}
+
+
+@pytest.mark.security(13)
+def test_a_pod_reaches_the_public_ports_of_nodes_and_under_an_egress_policy_those_of_its_own_node_alone(pods):
+    lab, public = pods.lab, {AGENT, *IN_CLEAR}
+    pods.apply(pod("prober", nodeName=NODE, labels={"app": "prober"}))
+    (source,) = places.pods(lab, pods.namespace, "prober")
+
+    def reaches(wanted):
+        found = {node: reached(source, places.node(lab, node).address, {API, PROXY_METRICS, *public}) for node in wanted}
+        if found != wanted:
+            raise LookupError(found)
+        return True
+
+    assert reached(places.node(lab, NODE), "127.0.0.1", {PROXY_METRICS}), "it listens, on loopback alone"
+    lab.wait_for("the ports are open", lambda: reaches({NODE: public, "node-2": public, "server": {API}}))
+    spec = {"podSelector": {"matchLabels": {"app": "prober"}}, "policyTypes": ["Egress"]}
+    pods.apply({"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": {"name": "no-egress"}, "spec": spec})
+    lab.wait_for("other nodes are closed", lambda: reaches({NODE: public, "node-2": set(), "server": set()}))
 
 
 @pytest.mark.security(15)

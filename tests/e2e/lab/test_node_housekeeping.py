@@ -234,7 +234,9 @@ def test_a_node_that_shuts_down_ends_its_pods_in_order_of_priority(small, pods, 
     small.moorings("node", "start", NODE)
 
 
-def test_a_full_image_disk_loses_unused_images_first_and_then_the_pod_that_fills_it(small, pods, directory):
+@pytest.fixture(scope="module")
+def small_disk(small, directory):
+    """containerd has a disk of 160 MiB from now on."""
     disk, place = directory / "disk", places.layout(small).node_root(NODE) / "containerd"
     (containerd,) = leak_check.processes_of(places.layout(small).id, "containerd --config")
     os.kill(containerd, signal.SIGSTOP)  # it deletes snapshots in the background
@@ -243,6 +245,10 @@ def test_a_full_image_disk_loses_unused_images_first_and_then_the_pod_that_fills
     small.node(NODE, "mount", "-o", "loop", str(disk), str(place))
     os.kill(containerd, signal.SIGKILL)  # the node starts it again, on the small disk
     small.wait_for("containerd is back", lambda: IMAGE in ctr(small, "images", "ls", "-q"))
+
+
+@pytest.mark.usefixtures("small_disk")
+def test_a_full_image_disk_loses_unused_images_first_and_then_the_pod_that_fills_it(small, pods, directory):
     pods.apply(pod("quiet", **ANYWHERE), pod("writer", **ANYWHERE), pod("toucher", **ANYWHERE))
     pods.ready("quiet", "writer", "toucher")
     load(small, directory, "unused.example/large:1", 20 << 20)
@@ -263,3 +269,27 @@ def test_a_full_image_disk_loses_unused_images_first_and_then_the_pod_that_fills
     pods.sh("toucher", "mkdir /many; cd /many; seq $(df -i / | awk 'END {print $(NF-2) - 300}') | xargs touch", check=False)
     evicted(pods, "toucher", "inodes")
     assert pods.get("quiet")["status"]["phase"] == "Running"
+
+
+@pytest.mark.long
+@pytest.mark.security(16)
+@pytest.mark.usefixtures("small_disk")
+def test_a_layer_that_unpacks_to_more_than_the_disk_fails_its_pod_alone_and_leaves_the_room_free(small, pods, directory):
+    def free():
+        return int(pods.sh("bystander", "df -m / | awk 'END {print $(NF-2)}'"))
+
+    pods.apply(pod("bystander", **ANYWHERE))
+    pods.ready("bystander")
+    before, running = free(), pods.status("bystander")["containerID"]
+    assert before < 160, "the pod is not on the small disk"
+    (directory / "oversized").mkdir()
+    with registry.serving(small, "oversized.example", directory / "oversized") as images:
+        images.push_zeros("zeros", 200 << 20)
+        pods.apply(pod("oversized", container(image="oversized.example/zeros:1"), **ANYWHERE))
+        small.wait_for("the reason", lambda: any("no space left on device" in text for text in pods.events("oversized", "Failed")), 60)
+        pods.kubectl("delete", "pod", "oversized")
+    small.wait_for("the room is free", lambda: free() >= before - 5, 60)
+    small.wait_for("the node has no pressure", lambda: true_conditions(small) == ["Ready"])
+    pods.apply(pod("next"))
+    pods.ready("next")
+    assert pods.status("bystander")["containerID"] == running and pods.get("bystander")["status"]["phase"] == "Running"
