@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import contextlib
-from dataclasses import dataclass
+from typing import NamedTuple
 
 from moorings_core.ports.errors import ApiError, Conflict, ServiceUnavailable
 from moorings_core.ports.objects import Object, Resource, key_of
@@ -19,8 +19,7 @@ from .version_conversion import Converter
 from .watch_cache import WatchCache
 
 
-@dataclass(frozen=True, slots=True)
-class Pending:
+class Pending(NamedTuple):
     """A write that is decided and not yet committed: the response's object, and the operation (None: nothing to store)."""
 
     resource: Resource

@@ -114,7 +114,7 @@ def _marked(pending: Pending) -> Pending:
         return pending
     pod, reason = pending.result, {"reason": "EvictionByEvictionAPI", "message": "Eviction API: evicting"}
     marked = {**pod, "status": with_condition(pod, {"type": "DisruptionTarget", "status": "True", **reason})}
-    return replace(pending, result=marked, operation=put_record(pending.operation.key, marked, pending.operation.expect))
+    return pending._replace(result=marked, operation=put_record(pending.operation.key, marked, pending.operation.expect))
 
 
 def _needs_no_budget(pod: Object) -> bool:

@@ -28,6 +28,8 @@ MAX_SHARED_FIELDS = 20_000
 FIRST_RETRY_SECONDS, MAX_RETRY_SECONDS = 0.1, 5.0
 """Seconds between attempts to follow the store"""
 _fields: dict[bytes, Object] = {}
+_shared_ids: set[int] = set()
+"""Of the values of `_fields`, which keeps them alive"""
 _KIND = ("apiVersion", "kind")
 _OUTER = frozenset(("metadata", *_KIND))
 
@@ -247,7 +249,7 @@ def stored(value: bytes, revision: int, content: Object | None = None) -> Stored
     if len(value) > LARGE_BYTES:
         return Stored(obj, revision, value)  # few objects are so large, and to compare their fields takes long
     for entry in metadata.get("managedFields", ()):
-        if "fieldsV1" in entry:
+        if "fieldsV1" in entry and id(entry["fieldsV1"]) not in _shared_ids:
             entry["fieldsV1"] = _shared(entry["fieldsV1"])
     return Stored(obj, revision, value)
 
@@ -257,4 +259,7 @@ def _shared(fields: Object) -> Object:
     text = orjson.dumps(fields)
     if len(_fields) >= MAX_SHARED_FIELDS:
         _fields.clear()
-    return _fields.setdefault(text, fields)
+        _shared_ids.clear()
+    shared = _fields.setdefault(text, fields)
+    _shared_ids.add(id(shared))
+    return shared

@@ -29,7 +29,7 @@ def node_of(pod: Object) -> str:
 
 def is_finished(pod: Object) -> bool:
     """Whether it has Succeeded or Failed for good."""
-    return phase(pod) in ("Succeeded", "Failed")
+    return "status" in pod and pod["status"].get("phase") in ("Succeeded", "Failed")
 
 
 def is_terminating(pod: Object) -> bool:

@@ -40,7 +40,8 @@ class Cache:
         self._graves: OrderedDict[str, None] = OrderedDict()
         self._indexes: dict[str, Index] = {}
         self._handlers: list[Handler] = []
-        self._large: set[Key] = set()
+        self.large: set[Key] = set()
+        """The keys of the objects on which work may hold up an event loop"""
         self.add_index("namespace", lambda obj: (obj["metadata"].get("namespace", ""),))
         self.add_index("uid", lambda obj: (obj["metadata"].get("uid", ""),))
 
@@ -52,7 +53,7 @@ class Cache:
 
     def get(self, name: str, namespace: str = "") -> Object | None:
         """Return one object, or None."""
-        return self._items.get(Key(namespace, name))
+        return self._items.get((namespace, name))  # type: ignore[call-overload,no-any-return]  # equal to a Key, and quicker made
 
     def by_index(self, index: str, value: str) -> Sequence[Object]:
         """Return the objects that an index holds under value."""
@@ -80,11 +81,11 @@ class Cache:
 
     def is_large(self, obj: Object | None) -> bool:
         """Whether work on an object, of which handlers are being notified or that is in the cache, may hold up an event loop."""
-        return bool(self._large) and obj is not None and key_of(obj) in self._large
+        return bool(self.large) and obj is not None and key_of(obj) in self.large
 
     def any_large(self, index: str = "", value: str = "") -> bool:
         """Whether there are large objects in the cache, or among those that an index holds under value."""
-        return bool(self._large) and (not index or not self._indexes[index].objects(value).keys().isdisjoint(self._large))
+        return bool(self.large) and (not index or not self._indexes[index].objects(value).keys().isdisjoint(self.large))
 
     def add_index(self, name: str, function: IndexFunction) -> None:
         """Keep objects findable under every value that function returns; adding the same index again is no change.
@@ -111,7 +112,8 @@ class Cache:
 
     def observe(self, old: Object | None, new: Object | None, size: int = 0) -> None:
         """Take the informer's news in. size: the bytes of the new object, if known, which saves measuring it."""
-        self.expire()
+        if self._assumed:
+            self.expire()
         if new is None:
             if old is not None:
                 self._observe_removal(old)
@@ -166,8 +168,10 @@ class Cache:
 
     def _doomed(self, key: Key, obj: Object) -> Object:
         """Return obj as it looks once our delete of it is seen, if there is one."""
-        uid, when = self._condemned.get(key, ("", ""))
-        if not when or uid != obj["metadata"].get("uid", "") or _deleting(obj):
+        if key not in self._condemned:
+            return obj
+        uid, when = self._condemned[key]
+        if uid != obj["metadata"].get("uid", "") or _deleting(obj):
             self._condemned.pop(key, None)
             return obj
         return {**obj, "metadata": {**obj["metadata"], "deletionTimestamp": when}}
@@ -179,10 +183,11 @@ class Cache:
 
     def _set(self, key: Key, new: Object | None, *, small: bool = False) -> None:
         old = self._items.get(key)
-        if old is new or (old and new and _version(old) == _version(new) and _same(old, new) and _deleting(old) == _deleting(new)):
-            if new is not None:
-                self._items[key] = new
-                self._reindex(key, None, new)  # one version has the same index values
+        if old is new:
+            return
+        if old and new and _is_copy(old["metadata"], new["metadata"]):
+            self._items[key] = new
+            self._reindex(key, None, new)  # one version has the same index values
             return
         large = new is not None and not small and is_large(new)
         if new is None:
@@ -190,16 +195,16 @@ class Cache:
         else:
             self._items[key] = new
         if large:
-            self._large.add(key)
+            self.large.add(key)
         self._reindex(key, old, new)
         notify(self._handlers, old, new, self.resource)
         if not large:
-            self._large.discard(key)  # after the handlers, who are given the old object
+            self.large.discard(key)  # after the handlers, who are given the old object
 
     def _reindex(self, key: Key, old: Object | None, new: Object | None) -> None:
-        large = key in self._large
+        large = key in self.large
         for index in self._indexes.values():
-            index.replace(key, old, new, large=large)
+            index.replace(key, old, new, large)
 
 
 class ReadsLargeObject(BaseException):
@@ -220,7 +225,8 @@ class View:
         """Return one object, or None."""
         cache = self.caches[resource]
         found = cache.get(name, namespace)
-        self._pass(cache.is_large(found))
+        if cache.large:
+            self._pass(cache.is_large(found))
         return found
 
     def all(self, resource: Resource) -> Sequence[Object]:
@@ -269,6 +275,13 @@ def _version(obj: Object) -> int:
         return int(obj["metadata"].get("resourceVersion") or 0)
     except ValueError:
         return 0
+
+
+def _is_copy(one: Object, other: Object) -> bool:
+    """Whether two metadata are of one state of one object."""
+    if one.get("resourceVersion") != other.get("resourceVersion") or one.get("uid") != other.get("uid"):
+        return False
+    return bool(one.get("deletionTimestamp")) == bool(other.get("deletionTimestamp"))
 
 
 def _same(one: Object, other: Object) -> bool:

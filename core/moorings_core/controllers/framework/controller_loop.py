@@ -98,7 +98,7 @@ class ControllerLoop:
 
         def handler(old: Object | None, new: Object | None) -> None:
             try:
-                if cache.is_large(new if new is not None else old):
+                if cache.large and cache.is_large(new if new is not None else old):
                     raise ReadsLargeObject
                 for key in watch.keys(view, old, new):
                     self.queue.add(key)
@@ -252,6 +252,8 @@ class ControllerLoop:
         if cache is None:
             return
         if isinstance(write, Delete):
+            if answer.get("metadata", {}).get("deletionGracePeriodSeconds"):  # the object as it is stored now
+                cache.assume(answer)
             when = self._now().strftime("%Y-%m-%dT%H:%M:%SZ")
             cache.assume_deleted(Key(write.namespace, write.name), write.uid, when)
             return

@@ -34,16 +34,23 @@ class Index:
         summaries = self._summaries.get(value) or self._summaries.setdefault(value, Summaries())
         return summaries.get(self.buckets[value].values(), kind, parameters)
 
-    def replace(self, key: Key, old: Object | None, new: Object | None, *, large: bool = False) -> None:
+    def replace(self, key: Key, old: Object | None, new: Object | None, large: bool = False) -> None:
         """Take a change in. large: summarizing the new object may hold up the event loop, so its summaries are dropped."""
-        before, after = () if old is None else self._values(old), () if new is None else self._values(new)
-        if before != after:
+        after = () if new is None else self._values(new)
+        if old is not None and self.buckets and (before := self._values(old)) != after:
             for value in before:
                 if value not in after:
                     self._remove(key, value)
-        if new is not None:
-            for value in after:
-                self._put(key, value, new, large)
+        if new is None:
+            return
+        for value in after:
+            bucket = self.buckets.get(value)
+            if bucket is None:
+                self.buckets[value] = {key: new}
+                continue
+            if value in self._summaries:
+                self._summarize(value, bucket.get(key), new, large)
+            bucket[key] = new
 
     def _values(self, obj: Object) -> tuple[str, ...]:
         try:
@@ -52,17 +59,11 @@ class Index:
             log.exception("indexing an object failed", index=self._name, object=obj["metadata"].get("name"))
             return ()
 
-    def _put(self, key: Key, value: str, new: Object, large: bool) -> None:
-        bucket = self.buckets.get(value)
-        if bucket is None:
-            self.buckets[value] = {key: new}
-            return
-        if value in self._summaries:
-            if large:
-                del self._summaries[value]
-            else:
-                self._summaries[value].replace(bucket.get(key), new)
-        bucket[key] = new
+    def _summarize(self, value: str, old: Object | None, new: Object, large: bool) -> None:
+        if large:
+            del self._summaries[value]
+        else:
+            self._summaries[value].replace(old, new)
 
     def _remove(self, key: Key, value: str) -> None:
         bucket = self.buckets.get(value)
