@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
 import click
 
-from moorings_core.config import load_file
+from moorings_core.config import read
+from moorings_core.config.validation import validate
 from moorings_core.log import setup_logging
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
@@ -21,15 +23,17 @@ FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 
 @click.command()
 @click.option("-f", "--config", "config_file", type=FILE, required=True, help="a cluster file with simulated nodes in lab.nodes")
+@click.option("--stages", multiple=True, type=click.Path(exists=True), help="a file or directory with kwok's Stage objects; repeatable")
 @KUBECONFIG
 @click.option("--log-level", default="INFO", show_default=True)
-def command(config_file: Path, kubeconfig: Path, log_level: str) -> None:
+def command(config_file: Path, stages: tuple[str, ...], kubeconfig: Path, log_level: str) -> None:
     """Simulate nodes under any API server, until stopped. The Nodes stay, and the next run takes them over."""
     setup_logging(log_level)
-    config = load_file(config_file)
+    config = validate(read(config_file), str(config_file)).config
     if not config.lab.simulated:
         raise click.UsageError(f"{config_file} has no entry with `runtime: simulated` in lab.nodes")
-    with_client(kubeconfig, partial(_run, config))
+    simulation = replace(config.lab.simulation, stages=(*config.lab.simulation.stages, *stages))
+    with_client(kubeconfig, partial(_run, replace(config, lab=replace(config.lab, simulation=simulation))))
 
 
 async def _run(config: ClusterConfig, client: Client) -> None:

@@ -35,7 +35,7 @@ def check(config: ClusterConfig, nodes: int, routes: Mapping[str, Sequence[Netwo
     needed = {"services.CIDRs": services} | ({"network.podCIDRs": pods} if config.network.allocate_node_cidrs else {})
     if empty := [path for path, ranges in needed.items() if not ranges]:
         return RangeProblems([Problem(path, "expected at least one range, such as 10.64.0.0/16") for path in empty], ())
-    errors = [*_small_services(services), *_small_pods(config, pods, services, nodes)]
+    errors = [*_small_services(services), *_small_pods(config, pods, services, nodes), *_simulated(config, [*pods, *services])]
     if pods and not {pod.version for pod in pods} & {service.version for service in services}:
         text = f"pods have IPv{pods[0].version} addresses and Services IPv{services[0].version}: give both a range of one family"
         errors.append(Problem("services.CIDRs", text))
@@ -83,6 +83,18 @@ def _small_pods(config: ClusterConfig, pods: Sequence[Network], services: Sequen
         count = f"{room} node{'' if room == 1 else 's'} with a /{prefix} each{excluded}, and there are {nodes}"
         advice = "another range" if taken else "a larger range or a greater nodePrefix"
         yield Problem("network.podCIDRs", f"{' and '.join(map(str, mine))} has room for {count}: give {advice}")
+
+
+def _simulated(config: ClusterConfig, real: Sequence[Network]) -> Iterator[Problem]:
+    """Yield ranges of simulated pods that are too small, or that real pods or Services have."""
+    nodes, bits = sum(group.count for group in config.lab.simulated), config.lab.simulated_host_bits
+    for i, cidr in enumerate(_networks(config.lab.simulation.pod_cidrs) if nodes else ()):
+        path, room = f"lab.simulation.podCIDRs[{i}]", cidr.num_addresses >> bits
+        if other := _overlap(cidr, real):
+            yield Problem(path, f"{cidr} overlaps {other}, which real pods or Services have: give simulated pods another range")
+        elif room < nodes:
+            each = f"a /{cidr.max_prefixlen - bits} each"
+            yield Problem(path, f"{cidr} has room for {room} simulated nodes with {each}, and there are {nodes}: give a larger range")
 
 
 def _node_ports(config: ClusterConfig) -> Iterator[Problem]:

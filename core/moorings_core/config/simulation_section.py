@@ -168,8 +168,8 @@ def _outage(cursor: Cursor) -> Outage:
 
 
 def _lease_renew(cursor: Cursor) -> float:
-    if not 0.1 <= _seconds(cursor) <= 3600:
-        raise cursor.fail(f"expected a duration from 100ms to 1h, got {cursor.describe()}")
+    if not 0.1 <= _seconds(cursor) <= 30:
+        raise cursor.fail(f"expected a duration from 100ms to 30s, got {cursor.describe()}")
     return _seconds(cursor)
 
 
@@ -180,6 +180,14 @@ def _pod_cidrs(cursor: Cursor) -> tuple[str, ...]:
     return found
 
 
+def _stage(cursor: Cursor) -> dict[str, Any] | str:
+    if not isinstance(cursor.value(), str):
+        return free_form(cursor)
+    if not text(cursor).startswith("/"):
+        raise cursor.fail("expected a Stage, or the absolute path of a file or directory with some")
+    return text(cursor)
+
+
 simulation = record(
     SimulationConfig,
     {
@@ -187,6 +195,6 @@ simulation = record(
         "leaseRenew": ("lease_renew", with_schema(_lease_renew, schema_of(_seconds))),
         "pods": ("pods", list_of(with_schema(_pod_rule, schema_of(_POD_RULE)))),
         "outages": ("outages", list_of(with_schema(_outage, schema_of(_OUTAGE)))),
-        "stages": ("stages", list_of(free_form)),
+        "stages": ("stages", list_of(with_schema(_stage, {"type": ["string", "object"]}))),
     },
 )

@@ -14,6 +14,8 @@ REAL_NODES = f"!{SIMULATED}"
 """Label selector of the nodes that are machines"""
 CUT_OFF = "moorings.dev/cut-off"
 """Node annotation, "true": a simulated node renews no lease and does nothing for its pods"""
+WITH_ENDPOINTS = "moorings.dev/simulated-endpoints"
+"""Service annotation, "true": pods on simulated nodes are its endpoints, though they answer nothing"""
 
 
 def is_simulated(node: Object) -> bool:
@@ -26,6 +28,9 @@ class Span(NamedTuple):
 
     least: float = 0
     most: float = 0
+
+
+AT_ONCE = Span()
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,11 +61,11 @@ class PodRule:
 
     namespace: str = ""
     match_labels: Mapping[str, str] = field(default_factory=dict)
-    start_after: Span = Span()
+    start_after: Span = AT_ONCE
     run_for: Span | None = None
     failure_rate: float = 0
     exit_code: int = 1
-    stop_after: Span = Span()
+    stop_after: Span = AT_ONCE
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,8 +81,9 @@ class Outage:
 
 @dataclass(frozen=True, slots=True)
 class SimulationConfig:
-    """How simulated nodes and their pods behave. stages: kwok's Stage objects, which replace the rules for their kind.
+    """How simulated nodes and their pods behave.
 
+    stages: kwok's Stage objects, or files and directories with some; they replace the rules for their kind.
     pod_cidrs: by default a part of the reserved range of RFC 1112, section 4. lease_renew 0: by the number of nodes.
     """
 
@@ -85,4 +91,4 @@ class SimulationConfig:
     lease_renew: float = 0
     pods: tuple[PodRule, ...] = ()
     outages: tuple[Outage, ...] = ()
-    stages: tuple[Object, ...] = ()
+    stages: tuple[Object | str, ...] = ()

@@ -19,18 +19,19 @@ class NoAddress(MooringsError):
 
 def free_ranges(cidrs: Sequence[str], host_bits: int, taken: Iterable[str]) -> Iterator[list[str]]:
     """Yield pod ranges for nodes, one of each of `cidrs` at a time, that overlap none of `taken`."""
-    used = [ipaddress.ip_network(cidr) for cidr in taken]
-    return map(list, zip(*(_free(ipaddress.ip_network(cidr), host_bits, used) for cidr in cidrs), strict=False))
+    used, each_family = [ipaddress.ip_network(cidr) for cidr in taken], []
+    for whole in map(ipaddress.ip_network, cidrs):
+        each_family.append(_free(whole, host_bits, sorted((int(net[0]), int(net[-1])) for net in used if net.version == whole.version)))
+    return map(list, zip(*each_family, strict=False))
 
 
-def _free(
-    whole: ipaddress.IPv4Network | ipaddress.IPv6Network, bits: int, used: Iterable[ipaddress.IPv4Network | ipaddress.IPv6Network]
-) -> Iterator[str]:
+def _free(whole: ipaddress.IPv4Network | ipaddress.IPv6Network, bits: int, used: Sequence[tuple[int, int]]) -> Iterator[str]:
+    """used: the first and last address of each taken range, in order."""
     start = int(whole.network_address)
-    for first, last in [*sorted((int(net[0]), int(net[-1])) for net in used if net.version == whole.version), (1 << 129, 0)]:
+    for first, last in [*used, (1 << 129, 0)]:
         for block in range(start, min(first, int(whole[-1]) + 1) - (1 << bits) + 1, 1 << bits):
             yield f"{_text(block, whole.version == 6)}/{whole.max_prefixlen - bits}"
-        start = max(start, (last >> bits) + 1 << bits)
+        start = max(start, ((last >> bits) + 1) << bits)
 
 
 def _text(address: int, six: bool) -> str:
@@ -47,9 +48,9 @@ class NodeAddresses:
     __slots__ = ("_last", "_owners", "_places", "_size", "_starts", "own")
 
     def __init__(self, cidrs: Sequence[str]) -> None:
-        parts = [(*cidr.split("/"), ":" in cidr) for cidr in cidrs]
+        parts = [(cidr.partition("/")[0], int(cidr.partition("/")[2]), ":" in cidr) for cidr in cidrs]
         self._starts = [(_number(address), six) for address, _, six in parts]
-        self._size = min((1 << (128 if six else 32) - int(length) for _, length, six in parts), default=0)
+        self._size = min((1 << (128 if six else 32) - length for _, length, six in parts), default=0)
         self._places: dict[str, int] = {}
         self._owners: dict[int, str] = {}
         self._last = FIRST_POD - 1

@@ -54,6 +54,7 @@ class Driver:
 
     async def run(self) -> None:
         """Work until cancelled."""
+        self._changed |= dict.fromkeys(self._objects)
         while True:
             await self._wait()
             keys, self._changed = list(self._changed), {}
@@ -97,7 +98,7 @@ class Driver:
                 return ()
             return step.writes(obj, now) if self._is_due(key, obj, step) else ()
         except MooringsError as error:
-            self._failed(obj or {}, str(error))
+            self._retry(key, error)
         except Exception:
             log.exception("planning a simulated step failed", object=str(key))
         return ()
@@ -133,8 +134,12 @@ class Driver:
         if not isinstance(result, ApiError):
             self._pauses.pop(key, None)
             return True
-        if not isinstance(result, SUPERSEDED) and (obj := self._objects.get(key)) is not None:
-            self._failed(obj, str(result))
+        if not isinstance(result, SUPERSEDED):
+            self._retry(key, result)
+        return False
+
+    def _retry(self, key: Key, error: MooringsError) -> None:
+        if (obj := self._objects.get(key)) is not None:
+            self._failed(obj, str(error))
             pause = self._pauses[key] = min(self._pauses.get(key, RETRY_FIRST / 2) * 2, RETRY_MOST)
             self._look_at(time.monotonic() + pause, key)
-        return False

@@ -80,8 +80,8 @@ def new_node(declared: Declared, owner: str, cidrs: Sequence[str], now: str, *, 
     metadata = {"name": declared.name, "labels": declared.labels, "annotations": {OWNER: owner, DECLARED: declared.keys}}
     spec = {"podCIDR": cidrs[0], "podCIDRs": list(cidrs), "taints": [dict(taint) for taint in declared.group.taints]}
     addresses = [{"type": "InternalIP", "address": address} for address in NodeAddresses(cidrs).own]
-    status = {"capacity": declared.capacity, "allocatable": declared.capacity, "nodeInfo": INFO}
-    status |= {"addresses": [*addresses, {"type": "Hostname", "address": declared.name}]}  # type: ignore[dict-item]
+    addresses.append({"type": "Hostname", "address": declared.name})
+    status = {"capacity": declared.capacity, "allocatable": declared.capacity, "addresses": addresses, "nodeInfo": INFO}
     node = {"apiVersion": "v1", "kind": "Node", "metadata": metadata, "spec": spec, "status": status}
     return with_ready(node, now) if ready else node
 

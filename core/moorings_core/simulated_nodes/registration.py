@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from moorings_core.client.resources import NODES
 from moorings_core.log import get_logger
-from moorings_core.ports.client import Client, Create, Delete, Update, Write
+from moorings_core.ports.client import Client, Create, Delete, Patch, Update, Write
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.objects import Key, Object
@@ -18,7 +18,7 @@ from .clock import stamp
 from .node_objects import OWNER, Declared, as_declared, declared_nodes, new_node
 
 log = get_logger(__name__)
-BATCH, RETRY_FIRST, RETRY_MOST = 100, 0.1, 10.0
+BATCH, RETRY_FIRST, RETRY_MOST = 50, 0.1, 10.0
 
 
 class Registration:
@@ -45,7 +45,8 @@ class Registration:
     async def run(self) -> None:
         """Work until cancelled; the cache has to be filled."""
         self._ranges = {key.name: node["spec"].get("podCIDRs") or () for key, node in self._nodes.items()}
-        self._free = free_ranges(self._cidrs, self._host_bits, [cidr for cidrs in self._ranges.values() for cidr in cidrs])
+        taken = [cidr for cidrs in self._ranges.values() for cidr in cidrs]
+        self._free = await asyncio.to_thread(free_ranges, self._cidrs, self._host_bits, taken)
         self._unchecked, pause = dict.fromkeys([*self._declared, *self._ranges]), RETRY_FIRST
         while True:
             self._wake.clear()
@@ -73,7 +74,7 @@ class Registration:
             if declared is not None:
                 log.error("node belongs to another simulator: give it another name or prefix", node=name)
             return ()
-        return (Delete(NODES, "", name, uid=node["metadata"]["uid"]),) if declared is None else self._update(node, declared)
+        return (Delete(NODES, "", name, uid=node["metadata"]["uid"]),) if declared is None else _updates(node, declared)
 
     def _create(self, declared: Declared) -> Sequence[Write]:
         cidrs = self._ranges[declared.name] = self._ranges.get(declared.name) or next(self._free, ())
@@ -82,17 +83,15 @@ class Registration:
             return ()
         return (Create(NODES, new_node(declared, self._owner, cidrs, stamp(time.time()), ready=self._ready)),)
 
-    def _update(self, node: Object, declared: Declared) -> Sequence[Write]:
-        """Return one write at a time, since each has the Node's version as its precondition."""
-        wanted, capacity = as_declared(node, declared), declared.capacity
-        if wanted["metadata"] != node["metadata"] or _taints(wanted) != _taints(node):
-            write = Update(NODES, wanted)
-        elif node["status"].get("capacity") != capacity:
-            write = Update(NODES, {**node, "status": {**node["status"], "capacity": capacity, "allocatable": capacity}}, "status")
-        else:
-            return ()
-        self.check(declared.name)
-        return (write,)
+
+def _updates(node: Object, declared: Declared) -> list[Write]:
+    wanted, has, writes = as_declared(node, declared), node["status"].get("capacity") or {}, list[Write]()
+    if wanted["metadata"] != node["metadata"] or _taints(wanted) != _taints(node):
+        writes.append(Update(NODES, wanted))
+    if has != declared.capacity:
+        capacity = dict.fromkeys(has) | declared.capacity
+        writes.append(Patch(NODES, "", declared.name, {"status": {"capacity": capacity, "allocatable": capacity}}, subresource="status"))
+    return writes
 
 
 def _taints(node: Object) -> set[tuple[str, str, str]]:

@@ -6,6 +6,7 @@ import asyncio
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
 
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
@@ -25,6 +26,10 @@ from .outages import reach
 from .pod_rules import ENDED, PodRules
 from .pod_status import is_true
 from .registration import Registration
+from .stage_loading import load_stages
+
+if TYPE_CHECKING:
+    from .stages.stage import Stage
 
 PAGE = 500
 
@@ -40,18 +45,19 @@ class _Host:
 
 async def simulate(client: Client, config: ClusterConfig) -> None:
     """Simulate the nodes of a cluster file until cancelled, taking over nodes and pods as they are. Raises StageError."""
-    await Simulator(client, config).run()
+    stages = await asyncio.to_thread(load_stages, config.lab.simulation.stages)
+    await Simulator(client, config, stages).run()
 
 
 class Simulator:
     """One run of a simulation."""
 
-    def __init__(self, client: Client, config: ClusterConfig) -> None:
+    def __init__(self, client: Client, config: ClusterConfig, stages: Sequence[Stage]) -> None:
         self._simulation, self._events = config.lab.simulation, EventRecorder(client, "simulated-kubelet")
         self._nodes = Informer(client, NODES, labels=SIMULATED, page=PAGE)
         self._pods = Informer(client, PODS, fields="spec.nodeName!=", page=PAGE)
         self._hosts: dict[str, _Host] = {}
-        staged = self._staged()
+        staged = self._staged(stages) if stages else {}
         self._of_pods = staged.get("Pod") or PodRules(self._simulation.pods, self._addresses)
         self._of_nodes = staged.get("Node") or _stay_ready
         self._registration = Registration(client, config, self._nodes.items, ready="Node" not in staged)
@@ -68,12 +74,15 @@ class Simulator:
             for informer in (self._nodes, self._pods):
                 tasks.create_task(informer.run())
                 await informer.synced(math.inf)
-            drivers = {"pods": self._pod_driver, "nodes": self._node_driver, "outages": self._outage_driver}
+            drivers = {"pods": self._pod_driver.run, "nodes": self._node_driver.run, "outages": self._outage_driver.run}
             others = {"registration": self._registration.run, "leases": self._leases.run, "events": self._events.run}
-            await run_all({f"simulated {name}": run for name, run in ({k: v.run for k, v in drivers.items()} | others).items()})
+            await run_all({f"simulated {name}": run for name, run in (drivers | others).items()})
 
-    def _staged(self) -> dict[str, Lifecycle]:
-        return {}
+    def _staged(self, stages: Sequence[Stage]) -> dict[str, Lifecycle]:
+        from .stages.lifecycle import StagedLifecycle
+
+        kinds = {stage.kind for stage in stages}
+        return {kind: StagedLifecycle([each for each in stages if each.kind == kind], self._addresses, self._events) for kind in kinds}
 
     def _addresses(self, name: str) -> NodeAddresses:
         return self._hosts[name].addresses or NodeAddresses(())

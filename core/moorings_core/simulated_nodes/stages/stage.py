@@ -1,0 +1,123 @@
+"""One Stage: which objects it selects, its weight and its delay. Source: kwok's pkg/utils/lifecycle/lifecycle.go and value_*_from.go."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from typing import Any, NamedTuple
+
+from goduration import Duration
+
+from moorings_core.ports.objects import Object
+from moorings_core.ports.simulation import Span
+from moorings_core.simulated_nodes.clock import unix_time
+from moorings_core.simulated_nodes.errors import StageError
+from moorings_core.simulated_nodes.pod_rules import has_labels
+
+from .fields import Fields
+from .queries import Answers, Requirement, query_from, requirement
+from .steps import RESOURCES, Action, actions
+
+API_VERSION = "kwok.x-k8s.io/v1alpha1"
+SPEC = ("resourceRef", "selector", "weight", "weightFrom", "delay", "next", "steps", "immediateNextStage")
+DELAY = ("durationMilliseconds", "durationFrom", "jitterDurationMilliseconds", "jitterDurationFrom")
+
+
+class Selector(NamedTuple):
+    """What an object has to meet."""
+
+    labels: Mapping[str, str]
+    annotations: Mapping[str, str]
+    requirements: Sequence[Requirement]
+
+
+class Wait(NamedTuple):
+    """Seconds that a query gives, as a Go duration or as a time, else the default ones. None: there are none."""
+
+    default: float | None
+    query: str
+
+    def seconds(self, answers: Answers, now: float) -> float | None:
+        """Return them for an object."""
+        found = next(iter(answers[self.query]), None)
+        if found == "":
+            return None
+        if isinstance(found, str):
+            with suppress(ValueError):
+                return unix_time(found) - now if "T" in found else Duration.parse(found).nanoseconds / 1e9
+        return self.default
+
+
+class Stage(NamedTuple):
+    """A compiled Stage. selector None: it selects nothing."""
+
+    name: str
+    kind: str
+    selector: Selector | None
+    default_weight: int
+    weight_query: str
+    wait: Wait
+    jitter: Wait
+    actions: Sequence[Action]
+
+    def queries(self) -> Iterator[str]:
+        """Yield its jq programs."""
+        yield from (each.query for each in (self.selector.requirements if self.selector else ()))
+        yield from (self.weight_query, self.wait.query, self.jitter.query)
+
+    def selects(self, metadata: Object, answers: Answers) -> bool:
+        """Whether it applies to an object."""
+        if self.selector is None:
+            return False
+        labels, annotations, requirements = self.selector
+        annotated = annotations.items() <= (metadata.get("annotations") or {}).items()
+        return annotated and has_labels(metadata, labels) and all(each.matches(answers) for each in requirements)
+
+    def weight(self, answers: Answers) -> int | None:
+        """Return its weight for an object, None where the query gives text that is no number."""
+        found = next(iter(answers[self.weight_query]), None)
+        if isinstance(found, str):
+            with suppress(ValueError):
+                return int(found, 0)
+            return None
+        return int(found) if isinstance(found, int | float) and not isinstance(found, bool) else self.default_weight
+
+    def delay(self, answers: Answers, now: float) -> Span:
+        """Return the range of its delay for an object: from the duration to the jitter, or the jitter where that is shorter."""
+        least, most = self.wait.seconds(answers, now), self.jitter.seconds(answers, now)
+        if least is None:
+            return Span()
+        return Span(least, least) if most is None else Span(min(least, most), most)
+
+
+def parse_stage(document: Any, where: str) -> Stage:
+    """Compile a Stage object. where: its place, for errors. Raises StageError."""
+    if not isinstance(document, dict) or (document.get("apiVersion"), document.get("kind")) != (API_VERSION, "Stage"):
+        raise StageError(f"{where}: expected an object with apiVersion {API_VERSION} and kind Stage")
+    name = metadata.get("name") if isinstance(metadata := document.get("metadata"), dict) else None
+    if not isinstance(name, str) or not name:
+        raise StageError(f"{where}: expected a field metadata.name")
+    spec = Fields(document.get("spec"), f"{where}: stage {name}: spec", *SPEC)
+    kind, delay = _kind(spec), spec.inner("delay", *DELAY)
+    spec.get("immediateNextStage", False)  # every next stage is immediate: the watch brings the change at once
+    waits = _wait(delay, "duration", 0), _wait(delay, "jitterDuration", None)
+    return Stage(name, kind, _selector(spec), spec.get("weight", 0), query_from(spec, "weightFrom"), *waits, actions(spec, kind))
+
+
+def _kind(spec: Fields) -> str:
+    reference = spec.inner("resourceRef", "apiGroup", "kind")
+    group, kind = reference.get("apiGroup", "v1"), reference.get("kind", "")
+    if group not in ("", "v1") or kind not in RESOURCES:
+        raise spec.fail("resourceRef", f"only v1 Pod and v1 Node are supported, got {group} {kind}")
+    return kind
+
+
+def _selector(spec: Fields) -> Selector | None:
+    fields = spec.inner("selector", "matchLabels", "matchAnnotations", "matchExpressions")
+    requirements = [requirement(each) for each in fields.each("matchExpressions", "jq", "key", "operator", "values")]
+    return Selector(fields.strings("matchLabels"), fields.strings("matchAnnotations"), requirements) if "selector" in spec else None
+
+
+def _wait(delay: Fields, name: str, default: float | None) -> Wait:
+    field = f"{name}Milliseconds"
+    return Wait(delay.get(field, 0) / 1000 if field in delay else default, query_from(delay, f"{name}From"))

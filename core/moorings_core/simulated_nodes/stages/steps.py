@@ -1,0 +1,143 @@
+"""What a stage does: events, finalizers, patches and deletion, in order. Source: kwok's pkg/utils/lifecycle/next.go and finalizers.go."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import Any, NamedTuple, cast
+
+from moorings_core.client.events import EventType
+from moorings_core.client.resources import NODES, PODS
+from moorings_core.ports.client import Delete, Patch, PatchType, Write
+from moorings_core.ports.objects import Object, key_of
+from moorings_core.simulated_nodes.errors import StageError
+
+from .fields import Fields
+from .templates import Subject, Template
+
+RESOURCES = {"Pod": PODS, "Node": NODES}
+PATCH_FIELDS = ("subresource", "root", "template", "type")
+
+
+class Event(NamedTuple):
+    """An event about the object."""
+
+    type: EventType
+    reason: str
+    message: str
+
+
+class Finalizers(NamedTuple):
+    """A change of the object's finalizers."""
+
+    add: Sequence[str]
+    remove: Sequence[str]
+    empty: bool
+
+
+class Patching(NamedTuple):
+    """A patch of the object. root: the field below which the template's result stands."""
+
+    template: Template
+    type: PatchType
+    root: str
+    subresource: str
+
+
+class Deletion(NamedTuple):
+    """The end of the object, without a grace period."""
+
+
+Action = Event | Finalizers | Patching | Deletion
+
+
+def actions(spec: Fields, kind: str) -> list[Action]:
+    """Read `steps`, or else `next`, which is the older form. Raises StageError."""
+    if steps := spec.each("steps", "event", "finalizers", "delete", "patch"):
+        return [action for step in steps for action in _of_step(step, kind)]
+    return list(_of_next(spec.inner("next", "event", "finalizers", "delete", "patches", "statusTemplate", "statusSubresource"), kind))
+
+
+def _of_step(step: Fields, kind: str) -> Iterator[Action]:
+    yield from _event_and_finalizers(step)
+    if step.get("delete", False):
+        yield Deletion()
+    elif "patch" in step:
+        yield _patching(step.inner("patch", *PATCH_FIELDS), kind)
+
+
+def _of_next(fields: Fields, kind: str) -> Iterator[Action]:
+    yield from _event_and_finalizers(fields)
+    if patches := fields.each("patches", *PATCH_FIELDS):
+        yield from (_patching(patch, kind) for patch in patches)
+    elif fields.get("statusTemplate", ""):
+        yield Patching(Template(fields, "statusTemplate", kind), "strategic", "status", fields.get("statusSubresource", "status"))
+    if fields.get("delete", False):
+        yield Deletion()
+
+
+def _event_and_finalizers(fields: Fields) -> Iterator[Action]:
+    if "event" in fields:
+        event = fields.inner("event", "type", "reason", "message")
+        yield Event(
+            cast("EventType", event.choice("type", "Normal", "Normal", "Warning")), event.get("reason", ""), event.get("message", "")
+        )
+    if "finalizers" in fields:
+        change = fields.inner("finalizers", "add", "remove", "empty")
+        add, remove = ([item.get("value", "") for item in change.each(name, "value")] for name in ("add", "remove"))
+        yield Finalizers(add, remove, change.get("empty", False))
+
+
+def _patching(fields: Fields, kind: str) -> Patching:
+    how = cast("PatchType", fields.choice("type", "strategic", "json", "merge", "strategic"))
+    return Patching(Template(fields, "template", kind), how, fields.get("root", ""), fields.get("subresource", ""))
+
+
+def writes(all_actions: Sequence[Action], subject: Subject, kind: str) -> list[Write]:
+    """Return the writes of a stage. The first is for this version of the object only, so that none is made twice. Raises StageError."""
+    resource, (namespace, name), metadata = RESOURCES[kind], key_of(subject.object), subject.object["metadata"]
+    finalizers: list[str] = metadata.get("finalizers") or []
+    found: list[Write] = []
+    for action in all_actions:
+        if isinstance(action, Deletion):
+            found.append(Delete(resource, namespace, name, uid=metadata.get("uid", ""), grace=0))
+            break
+        if isinstance(action, Finalizers) and (changed := _changed(finalizers, action)) != finalizers:
+            found.append(Patch(resource, namespace, name, _replacing(finalizers, changed), "json"))
+            finalizers = changed
+        elif isinstance(action, Patching) and (patch := _rendered(action, subject)):
+            found.append(Patch(resource, namespace, name, patch, action.type, action.subresource))
+    return [_only_for(found[0], metadata), *found[1:]] if found else []
+
+
+def _changed(finalizers: Sequence[str], change: Finalizers) -> list[str]:
+    kept = [] if change.empty else [each for each in finalizers if each not in change.remove]
+    return list(dict.fromkeys([*kept, *change.add]))
+
+
+def _replacing(old: Sequence[str], new: Sequence[str]) -> list[Object]:
+    path = "/metadata/finalizers"
+    return [*([{"op": "test", "path": path, "value": old}] if old else []), {"op": "add", "path": path, "value": new}]
+
+
+def _rendered(action: Patching, subject: Subject) -> Any:
+    """Return the patch, None where the template writes nothing."""
+    tree = action.template.render(subject)
+    if tree is None:
+        return None
+    if action.type != "json":
+        if not isinstance(patch := {action.root: tree} if action.root else tree, dict):
+            raise StageError(f"a {action.type} patch has to be a mapping, and the template wrote {tree!r:.100}")
+        return patch
+    if not isinstance(tree, list) or not all(isinstance(each, dict) and isinstance(each.get("path"), str) for each in tree):
+        raise StageError(f"a json patch has to be a list of operations, and the template wrote {tree!r:.100}")
+    return [each | {"path": f"/{action.root}{each['path']}"} for each in tree] if action.root else tree
+
+
+def _only_for(write: Write, metadata: Object) -> Write:
+    version = metadata.get("resourceVersion")
+    if not version or not isinstance(write, Patch):
+        return write
+    if isinstance(write.patch, dict):
+        return replace(write, patch={**write.patch, "metadata": {**(write.patch.get("metadata") or {}), "resourceVersion": version}})
+    return replace(write, patch=[*write.patch, {"op": "replace", "path": "/metadata/resourceVersion", "value": version}])

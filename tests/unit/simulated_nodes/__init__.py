@@ -1,0 +1,1 @@
+"""Simulated nodes on an API server in memory."""

@@ -1,0 +1,1 @@
+"""Simulated nodes with the stages that kwok publishes, and under upstream's control plane."""
