@@ -13,7 +13,7 @@ SIDECARS := csi-provisioner csi-resizer csi-snapshotter
 MOCK_DRIVER := mock-csi csi-provisioner csi-attacher csi-resizer csi-snapshotter csi-node-driver-registrar
 AUTOSCALING := resource-consumer consume-cpu metrics-server
 CLOUDS := aws-cloud-controller-manager aws-ebs-csi-driver gce-controller-manager gce-pd-csi-driver
-CONTROL_PLANE := kube-controller-manager kube-scheduler
+CONTROL_PLANE := kube-controller-manager kube-scheduler kwok
 
 help:  ## show these lines
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  %-14s%s\n", $$1, $$2}' $(MAKEFILE_LIST)
