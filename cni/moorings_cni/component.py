@@ -27,6 +27,7 @@ from moorings_core.ports.errors import ApiError, MooringsError
 from moorings_core.ports.network import Attachment, NetworkBackend, NetworkError, NotReady, Transport, TunnelTransport
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object
+from moorings_core.ports.simulation import REAL_NODES
 
 from . import egress_addresses, install, uplink
 from .ipam import Ipam
@@ -59,7 +60,7 @@ class CniComponent:
             Path(parameters.get("binDir") or context.root / "cni/bin"),
         )
         self._socket, self._spool = context.run / "cni.sock", context.root / "cni/spool"
-        self._nodes = SharedInformer(context.client, NODES)
+        self._nodes = SharedInformer(context.client, NODES, labels=REAL_NODES)
         self._namespaces = Informer(context.client, NAMESPACES, transform=_trimmed)
         self._agreed = PeerCache(context.name, context.addresses)
         self._wake = asyncio.Event()

@@ -11,6 +11,7 @@ from typing import Any
 from moorings_core.ports.client import ObjectList, WatchEvent
 from moorings_core.ports.errors import AlreadyExists, Conflict, NotFound
 from moorings_core.ports.objects import Key, Object, Resource, key_of
+from moorings_core.scheme.selectors import parse_labels
 
 
 class MemoryClient:
@@ -50,14 +51,12 @@ class MemoryClient:
             raise NotFound(f"{resource.plural} {name} not found") from None
 
     async def list(self, resource: Resource, namespace: str = "", **more: Any) -> ObjectList:
-        labels = dict(part.split("=") for part in (more.get("labels") or "").split(",") if part)
+        labels = parse_labels(more.get("labels") or "")
         field = (more.get("fields") or "").removeprefix("metadata.name=")
         items = [
             copy.deepcopy(obj)
             for key, obj in self._bucket(resource).items()
-            if namespace in ("", key.namespace)
-            and field in ("", key.name)
-            and labels.items() <= (obj["metadata"].get("labels") or {}).items()
+            if namespace in ("", key.namespace) and field in ("", key.name) and labels.matches(obj["metadata"].get("labels") or {})
         ]
         return ObjectList(items, str(self.version))
 

@@ -17,6 +17,7 @@ from moorings_core.client.resources import NAMESPACES, NODES, SERVICES
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client, Patch
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound
+from moorings_core.ports.simulation import REAL_NODES
 
 from .context import Cloud, Timing
 from .node_controller import NodeController
@@ -84,7 +85,7 @@ class CloudController:
         """Yield the cloud with the cluster's nodes. Nothing was asked of it yet. Raises MooringsError where the provider can't be made."""
         cluster, provider = made or await self._made()
         intents = ConfigMapIntents(self._client, f"{NAME}-{provider.name}")
-        nodes, stacks = Informer(self._client, NODES), Stacks(provider, intents)
+        nodes, stacks = Informer(self._client, NODES, labels=REAL_NODES), Stacks(provider, intents)
         following = asyncio.create_task(nodes.run())
         try:
             await nodes.synced(timeout=3600)

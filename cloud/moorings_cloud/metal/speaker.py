@@ -11,6 +11,7 @@ from moorings_core.log import get_logger
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.simulation import REAL_NODES
 
 from .allocate import age, ingress, wants_address
 from .bgp import Announcement, BgpAnnouncer
@@ -34,7 +35,7 @@ class Speaker:
         self._context, self._node, self._with_layer2 = context, context.name, layer2
         self._services = Informer(context.client, SERVICES)
         self._slices = Informer(context.client, ENDPOINT_SLICES)
-        self._node_objects = Informer(context.client, NODES, transform=slim)
+        self._node_objects = Informer(context.client, NODES, labels=REAL_NODES, transform=slim)
         self._slices.add_index("service", _service_of)
         self._nodes = Nodes()
         self._at: dict[str, dict[Key, None]] = {}

@@ -25,6 +25,7 @@ from moorings_core.ports.errors import ApiError, reason_of
 from moorings_core.ports.network import ACCEPTS, ERROR, SENDS, NetworkBackend, NetworkError, Peer, Transport, Unreachable
 from moorings_core.ports.node import NodeComponent, NodeContext
 from moorings_core.ports.objects import Object
+from moorings_core.ports.simulation import REAL_NODES
 
 from .cluster_file_informer import cluster_file_informer
 from .network_swap_plan import SwapStep, TransportState, joined, listed, next_step, view_of
@@ -41,7 +42,7 @@ class NetworkSwap:
     def __init__(self, context: NodeContext, parameters: Mapping[str, Any] | None = None) -> None:
         self._context = context
         self._parameters = context.config.network.parameters if parameters is None else parameters
-        self._nodes = SharedInformer(context.client, NODES)
+        self._nodes = SharedInformer(context.client, NODES, labels=REAL_NODES)
         self._configs = cluster_file_informer(context.client)
         self._wake = asyncio.Event()
         self._transports: dict[str, Transport] = {}

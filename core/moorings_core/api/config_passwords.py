@@ -17,6 +17,7 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Conflict, NotFound
 from moorings_core.ports.node import READS_PASSWORDS
 from moorings_core.ports.objects import Object
+from moorings_core.ports.simulation import REAL_NODES
 
 log = get_logger(__name__)
 NAMESPACE, NAME, FILE = "kube-system", "moorings", "cluster.yaml"
@@ -55,7 +56,7 @@ async def move_passwords(client: Client) -> int:
     if not passwords:
         return 0
     await write_passwords(client, passwords)
-    nodes = (await client.list(NODES)).items
+    nodes = (await client.list(NODES, labels=REAL_NODES)).items
     waits = [node for node in nodes if (node["metadata"].get("annotations") or {}).get(READS_PASSWORDS) != "true"]
     if not waits:
         patch = {"metadata": {"resourceVersion": stored["metadata"]["resourceVersion"]}, "data": {FILE: text}}

@@ -18,6 +18,7 @@ from moorings_core.http.message import Request, Response
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import ApiError, BadRequest, NotFound, ServiceUnavailable
 from moorings_core.ports.objects import Object
+from moorings_core.ports.simulation import is_simulated
 
 log = get_logger(__name__)
 AGENT_PORT = 10250
@@ -68,12 +69,14 @@ class NodeRelay:
         return self._tls is not None
 
     def agent(self, node: Object) -> Endpoint:
-        """Return the agent of a node. Raises ServiceUnavailable if the Node has no address.
+        """Return the agent of a node. Raises ServiceUnavailable if the Node has no address, BadRequest if it is simulated.
 
         Its certificate has to have the node's name: the node itself reports the address, and another server may be there,
         this one above all.
         """
         status, name = node.get("status", {}), node["metadata"]["name"]
+        if is_simulated(node):
+            raise BadRequest(f"node {name} is simulated: it has no agent, and its pods have no containers, logs or ports")
         port = status.get("daemonEndpoints", {}).get("kubeletEndpoint", {}).get("Port", AGENT_PORT)
         for address in status.get("addresses", ()):
             if address["type"] == "InternalIP":

@@ -31,6 +31,7 @@ from moorings_core.pki.trust_bundle import REACHED, TrustBundle
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import MooringsError, NotFound, ServerTimeout, ServiceUnavailable
 from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.simulation import REAL_NODES
 
 from .admin_connection import connected
 from .cluster_findings import some, version_of
@@ -153,7 +154,7 @@ class CaRotationDriver:
 
 
 async def _nodes(client: HttpClient) -> list[Object]:
-    return [node async for node in pages_of(client, NODES) if version_of(node)]
+    return [node async for node in pages_of(client, NODES, labels=REAL_NODES) if version_of(node)]
 
 
 async def _of_first_release(client: HttpClient) -> list[str]:
@@ -168,7 +169,7 @@ async def _servers_behind(client: HttpClient, serial: int) -> list[str]:
 
 async def nodes_behind(client: Client, serial: int, seconds: float) -> list[str]:
     """Watch the Nodes until all that are Ready have reached a serial; return those that have not after some seconds."""
-    nodes, changed = Informer(client, NODES, transform=_summary, page=PAGE), asyncio.Event()
+    nodes, changed = Informer(client, NODES, labels=REAL_NODES, transform=_summary, page=PAGE), asyncio.Event()
     behind: set[str] = set()
 
     def note(old: Object | None, new: Object | None) -> None:

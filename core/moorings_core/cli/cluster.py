@@ -14,6 +14,7 @@ from prometheus_client.parser import text_string_to_metric_families
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import API_SERVER_LEASES, CONFIG_MAPS, EVENTS, LEASES, NODES
 from moorings_core.ports.errors import MooringsError, ServerTimeout, ServiceUnavailable
+from moorings_core.ports.simulation import REAL_NODES
 
 from . import cluster_findings as findings
 from .admin_connection import KUBECONFIG, cluster_config, with_client
@@ -68,7 +69,7 @@ async def _read(client: HttpClient, server: str, now: datetime) -> list[Finding]
     return [
         *findings.servers((await client.list(LEASES, "kube-system", labels=API_SERVER_LEASES)).items, now),
         *findings.store(config.server.store.backend, readiness, server),
-        *findings.nodes((await client.list(NODES)).items),
+        *findings.nodes((await client.list(NODES, labels=REAL_NODES)).items),
         *findings.certificates(ends, (await client.list(EVENTS, fields="reason=CertificateExpiring")).items, server, now),
         *findings.ca_rotation(await client.get(CONFIG_MAPS, "moorings", "kube-system")),
         *findings.backups(config.server.backups, next((value for name, _, value in samples if name == BACKUP), None), server, now),

@@ -18,6 +18,7 @@ from moorings_core.config.validation import validate
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError, NotFound
 from moorings_core.ports.objects import Object
+from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.ports.store import StoreContext
 from moorings_core.store import active_store
 
@@ -46,7 +47,7 @@ def plan(kubeconfig: Path, data: Path, output: str) -> None:
 
 async def _look(data: Path, client: HttpClient) -> list[Finding]:
     config_map = await client.get(CONFIG_MAPS, "moorings", "kube-system")
-    servers, nodes = await list_live_leases(client), [node async for node in pages_of(client, NODES)]
+    servers, nodes = await list_live_leases(client), [node async for node in pages_of(client, NODES, labels=REAL_NODES)]
     found = [*upgrade_findings.versions(servers, nodes), *upgrade_findings.formats(servers)]
     try:
         config = await cluster_config(client)

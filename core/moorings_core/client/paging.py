@@ -10,12 +10,12 @@ from moorings_core.ports.objects import Object, Resource
 PAGE = 500
 
 
-async def pages_of(client: Client, resource: Resource, namespace: str = "", *, fields: str = "") -> AsyncIterator[Object]:
+async def pages_of(client: Client, resource: Resource, namespace: str = "", *, labels: str = "", fields: str = "") -> AsyncIterator[Object]:
     """Yield the objects of a collection; only one page is in memory. Raises ApiError."""
-    page = await client.list(resource, namespace, fields=fields, limit=PAGE)
+    page = await client.list(resource, namespace, labels=labels, fields=fields, limit=PAGE)
     while True:
         for item in page.items:
             yield item
         if not page.continue_:
             return
-        page = await client.list(resource, namespace, fields=fields, limit=PAGE, continue_=page.continue_)
+        page = await client.list(resource, namespace, labels=labels, fields=fields, limit=PAGE, continue_=page.continue_)

@@ -18,14 +18,14 @@ from .informer import Informer
 class SharedInformer(Informer):
     """An informer without a list and a watch of its own. One that starts late begins with the cached objects, not with a fresh list."""
 
-    def __init__(self, client: Client, resource: Resource, namespace: str = "", *, fields: str = "") -> None:
-        super().__init__(client, resource, namespace, fields=fields)
+    def __init__(self, client: Client, resource: Resource, namespace: str = "", *, labels: str = "", fields: str = "") -> None:
+        super().__init__(client, resource, namespace, labels=labels, fields=fields)
 
     async def _run(self) -> None:
-        collection = (asyncio.get_running_loop(), id(self._client), self.resource, self._namespace, self._fields)
+        collection = (asyncio.get_running_loop(), id(self._client), self.resource, self._namespace, self._labels, self._fields)
         source = _sources.get(collection)
         if source is None:
-            source = _sources[collection] = _Source(self._client, self.resource, self._namespace, self._fields)
+            source = _sources[collection] = _Source(self._client, self.resource, self._namespace, self._labels, self._fields)
         source.users.append(self)
         try:
             if source.has_synced:
@@ -42,8 +42,8 @@ class SharedInformer(Informer):
 class _Source(Informer):
     """The informer that lists and watches for all users."""
 
-    def __init__(self, client: Client, resource: Resource, namespace: str, fields: str) -> None:
-        super().__init__(client, resource, namespace, fields=fields)
+    def __init__(self, client: Client, resource: Resource, namespace: str, labels: str, fields: str) -> None:
+        super().__init__(client, resource, namespace, labels=labels, fields=fields)
         self.users: list[SharedInformer] = []
         self.on_change(self._pass_on)
         self.task = asyncio.create_task(self.run(), name=f"shared informer of {resource.plural}")

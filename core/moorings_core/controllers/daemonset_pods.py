@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from moorings_core.component_helpers.node_affinity import is_selected
 from moorings_core.component_helpers.tolerations import Tolerations
 from moorings_core.ports.objects import Object
+from moorings_core.ports.simulation import SIMULATED, is_simulated
 
 from . import pods
 from .controller_history import HASH
@@ -38,6 +39,8 @@ def may_run(owner: Object, node: Object) -> tuple[bool, bool]:
         return False, False
     if not is_selected(spec.get("nodeSelector") or {}, affinity, node):
         return False, False
+    if is_simulated(node) and not any(each.get("key") == SIMULATED for each in spec.get("tolerations") or ()):
+        return False, False  # sets that tolerate every taint mean every machine, and would get thousands of pods that do nothing
     tolerations = Tolerations(tolerations_of(spec))
     hostile = {t["effect"] for t in (node.get("spec") or {}).get("taints") or () if not tolerations.cover(t)}
     return not hostile & {"NoSchedule", "NoExecute"}, "NoExecute" not in hostile

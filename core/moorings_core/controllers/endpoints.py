@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from datetime import datetime
 
-from moorings_core.client.resources import ENDPOINTS, PODS, SERVICES
+from moorings_core.client.resources import ENDPOINTS, NODES, PODS, SERVICES
 from moorings_core.ports.client import Create, Update
 from moorings_core.ports.errors import AlreadyExists, NotFound
 from moorings_core.ports.objects import Object
@@ -26,8 +26,13 @@ class EndpointsController:
     name = "endpoint-controller"
 
     def watches(self) -> Sequence[Watch]:
-        """Reads services, pods and endpoints."""
-        return (Watch(SERVICES, own_key), Watch(PODS, model.services_of), Watch(ENDPOINTS, own_key))
+        """Reads services, pods and endpoints, and which nodes are simulated."""
+        return (
+            Watch(SERVICES, own_key),
+            Watch(PODS, model.services_of),
+            Watch(ENDPOINTS, own_key),
+            Watch(NODES, lambda view, old, new: ()),
+        )
 
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
         """Say what to write for a Service."""

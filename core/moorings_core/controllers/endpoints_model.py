@@ -6,9 +6,10 @@ import ipaddress
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
-from moorings_core.client.resources import PODS, SERVICES
+from moorings_core.client.resources import NODES, PODS, SERVICES
 from moorings_core.component_helpers.sidecars import sidecars
 from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.simulation import WITH_ENDPOINTS, is_simulated
 
 from . import pods
 from .controller_ref import selector_of
@@ -54,7 +55,15 @@ def pods_of(service: Object, view: View) -> Sequence[Object]:
         for pod in view.within(PODS, service["metadata"]["namespace"])
         if not pods.is_finished(pod) and addresses(pod) and selector.matches(pod["metadata"].get("labels") or {})
     ]
+    if (service["metadata"].get("annotations") or {}).get(WITH_ENDPOINTS) != "true":
+        found = [pod for pod in found if not _is_simulated(pod, view)]
     return sorted(found, key=lambda pod: str(pod["metadata"]["name"]))
+
+
+def _is_simulated(pod: Object, view: View) -> bool:
+    """Such a pod would swallow its share of a Service's connections, and every real node would have to program it."""
+    node = view.get(NODES, pod["spec"].get("nodeName") or "")
+    return node is not None and is_simulated(node)
 
 
 def addresses(pod: Object) -> Sequence[str]:

@@ -50,7 +50,7 @@ class NodeLifecycleController:
 
     def __init__(self, timing: Timing) -> None:
         self._grace, self._check = timing.node_grace, max(timing.lease_renew / 2, 0.5)
-        self._heartbeats = Heartbeats(timing.node_grace)
+        self._real, self._simulated = Heartbeats(self._grace), Heartbeats(max(self._grace, USUAL_GRACE))
         self._next_eviction: dict[str, datetime] = {}
         self._registered: set[str] = set()
 
@@ -63,7 +63,8 @@ class NodeLifecycleController:
         """Judge one node."""
         node, name, known = view.get(NODES, key[1]), key[1], key[1] in self._registered
         if node is None:
-            self._heartbeats.forget(name)
+            self._real.forget(name)
+            self._simulated.forget(name)
             self._registered.discard(name)
             gone = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": name}}
             return Result(events=[_about(gone, "RemovingNode", f"Removing Node {name} from Controller")] if known else ())
@@ -95,17 +96,21 @@ class NodeLifecycleController:
         asked = (lease.get("spec", {}).get("leaseDurationSeconds") or 0) if lease else USUAL_GRACE if is_simulated(node) else 0
         return max(self._grace, min(asked, USUAL_GRACE))
 
+    def _heartbeats(self, node: Object) -> Heartbeats:
+        """Simulated nodes are judged apart: that they are heard, or down by the thousand, says nothing about machines."""
+        return self._simulated if is_simulated(node) else self._real
+
     def _silence(self, node: Object, view: View, now: datetime) -> float:
         """Return the seconds since the last heartbeat that was seen."""
         name = node["metadata"]["name"]
         lease = view.get(LEASES, name, LEASE_NAMESPACE)
         beat = (conditions.find(node, "Ready") or {}).get("lastHeartbeatTime")
         sign = (node["metadata"].get("uid"), (lease or {}).get("spec", {}).get("renewTime"), beat)
-        return self._heartbeats.observe(name, sign, now, zone=_zone(node), ready=_ready(node) == "True")
+        return self._heartbeats(node).observe(name, sign, now, zone=_zone(node), ready=_ready(node) == "True")
 
     def _is_in_doubt(self, node: Object, view: View, now: datetime) -> bool:
         """Whether its pods are left alone for now. An earlier leader may have set Unknown when it was itself frozen or cut off."""
-        return self._heartbeats.is_disrupted(now) or (
+        return self._heartbeats(node).is_disrupted(now) or (
             _ready(node) == "Unknown" and self._silence(node, view, now) < self._grace_of(node, view)
         )
 
@@ -132,7 +137,7 @@ class NodeLifecycleController:
         taints = node.get("spec", {}).get("taints") or []
         if any(t["key"] in (NOT_READY, UNREACHABLE) and t["effect"] == "NoExecute" for t in taints):
             return [key], self._check  # begun already: at most the reason changes
-        pace = None if self._is_in_doubt(node, view, now) else self._pace(_zone(node), view, now)
+        pace = None if self._is_in_doubt(node, view, now) else self._pace(node, view, now)
         if pace is None:
             return [], self._check
         zone = _zone(node)
@@ -142,13 +147,14 @@ class NodeLifecycleController:
         self._next_eviction[zone] = datetime.fromtimestamp(now.timestamp() + pace, now.tzinfo)
         return [key], self._check
 
-    def _pace(self, zone: str, view: View, now: datetime) -> float | None:
+    def _pace(self, node: Object, view: View, now: datetime) -> float | None:
         """Return the seconds from one evicted node of a zone to the next; None: none at all.
 
         Nodes that fail together are tainted one after the other: those that are about to count, or the first would be evicted at once.
         """
+        zone = _zone(node)
         size = view.count(NODES, "health", f"zone/{zone}")
-        down = max(view.count(NODES, "health", f"down/{zone}"), self._heartbeats.down(zone, now))
+        down = max(view.count(NODES, "health", f"down/{zone}"), self._heartbeats(node).down(zone, now))
         normal = self._grace / EVICTIONS_A_GRACE
         if down < PARTIAL_LEAST or down / size < PARTIAL_SHARE or down >= size:
             return normal
@@ -184,7 +190,8 @@ def _ready(node: Object) -> str:
 
 
 def _zone(node: Object) -> str:
-    return str((node["metadata"].get("labels") or {}).get(ZONE, ""))
+    zone = str((node["metadata"].get("labels") or {}).get(ZONE, ""))
+    return f"simulated {zone}" if is_simulated(node) else zone
 
 
 def _unknown(node: Object, now: datetime) -> Object:

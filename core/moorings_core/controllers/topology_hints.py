@@ -16,6 +16,7 @@ from typing import NamedTuple
 
 from moorings_core.component_helpers.node_conditions import is_ready
 from moorings_core.ports.objects import Object
+from moorings_core.ports.simulation import is_simulated
 from moorings_core.values.quantity import to_milli
 
 ZONE = "topology.kubernetes.io/zone"
@@ -84,7 +85,7 @@ def shares(nodes: Iterable[Object]) -> Mapping[str, float]:
     cpus: Counter[str] = Counter()
     for node in nodes:
         labels, status = node["metadata"].get("labels") or {}, node.get("status") or {}
-        if any(label in labels for label in EXCLUDED) or not is_ready(node):
+        if any(label in labels for label in EXCLUDED) or not is_ready(node) or is_simulated(node):
             continue
         milli = to_milli((status.get("allocatable") or {}).get("cpu") or 0)
         if not milli or not labels.get(ZONE):

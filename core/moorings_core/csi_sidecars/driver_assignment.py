@@ -21,6 +21,7 @@ from moorings_core.kubelet.csi.csi_driver_lister import CsiDriverLister
 from moorings_core.kubelet.csi.driver_registration import Driver, PluginWatcher
 from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Object
+from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.scheme.selectors import Requirement
 
 from .sidecar_detection import OwnSidecars
@@ -36,7 +37,7 @@ class DriverAssignment:
         self._plugins, self._node = plugins, node
         self.own_sidecars = OwnSidecars()
         self.csi_drivers = csi_drivers
-        self._csi_nodes, self._nodes = Informer(client, CSI_NODES), SharedInformer(client, NODES)
+        self._csi_nodes, self._nodes = Informer(client, CSI_NODES), SharedInformer(client, NODES, labels=REAL_NODES)
         self.informers = (self.csi_drivers, self._csi_nodes, self._nodes)
         self._leading: dict[str, bool] = {}
         """Whether this agent leads, by driver; empty when nodes or drivers have changed since"""

@@ -11,6 +11,7 @@ from moorings_core.client.resources import CONFIG_MAPS, ENDPOINT_SLICES, NAMESPA
 from moorings_core.ports.client import Client
 from moorings_core.ports.gateway import NAMESPACE
 from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.simulation import REAL_NODES
 from moorings_gateway import resources as own
 from moorings_gateway.parameters import selects
 
@@ -45,7 +46,7 @@ def informers(client: Client, parameters: Mapping[str, Any]) -> dict[Resource, I
         own.ROLES: {"namespace": NAMESPACE},
         ROLE_BINDINGS: {"namespace": NAMESPACE},
     }
-    found = {NODES: Informer(client, NODES, transform=partial(_node, parameters), page=PAGE)}
+    found = {NODES: Informer(client, NODES, labels=REAL_NODES, transform=partial(_node, parameters), page=PAGE)}
     for resource in (*OWNED, *WITH_STATUS, NAMESPACES, own.REFERENCE_GRANTS, own.INGRESS_CLASSES):
         found[resource] = Informer(client, resource, transform=partial(_trimmed, resource), page=PAGE, **scopes.get(resource, {}))
     for resource, indexes in INDEXES.items():

@@ -11,6 +11,7 @@ from moorings_core.client.http import HttpClient
 from moorings_core.client.paging import pages_of
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.simulation import REAL_NODES
 
 
 class Failed(Exception):
@@ -30,8 +31,8 @@ class Target:
     data: Path
 
     def objects(self, resource: Resource, namespace: str = "", fields: str = "") -> AsyncIterator[Object]:
-        """Yield a collection, page by page."""
-        return pages_of(self.client, resource, namespace, fields=fields)
+        """Yield a collection, page by page; of nodes only the real ones."""
+        return pages_of(self.client, resource, namespace, labels=REAL_NODES if resource.kind == "Node" else "", fields=fields)
 
 
 def require_none(found: Collection[str], problem: str, advice: str) -> None:
