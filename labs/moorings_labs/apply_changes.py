@@ -73,6 +73,10 @@ async def apply(lab: Lab, text: str, steps: Sequence[PlannedChange], options: Ap
     if restarts := change_plan.restarts(steps):
         with step("restarts"):
             await _start_again(lab, restarts, options.timeout)
+    if any(each.change.path == "lab.simulated" and not each.change.new for each in steps):
+        from .simulated_nodes import remove_simulated
+
+        await remove_simulated(lab)
     former.unlink()
     return moves
 

@@ -61,6 +61,7 @@ FIXED = (
     (r"services\.(CIDRs|nodePorts)", "Services have their addresses and ports from it"),
     (r"services\.dns\.domain", "running pods have it in their resolv.conf"),
     (r"runtime\.backend", "running containers belong to the runtime"),
+    (r"lab\.simulation\.podCIDRs", "simulated nodes and pods have their addresses from it"),
     (r"lab\.profile", "all nodes' leases and timers follow it"),
     (r"lab\.nodes\[[^]]+\]\.roles", "the store is on the server's disk"),
 )
@@ -68,6 +69,7 @@ FIXED = (
 RULES: Sequence[tuple[str, ApplyMethod, str]] = (
     (r"network\.backend|services\.backend|cloud\.backend|server\.store(\..*)?", ApplyMethod.SWAP, ""),
     (r"server\.(audit|backups|oidc|podSecurity|encryption|run)(\..*)?", ApplyMethod.SERVER, ""),
+    (r"lab\.(simulated|simulation\.(leaseRenew|pods|outages|stages))", ApplyMethod.SERVER, ""),
     (r"services\.dns\.(upstreams|resolvConf|allowQueriesFrom|allowMetricsFrom)", ApplyMethod.AGENTS, ""),
     (r"network\.parameters\.(noMasquerade|cloudMetadata|stickyAddresses|bgp)(\..*)?", ApplyMethod.AGENTS, ""),
     (r"cloud\.parameters(\..*)?|gateway\..*|addons\[[^]]+\](\..*)?", ApplyMethod.AGENTS, ""),

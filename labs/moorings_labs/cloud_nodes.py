@@ -24,6 +24,7 @@ from moorings_core.ports.cloud import MachineRequest, Machines, MakesMachines
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError, NotFound
 from moorings_core.ports.objects import Object
+from moorings_core.ports.simulation import REAL_NODES
 
 from . import drain, name_validation
 from .add_remove_node import next_name
@@ -64,7 +65,7 @@ class _Cluster:
 async def add(data: Path, wanted: Wanted, timeout: float) -> str:
     """Make a machine, or take the one of that name, and return the node's name once it is Ready. Raises MooringsError."""
     async with _connected(data) as cluster:
-        nodes = (await cluster.client.list(NODES)).items
+        nodes = (await cluster.client.list(NODES, labels=REAL_NODES)).items
         name = name_validation.check_node(wanted.name or next_name([node["metadata"]["name"] for node in nodes]))
         if any(node["metadata"]["name"] == name and is_ready(node) for node in nodes):
             raise CloudNodeError(f"there is a node {name} already")

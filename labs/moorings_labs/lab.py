@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from moorings_core.config import load_text
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.simulation import CUT_OFF
 
 from . import layout as layouts
 from . import node_overrides, node_processes
@@ -47,6 +48,8 @@ class Lab:
     def plan(self, name: str) -> NodePlan:
         """Return the plan of a node. Raises NoSuchNode."""
         found = next((n for n in self.config.lab.nodes if n.name == name), None)
+        if found is None and any(name in group.names for group in self.config.lab.simulated):
+            raise NoSuchNode(f"{name} is simulated and has no machine; `kubectl annotate node {name} {CUT_OFF}=true` cuts it off")
         if found is None:
             raise NoSuchNode(f"lab {self.state.name} has no node {name!r}; it has {', '.join(n for n, _ in self.state.nodes)}")
         addresses = dict(self.state.nodes)

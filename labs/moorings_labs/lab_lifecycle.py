@@ -19,6 +19,7 @@ from moorings_core.config import load_text, with_lab
 from moorings_core.config.validation import validate
 from moorings_core.ports.cluster import ClusterConfig, PublishedPort
 from moorings_core.ports.errors import ApiError, MooringsError
+from moorings_core.ports.simulation import REAL_NODES
 
 from . import (
     certificates,
@@ -105,6 +106,11 @@ async def up(
         if with_pools(text, lab.layout) != lab.layout.cluster_file.read_text() or lab.layout.former_cluster_file.exists():
             await _change(lab, with_pools(text, lab.layout), timeout)
             lab = find_lab(name)
+        if lab.config.lab.simulated and "controllers" in lab.config.server.run:
+            from .simulated_nodes import wait_for_simulated
+
+            with step("simulated nodes"):
+                await wait_for_simulated(lab, timeout)
         await asyncio.to_thread(publish_ports, lab)
         replace(lab.state, incomplete=False).save(lab.layout)
         return lab
@@ -205,7 +211,7 @@ async def ready(lab: Lab, wanted: set[str], timeout: float) -> None:
 
 async def _ready_nodes(client: HttpClient) -> set[str]:
     try:
-        page = await client.list(NODES)
+        page = await client.list(NODES, labels=REAL_NODES)
     except (ApiError, OSError, TimeoutError):
         return set()
     return {n["metadata"]["name"] for n in page.items if is_ready(n)}

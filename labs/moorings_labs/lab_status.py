@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+from collections import Counter
+from collections.abc import Mapping, Sequence
 
 from moorings_core.client.http import HttpClient
+from moorings_core.client.paging import pages_of
 from moorings_core.client.resources import NODES, PODS
 from moorings_core.config import published_ports
 from moorings_core.ports.errors import ApiError, MooringsError
@@ -17,6 +20,8 @@ from .layout import Layout, State
 from .locks import is_changing
 
 STATUS_SECONDS = 5.0
+"""How long the API may take for one page"""
+SIMULATED_ROLE = "simulated"
 
 
 def listing() -> list[dict[str, str | int]]:
@@ -53,32 +58,52 @@ def _condition(state: State, running: int) -> str:
     return "off" if not running else "running" if running == len(state.nodes) else "partly off"
 
 
-async def status(lab: Lab) -> list[dict[str, str | int]]:
-    """Return a row for each node: what the machine says of it, and what the API says when it answers."""
-    known, pods = await _known(lab)
-    return [
+async def status(lab: Lab, *, count_pods: bool = True) -> list[dict[str, str | int]]:
+    """Return a row for each node: what the machine says of it, and what the API says when it answers. Then one for each simulated group."""
+    ready, pods = await _known(lab, count_pods)
+    machines: list[dict[str, str | int]] = [
         {
             "name": plan.node.name,
             "roles": ",".join(plan.node.roles),
             "power": "on" if (pid := node_processes.first_process(lab.layout, plan.node.name)) else "off",
-            "ready": ("yes" if is_ready(known[plan.node.name]) else "no") if plan.node.name in known else "-",
+            "ready": ("yes" if ready[plan.node.name] else "no") if plan.node.name in ready else "-",
             "address": plan.address,
-            "pods": pods.count(plan.node.name),
+            "pods": pods[plan.node.name],
             "pid": pid,
         }
         for plan in lab.plans
     ]
+    return [*machines, *(_of_group(group.names, ready, pods) for group in lab.config.lab.simulated)]
 
 
-async def _known(lab: Lab) -> tuple[dict[str, Object], list[str]]:
-    """Return the API's nodes by name, and the node of each pod; nothing when it does not answer."""
-    client = HttpClient.from_kubeconfig(lab.layout.kubeconfig)
+def _of_group(names: Sequence[str], ready: Mapping[str, bool], pods: Counter[str]) -> dict[str, str | int]:
+    return {
+        "name": f"{names[0]}..{names[-1]}" if len(names) > 1 else names[0],
+        "roles": SIMULATED_ROLE,
+        "power": "-",
+        "ready": f"{sum(ready.get(name, False) for name in names)}/{len(names)}" if ready else "-",
+        "address": "-",
+        "pods": sum(pods[name] for name in names),
+        "pid": 0,
+    }
+
+
+async def _known(lab: Lab, count_pods: bool) -> tuple[dict[str, bool], Counter[str]]:
+    """Return whether each of the API's nodes is ready, and how many pods it has; nothing when it does not answer."""
+    client, ready, pods = HttpClient.from_kubeconfig(lab.layout.kubeconfig), {}, Counter[str]()
+    clock = asyncio.get_running_loop().time
     try:
-        async with asyncio.timeout(STATUS_SECONDS):
-            known = {n["metadata"]["name"]: n for n in (await client.list(NODES)).items}
-            return known, [p["spec"].get("nodeName", "") for p in (await client.list(PODS)).items]
+        async with asyncio.timeout(STATUS_SECONDS) as silence:
+            async for node in pages_of(client, NODES):
+                ready[node["metadata"]["name"]] = is_ready(node)
+                silence.reschedule(clock() + STATUS_SECONDS)
+            if count_pods:
+                async for pod in pages_of(client, PODS):
+                    pods[pod["spec"].get("nodeName", "")] += 1
+                    silence.reschedule(clock() + STATUS_SECONDS)
+        return ready, pods
     except (ApiError, OSError, TimeoutError):
-        return {}, []
+        return {}, Counter()
     finally:
         await client.close()
 

@@ -6,7 +6,7 @@ import socket
 from collections.abc import Sequence
 from ipaddress import IPv4Network, IPv6Network
 
-from moorings_core.config import ConfigError
+from moorings_core.config import ConfigError, load_text
 from moorings_core.config.cidr_checks import node_ranges
 from moorings_core.config.errors import combine_errors
 from moorings_core.config.validation import Machine, validate
@@ -21,11 +21,12 @@ Routes = dict[str, list[IPv4Network | IPv6Network]]
 
 
 def check(name: str, text: str, source: str) -> None:
-    """Print warnings about a cluster file. Raises ConfigError with all errors that prevent a lab.
+    """Print warnings about a cluster file. Raises ConfigError with all errors that prevent a lab, and StageError.
 
     For an existing lab, errors that its own file already has are ignored.
     """
     here = machine()
+    _check_stages(text, source)
     if layouts.load(name) is None:
         for warning in validate(text, source, here).warnings:
             say(f"warning: {warning}")
@@ -34,6 +35,14 @@ def check(name: str, text: str, source: str) -> None:
     known = {error.expected for error in _errors(own, source, here)}
     if new := [error for error in _errors(text, source, here) if error.expected not in known]:
         raise combine_errors(new)
+
+
+def _check_stages(text: str, source: str) -> None:
+    """The server would start nevertheless, and only its log would say why no simulated node comes. Raises StageError."""
+    if stages := load_text(text, source).lab.simulation.stages:
+        from moorings_core.simulated_nodes.stage_loading import load_stages
+
+        load_stages(stages)
 
 
 def machine() -> Machine:

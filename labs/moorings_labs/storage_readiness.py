@@ -16,6 +16,7 @@ from moorings_core.config.storage_choice import ERROR
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Object
+from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.scheme.selectors import from_label_selector
 
 from .progress import say
@@ -55,7 +56,7 @@ async def wait_for_storage(client: Client, nodes: Collection[str], classes: Coll
 
 async def _read(client: Client) -> StorageState:
     kinds = NODES, CSI_NODES, STORAGE_CLASSES, CSI_DRIVERS, CSI_STORAGE_CAPACITIES
-    return StorageState(*[(await client.list(kind)).items for kind in kinds])
+    return StorageState(*[(await client.list(kind, labels=REAL_NODES if kind == NODES else "")).items for kind in kinds])
 
 
 def failures(state: StorageState, nodes: Collection[str]) -> dict[str, str]:

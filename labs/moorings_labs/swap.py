@@ -17,6 +17,7 @@ from moorings_core.config.cloud_choice import ERROR as CLOUD_ERROR
 from moorings_core.ports.cluster import CloudConfig
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.simulation import REAL_NODES
 
 FILE, NAME, NAMESPACE = "cluster.yaml", "moorings", "kube-system"
 SENDS, ACCEPTS, ERROR = "moorings.dev/network-sends", "moorings.dev/network-accepts", "moorings.dev/network-error"
@@ -133,7 +134,7 @@ async def _clouded(client: HttpClient, wanted: Object, waiting: list[str]) -> No
 
 async def _proxied(client: HttpClient, backend: str) -> None:
     while True:
-        live = [n for n in (await client.list(NODES)).items if _is_live(n)]
+        live = [n for n in (await client.list(NODES, labels=REAL_NODES)).items if _is_live(n)]
         marks = {n["metadata"]["name"]: n["metadata"].get("annotations", {}) for n in live}
         raise_refusal(backend, {name: a.get(PROXY_ERROR, "") for name, a in marks.items()})
         if all(a.get(PROXY) == backend for a in marks.values()):
@@ -147,7 +148,7 @@ async def _write(client: HttpClient, text: str) -> None:
 
 async def _followed(client: HttpClient, backend: str) -> None:
     while True:
-        live = [n for n in (await client.list(NODES)).items if _is_live(n)]
+        live = [n for n in (await client.list(NODES, labels=REAL_NODES)).items if _is_live(n)]
         marks = {n["metadata"]["name"]: n["metadata"].get("annotations", {}) for n in live}
         raise_refusal(backend, {name: a.get(ERROR, "") for name, a in marks.items()})
         if all(a.get(SENDS) == backend and a.get(ACCEPTS) == backend for a in marks.values()):

@@ -21,6 +21,8 @@ def status(name: str | None, output: str) -> None:
     from moorings_labs.output import show
 
     lab = find_lab(lab_argument.resolve(name))
-    rows = asyncio.run(lab_status.status(lab))
+    rows = asyncio.run(lab_status.status(lab, count_pods=output in ("wide", "json", "yaml")))
+    if output == "name":
+        rows = [row for row in rows if row["roles"] != lab_status.SIMULATED_ROLE]  # these are given to verbs for machines
     columns = ["name", "roles", "power", "ready", "address", *(["pods", "pid"] if output == "wide" else [])]
     show(output, {"name": lab.state.name, "nodes": rows}, rows, columns)

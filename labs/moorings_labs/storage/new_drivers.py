@@ -9,6 +9,7 @@ from moorings_core.config.storage_choice import ERROR, Drivers
 from moorings_core.controllers import conditions
 from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Object
+from moorings_core.ports.simulation import REAL_NODES
 from moorings_labs.storage_readiness import capacity_test, drivers_by_node
 from moorings_labs.swap import POLL_SECONDS, SwapTimeout, raise_refusal
 
@@ -54,4 +55,8 @@ async def capacities_published(client: Client, storage_class: Object, timeout: f
 
 async def _ready_nodes(client: Client) -> dict[str, Object]:
     """Return the metadata of Ready nodes by name."""
-    return {node["metadata"]["name"]: node["metadata"] for node in await listed(client, NODES) if conditions.is_true(node, "Ready")}
+    return {
+        node["metadata"]["name"]: node["metadata"]
+        for node in await listed(client, NODES, labels=REAL_NODES)
+        if conditions.is_true(node, "Ready")
+    }
