@@ -5,6 +5,8 @@ Source: kube-scheduler's pkg/scheduler/eventhandlers.go. Which changes requeue i
 
 from __future__ import annotations
 
+from collections.abc import Collection
+
 from moorings_core.ports.objects import Key, Object, key_of
 
 from .cluster_events import (
@@ -12,7 +14,9 @@ from .cluster_events import (
     assigned_pod_gives_way,
     is_terminating,
     namespace_labels_changed,
+    node_images_changed,
     node_scheduling_properties_changed,
+    only_progress_changed,
     unscheduled_pod_changed,
 )
 from .default_selector import ServiceSelectors
@@ -20,6 +24,7 @@ from .equivalence_class import equivalence_class
 from .informers import SchedulerInformers, claim_reference
 from .pod_resources import finished
 from .preemption import PreemptionEvaluator
+from .profile import DEFAULT_SCHEDULER
 from .requeuer import Requeuer
 from .scheduler_cache import SchedulerCache, assigned_pod, unassigned_pod
 from .volume_binding import claim_names, is_bound
@@ -30,9 +35,9 @@ class EventHandlers:
     """The handlers of one scheduler."""
 
     def __init__(
-        self, scheduler_name: str, cache: SchedulerCache, requeuer: Requeuer, preemption: PreemptionEvaluator, volumes: VolumeListers
+        self, names: Collection[str], cache: SchedulerCache, requeuer: Requeuer, preemption: PreemptionEvaluator, volumes: VolumeListers
     ) -> None:
-        self._name, self._cache, self._requeuer = scheduler_name, cache, requeuer
+        self._names, self._cache, self._requeuer = names, cache, requeuer
         self._preemption, self._nominations, self._volumes = preemption, preemption.nominations, volumes
 
     def add_all(self, informers: SchedulerInformers, services: ServiceSelectors) -> None:
@@ -44,6 +49,8 @@ class EventHandlers:
         for informer in informers.of_volumes:
             informer.on_change(lambda _old, _new: self._requeuer.volumes_changed())
         informers.capacities.on_change(self._volumes.capacities.changed)
+        informers.csi_nodes.on_change(self._volumes.attach_room.changed)
+        informers.attachments.on_change(self._volumes.attach_room.changed)
         informers.claims.on_change(self._claim_changed)
         informers.volumes.on_change(self._volume_changed)
         informers.budgets.on_change(self._preemption.budgets.changed)
@@ -58,6 +65,8 @@ class EventHandlers:
     def _node_changed(self, old: Object | None, new: Object | None) -> None:
         if new is not None:
             if not node_scheduling_properties_changed(old, new):
+                if node_images_changed(old, new):
+                    self._cache.nodes.set_images(new)
                 return
             self._cache.update_node(new)
         elif old is not None:
@@ -65,9 +74,16 @@ class EventHandlers:
         self._requeuer.move_all()
 
     def _pod_changed(self, old: Object | None, new: Object | None) -> None:
+        if old is not None and new is not None and only_progress_changed(old, new):
+            if "startTime" not in old["status"]:
+                self._preemption.pod_started(new["spec"]["nodeName"])
+            return
         pod = new or old
         assert pod is not None
         key = key_of(pod)
+        if old is not None and new is not None and old["metadata"].get("uid") != new["metadata"].get("uid"):
+            self._pod_gone(key)  # a list shows a pod that was deleted and created again as one change
+            old = None
         if new is None or finished(new):
             self._requeuer.waiting_for_claims.drop(key, claim_names(pod))
             self._pod_gone(key)
@@ -80,7 +96,7 @@ class EventHandlers:
 
     def _is_responsible_for(self, pod: Object) -> bool:
         spec = pod["spec"]
-        return spec.get("schedulerName", self._name) == self._name and not is_terminating(pod) and not spec.get("schedulingGates")
+        return spec.get("schedulerName", DEFAULT_SCHEDULER) in self._names and not is_terminating(pod) and not spec.get("schedulingGates")
 
     def _pod_gone(self, key: Key) -> None:
         """Requeue pods if it counted on a node; the deletion of one that waited in the queue makes no room."""
@@ -90,7 +106,7 @@ class EventHandlers:
         there = self._cache.forget_pod(key)
         self._requeuer.delete(key)
         if there is not None or was_nominated:
-            self._requeuer.move_all()
+            self._requeuer.pod_gave_way()
         if there is not None:
             self._requeuer.activate(self._preemption.nominated_without_victims(there.node))
 
@@ -106,17 +122,22 @@ class EventHandlers:
             self._nominations.drop(key)
 
     def _assigned_pod_changed(self, key: Key, old: Object | None, new: Object) -> None:
-        self._cache.finish_binding(key)
-        self._requeuer.delete(key)
-        self._nominations.drop(key)
-        if not assigned_pod_changed(old, new):
-            return
+        if old is not None and old["spec"].get("nodeName"):
+            if old.get("status", {}).get("startTime") != new.get("status", {}).get("startTime"):
+                self._preemption.pod_started(new["spec"]["nodeName"])
+            if not assigned_pod_changed(old, new):
+                return
+        else:
+            self._requeuer.delete(key)
+            self._nominations.drop(key)
+            old = None
         if is_terminating(new):
             self._preemption.forget_victim(key)
-        self._cache.nodes.add_pod(assigned_pod(key, new))
+        if not self._cache.finish_binding(key, new):
+            self._cache.nodes.add_pod(assigned_pod(key, new))
         self._requeuer.pod_assigned()
         if assigned_pod_gives_way(old, new):
-            self._requeuer.move_all()
+            self._requeuer.pod_gave_way()
 
     def _claim_changed(self, old: Object | None, new: Object | None) -> None:
         claim = new or old
