@@ -54,11 +54,12 @@ class Precedent:
             return None
         new, old = write.object, stored.object
         status, before = new.get("status"), old["status"]
-        if new["metadata"] is not old["metadata"] or new.get("spec") is not old["spec"] or not isinstance(status, dict):
+        if new["metadata"] is not old["metadata"] or "spec" not in new or new["spec"] is not old["spec"] or not isinstance(status, dict):
             return None
         if not before.keys().isdisjoint(NO_ADDRESSES) or not all(_has_one(status, field) for field in ADDRESSES):
             return None
-        return old["metadata"] | OF_EACH_POD, old["spec"] | {"nodeName": bool(old["spec"].get("nodeName"))}, before, status | NO_ADDRESSES
+        spec: Object = old["spec"] | {"nodeName": bool(old["spec"].get("nodeName"))}
+        return old["metadata"] | OF_EACH_POD, spec, before, {**status, **NO_ADDRESSES}
 
     def _status_update(self, given: Object, context: Context) -> Pending:
         key, first = key_of(given), self._decided.result
