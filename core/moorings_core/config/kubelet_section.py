@@ -7,7 +7,7 @@ from collections.abc import Callable, Collection
 from dataclasses import replace
 from typing import TypeVar
 
-from moorings_core.ports.cluster import KubeletConfig, ShutdownGroup
+from moorings_core.ports.cluster import KubeletConfig, OvercommitConfig, ShutdownGroup
 from moorings_core.values.quantity import to_int
 
 from .yaml_reader import Cursor, Parser, boolean, duration, integer, list_of, record, schema_of, suggest, text, with_schema
@@ -88,6 +88,15 @@ _GROUP = record(
         "shutdownGracePeriodSeconds": ("shutdown_grace_period_seconds", integer(0, 86400)),
     },
 )
+_OVERCOMMIT = record(
+    OvercommitConfig,
+    {
+        "enabled": ("enabled", boolean),
+        "marginPercent": ("margin_percent", integer(0, 1000)),
+        "initialDelay": ("initial_delay", _seconds),
+        "halfLife": ("half_life", duration),
+    },
+)
 _FIELDS = record(
     KubeletConfig,
     {
@@ -107,6 +116,7 @@ _FIELDS = record(
         "shutdownGracePeriodCriticalPods": ("shutdown_grace_period_critical_pods", _seconds),
         "shutdownGracePeriodByPodPriority": ("shutdown_grace_period_by_pod_priority", list_of(_GROUP)),
         "endpointDrainTimeout": ("endpoint_drain_timeout", _seconds),
+        "overcommit": ("overcommit", _OVERCOMMIT),
         "seccompDefault": ("seccomp_default", boolean),
         "serializeImagePulls": ("serialize_image_pulls", boolean),
         "maxParallelImagePulls": ("max_parallel_image_pulls", integer(1, 1000)),

@@ -202,6 +202,16 @@ EVICTION_HARD = {
 
 
 @dataclass(frozen=True, slots=True)
+class OvercommitConfig:
+    """How a node reclaims what its pods request and don't use; times are seconds."""
+
+    enabled: bool = False
+    margin_percent: int = 25
+    initial_delay: int = 300
+    half_life: int = 600
+
+
+@dataclass(frozen=True, slots=True)
 class KubeletConfig:
     """How nodes look after logs, disk, memory and images, by the names of upstream's KubeletConfiguration.
 
@@ -231,6 +241,7 @@ class KubeletConfig:
     registry_mirrors: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     seccomp_default: bool = False
     endpoint_drain_timeout: int = 2
+    overcommit: OvercommitConfig = OvercommitConfig()
 
 
 @dataclass(frozen=True, slots=True)

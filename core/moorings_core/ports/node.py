@@ -12,6 +12,8 @@ from .cluster import ClusterConfig
 from .released import removed_types
 from .runtime import CniDirectories
 
+RECLAIMED = "reclaimed.moorings.dev/"
+"""The prefix of the extended resources that a node with over-commit publishes"""
 READS_PASSWORDS = "moorings.dev/reads-passwords"
 """Node annotation, "true": the agent reads passwords of the cluster file in the Secret kube-system/moorings"""
 
