@@ -5,7 +5,7 @@ A runtime leaves the parent directory of a removed sandbox behind; on cgroup v1 
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import NamedTuple
 
@@ -30,6 +30,7 @@ class PodCgroups:
     def __init__(self, driver: CgroupDriver) -> None:
         self._driver = driver
         self.weights = QosCpuShares(driver)
+        self.limits_of: Callable[[Object], Resources] = pod_resources
 
     def parent(self, pod: Object) -> str:
         """Return the cgroup under which a pod's containers go."""
@@ -42,7 +43,7 @@ class PodCgroups:
         limits: others than those that the pod has.
         """
         try:
-            self._driver.limit(self.parent(pod), limits or pod_resources(pod))
+            self._driver.limit(self.parent(pod), limits or self.limits_of(pod))
         except OSError as error:
             log.warning("pod cgroup update failed", pod=pod["metadata"]["name"], namespace=pod["metadata"]["namespace"], error=str(error))
         self.weights.apply()

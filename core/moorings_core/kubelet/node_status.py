@@ -25,7 +25,7 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.cloud import PROVIDED_IP, UNINITIALIZED
 from moorings_core.ports.cluster import KubeletConfig, Timing
 from moorings_core.ports.errors import AlreadyExists, ApiError, NotFound
-from moorings_core.ports.node import READS_PASSWORDS
+from moorings_core.ports.node import READS_PASSWORDS, RECLAIMED
 from moorings_core.ports.objects import Object
 from moorings_core.ports.runtime import Runtime, RuntimeFailure
 from moorings_core.values.names import is_native
@@ -121,6 +121,8 @@ class NodeStatus:
         self._runtime_said = ""
         self.pressure: Callable[[], Sequence[str]] = tuple
         """Returns the pressure conditions that are true"""
+        self.reclaimed: Callable[[], Mapping[str, str] | None] = dict
+        """Returns the resources of over-commit; None leaves them as they are"""
 
     async def run(self) -> None:
         """Keep the node's status and lease until cancelled."""
@@ -211,7 +213,8 @@ class NodeStatus:
             return
         known = await self._known()
         addresses = _addresses(status["addresses"], known.get("addresses") or ())
-        allocatable = {"allocatable": status["allocatable"] | _extended(known)}
+        gone = dict.fromkeys(_reclaimed(known))
+        allocatable = {"capacity": gone | status["capacity"], "allocatable": _extended(known) | gone | status["allocatable"]}
         patch = {"status": {k: v for k, v in status.items() if k != "addresses"} | addresses | allocatable}
         try:
             await self._client.patch(NODES, self._facts.name, "", patch, type="strategic", subresource="status")
@@ -223,11 +226,12 @@ class NodeStatus:
 
     async def _status(self, before: Object) -> Object:
         facts, capacity = self._facts, self._facts.capacity()
+        reclaimed = _reclaimed(self._node.get("status") or {}) if (measured := self.reclaimed()) is None else dict(measured)
         addresses = [{"type": "InternalIP", "address": a} for a in facts.addresses]
         return {
             "addresses": [*addresses, {"type": "Hostname", "address": facts.name}],
-            "capacity": capacity,
-            "allocatable": facts.allocatable(),
+            "capacity": capacity | reclaimed,
+            "allocatable": facts.allocatable() | reclaimed,
             "conditions": await self._conditions(before),
             "declaredFeatures": list(FEATURES),
             "daemonEndpoints": {"kubeletEndpoint": {"Port": facts.port}},
@@ -281,8 +285,14 @@ def _says(known: Object, wanted: Object) -> bool:
         conditions = [{k: v for k, v in c.items() if k != "lastHeartbeatTime"} for c in status.get("conditions") or ()]
         return [*conditions, *({"feature": f} for f in status.get("declaredFeatures") or ())]
 
+    if _reclaimed(known) != _reclaimed(wanted):
+        return False
     have = conditions_of(known)
     return not _addresses(wanted["addresses"], known.get("addresses") or ()) and all(each in have for each in conditions_of(wanted))
+
+
+def _reclaimed(status: Object) -> dict[str, str]:
+    return {name: amount for name, amount in (status.get("capacity") or {}).items() if name.startswith(RECLAIMED)}
 
 
 def _extended(known: Object) -> Object:

@@ -108,6 +108,13 @@ class PodWorkers:
         self._work: KeyedWorker[str] = KeyedWorker("pod", self._work_on, at_once=PODS_AT_ONCE)
         self.admit_handlers: list[Callable[[Object], tuple[str, str] | None]] = []
         """Each returns (reason, message) if it rejects a new pod"""
+        self.tier_of: Callable[[Object], int] = lambda pod: 0
+        """Only pods of one tier count against each other at admission; the highest tier is evicted first"""
+
+    @property
+    def cgroups(self) -> PodCgroups:
+        """The cgroups of the pods."""
+        return self._cgroups
 
     @property
     def runtime_contents(self) -> tuple[Sequence[SandboxState], Sequence[ContainerState]]:
@@ -315,7 +322,8 @@ class PodWorkers:
         found = found or next(filter(None, (handler(pod) for handler in self.admit_handlers)), None)
         if found is None:
             node = await self._client.get(NODES, settings.node) if pod_admission.is_choosy(pod) else None
-            others = [other for other in self._others(metadata["uid"]) if self._is_admitted(other)]
+            tier = self.tier_of(pod)
+            others = [other for other in self._others(metadata["uid"]) if self._is_admitted(other) and self.tier_of(other) == tier]
             found = pod_admission.refusal(pod, others, settings.allocatable, node)
         if found is None:
             self._states[metadata["uid"]].admitted = True

@@ -88,7 +88,7 @@ class EvictionManager:
         usage = await self._signals.usage(active, threshold)
         if await self._observe() != threshold:  # measuring takes time, in which the space of deleted images may have come back
             return False
-        for pod in ranking.ranked(active, threshold.resource, usage):
+        for pod in sorted(ranking.ranked(active, threshold.resource, usage), key=self._pods.tier_of, reverse=True):
             uid, grace = pod["metadata"]["uid"], self._grace(pod, threshold)
             if self._pods.evict(uid, ranking.message(pod, threshold, self._observations[threshold.signal], usage.get(uid)), grace):
                 log.warning("pod evicted", pod=pod["metadata"]["name"], namespace=pod["metadata"]["namespace"], signal=threshold.signal)
