@@ -1,4 +1,4 @@
-"""Housekeeping of a node: eviction and image garbage collection, where the cluster file has thresholds for them."""
+"""Housekeeping of a node: eviction, image garbage collection and over-commit, where the cluster file asks for them."""
 
 from __future__ import annotations
 
@@ -16,6 +16,25 @@ def housekeeping(
     runtime: Runtime, pods: PodWorkers, status: NodeStatus, cgroups: CgroupDriver, settings: PodSettings, events: EventRecorder
 ) -> dict[str, Run]:
     """Return the components by name. The nodes of a lab have none by default, and do not import them."""
+    cleaning = _cleaning(runtime, pods, status, cgroups, settings, events)
+    return cleaning | ({"over-commit": _overcommit(runtime, pods, status, settings)} if settings.kubelet.overcommit.enabled else {})
+
+
+def _overcommit(runtime: Runtime, pods: PodWorkers, status: NodeStatus, settings: PodSettings) -> Run:
+    from moorings_core.component_helpers.reclaimed import is_reclaimed
+    from moorings_core.kubelet.cgroups import NodeCgroup
+    from moorings_core.kubelet.overcommit.manager import OvercommitManager
+    from moorings_core.kubelet.overcommit.meter import Meter
+
+    manager = OvercommitManager(pods, Meter(runtime, NodeCgroup(settings.cgroup)), settings)
+    pods.admit_handlers.append(manager.admit)
+    pods.tier_of, pods.cgroups.limits_of, status.reclaimed = is_reclaimed, manager.limits_of, manager.resources
+    return manager.run
+
+
+def _cleaning(
+    runtime: Runtime, pods: PodWorkers, status: NodeStatus, cgroups: CgroupDriver, settings: PodSettings, events: EventRecorder
+) -> dict[str, Run]:
     config = settings.kubelet
     evicts, collects = thresholds.configured(config), config.image_gc_high_threshold_percent < 100 or config.image_maximum_gc_age
     if not evicts and not collects:

@@ -1,0 +1,17 @@
+"""Reclaimed pods: those that run on what a node's other pods request and don't use. They ask for it as extended resources. Pure."""
+
+from __future__ import annotations
+
+from moorings_core.ports.node import RECLAIMED
+from moorings_core.ports.objects import Object
+
+MILLICPU, MEMORY, PODS = f"{RECLAIMED}millicpu", f"{RECLAIMED}memory", f"{RECLAIMED}pods"
+"""A reclaimed pod takes one of PODS in place of one of the node's `pods`"""
+KEEP = f"{RECLAIMED}keep"
+"""A pod's annotation; "true": nothing is reclaimed of its requests"""
+
+
+def is_reclaimed(pod: Object) -> bool:
+    """Whether a container of the pod asks for a reclaimed resource."""
+    containers = (*pod["spec"].get("containers", ()), *(pod["spec"].get("initContainers") or ()))
+    return any(name.startswith(RECLAIMED) for each in containers for name in (each.get("resources") or {}).get("requests") or ())
