@@ -157,6 +157,15 @@ upstream's --audit-log-truncate-max-event-size is 100 KiB where truncation is sw
 MAX_METRIC_SERIES = 4096
 """Sets of labels of one metric that the API server keeps: its built-in resources have about a thousand"""
 
+MAX_PLANNED_NODES, MAX_PLANNED_PODS = 50_000, 1_000_000
+"""Machines and tasks at once in `moorings simulate`, and those that `moorings what-if` adds: each takes some 2 KB"""
+
+MAX_TRACE_LINES, MAX_TRACE_LINE_LENGTH = 100_000_000, 16 * 1024
+"""Lines of a trace, and characters of one, after gzip is undone"""
+
+MAX_MANIFEST_BYTES = 32 * 1024 * 1024
+"""One file of `moorings what-if --add`"""
+
 MAX_MOVED_FILES = 5_000_000
 """Files and directories of a volume that is moved: the mover keeps some 2.5 KiB of each in memory"""
 

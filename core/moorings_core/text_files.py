@@ -54,9 +54,14 @@ def not_utf8(source: str, line: int) -> UnreadableText:
     return UnreadableText(f"{source}:{line}: this line has characters that are not UTF-8: save the file with the encoding UTF-8")
 
 
+def encoding_of(head: bytes) -> tuple[str, int]:
+    """Return the encoding of a file by its first HEAD bytes, and the length of its byte-order mark."""
+    return next(((name, len(mark)) for mark, name in BYTE_ORDER_MARKS if head.startswith(mark)), (_unmarked(head), 0))
+
+
 def decode(data: bytes, source: str) -> Text:
     """Return the text of a file's bytes. Raises UnreadableText where they are not text."""
-    encoding, start = next(((name, len(mark)) for mark, name in BYTE_ORDER_MARKS if data.startswith(mark)), (_unmarked(data), 0))
+    encoding, start = encoding_of(data)
     try:
         return Text(LINE_END.sub("\n", data[start:].decode(encoding)))
     except UnicodeDecodeError as error:
