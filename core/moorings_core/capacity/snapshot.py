@@ -1,0 +1,45 @@
+"""A snapshot of a cluster: what its scheduler, its admission plugins and its DaemonSet controller read. Only lists are asked for."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import defaultdict
+from collections.abc import Iterable
+
+from moorings_core.client import resources as r
+from moorings_core.client.paging import pages_of
+from moorings_core.ports.client import Client
+from moorings_core.ports.errors import NotFound
+from moorings_core.ports.objects import Object, Resource
+
+Snapshot = defaultdict[Resource, list[Object]]
+POLICIES = (r.PRIORITY_CLASSES, r.RUNTIME_CLASSES, r.STORAGE_CLASSES, r.LIMIT_RANGES)
+"""What admission plugins read, beside namespaces and quotas"""
+MUTATING = tuple(
+    Resource("admissionregistration.k8s.io", "v1", plural, kind, False)
+    for plural, kind in (
+        ("mutatingwebhookconfigurations", "MutatingWebhookConfiguration"),
+        ("mutatingadmissionpolicies", "MutatingAdmissionPolicy"),
+    )
+)
+NOT_FINISHED = "status.phase!=Succeeded,status.phase!=Failed"
+
+
+async def take(client: Client, of_scheduler: Iterable[Resource]) -> Snapshot:
+    """List all at once; a resource that the cluster does not serve is empty. Raises ApiError."""
+    resources = list(dict.fromkeys((*of_scheduler, *POLICIES, *MUTATING, r.RESOURCE_QUOTAS, r.DAEMON_SETS)))
+    async with asyncio.TaskGroup() as tasks:
+        lists = {resource: tasks.create_task(_listed(client, resource)) for resource in resources}
+    return Snapshot(list, {resource: task.result() for resource, task in lists.items()})
+
+
+async def _listed(client: Client, resource: Resource) -> list[Object]:
+    try:
+        return [_slim(each) async for each in pages_of(client, resource, fields=NOT_FINISHED if resource == r.PODS else "")]
+    except NotFound:
+        return []
+
+
+def _slim(obj: Object) -> Object:
+    """Leave out the managed fields, which take most of an object's memory."""
+    return obj | {"metadata": {name: value for name, value in obj["metadata"].items() if name != "managedFields"}}

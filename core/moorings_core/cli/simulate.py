@@ -1,0 +1,55 @@
+"""`moorings simulate`: replays a trace of jobs and machines in virtual time."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import BinaryIO
+
+import click
+
+from moorings_core.capacity import profiles, simulation_report
+from moorings_core.capacity.compaction import Compaction, compact
+from moorings_core.capacity.errors import BadInput
+from moorings_core.capacity.replay import Replay
+from moorings_core.capacity.trace import Trace
+from moorings_core.capacity.trace_lines import lines_of
+from moorings_core.scheduler.profile import Profile
+
+from .capacity_options import OUTPUT, SEED, SVG
+
+
+@click.command()
+@click.argument("file", metavar="TRACE", type=click.File("rb"))
+@click.option("--profile", "name", metavar="NAME", help="the scheduling profile, such as packing; default: default-scheduler")
+@click.option("--compaction/--no-compaction", default=True, help="whether to search for the fewest machines that hold the peak load")
+@SEED
+@OUTPUT
+@SVG
+def command(file: BinaryIO, name: str | None, compaction: bool, seed: int, output: str, svg: Path | None) -> None:
+    """Replay jobs and machines: how full they were, how long tasks waited, how few machines would do. Needs no cluster.
+
+    TRACE is CSV, plain or gzipped, or - for standard input: time,kind,name,count,cpu,memory,duration,priority
+
+    Example: moorings simulate labs/examples/trace/day.csv --profile packing --svg day.svg
+    """
+    profile, source = profiles.named(name, profiles.of_file()), str(getattr(file, "name", "-"))
+    trace, replay = Trace(lines_of(file, source), source), Replay(profile, seed)
+    replay.run(trace)
+    if not replay.cell.weight:
+        raise BadInput(f"{source}: no machines in it: a row of kind machine adds some")
+    notes = [f"Ignored the column {each}" + (f"; did you mean {hint}?" if (hint := trace.hint(each)) else ".") for each in trace.ignored]
+    report = simulation_report.document(
+        Path(source).name, profile.name, replay, _compacted(replay, profile, seed) if compaction else None, notes
+    )
+    click.echo(json.dumps(report, indent=2) if output == "json" else simulation_report.text(report))
+    if svg:
+        svg.write_text(simulation_report.picture(report), "utf-8")
+
+
+def _compacted(replay: Replay, profile: Profile, seed: int) -> tuple[float, Compaction] | None:
+    """Compact the largest cell of the trace for the peak of the resource that is scarcer in it."""
+    cell = replay.cell.rows()
+    there = {name: sum(dict(row.resources).get(name, 0) * row.replicas for row in cell) or 1 for name in replay.demand}
+    peak = replay.demand[max(there, key=lambda name: replay.demand[name].weight / there[name])]
+    return (peak.time, compact(cell, peak.rows(), profile, seed)) if peak.weight else None

@@ -1,0 +1,89 @@
+"""`moorings what-if`: what a change would do to a cluster, decided on a copy."""
+
+from __future__ import annotations
+
+import gc
+import json
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import replace
+from pathlib import Path
+
+import click
+
+from moorings_core.capacity import manifests, profiles, snapshot, what_if_report
+from moorings_core.capacity.scenario import Answer, Scenario, answer
+from moorings_core.client.http import HttpClient
+from moorings_core.config.kubeconfig_choice import kubeconfig_of
+from moorings_core.limits import MAX_PLANNED_PODS
+from moorings_core.scheduler.offline import OfflineScheduler
+
+from .admin_connection import with_client
+from .capacity_options import OUTPUT, SEED, SVG
+
+DOES_NOT_FIT = 5
+
+
+@click.command()
+@click.option("--add", "files", multiple=True, type=click.Path(exists=True, allow_dash=True, path_type=Path), help="manifests to apply")
+@click.option("--replicas", type=click.IntRange(0, MAX_PLANNED_PODS), metavar="N", help="in place of those of the one workload of --add")
+@click.option("--drain", multiple=True, metavar="NODE", help="cordon it, and evict its pods as their budgets allow")
+@click.option("--remove-nodes", multiple=True, metavar="N|N%|NODE|SELECTOR", help="lose them at once")
+@click.option("--add-nodes", multiple=True, metavar="N[,KEY=VALUE...]", help="keys: a resource such as cpu; like; label; taint")
+@click.option("-n", "--namespace", help="of manifests that name none; default: that of the kubeconfig")
+@click.option("--name", "lab", envvar="MOORINGS_LAB_NAME", metavar="LAB", help="the lab")
+@click.option("--kubeconfig", type=click.Path(exists=True, dir_okay=False, path_type=Path), help="default: KUBECONFIG, else ~/.kube/config")
+@SEED
+@OUTPUT
+@SVG
+def command(
+    files: Sequence[Path],
+    replicas: int | None,
+    drain: Sequence[str],
+    remove_nodes: Sequence[str],
+    add_nodes: Sequence[str],
+    namespace: str | None,
+    lab: str | None,
+    kubeconfig: Path | None,
+    seed: int,
+    output: str,
+    svg: Path | None,
+) -> None:
+    """Show where pods would go, and why some would wait. Only reads the cluster. The changes can be repeated and combined.
+
+    Exit code 5: pods would wait, be refused or be lost, or a drain would be blocked.
+
+    Example: moorings what-if --add deployment.yaml --replicas 500 --add-nodes 20,cpu=64
+    """
+    if not (files or drain or remove_nodes or add_nodes):
+        raise click.UsageError("give a change: --add, --drain, --remove-nodes or --add-nodes")
+    if replicas is not None and not files:
+        raise click.UsageError("--replicas needs --add")
+    scenario = Scenario([each for file in files for each in manifests.read(file)], replicas, drain, remove_nodes, add_nodes, seed=seed)
+    found = with_client(kubeconfig_of(lab, kubeconfig), lambda client: _ask(client, scenario, namespace))
+    report = what_if_report.document(found)
+    click.echo(json.dumps(report, indent=2) if output == "json" else what_if_report.text(report))
+    if svg:
+        svg.write_text(what_if_report.picture(report, found), "utf-8")
+    if not report["fits"]:
+        raise SystemExit(DOES_NOT_FIT)
+
+
+async def _ask(client: HttpClient, scenario: Scenario, namespace: str | None) -> Answer:
+    begun = time.perf_counter()
+    with _without_collector():
+        cluster = await snapshot.take(client, OfflineScheduler().resources)
+        read = time.perf_counter() - begun
+        found = await answer(replace(scenario, namespace=namespace or client.credentials.namespace), cluster, profiles.of_file())
+    return replace(found, seconds={"read": read, **found.seconds})
+
+
+@contextmanager
+def _without_collector() -> Iterator[None]:
+    """A snapshot is millions of objects without cycles, which each full collection would walk through."""
+    gc.disable()
+    try:
+        yield
+    finally:
+        gc.enable()
