@@ -24,6 +24,8 @@ BUILT_IN = {
     "token": ("moorings_core.cli.token", "Create, list and delete the tokens with which nodes join."),
     "cluster": ("moorings_core.cli.cluster", "Show what needs attention in a running cluster."),
     "cis": ("moorings_core.cli.cis", "Check the security of a running cluster."),
+    "what-if": ("moorings_core.cli.what_if", "Show where pods would go if workloads or nodes were added or taken away."),
+    "simulate": ("moorings_core.cli.simulate", "Replay a trace of jobs and machines in virtual time."),
     "ca": ("moorings_core.cli.ca", "Rotate the cluster's CA and the key of service account tokens."),
     "upgrade": ("moorings_core.cli.upgrade", "Show what an upgrade to this release would change, and what is in its way."),
     "rekey": ("moorings_core.cli.rekey", "Rotate the key that encrypts stored objects."),
