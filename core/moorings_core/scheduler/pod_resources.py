@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 
+from moorings_core.component_helpers import reclaimed
 from moorings_core.component_helpers.host_ports import HostPort, host_ports
 from moorings_core.component_helpers.sidecars import is_sidecar
 from moorings_core.ports.objects import Object
@@ -41,7 +42,8 @@ def pod_resources(pod: Object) -> PodResources:
         return _greater(_amounts(container), amounts(held.get(container["name"], {})))
 
     taken = _effective(spec, read if held else _amounts)
-    return PodResources({**taken, PODS: 1}, (scored.get(CPU, 0), scored.get(MEMORY, 0)), host_ports(spec))
+    slot = reclaimed.PODS if reclaimed.MILLICPU in taken else PODS  # no ordinary pod waits for a reclaimed one's place
+    return PodResources({**taken, slot: 1}, (scored.get(CPU, 0), scored.get(MEMORY, 0)), host_ports(spec))
 
 
 def _bounded(total: Amounts) -> Amounts:

@@ -55,7 +55,7 @@ def plan_preemption(
     resolvable, reasons = decision.resolvable, Counter[str]()
     reasons[PREEMPTION_NOT_HELPFUL] = decision.nodes - len(resolvable)
     below = columns.requested_below(pods.priority)
-    anybody = below[columns.resource(PODS), resolvable] > 0
+    anybody = below[:, resolvable].any(axis=0)
     reasons[NO_PREEMPTION_VICTIMS] = len(resolvable) - int(anybody.sum())
     possible = _with_room(columns, pods, resolvable[anybody], below, reasons)
     if cache is not None:
