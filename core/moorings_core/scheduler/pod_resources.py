@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from functools import lru_cache
 
 from moorings_core.component_helpers import reclaimed
 from moorings_core.component_helpers.host_ports import HostPort, host_ports
@@ -66,7 +67,12 @@ def allocated_resources(pod: Object) -> dict[str, Mapping[str, str]]:
 
 def amounts(resources: Mapping[str, str]) -> Amounts:
     """Return quantities as integers: cpu in millicores, the rest rounded up to units; larger amounts are cut to AMOUNT_MOST."""
-    return {name: min(to_milli(value) if name == CPU else to_int(value), MAX_AMOUNT) for name, value in resources.items()}
+    return {name: _amount(value, name == CPU) for name, value in resources.items()}
+
+
+@lru_cache(maxsize=4096)
+def _amount(quantity: str, milli: bool) -> int:
+    return min(to_milli(quantity) if milli else to_int(quantity), MAX_AMOUNT)
 
 
 def finished(pod: Object) -> bool:
@@ -78,6 +84,8 @@ def _effective(spec: Object, read: Callable[[Object], Amounts]) -> Amounts:
     total: Amounts = {}
     for container in spec.get("containers", ()):
         _add(total, read(container))
+    if not (spec.get("initContainers") or spec.get("resources") or spec.get("overhead")):
+        return _bounded(total)
     beside: Amounts = {}
     peak: Amounts = {}
     for container in spec.get("initContainers", ()):
