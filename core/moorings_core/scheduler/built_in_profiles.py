@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from .packing import PACKING
 from .profile import DEFAULT_PROFILE, Profile
 
-BUILT_IN: Sequence[Profile] = (DEFAULT_PROFILE,)
+BUILT_IN: Sequence[Profile] = (DEFAULT_PROFILE, PACKING)

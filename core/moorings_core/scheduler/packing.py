@@ -13,11 +13,11 @@ import numpy as np
 
 from .node_array_types import Integers
 from .profile import DEFAULT_PROFILE, DEFAULT_WEIGHTS
-from .scoring_strategies import MAX_SCORE, ResourceUsage
+from .scoring_strategies import ResourceUsage
 
-STRANDING_WEIGHT = 8
-NEUTRAL, SCALE = 42, 36
-"""They map the square root of a worth of -1.4 to 2.6 onto 0..100"""
+FULLNESS, STRANDING = 40, 30
+"""Points for a full node; and what a pod gains or loses by narrowing or widening the gap by LARGE_GAP or more"""
+LARGE_GAP = 0.25
 
 
 def least_stranded(resources: Sequence[ResourceUsage]) -> Integers:
@@ -27,8 +27,8 @@ def least_stranded(resources: Sequence[ResourceUsage]) -> Integers:
     """
     after = np.array([each.requested / np.maximum(each.allocatable, 1) for each in resources]).clip(0, 1)
     before = np.array([(each.requested - each.wanted) / np.maximum(each.allocatable, 1) for each in resources]).clip(0, 1)
-    worth = after.mean(axis=0) - STRANDING_WEIGHT * (np.ptp(after, axis=0) - np.ptp(before, axis=0))
-    score: Integers = (NEUTRAL + SCALE * np.sign(worth) * np.sqrt(np.abs(worth))).clip(0, MAX_SCORE).astype(np.int64)
+    widening = ((np.ptp(after, axis=0) - np.ptp(before, axis=0)) / LARGE_GAP).clip(-1, 1)
+    score: Integers = (FULLNESS * np.sqrt(after.mean(axis=0)) + STRANDING * (1 - widening)).astype(np.int64)
     return score
 
 

@@ -8,11 +8,12 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from moorings_core.client.resources import NODES
-from moorings_core.component_helpers.reclaimed import MEMORY, MILLICPU
+from moorings_core.component_helpers.reclaimed import MEMORY, MILLICPU, PODS
 from moorings_core.kubelet.overcommit import reclaimed_pods
 from moorings_core.kubelet.overcommit.meter import SYSTEM, Counted, usage_between
 from moorings_core.kubelet.overcommit.reservations import Amounts, Demand, offered, reclaimable, reserve
 from moorings_core.ports.cluster import OvercommitConfig
+from moorings_core.scheduler.offline import OfflineScheduler
 from moorings_testing import builders as b
 
 from .test_node_status import registered
@@ -108,3 +109,13 @@ async def test_the_resources_outlast_a_restart_and_go_when_over_commit_is_turned
 def test_an_agent_imports_nothing_of_it_unasked():
     code = "import sys, moorings_core.agent.main; print([name for name in sys.modules if 'overcommit' in name or 'reclaimed' in name])"
     assert subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout == "[]\n"
+
+
+def test_the_scheduler_lets_no_ordinary_pod_wait_for_reclaimed_ones_which_preempt_each_other():
+    node, scheduler = b.node(cpu="1", memory="1Gi", pods="1"), OfflineScheduler()
+    node["status"]["allocatable"] |= {MILLICPU: "1000", MEMORY: "1Gi", PODS: "1"}
+    scheduler.add(NODES, [node])
+    scheduler.assume(scheduler.schedule(reclaimed("first", priority=5)))
+    assert scheduler.schedule(b.pod(requests={"cpu": "1", "memory": "1Gi"})).result.node == "node"
+    assert f"Insufficient {PODS}" in scheduler.schedule(reclaimed("second", priority=5)).message()
+    assert [each.key.name for each in scheduler.schedule(reclaimed("urgent", priority=6)).preemption.victims] == ["first"]
