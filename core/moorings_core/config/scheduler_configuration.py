@@ -26,11 +26,11 @@ VERBS = ("filterVerb", "prioritizeVerb", "preemptVerb", "bindVerb")
 
 
 def load(source: str | Mapping[str, Any]) -> Object:
-    """Return the configuration that `server.scheduler` has or names; {} for none. Raises ConfigError.
+    """Return the configuration that `server.scheduler` has or names; {} for none, and for `packing`. Raises ConfigError.
 
     Fields have their names of the file. Durations are seconds, *Data is decoded, and `plugins` is by extension point: name to weight.
     """
-    if not source:
+    if not source or source == "packing":
         return {}
     if not isinstance(source, str):
         cursor = parse_document(yaml.safe_dump(dict(source)), "server.scheduler")

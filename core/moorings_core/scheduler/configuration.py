@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from moorings_core.config import scheduler_configuration
@@ -11,6 +11,7 @@ from moorings_core.config.scheduler_plugins import PLUGINS, resolved
 from moorings_core.ports.objects import Object
 
 from .built_in_profiles import BUILT_IN
+from .packing import PACKING
 from .profile import DEFAULT_PROFILE, DEFAULT_SCHEDULER, Profile
 from .scheduling_queue import INITIAL_BACKOFF, MAX_BACKOFF
 from .scoring_strategies import ScoringStrategy, least_allocated, most_allocated, requested_to_capacity_ratio
@@ -30,6 +31,8 @@ def configuration(source: str | Mapping[str, Any]) -> Configuration:
 
     Built-in profiles stay, unless one of their name is given; default-scheduler is there only if it is given, or no profile is.
     """
+    if source == PACKING.name:
+        return Configuration((replace(PACKING, name=DEFAULT_SCHEDULER), PACKING))
     given = scheduler_configuration.load(source)
     profiles: Sequence[Object] = given.get("profiles") or ({},)
     own = [_profile(each, given) for each in profiles]
