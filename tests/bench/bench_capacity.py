@@ -19,7 +19,7 @@ from moorings_core.capacity import trace_generator
 from moorings_core.capacity.compaction import compact
 from moorings_core.capacity.manifests import Manifest
 from moorings_core.capacity.scenario import Scenario, answer
-from moorings_core.capacity.snapshot import Snapshot
+from moorings_core.capacity.snapshot import Snapshot, without_collector
 from moorings_core.cli.admin_connection import with_client
 from moorings_core.client.resources import NODES, PODS, SERVICE_ACCOUNTS
 from moorings_core.ports.client import Create
@@ -64,8 +64,9 @@ def decision(size: int = 5000) -> None:
     scenario, cluster, times = Scenario([Manifest("", DEPLOYMENT)]), Snapshot(list, {NODES: nodes, PODS: pods}), []
     for _ in range(4):
         begun = time.process_time()
-        found = asyncio.run(answer(scenario, cluster, [DEFAULT_PROFILE]))
-        times.append(time.process_time() - begun)
+        with without_collector():
+            found = asyncio.run(answer(scenario, cluster, [DEFAULT_PROFILE]))
+            times.append(time.process_time() - begun)
         assert sum(bool(fate.node) for fate in found.fates) == ADDED
     figure(f"what-if of {ADDED} pods, {size} nodes, {len(pods)} pods: from lists to answer", statistics.median(times[1:]), "s", "<= 0.5")
 

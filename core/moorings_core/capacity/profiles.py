@@ -4,14 +4,37 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from moorings_core.client.resources import CONFIG_MAPS
+from moorings_core.config.cluster_file import parse
+from moorings_core.config.yaml_reader import parse_document
+from moorings_core.ports.client import Client
+from moorings_core.ports.errors import Forbidden
+from moorings_core.scheduler.configuration import Configuration, configuration
 from moorings_core.scheduler.packing import PACKING
-from moorings_core.scheduler.profile import DEFAULT_PROFILE, Profile
+from moorings_core.scheduler.profile import Profile
 
 from .errors import BadInput
 
+ASSUMED = "so the default profiles were used: --scheduler-config gives others."
 
-def of_file() -> Sequence[Profile]:
-    return DEFAULT_PROFILE, PACKING
+
+async def of_cluster(client: Client, given: str | None) -> tuple[Sequence[Profile], list[str]]:
+    """Return the profiles of --scheduler-config, else those of the cluster file; and notes. Raises ConfigError, ApiError."""
+    found, notes = (configuration(given), []) if given else await _of_cluster_file(client)
+    return found.profiles, [*notes, *(["The scheduler has extenders, which were not asked."] if found.extenders else ())]
+
+
+async def _of_cluster_file(client: Client) -> tuple[Configuration, list[str]]:
+    try:
+        found = (await client.list(CONFIG_MAPS, "kube-system", fields="metadata.name=moorings")).items
+    except Forbidden:
+        found = []
+    if not found:
+        return Configuration(), [f"The cluster's scheduler configuration can't be read, {ASSUMED}"]
+    source = parse(parse_document(found[0]["data"]["cluster.yaml"], "cluster.yaml")).server.scheduler
+    if isinstance(source, str) and source not in ("", PACKING.name):
+        return Configuration(), [f"The scheduler's configuration is the file {source} on the server, {ASSUMED}"]
+    return configuration(source), []
 
 
 def named(name: str | None, profiles: Sequence[Profile]) -> Profile:

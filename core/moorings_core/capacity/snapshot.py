@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 from collections import defaultdict
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
 
 from moorings_core.client import resources as r
 from moorings_core.client.paging import pages_of
@@ -31,6 +33,16 @@ async def take(client: Client, of_scheduler: Iterable[Resource]) -> Snapshot:
     async with asyncio.TaskGroup() as tasks:
         lists = {resource: tasks.create_task(_listed(client, resource)) for resource in resources}
     return Snapshot(list, {resource: task.result() for resource, task in lists.items()})
+
+
+@contextmanager
+def without_collector() -> Iterator[None]:
+    """A snapshot is millions of objects without cycles, which each full collection would walk through."""
+    gc.disable()
+    try:
+        yield
+    finally:
+        gc.enable()
 
 
 async def _listed(client: Client, resource: Resource) -> list[Object]:

@@ -53,7 +53,7 @@ class Trace:
         self.ignored = [name for name in self._columns if name and name not in KNOWN and "/" not in name]
         """The columns that mean nothing here"""
         self._check_columns()
-        self._resources = [name for name in self._columns if name in RESOURCES or "/" in name]
+        self._resources = sorted(name for name in self._columns if name in RESOURCES or "/" in name)
 
     def __iter__(self) -> Iterator[Row]:
         last = -math.inf

@@ -14,26 +14,30 @@ from moorings_core.capacity.errors import BadInput
 from moorings_core.capacity.replay import Replay
 from moorings_core.capacity.trace import Trace
 from moorings_core.capacity.trace_lines import lines_of
+from moorings_core.scheduler.configuration import configuration
 from moorings_core.scheduler.profile import Profile
 
-from .capacity_options import OUTPUT, SEED, SVG
+from .capacity_options import OUTPUT, SCHEDULER_CONFIG, SEED, SVG
 
 
 @click.command()
 @click.argument("file", metavar="TRACE", type=click.File("rb"))
-@click.option("--profile", "name", metavar="NAME", help="the scheduling profile, such as packing; default: default-scheduler")
+@click.option("--profile", "name", metavar="NAME", help="the scheduling profile, such as packing; default: the first")
 @click.option("--compaction/--no-compaction", default=True, help="whether to search for the fewest machines that hold the peak load")
+@SCHEDULER_CONFIG
 @SEED
 @OUTPUT
 @SVG
-def command(file: BinaryIO, name: str | None, compaction: bool, seed: int, output: str, svg: Path | None) -> None:
+def command(
+    file: BinaryIO, name: str | None, compaction: bool, scheduler_config: str | None, seed: int, output: str, svg: Path | None
+) -> None:
     """Replay jobs and machines: how full they were, how long tasks waited, how few machines would do. Needs no cluster.
 
     TRACE is CSV, plain or gzipped, or - for standard input: time,kind,name,count,cpu,memory,duration,priority
 
     Example: moorings simulate labs/examples/trace/day.csv --profile packing --svg day.svg
     """
-    profile, source = profiles.named(name, profiles.of_file()), str(getattr(file, "name", "-"))
+    profile, source = profiles.named(name, configuration(scheduler_config or "").profiles), str(getattr(file, "name", "-"))
     trace, replay = Trace(lines_of(file, source), source), Replay(profile, seed)
     replay.run(trace)
     if not replay.cell.weight:

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import gc
 import json
 import time
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -20,7 +18,7 @@ from moorings_core.limits import MAX_PLANNED_PODS
 from moorings_core.scheduler.offline import OfflineScheduler
 
 from .admin_connection import with_client
-from .capacity_options import OUTPUT, SEED, SVG
+from .capacity_options import OUTPUT, SCHEDULER_CONFIG, SEED, SVG
 
 DOES_NOT_FIT = 5
 
@@ -34,6 +32,7 @@ DOES_NOT_FIT = 5
 @click.option("-n", "--namespace", help="of manifests that name none; default: that of the kubeconfig")
 @click.option("--name", "lab", envvar="MOORINGS_LAB_NAME", metavar="LAB", help="the lab")
 @click.option("--kubeconfig", type=click.Path(exists=True, dir_okay=False, path_type=Path), help="default: KUBECONFIG, else ~/.kube/config")
+@SCHEDULER_CONFIG
 @SEED
 @OUTPUT
 @SVG
@@ -46,6 +45,7 @@ def command(
     namespace: str | None,
     lab: str | None,
     kubeconfig: Path | None,
+    scheduler_config: str | None,
     seed: int,
     output: str,
     svg: Path | None,
@@ -61,7 +61,7 @@ def command(
     if replicas is not None and not files:
         raise click.UsageError("--replicas needs --add")
     scenario = Scenario([each for file in files for each in manifests.read(file)], replicas, drain, remove_nodes, add_nodes, seed=seed)
-    found = with_client(kubeconfig_of(lab, kubeconfig), lambda client: _ask(client, scenario, namespace))
+    found = with_client(kubeconfig_of(lab, kubeconfig), lambda client: _ask(client, scenario, namespace, scheduler_config))
     report = what_if_report.document(found)
     click.echo(json.dumps(report, indent=2) if output == "json" else what_if_report.text(report))
     if svg:
@@ -70,20 +70,11 @@ def command(
         raise SystemExit(DOES_NOT_FIT)
 
 
-async def _ask(client: HttpClient, scenario: Scenario, namespace: str | None) -> Answer:
+async def _ask(client: HttpClient, scenario: Scenario, namespace: str | None, scheduler_config: str | None) -> Answer:
     begun = time.perf_counter()
-    with _without_collector():
+    with snapshot.without_collector():
+        used, notes = await profiles.of_cluster(client, scheduler_config)
         cluster = await snapshot.take(client, OfflineScheduler().resources)
         read = time.perf_counter() - begun
-        found = await answer(replace(scenario, namespace=namespace or client.credentials.namespace), cluster, profiles.of_file())
-    return replace(found, seconds={"read": read, **found.seconds})
-
-
-@contextmanager
-def _without_collector() -> Iterator[None]:
-    """A snapshot is millions of objects without cycles, which each full collection would walk through."""
-    gc.disable()
-    try:
-        yield
-    finally:
-        gc.enable()
+        found = await answer(replace(scenario, namespace=namespace or client.credentials.namespace), cluster, used)
+    return replace(found, notes=notes + found.notes, seconds={"read": read, **found.seconds})

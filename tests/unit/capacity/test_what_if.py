@@ -6,7 +6,7 @@ from xml.etree import ElementTree
 
 import pytest
 
-from moorings_core.capacity import manifests, snapshot, what_if_report
+from moorings_core.capacity import manifests, profiles, snapshot, what_if_report
 from moorings_core.capacity.errors import BadInput
 from moorings_core.capacity.manifests import Manifest
 from moorings_core.capacity.scenario import Scenario, answer
@@ -263,3 +263,17 @@ async def test_text_and_picture_say_what_waits(api):
     report["seconds"]["read"] = 0
     assert what_if_report.text(report).startswith("It does not fit: 2 pods would be placed, 1 would wait.")
     assert "2 placed, 1 waits" in ElementTree.fromstring(what_if_report.picture(report, report["answer"])).itertext()
+
+
+@pytest.mark.parametrize(
+    ("setting", "first", "note"),
+    [
+        ("packing", ("default-scheduler", PACKING.scoring_strategy), ""),
+        ("{profiles: [{schedulerName: own}]}", ("own", DEFAULT_PROFILE.scoring_strategy), ""),
+        ("/etc/absent.yaml", ("default-scheduler", DEFAULT_PROFILE.scoring_strategy), "the file /etc/absent.yaml on the server"),
+    ],
+)
+async def test_the_profiles_are_those_of_the_cluster_file(api, setting, first, note):
+    await api.create(b.config_map("moorings", "kube-system") | {"data": {"cluster.yaml": f"server: {{scheduler: {setting}}}"}})
+    (found, *_), notes = await profiles.of_cluster(api.client, None)
+    assert (found.name, found.scoring_strategy) == first and bool(notes) == bool(note) and note in "".join(notes)
