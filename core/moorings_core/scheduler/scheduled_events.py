@@ -13,7 +13,7 @@ from moorings_core.ports.errors import ApiError, Forbidden, NotFound
 from moorings_core.ports.objects import Object
 
 log = get_logger(__name__)
-MAX_WAITING, BATCH = 50_000, 128
+MAX_WAITING, BATCH = 50_000, 64
 
 
 class ScheduledEvents:

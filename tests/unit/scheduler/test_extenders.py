@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 import ssl
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager, closing, suppress
 
 import pytest
 
@@ -27,13 +27,12 @@ async def extended(api, verbs, *, tls=None, **config):
     """Yield a cluster of nodes a, b and c. verbs: a verb to a function from request to answer."""
 
     async def serve(reader, writer):
-        with suppress(asyncio.IncompleteReadError, OSError):
+        with suppress(asyncio.IncompleteReadError, OSError, asyncio.CancelledError), closing(writer):
             while head := await reader.readuntil(b"\r\n\r\n"):
                 request = json.loads(await reader.readexactly(int(head.lower().partition(b"content-length:")[2].split()[0])))
                 answer = verbs[head.split()[1].decode().removeprefix("/x/")](request)
                 body = json.dumps(await answer if asyncio.iscoroutine(answer) else answer).encode()
                 writer.write(b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%b" % (len(body), body))
-        writer.close()
 
     async with await asyncio.start_server(serve, "127.0.0.1", 0, ssl=tls) as server, scheduling(api, "a", "b", "c") as cluster:
         await cluster.stop()
@@ -44,13 +43,10 @@ async def extended(api, verbs, *, tls=None, **config):
 
 
 async def event(cluster, reason):
-    def messages():
-        return [
-            each.object["message"] for each in cluster.core.cache.collection("", EVENTS.plural).values() if each.object["reason"] == reason
-        ]
+    async def messages():
+        return [each["message"] for each in (await cluster.client.list(EVENTS, "d")).items if each["reason"] == reason]
 
-    await until(messages)
-    return messages()[0]
+    return (await until(messages))[0]
 
 
 async def gpu_pod(api, name):

@@ -73,7 +73,8 @@ class Draw(Random):
             return {
                 "matchFields": [{"key": "metadata.name", "operator": self.choice(("In", "NotIn")), "values": [f"n{self.randrange(8)}"]}]
             }
-        return {"matchExpressions": [{"key": "rack", "operator": operator, "values": self.sample("01234", 3 if "In" in operator else 1)}]}
+        values = [] if "Exist" in operator else self.sample("01234", 3 if "In" in operator else 1)
+        return {"matchExpressions": [{"key": "rack", "operator": operator, "values": values}]}
 
     def node_affinity(self):
         required = {REQUIRED: lambda: {"nodeSelectorTerms": self.several(self.node_term)}}

@@ -44,7 +44,8 @@ def test_all_nodes_at_once_are_rejected_as_single_ones():
         )
         wish, volumes = pod(name, volumes=using(name)), scheduler._parts.volumes
         places = volumes.filter(wish, claims_of(wish, volumes.view), DEFAULT_PROFILE)
-        assert (rejected := places.rejected_nodes()) == {position: reason for position in range(8) if (reason := places.reason(position))}
+        rejected = places.rejected_nodes()
+        assert rejected == {position: reason for position in range(8) if (reason := places.reason(position))}
         seen |= set(rejected.values())
         if (decision := scheduler.schedule(wish)).result.node:
             scheduler.assume(decision)

@@ -1,0 +1,136 @@
+"""Pods a second that a watcher sees bound, in the shapes of upstream's scheduler_perf: `python -m tests.bench.bench_scheduler_perf --help`.
+
+Each shape gets a new API server with a scheduler and no controllers; the client shares the machine. The pods are there before the
+scheduler begins, so that the figure is not that of their creation. The clock starts when the first of them, ours' first batch, are seen
+bound: they come at once, and are not counted on either side.
+"""
+
+from __future__ import annotations
+
+import argparse
+import asyncio
+import itertools
+import os
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterable
+from contextlib import aclosing, suppress
+from pathlib import Path
+
+import uvloop
+
+from moorings_core.client.http import HttpClient
+from moorings_core.client.resources import NAMESPACES, PODS, SERVICE_ACCOUNTS
+from moorings_core.ports.client import Create, Delete, Write
+from moorings_core.ports.errors import ApiError
+from moorings_core.scheduler.scheduler import MAX_BATCH
+
+from . import scheduler_planes
+from .api_servers import built
+from .report import PEER, PEERS, figure
+from .scheduler_shapes import HIGH, MEASURED, NAMESPACE, SHAPES, Shape, churn, create, node, pod
+
+FIRST_SECONDS = 120.0
+"""How long a scheduler may take to bind its first pod"""
+
+
+async def write(client: HttpClient, writes: Iterable[Write]) -> None:
+    """Do the writes, several at once."""
+    waiting = iter(writes)
+    while some := list(itertools.islice(waiting, 256)):
+        for result in await client.commit(some):
+            if isinstance(result, ApiError):
+                raise result
+
+
+async def keep_churning(client: HttpClient) -> None:
+    """Each second, delete what the last has created."""
+    for number in itertools.count():
+        await write(client, made := churn(number))
+        await asyncio.sleep(1)
+        await write(
+            client, [Delete(each.resource, each.object["metadata"].get("namespace", ""), each.object["metadata"]["name"]) for each in made]
+        )
+
+
+async def bound_times(client: HttpClient, since: str, count: int, seconds: float) -> list[float]:
+    """Return when each pod was seen bound, until all are or the time since the first is over."""
+    times: dict[str, float] = {}
+    labels = ",".join(f"{key}={value}" for key, value in MEASURED.items())
+    with suppress(TimeoutError):
+        async with asyncio.timeout(FIRST_SECONDS) as limit:
+            while len(times) < count:
+                async with aclosing(client.watch(PODS, NAMESPACE, since=since, labels=labels, fields="spec.nodeName!=")) as events:
+                    async for event in events:
+                        since = event.object["metadata"]["resourceVersion"]
+                        if event.type != "BOOKMARK":
+                            if not times:
+                                limit.reschedule(asyncio.get_running_loop().time() + seconds)
+                            times.setdefault(event.object["metadata"]["name"], time.perf_counter())
+                        if len(times) == count:
+                            break
+    return list(times.values())
+
+
+async def measure(folder: Path, begin: Callable[[], None], shape: Shape, options: argparse.Namespace) -> tuple[list[float], int]:
+    """Return the times of the bindings, and how many pods there were."""
+    client, count = HttpClient.from_kubeconfig(folder / "kubeconfig", timeout=120), max(int(shape.share * options.nodes), 1)
+    pods: list[Create] = [pod(f"p{index}", MEASURED, **shape.spec(index)) for index in range(count)]
+    try:
+        await write(client, [create(NAMESPACES, NAMESPACE), HIGH])
+        await write(client, [create(SERVICE_ACCOUNTS, "default"), *(node(index, shape.zones) for index in range(options.nodes))])
+        await write(client, shape.before(options.nodes, count))
+        await write(client, () if options.while_created else pods)
+        since = (await client.list(PODS, NAMESPACE, limit=1)).version
+        async with asyncio.TaskGroup() as tasks:
+            watching = tasks.create_task(bound_times(client, since, count, options.seconds))
+            others = [tasks.create_task(keep_churning(client))] if shape.churns else []
+            others.append(tasks.create_task(write(client, pods if options.while_created else ())))
+            begin()
+            await watching
+            for task in others:
+                task.cancel()
+        return watching.result(), count
+    finally:
+        await client.close()
+
+
+def report(name: str, times: list[float], count: int) -> float:
+    """Print the rate of a run, and return it."""
+    first = min(MAX_BATCH, len(times) // 2)
+    rate = (len(times) - first) / (times[-1] - times[first - 1]) if first else 0.0
+    figure(name, rate, "/s", ">= 10 x upstream")
+    if len(times) < count:
+        print(f"  {len(times)} of {count} pods were bound in time")
+    elif count < 3 * MAX_BATCH:
+        print(f"  {count} pods are too few for a figure: they are bound in batches of up to {MAX_BATCH}")
+    return rate
+
+
+def main() -> None:
+    """Measure the shapes one after the other."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("shapes", nargs="*", metavar="SHAPE", help=f"of {', '.join(SHAPES)}; default: all")
+    parser.add_argument("--nodes", type=int, default=5000, help="the number of pods follows from it (default: 5000)")
+    parser.add_argument("--seconds", type=float, default=20, help="the longest that a scheduler is watched (default: 20)")
+    parser.add_argument("--peers", action="store_true", default=bool(os.environ.get(PEERS)), help="also measure upstream's programs")
+    parser.add_argument("--while-created", action="store_true", help="create the pods while the scheduler runs, as scheduler_perf does")
+    options = parser.parse_args()
+    if unknown := set(options.shapes) - set(SHAPES):
+        parser.error(f"no shape {', '.join(sorted(unknown))}; there are {', '.join(SHAPES)}")
+    if options.peers and not built():
+        sys.exit("upstream's programs are not built: `make bench-peers` builds them")
+    for shape in options.shapes or SHAPES:
+        rates = []
+        for plane in (scheduler_planes.moorings, scheduler_planes.upstream)[: 1 + options.peers]:
+            with tempfile.TemporaryDirectory() as folder, plane(Path(folder)) as (server, begin):
+                os.environ[PEER] = server.peer
+                result = uvloop.run(measure(Path(folder), begin, SHAPES[shape], options))
+                rates.append(report(f"pods seen bound, {options.nodes} nodes, {shape}", *result))
+        if len(rates) == 2 and rates[1]:
+            print(f"  {rates[0] / rates[1]:.1f} x upstream's")
+
+
+if __name__ == "__main__":
+    main()
