@@ -104,7 +104,7 @@ class ClusterCopy:
     def schedule(self) -> None:
         """Schedule by priority, then in the order of the queue; again as long as that places pods, as one may wait for another."""
         placed = True
-        while placed:
+        while placed or not all(fate.reason for fate in self._queue.values()):
             placed = sum(map(self._place, sorted(self._queue.values(), key=_turn))) > 0
 
     def _renew_ephemeral_claims(self, pod: Object) -> None:

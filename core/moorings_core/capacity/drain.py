@@ -65,7 +65,7 @@ class Drain:
                 return
 
     def _count_disrupted(self) -> None:
-        """Ready pods of removed nodes are missing from their budgets until they are replaced."""
+        """Pods of removed nodes are missing from their budgets until they are replaced."""
         for fate in self._copy.fates:
             for budget in self._budgets_of(fate.pod) if fate.cause == "displaced" else ():
                 self._take(budget, fate)

@@ -100,11 +100,11 @@ def _present(workload: Object, cluster: Snapshot) -> list[Object]:
     return [pod for pod in active if (controller_of(pod) or {}).get("uid") in sets]
 
 
-def _scaled(owner: Object, same: Sequence[Object], size: int) -> tuple[Sequence[Object], list[Object]]:
+def _scaled(owner: Object, same: Sequence[Object], size: int) -> tuple[list[Object], list[Object]]:
     """Return the pods that stay, and the new ones. Those are named NAME-new-N, where the API would choose a name."""
     name = owner["metadata"]["name"]
     if owner["kind"] == "Pod":
-        return (), [_named(owner, name if size == 1 else f"{name}-new-{number}") for number in range(size)]
+        return [], [_named(owner, name if size == 1 else f"{name}-new-{number}") for number in range(size)]
     template = owner["spec"]["template"]
     if owner["kind"] == "StatefulSet":
         wanted = range(start := statefulset_pods.start_of(owner), start + size)
