@@ -1,8 +1,8 @@
 """Pods a second that a watcher sees bound, in the shapes of upstream's scheduler_perf: `python -m tests.bench.bench_scheduler_perf --help`.
 
 Each shape gets a new API server with a scheduler and no controllers; the client shares the machine. The pods are there before the
-scheduler begins, so that the figure is not that of their creation. The clock starts when the first of them, ours' first batch, are seen
-bound: they come at once, and are not counted on either side.
+scheduler begins, so that the figure is not that of their creation. Ours binds a batch at once, so on both sides
+the clock starts when that many are seen bound, and these don't count.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from moorings_core.ports.errors import ApiError
 from moorings_core.scheduler.scheduler import MAX_BATCH
 
 from . import scheduler_planes
-from .api_servers import built
+from .api_servers import Server, built
 from .report import PEER, PEERS, figure
 from .scheduler_shapes import HIGH, MEASURED, NAMESPACE, SHAPES, Shape, churn, create, node, pod
 
@@ -73,9 +73,9 @@ async def bound_times(client: HttpClient, since: str, count: int, seconds: float
     return list(times.values())
 
 
-async def measure(folder: Path, begin: Callable[[], None], shape: Shape, options: argparse.Namespace) -> tuple[list[float], int]:
-    """Return the times of the bindings, and how many pods there were."""
-    client, count = HttpClient.from_kubeconfig(folder / "kubeconfig", timeout=120), max(int(shape.share * options.nodes), 1)
+async def measure(server: Server, begin: Callable[[], None], shape: Shape, options: argparse.Namespace) -> tuple[list[float], int, float]:
+    """Return the times of the bindings, how many pods there were, and the control plane's CPU seconds since the scheduler's start."""
+    client, count = HttpClient.from_kubeconfig(server.folder / "kubeconfig", timeout=120), max(int(shape.share * options.nodes), 1)
     pods: list[Create] = [pod(f"p{index}", MEASURED, **shape.spec(index)) for index in range(count)]
     try:
         await write(client, [create(NAMESPACES, NAMESPACE), HIGH])
@@ -87,24 +87,27 @@ async def measure(folder: Path, begin: Callable[[], None], shape: Shape, options
             watching = tasks.create_task(bound_times(client, since, count, options.seconds))
             others = [tasks.create_task(keep_churning(client))] if shape.churns else []
             others.append(tasks.create_task(write(client, pods if options.while_created else ())))
+            spent = server.cpu_seconds()
             begin()
             await watching
             for task in others:
                 task.cancel()
-        return watching.result(), count
+        return watching.result(), count, server.cpu_seconds() - spent
     finally:
         await client.close()
 
 
-def report(name: str, times: list[float], count: int) -> float:
+def report(name: str, times: list[float], count: int, cpu_seconds: float) -> float:
     """Print the rate of a run, and return it."""
-    first = min(MAX_BATCH, len(times) // 2)
-    rate = (len(times) - first) / (times[-1] - times[first - 1]) if first else 0.0
-    figure(name, rate, "/s", ">= 10 x upstream")
     if len(times) < count:
-        print(f"  {len(times)} of {count} pods were bound in time")
-    elif count < 3 * MAX_BATCH:
-        print(f"  {count} pods are too few for a figure: they are bound in batches of up to {MAX_BATCH}")
+        print(f"{name}: {len(times)} of {count} pods were bound in time")
+    if count < 3 * MAX_BATCH or len(times) < 2:
+        print(f"{name}: {len(times)} pods are too few for a figure; ours binds up to {MAX_BATCH} at once")
+        return 0.0
+    first = min(MAX_BATCH, len(times) // 2)
+    rate = (len(times) - first) / (times[-1] - times[first - 1])
+    figure(name, rate, "/s", ">= 10 x upstream")
+    figure(f"{name}, CPU for one, with the start", cpu_seconds / len(times) * 1e6, "us")
     return rate
 
 
@@ -126,7 +129,7 @@ def main() -> None:
         for plane in (scheduler_planes.moorings, scheduler_planes.upstream)[: 1 + options.peers]:
             with tempfile.TemporaryDirectory() as folder, plane(Path(folder)) as (server, begin):
                 os.environ[PEER] = server.peer
-                result = uvloop.run(measure(Path(folder), begin, SHAPES[shape], options))
+                result = uvloop.run(measure(server, begin, SHAPES[shape], options))
                 rates.append(report(f"pods seen bound, {options.nodes} nodes, {shape}", *result))
         if len(rates) == 2 and rates[1]:
             print(f"  {rates[0] / rates[1]:.1f} x upstream's")

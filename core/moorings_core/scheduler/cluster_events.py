@@ -37,7 +37,7 @@ def only_progress_changed(old: Object, new: Object) -> bool:
     """Whether a running pod on a node differs in nothing that counts there, as at most changes of its status."""
     before, now = old["metadata"], new["metadata"]
     return (
-        "nodeName" in old["spec"]
+        bool(old["spec"].get("nodeName"))
         and "status" in old
         and "deletionTimestamp" not in now
         and before.get("uid") == now.get("uid")
