@@ -149,11 +149,15 @@ class Trace:
         self.scheduler = OfflineScheduler(list(self.profiles.values()), seed=seed)
         self.nodes, self.placed, self.nominated = {}, {}, {}
         self.templates = [self.draw.template() for _ in range(5)]
+        self._is_crowded = seed % 2 == 1
+        for number, template in enumerate(self.templates if self._is_crowded else ()):
+            template["spec"]["priority"] = number // 2
         self.scheduler.add(SERVICES, [{"metadata": {"name": app, "namespace": "d"}, "spec": {"selector": {"app": app}}} for app in "ab"])
         for number in range(self.draw.randint(6, 16)):
             self.set_node(self.draw.node(f"n{number}"))
 
     def set_node(self, made):
+        made["status"]["allocatable"] |= {"pods": "3"} if self._is_crowded else {}
         self.nodes[name(made)] = made
         self.scheduler.add(NODES, [made])
 
@@ -269,4 +273,4 @@ def test_the_traces_reach_rankings_and_preemption(monkeypatch):
     for trace in traces:
         trace.run(14)
     assert sum(each is not None for each in ranked) > 100
-    assert sum(trace.seen["preemptions"] for trace in traces) > 0
+    assert sum(trace.seen["preemptions"] for trace in traces) > 10
