@@ -11,10 +11,10 @@ import sys
 import time
 from collections import defaultdict
 from random import Random
-from types import SimpleNamespace
 
 from moorings_core.cli.server import tune_interpreter
 from moorings_core.client.resources import EVENTS, NODES, PODS, REPLICA_SETS
+from moorings_core.ports.client import ObjectList, WatchEvent
 from moorings_core.ports.objects import Object
 from moorings_core.scheduler.offline import OfflineScheduler
 from moorings_core.scheduler.scheduler import Scheduler
@@ -60,12 +60,12 @@ class Echo:
         self.queues, self._events, self.done = defaultdict(asyncio.Queue), 0, asyncio.Event()
 
     async def list(self, resource, *_arguments, **_options):
-        return SimpleNamespace(items=self._lists.get(resource, []), version="1", continue_="")
+        return ObjectList(self._lists.get(resource, []), "1", "")
 
     async def watch(self, resource, *_arguments, **_options):
         while True:
             for each in await self.queues[resource].get():
-                yield SimpleNamespace(type="MODIFIED", object=each)
+                yield WatchEvent("MODIFIED", each, 0)
 
     async def commit(self, writes):
         if writes[0].resource == EVENTS:
