@@ -77,7 +77,8 @@ class BindingCycle:
         if errors:
             self._handle_error(one, errors[0], now)
         elif one.binds:
-            self._queue.drop(one.waiting.key)
+            if self._queue.has(one.waiting):  # else its name may be that of a new pod
+                self._queue.drop(one.waiting.key)
             self._events.scheduled.add(one.waiting.pod, one.node)
         elif one.pre_binds:
             stored = (result for result in results if not isinstance(result, ApiError))
@@ -105,10 +106,11 @@ class BindingCycle:
 
     def _handle_error(self, one: PendingWrites, error: ApiError, now: float) -> None:
         """Forget the pod on its node, and what was assumed of its volumes; retry it unless it is gone."""
-        if self._cache.is_assumed_pod(one.waiting.key):  # else the API shows it on a node
-            self._cache.forget_pod(one.waiting.key)
         reserved = (write.name for write in one.writes if isinstance(write, Patch) and write.resource == PERSISTENT_VOLUMES)
         self._volumes.available.revert_assumed(reserved)
+        if not self._queue.has(one.waiting):  # deleted or bound meanwhile; its name may be that of a new pod
+            return
+        self._cache.forget_pod(one.waiting.key)
         if one.binds and isinstance(error, NotFound):
             self._queue.drop(one.waiting.key)
             return

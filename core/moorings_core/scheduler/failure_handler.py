@@ -77,7 +77,7 @@ class FailureHandler:
             log.exception("error scheduling pod; retrying", pod=waiting.key)
         message = str(error) if isinstance(error, ExtenderError) else f"internal error: {type(error).__name__}: {error}"
         self._events.event(waiting.pod, "Warning", "FailedScheduling", message)
-        if self._cache.is_assumed_pod(waiting.key):
+        if self._queue.has(waiting) and self._cache.is_assumed_pod(waiting.key):
             self._cache.forget_pod(waiting.key)
         self._queue.retry(waiting, time.monotonic())
 

@@ -140,6 +140,27 @@ async def test_an_extender_binds(api):
         assert cluster.get("p")["metadata"]["annotations"] == {"bound-by": "extender"}
 
 
+async def test_the_end_of_a_slow_binding_does_not_drop_a_new_pod_of_the_same_name(api):
+    asked, go = [], asyncio.Event()
+
+    async def bind(request):
+        asked.append(request["PodUID"])
+        await go.wait()
+        return {}
+
+    async with extended(api, {"bind": bind}) as cluster:
+        await cluster.pod("p")
+        await until(lambda: asked)
+        await cluster.end("p")
+        await cluster.pod("p", cpu="2")
+        await until(lambda: cluster.message("p"))
+        go.set()
+        await event(cluster, "Scheduled")
+        await cluster.add_node("large", "2")
+        await until(lambda: len(asked) == 2)
+        assert asked[1] == cluster.get("p")["metadata"]["uid"]
+
+
 async def test_an_extender_chooses_among_the_candidates_of_a_preemption(api):
     verbs = {"preempt": lambda request: {"NodeNameToMetaVictims": {"c": request["NodeNameToMetaVictims"]["c"]}}}
     async with extended(api, verbs) as cluster:
