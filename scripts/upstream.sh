@@ -99,6 +99,7 @@ build() {
     informer | operator) ;; # ours to change, and quickly built again
     sample-apiserver) [ -x "$target" ] && [ -d "$target-module" ] && return 0 ;; # without it, it is of another version
     coredns) [ "$target" -nt tests/upstream/coredns/main.go ] && return 0 ;;
+    device-allocator) [ "$target" -nt tests/upstream/devices/allocator/main.go ] && return 0 ;;
     gce-controller-manager) [ "$target" -nt tests/upstream/clouds/gce/main.go ] && return 0 ;;
     cert-manager) [ -x "$target" ] && [ -z "$(find tests/upstream/certmanager -newer "$target")" ] && return 0 ;;
     mock-csi) [ -x "$target" ] && [ -z "$(find tests/upstream/mockcsi -newer "$target")" ] && return 0 ;;
@@ -174,6 +175,12 @@ build() {
         printf 'module moorings.dev/coredns\n\ngo 1.26\n\nrequire github.com/coredns/coredns %s\n' "$COREDNS" >build/upstream/coredns-module/go.mod
         cp tests/upstream/coredns/main.go build/upstream/coredns-module/
         (cd build/upstream/coredns-module && go build -ldflags "-s -w" -o "$target" .)
+        ;;
+    device-allocator) # the scheduler's allocator of devices; the main function is ours
+        kubernetes_module
+        mkdir -p "$target-module"
+        cp build/upstream/kubernetes/go.mod build/upstream/kubernetes/go.sum tests/upstream/devices/allocator/main.go "$target-module/"
+        (cd "$target-module" && go build -ldflags "-s -w" -o "$target" .)
         ;;
     mock-csi) # the mock driver of the e2e suite; the main function is ours, the driver is not
         kubernetes_module
