@@ -6,7 +6,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .PHONY: help setup demo unit test test-vm lint landing bench bench-peers differential conformance conformance-more conformance-storage conformance-gateway upstream runtimes clouds libvirt faults upgrades security facts clean
 CONFORMANCE := e2e.test agnhost nonewprivs ginkgo etcd sample-apiserver coredns regression-issue-74839
 GATEWAY := gateway-conformance.test echo-basic coredns
-CLIENTS := helm informer operator mock-csi metrics-server
+CLIENTS := helm informer operator mock-csi metrics-server dra-test-driver
 CHARTS := sealed-secrets kubeseal local-path-provisioner
 MORE_CHARTS := metrics-server-chart metallb-controller metallb-speaker cloudnative-pg cert-manager
 SIDECARS := csi-provisioner csi-resizer csi-snapshotter

@@ -119,6 +119,13 @@ build() {
         kubernetes_module
         (cd build/upstream/kubernetes && go build -ldflags "$(version_flags)" -o "$target" k8s.io/kubernetes/test/images/agnhost)
         ;;
+    dra-test-driver) # the e2e suite's DRA driver, with its example manifests
+        kubernetes_module
+        (cd build/upstream/kubernetes && go build -ldflags "-s -w" -o "$target.new" k8s.io/kubernetes/test/e2e/dra/test-driver)
+        manifests="$(go env GOMODCACHE)/k8s.io/kubernetes@$KUBERNETES/test/e2e/dra/test-driver/deploy/example"
+        mkdir -p "$target-manifests" && install -m 644 "$manifests"/*.yaml "$target-manifests"
+        mv "$target.new" "$target"
+        ;;
     consume-cpu)
         kubernetes_module
         (cd build/upstream/kubernetes && go build -ldflags "-s -w" -o "$target" k8s.io/kubernetes/test/images/resource-consumer/consume-cpu)
