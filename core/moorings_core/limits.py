@@ -169,6 +169,15 @@ MAX_MOVER_MESSAGE_BYTES = 64 * 1024 * 1024
 MAX_MOVER_HANDSHAKES = 16
 """Connections to a mover that have not shown a certificate yet; past it the oldest is closed"""
 
+MAX_CDI_SPEC_BYTES = 4 * 1024 * 1024
+"""One CDI spec file that the agent reads in place of the container runtime"""
+
+MAX_DEVICES_WITH_HEALTH = 16384
+"""Devices of one DRA driver whose health an agent keeps. Source: upstream's pkg/kubelet/cm/dra/healthinfo.go"""
+
+MAX_HEALTH_MESSAGE_BYTES = 1024
+"""The message of a device's health; a longer one is cut. Source: k8s.io/kubelet, pkg/apis/dra-health"""
+
 MAX_CREDENTIAL_PROVIDER_BYTES = 1024 * 1024
 """What an image credential provider prints: a token of ECR has 2 KiB"""
 
