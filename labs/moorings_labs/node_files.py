@@ -14,8 +14,8 @@ from moorings_core.ports.cluster import LabNode
 from . import golden_image, oci_runtime, snapshotter
 from .layout import Layout
 
-PRIVATE = ("/run/containerd", "/var/lib/cni")
-"""Directories that containerd and its shims use regardless of their configuration: each node has its own."""
+PRIVATE = ("/run/containerd", "/var/lib/cni", "/run/cdi")
+"""Directories that containerd, its shims and DRA drivers use regardless of their configuration: each node has its own."""
 VAR_LOG = "/var/log"
 """Each node has its own, with the logs of its programs and pods: log collectors mount it, and would find those of all nodes"""
 KUBELET = "/var/lib/kubelet"
