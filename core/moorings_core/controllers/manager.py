@@ -24,6 +24,7 @@ from .cronjob import CronJobController
 from .custom_resources import CustomResourceWatcher
 from .daemonset import DaemonSetController
 from .deployment import DeploymentController
+from .devices import DeviceTaintEvictionController, ResourceClaimController
 from .disruption import DisruptionController, StaleDisruptions
 from .endpoints import EndpointsController
 from .endpointslice import EndpointSliceController
@@ -141,6 +142,8 @@ def built_in_controllers(
         *([NodeIpamController(config.network, config.services.cidrs)] if config.network.allocate_node_cidrs else []),
         NodeLifecycleController(config.timing),
         TaintEvictionController(),
+        DeviceTaintEvictionController(),
+        ResourceClaimController(),
         PodGarbageCollector(config.timing),
         ServiceAccountController(),
         AggregationController(),
