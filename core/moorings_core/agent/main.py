@@ -35,6 +35,7 @@ from moorings_core.kubelet.image_manager import ImageManager
 from moorings_core.kubelet.image_pull_secrets import PullSecrets
 from moorings_core.kubelet.node_shutdown import NodeShutdown
 from moorings_core.kubelet.node_status import NodeFacts, NodeStatus
+from moorings_core.kubelet.pod_devices import DRA_PLUGIN
 from moorings_core.kubelet.pod_logs import log_paths
 from moorings_core.kubelet.pod_state import PodSettings
 from moorings_core.kubelet.pod_workers import PodWorkers
@@ -205,6 +206,7 @@ class Agent:
             options.pods_root, self._csi, ImageVolumes(runtime, images, PullSecrets(client, self._events), self._events)
         )
         self._pods = PodWorkers(client, runtime, images, volumes, settings, self._events)
+        self._plugins.handlers[DRA_PLUGIN] = self._pods.devices.register
         node = MoverNode(options.node_name, options.addresses[0], options.credentials, client, self._pods, volumes, self._csi)
         self._movers = MoverPods(node)
         self._assignment.own_sidecars.listen(self._pods.pods)
@@ -242,6 +244,7 @@ class Agent:
             "memory": _release_memory,
             "pods": self._pods.run,
             "plugins": self._plugins.run,
+            "devices": self._pods.devices.run,
             "volumes": sidecars.run,
         }
         services, context = self._config.services, self._context

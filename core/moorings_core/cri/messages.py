@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from functools import cache
 from pathlib import Path
 
@@ -46,6 +47,21 @@ def has_systemd_cgroups(configuration: str) -> bool:
     containerd = given.get("containerd") or {}
     handler = (containerd.get("runtimes") or {}).get(containerd.get("defaultRuntimeName", "")) or {}
     return bool((handler.get("options") or {}).get("SystemdCgroup") or given.get("systemdCgroup"))
+
+
+def has_cdi(name: str, version: str, configuration: str) -> bool:
+    """Return whether a runtime is known to act on CDI_devices, for which CRI has no feature flag.
+
+    containerd 1.6 drops the field without an error. From 1.7 on its verbose status has enableCDI, until 2.4 has it always on; 1.7.0 and
+    1.7.1 took CDI devices from annotations only. Source: containerd's RELEASES.md and its pull request 8519; CRI-O's 6944.
+    """
+    release = tuple(map(int, re.findall(r"\d+", version)[:3]))
+    if name != "containerd":
+        return name == "cri-o" and release >= (1, 28)
+    try:
+        return release >= (1, 7, 2) and bool(json.loads(configuration or "{}").get("enableCDI", release >= (2, 4)))
+    except ValueError:
+        return False
 
 
 def cni_directories(info: str) -> CniDirectories | None:
@@ -130,6 +146,7 @@ def container_config(spec: ContainerSpec) -> cri.ContainerConfig:
         envs=[cri.KeyValue(key=k, value=v) for k, v in spec.environment],
         mounts=mounts,
         devices=devices,
+        CDI_devices=[cri.CDIDevice(name=name) for name in spec.cdi_devices],
         labels=spec.labels,
         annotations=spec.annotations,
         log_path=spec.log_path,

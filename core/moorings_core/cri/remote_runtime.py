@@ -40,6 +40,7 @@ from .messages import (
     cni_directories,
     container_config,
     container_resources,
+    has_cdi,
     has_systemd_cgroups,
     sandbox_config,
     sandbox_image,
@@ -103,7 +104,8 @@ class CriRuntime:
             if error.code != "UNIMPLEMENTED":  # containerd before 2.0, CRI-O before 1.28
                 raise
             systemd = has_systemd_cgroups(found.info.get("config", ""))
-        return Features(systemd, found.features.supplemental_groups_policy, recursive, cni_directories(found.info.get("cniconfig", "")))
+        cni, cdi = cni_directories(found.info.get("cniconfig", "")), has_cdi(*await self.version(), found.info.get("config", ""))
+        return Features(systemd, found.features.supplemental_groups_policy, recursive, cni, cdi)
 
     async def conditions(self) -> Conditions:
         """Return whether pods can run."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 
@@ -55,6 +55,8 @@ class PodSync:
     pod: Object
     observed: RuntimePodStatus
     state: PodState
+    cdi_devices: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """by container"""
 
 
 class PodStarter:
@@ -172,6 +174,10 @@ class PodStarter:
         wanted = container_spec(pod, container, attempt, image, variables, mounts, devices, known, self._place)
         read_only = frozenset(device["devicePath"] for device in container.get("volumeDevices") or () if device["name"] in still)
         wanted = replace(wanted, read_only_devices=read_only)
+        if cdi_devices := look.cdi_devices.get(container["name"]):
+            from .dra.cdi_edits import with_cdi_devices
+
+            wanted = await with_cdi_devices(wanted, cdi_devices, self._runtime)
         return await self._runtime.create_container(sandbox.id, wanted, self._sandbox_spec(pod, sandbox.attempt))
 
     async def _post_start(self, look: PodSync, container: Object, container_id: str) -> float | None:

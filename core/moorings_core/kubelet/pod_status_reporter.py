@@ -9,6 +9,7 @@ import time
 
 from moorings_core.ports.objects import Object
 
+from .pod_devices import PodDevices
 from .pod_metrics import PodMetrics
 from .pod_state import PodSettings, PodState
 from .pod_status import View, pod_status
@@ -19,8 +20,11 @@ from .status_manager import StatusManager
 class PodStatusReporter:
     """Reports on all pods of a node. states: what the agent knows of each, by uid."""
 
-    def __init__(self, statuses: StatusManager, measures: PodMetrics, settings: PodSettings, states: dict[str, PodState]) -> None:
+    def __init__(
+        self, statuses: StatusManager, measures: PodMetrics, settings: PodSettings, states: dict[str, PodState], devices: PodDevices
+    ) -> None:
         self._statuses, self._measures, self._settings, self._states = statuses, measures, settings, states
+        self._devices = devices
         self.runtime_name = ""
         """The scheme of container ids"""
 
@@ -42,7 +46,8 @@ class PodStatusReporter:
             state.is_held,
             state.is_disrupted,
         )
-        return pod_status(self._statuses.base(pod), view)
+        base = self._statuses.base(pod)
+        return self._devices.with_devices(pod, pod_status(base, view), base["status"])
 
     def report(self, pod: Object, observed: RuntimePodStatus, *, terminated: bool = False) -> None:
         """Have the status of a pod written soon, if it has changed."""

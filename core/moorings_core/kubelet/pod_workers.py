@@ -50,6 +50,7 @@ from .pod_actions import (
     finished_phase,
 )
 from .pod_conditions import OWN as OWN_CONDITIONS
+from .pod_devices import PodDevices
 from .pod_logs.log_rotation import ContainerLogManager
 from .pod_metrics import PodMetrics
 from .pod_phase import has_ended
@@ -100,8 +101,11 @@ class PodWorkers:
         self.runs = ContainerRuns(runtime, self._observer, self._statuses, settings)
         self._measures = PodMetrics(lambda: list(self._by_uid.values()))
         self._states: dict[str, PodState] = defaultdict(PodState)
-        self._reporter = PodStatusReporter(self._statuses, self._measures, settings, self._states)
-        self._endings = TerminatingPods(client, self._terminator, self._observer, self._reporter, volumes, settings, events, self._drain)
+        self.devices = PodDevices(client, settings.node, settings.root, events, self._look_at)
+        self._reporter = PodStatusReporter(self._statuses, self._measures, settings, self._states, self.devices)
+        self._endings = TerminatingPods(
+            client, self._terminator, self._observer, self._reporter, volumes, self.devices, settings, events, self._drain
+        )
         self._finished: set[str] = set()
         self._stirred: set[str] = set()
         self._turns: dict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
@@ -257,7 +261,7 @@ class PodWorkers:
         """Have whatever is left here of pods that the API does not know cleaned up."""
         while True:
             left = await asyncio.to_thread(lambda: set(self._volumes.leftovers()) | self._cgroups.leftovers())
-            for uid in left - self._by_uid.keys():
+            for uid in left.union(self.devices.pods()) - self._by_uid.keys():
                 self._look_at(uid)
             try:
                 await self._runtime.reap()
@@ -282,6 +286,7 @@ class PodWorkers:
         if pod is None:
             await self._terminator.stop_gone(uid)
             await self._terminator.end(uid, keep=False)
+            await self.devices.unprepare(uid)
             self._forget(uid)
             return None
         if is_mover(pod):
@@ -381,6 +386,12 @@ class PodWorkers:
             prepared = await self._pod_volumes.prepare(pod, state)
         except (MooringsError, OSError, TimeoutError) as error:
             return self._pod_volumes.failed(pod, state, error)
+        starts = [o for o in operations if isinstance(o, StartContainer)]
+        new_sandbox = any(isinstance(o, CreateSandbox) for o in operations)
+        devices = await self.devices.prepare(pod, new_sandbox=new_sandbox) if new_sandbox or starts else {}
+        if isinstance(devices, float | int):
+            await asyncio.gather(*(self._kill(pod, observed, o) for o in operations if isinstance(o, KillContainer)))
+            return devices
         retries: list[float | None] = []
         for operation in operations:
             if isinstance(operation, CreateSandbox):
@@ -388,8 +399,7 @@ class PodWorkers:
                 self._pod_volumes.keep(pod, prepared)
             elif isinstance(operation, KillContainer):
                 await self._kill(pod, observed, operation)
-        starts = [o for o in operations if isinstance(o, StartContainer)]
-        look = PodSync({**pod, "status": self._reporter.generate(pod, observed)}, observed, state)
+        look = PodSync({**pod, "status": self._reporter.generate(pod, observed)}, observed, state, devices)
         retries += await asyncio.gather(*(self._starter.container(look, o, prepared) for o in starts))
         return min((r for r in retries if r is not None), default=None)
 
@@ -480,6 +490,7 @@ def _only_own_status(old: Object, new: Object) -> bool:
 
 
 def _foreign(pod: Object) -> object:
-    """Return what other clients write into a status: readiness gates' conditions, and the final phase of evicted pods."""
-    conditions = (pod.get("status") or {}).get("conditions") or ()
-    return has_ended(pod), {c["type"]: c["status"] for c in conditions if c["type"] not in OWN_CONDITIONS}
+    """Return what other clients write into a status: readiness gates' conditions, generated claims, the final phase of evicted pods."""
+    status = pod.get("status") or {}
+    conditions, claims = status.get("conditions") or (), status.get("resourceClaimStatuses")
+    return has_ended(pod), claims, {c["type"]: c["status"] for c in conditions if c["type"] not in OWN_CONDITIONS}

@@ -9,12 +9,14 @@ from collections.abc import Callable
 
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import PODS
+from moorings_core.component_helpers.pod_claims import has_claims
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.objects import Object
 from moorings_core.ports.runtime import RuntimeFailure, RuntimeUnreachable
 
 from .pleg import PodLifecycleEventGenerator
+from .pod_devices import PodDevices
 from .pod_phase import has_ended
 from .pod_state import PodSettings, PodState
 from .pod_status_reporter import PodStatusReporter
@@ -34,6 +36,7 @@ class TerminatingPods:
         observer: PodLifecycleEventGenerator,
         reporter: PodStatusReporter,
         volumes: VolumeManager,
+        devices: PodDevices,
         settings: PodSettings,
         events: EventRecorder,
         drain: Callable[[Object, RuntimePodStatus, float], Drain | None],
@@ -41,6 +44,7 @@ class TerminatingPods:
         """drain(pod, observed, grace) returns what the stop signal of a pod waits for, if anything."""
         self._client, self._terminator, self._observer, self._reporter = client, terminator, observer, reporter
         self._volumes, self._settings, self._events, self._drain = volumes, settings, events, drain
+        self._devices = devices
 
     async def wind_down(self, pod: Object, observed: RuntimePodStatus, state: PodState) -> None:
         """Stop what still runs of a pod that has come to its end; its containers stay for their logs until it is deleted.
@@ -58,6 +62,7 @@ class TerminatingPods:
         state.stop_probes()
         uid, reason = pod["metadata"]["uid"], state.verdict[0] if state.verdict else (pod.get("status") or {}).get("reason")
         try:
+            await self._release_devices(pod)
             if observed.runs or not has_ended(pod):  # else whatever is known of it is said
                 await self._reporter.report_end(pod, observed)
         finally:
@@ -72,6 +77,7 @@ class TerminatingPods:
         """End a deleted pod: its last status, then its clean-up. Its object is still to be deleted."""
         grace = deletion_grace(pod)
         observed = await self._stop(pod, observed, state, grace, self._drain(pod, observed, grace))
+        await self._release_devices(pod)
         await self._reporter.report_end(pod, observed)
         await self._terminator.end(pod["metadata"]["uid"], keep=False)
 
@@ -108,6 +114,12 @@ class TerminatingPods:
         """Read the termination messages of containers that have ended."""
         files = self._volumes.pod_directory(pod["metadata"]["uid"]) / "containers"
         await read_termination_messages(pod, observed, files, self._settings.log_directory(pod), state.messages)
+
+    async def _release_devices(self, pod: Object) -> None:
+        """Unprepare claims before the last status, which lets other pods have their devices. The sandbox may hold some, too."""
+        if has_claims(pod):
+            await self._terminator.end(pod["metadata"]["uid"], keep=True)
+            await self._devices.unprepare(pod["metadata"]["uid"], pod)
 
     async def _stop(
         self, pod: Object, observed: RuntimePodStatus, state: PodState, grace: float, drain: Drain | None = None

@@ -157,6 +157,8 @@ class ContainerSpec:
     stdin: bool = False
     stdin_once: bool = False
     tty: bool = False
+    cdi_devices: tuple[str, ...] = ()
+    """Qualified names of the Container Device Interface; only for a runtime with `Features.cdi`"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -282,6 +284,8 @@ class Features(NamedTuple):
     """The handlers that can have what is mounted below a read-only mount read-only, too; "" is the runtime's own choice"""
     cni: CniDirectories | None = None
     """None where the runtime does not say"""
+    cdi: bool = False
+    """Whether it gives containers their `cdi_devices`"""
 
 
 class Runtime(Protocol):

@@ -1,1 +1,1 @@
-"""CRI, CSI and plugin-registration messages, written from the specifications' field numbers, and their generated modules."""
+"""CRI, CSI, DRA and plugin-registration messages, written from the specifications' field numbers, and their generated modules."""

@@ -68,21 +68,26 @@ class CsiClient:
             raise CsiError(rpc, "UNAVAILABLE", "the driver has gone") from error
 
     async def is_listening(self) -> bool:
-        """Whether a process listens on the socket; one that is only slow does."""
-        try:
-            async with asyncio.timeout(LISTEN_TIMEOUT):
-                _, writer = await asyncio.open_unix_connection(self.socket)
-        except (ConnectionRefusedError, FileNotFoundError):
-            return False
-        except OSError:
-            return True
-        writer.close()
-        return True
+        """Whether the driver listens on its socket."""
+        return await is_listening(self.socket)
 
     async def close(self) -> None:
         """Close the connection. Calls that are under way end with CsiError."""
         self._closed = True
         await self._channel.close()
+
+
+async def is_listening(socket: Path) -> bool:
+    """Whether a process listens on a socket; one that is only slow does."""
+    try:
+        async with asyncio.timeout(LISTEN_TIMEOUT):
+            _, writer = await asyncio.open_unix_connection(socket)
+    except (ConnectionRefusedError, FileNotFoundError):
+        return False
+    except OSError:
+        return True
+    writer.close()
+    return True
 
 
 def _serialize(message: Message) -> bytes:

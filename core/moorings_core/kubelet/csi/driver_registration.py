@@ -1,6 +1,6 @@
 """The plugin watcher: registers CSI drivers by their sockets in plugins_registry/, and unregisters them.
 
-One whose socket is removed, or on whose socket nobody listens, is taken out of CSINode again.
+One whose socket is removed, or on whose socket nobody listens, is taken out of CSINode again. Plugins of other types go to their handlers.
 Source: kubelet plugin registration v1 and csi_plugin.go (DeRegisterPlugin); CSI NodeGetInfo.
 """
 
@@ -10,17 +10,17 @@ import asyncio
 import math
 import stat
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Any, Protocol
 
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import ApiError
+from moorings_core.ports.errors import ApiError, MooringsError
 from moorings_core.protos import csi_pb2 as csi
 
-from .client import CsiClient, CsiError
+from .client import CsiClient, CsiError, is_listening
 from .csi_node import CsiNodeWriter
 
 log = get_logger(__name__)
@@ -68,12 +68,26 @@ class Driver:
         return "SINGLE_NODE_MULTI_WRITER" in self.on_node
 
 
+class Plugin(Protocol):
+    """A registered plugin that is no CSI driver."""
+
+    async def close(self) -> None:
+        """Unregister it."""
+
+
+Handler = Callable[[str, Path, Sequence[str]], Plugin]
+"""handler(name, endpoint, supported versions) registers a plugin. Raises MooringsError to refuse it."""
+
+
 class PluginWatcher:
     """Keeps `drivers`, and the entries of CSINode, equal to the sockets in the registration directory on which drivers answer."""
 
     def __init__(self, client: Client, node: str, directory: Path) -> None:
         self._info, self._directory = CsiNodeWriter(client, node), directory
         self._by_socket: dict[Path, tuple[int, Driver]] = {}
+        self.handlers: dict[str, Handler] = {}
+        """By the type of plugin"""
+        self._others: dict[Path, tuple[int, Plugin]] = {}
         self._refused: dict[Path, tuple[int, float, float]] = {}
         """Sockets that could not be registered: inode, when to try again, the delay after that"""
         self._missing: dict[str, float] = {}
@@ -129,10 +143,13 @@ class PluginWatcher:
         for path, (inode, _) in list(self._by_socket.items()):
             if present.get(path) != inode:
                 await self._drop(path, may_return=path in present)
+        for path, (inode, _) in list(self._others.items()):
+            if present.get(path) != inode:
+                await self._drop_other(path)
         for path, inode in present.items():
-            if path not in self._by_socket and self._is_due(path, inode):
+            if path not in self._by_socket and path not in self._others and self._is_due(path, inode):
                 await self._register(path, inode)
-        done = all(path in self._by_socket or self._refused[path][1] == math.inf for path in present)
+        done = all(path in self._by_socket or path in self._others or self._refused[path][1] == math.inf for path in present)
         self._seen = changed if done and time.time_ns() - changed > SETTLED_NANOSECONDS else 0
 
     async def _drop_silent(self) -> None:
@@ -144,6 +161,14 @@ class PluginWatcher:
             if not await driver.client.is_listening():
                 await self._drop(path, may_return=True)
                 self._seen = 0
+        for path in list(self._others):
+            if not await is_listening(path):
+                await self._drop_other(path)
+                self._seen = 0
+
+    async def _drop_other(self, path: Path) -> None:
+        log.info("plugin gone", socket=path.name)
+        await self._others.pop(path)[1].close()
 
     async def _drop(self, path: Path, *, may_return: bool) -> None:
         """Forget a driver; one that may return has some time for that before its entry goes."""
@@ -173,7 +198,7 @@ class PluginWatcher:
         try:
             info = await registration.call("GetInfo", timeout=5)
             if info.type != CSI_PLUGIN:
-                self._refused[path] = (inode, math.inf, math.inf)
+                await self._register_other(registration, inode, info)
                 return
             driver = await _ask(info.name, Path(info.endpoint))
             await self._info.install(driver.name, driver.node_id, driver.topology, driver.volume_limit)
@@ -193,16 +218,32 @@ class PluginWatcher:
         finally:
             await registration.close()
 
+    async def _register_other(self, registration: CsiClient, inode: int, info: Any) -> None:
+        """Pass a plugin to the handler of its type, and send it the result. Raises CsiError."""
+        path = registration.socket
+        self._refused[path] = (inode, math.inf, math.inf)
+        if info.type not in self.handlers:
+            return
+        try:
+            self._others[path] = (inode, self.handlers[info.type](info.name, Path(info.endpoint or path), info.supported_versions))
+        except MooringsError as error:
+            log.warning("plugin refused", socket=path.name, error=str(error))
+            await registration.call("NotifyRegistrationStatus", timeout=5, error=str(error))
+            return
+        del self._refused[path]
+        log.info("plugin registered", type=info.type, name=info.name)
+        await registration.call("NotifyRegistrationStatus", timeout=5, plugin_registered=True)
+
 
 def _sockets(directory: Path) -> Iterator[tuple[Path, int]]:
-    """Yield the sockets in a directory with their inodes."""
+    """Yield the sockets in a directory with their inodes, mixed with their times: a new socket often gets the inode of the one before."""
     for path in directory.glob("*.sock"):
         try:
             status = path.stat()
         except FileNotFoundError:
             continue
         if stat.S_ISSOCK(status.st_mode):
-            yield path, status.st_ino
+            yield path, hash((status.st_ino, status.st_mtime_ns))
 
 
 async def _ask(name: str, endpoint: Path) -> Driver:
