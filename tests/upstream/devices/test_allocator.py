@@ -15,7 +15,7 @@ from moorings_core.values.quantity import parse
 from tests.differential import peers
 from tests.unit.scheduler.dynamic_resources.random_cases import Cases, answer
 
-pytestmark = pytest.mark.oracle
+pytestmark = [pytest.mark.oracle, pytest.mark.timeout(900)]
 ALLOCATOR = peers.UPSTREAM / "device-allocator"
 CASES = int(os.environ.get("MOORINGS_ALLOCATOR_CASES", "3000"))
 MET_ON_THE_WAY = re.compile("CEL runtime error|a claim constraint would not be satisfied")

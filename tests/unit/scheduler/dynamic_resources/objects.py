@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from moorings_core.ports.objects import Object
-
-from ..objects import pod
+from tests.unit.scheduler.objects import pod
 
 DRIVER = "gpu.example.com"
 

@@ -132,7 +132,7 @@ class Cases:
 
     def alternative(self) -> Object:
         pick = self.random.choice
-        count = 31 if self.odd(0.02) else pick([1, 1, 1, 2] if self.orderly else [1, 1, 1, 2, 3])
+        count = 33 if self.odd(0.02) else pick([1, 1, 1, 2] if self.orderly else [1, 1, 1, 2, 3])
         tolerations = [
             {"operator": "Exists"},
             {"key": "bad", "operator": "Equal", "value": "x"},

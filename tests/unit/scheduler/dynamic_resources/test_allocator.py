@@ -7,7 +7,7 @@ from collections import Counter
 
 import pytest
 
-from moorings_core.scheduler.dynamic_resources.structured import search
+from moorings_core.scheduler.dynamic_resources.structured import search, selectors
 from moorings_core.scheduler.dynamic_resources.structured.capacity import consumption
 from moorings_core.scheduler.dynamic_resources.structured.errors import SearchTooLong
 from moorings_core.values.quantity import parse
@@ -31,7 +31,7 @@ class Reference:
 
     def first(self):
         requests = [(index, each) for index, one in enumerate(self.case["claims"]) for each in one["spec"]["devices"]["requests"]]
-        every = (sum(ways, []) for ways in itertools.product(*(list(self.ways(*each)) for each in requests)))
+        every = (list(itertools.chain(*ways)) for ways in itertools.product(*(list(self.ways(*each)) for each in requests)))
         return next(([(index, name, *id) for index, name, _, id in picks] for picks in every if self.is_valid(picks)), None)
 
     def ways(self, index, request):
@@ -172,6 +172,25 @@ def test_a_selector_that_fails_names_claim_and_device(expression, error):
     message = ask([resource_slice("here")], claim("c", asking(expression=expression)))["error"]
     assert message.startswith(f"claim n/c: selector #0 on device {DRIVER}/here/d0: CEL runtime error: ")
     assert error in message
+
+
+@pytest.mark.parametrize(
+    ("expression", "evaluations"),
+    [
+        ('D.model == "a" && D.?model.hasValue() && D["model"] != "once"', 1),
+        ('D.serial != "x"', 3),
+        ('D["ser" + "ial"] != "x"', 3),
+        ("D.size () == 2", 3),
+        ("cel.bind(d, device, d.attributes[d.driver].size() == 2)", 3),
+    ],
+)
+def test_a_selector_is_evaluated_once_for_devices_that_look_the_same_to_it(monkeypatch, expression, evaluations):
+    seen, evaluate = [], selectors._evaluate
+    monkeypatch.setattr(selectors, "_evaluate", lambda *given: seen.append(given) or evaluate(*given))
+    devices = [{"name": f"d{i}", "attributes": {"model": {"string": "a"}, "serial": {"string": str(i)}}} for i in range(3)]
+    asked = claim("c", asking(3, expression.replace("D", f'device.attributes["{DRIVER}"]')))
+    assert len(names(ask([resource_slice("here", devices)], asked, classes=[device_class(expression="")]))) == 3
+    assert len(seen) == evaluations
 
 
 def test_a_claim_has_at_most_32_devices():

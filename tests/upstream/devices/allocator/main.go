@@ -9,6 +9,7 @@ import (
 	"io"
 	"log"
 	"os"
+	"time"
 
 	v1 "k8s.io/api/core/v1"
 	resourceapi "k8s.io/api/resource/v1"
@@ -16,6 +17,8 @@ import (
 	"k8s.io/dynamic-resource-allocation/cel"
 	"k8s.io/dynamic-resource-allocation/structured"
 )
+
+const filterTimeout = 10 * time.Second
 
 type classes []*resourceapi.DeviceClass
 
@@ -74,7 +77,8 @@ func state(results []resourceapi.DeviceRequestAllocationResult) structured.Alloc
 }
 
 func allocate(asked question) answer {
-	ctx := context.Background()
+	ctx, cancel := context.WithTimeout(context.Background(), filterTimeout)
+	defer cancel()
 	allocator, err := structured.NewAllocator(ctx, features, state(asked.Allocated), asked.Classes, asked.Slices, programs)
 	if err != nil {
 		log.Fatal(err)

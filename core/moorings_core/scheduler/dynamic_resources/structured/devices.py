@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Hashable, Sequence
-from functools import cached_property
 from typing import NamedTuple
 
 from moorings_core.component_helpers.node_affinity import matches_node_selector
 from moorings_core.ports.objects import Object
 
 from .capacity import nanos
-from .selectors import Traits, traits_of
+from .selectors import Selector, Verdict
+from .steps import Steps
 
 BLOCKING_EFFECTS = ("NoSchedule", "NoExecute")
+MAX_VERDICTS, LOOKUP_STEPS = 80, 4
 Counters = dict[tuple[str, str], int]
 """Amounts by counter set and counter"""
 
@@ -40,14 +41,19 @@ class Device:
         self.counters = counters_of(given.get("consumesCounters") or (), "counterSet")
         added = [rule["taint"] for rule in rules if rule["deviceSelector"].get("device", self.name) == self.name]
         self.taints = [taint for taint in (*(given.get("taints") or ()), *added) if taint.get("effect") in BLOCKING_EFFECTS]
+        self._verdicts: dict[Selector, Verdict] = {}
 
     def __str__(self) -> str:
         return f"{self.pool}/{self.name}"
 
-    @cached_property
-    def traits(self) -> Traits:
-        """What selectors see of it."""
-        return traits_of(self.pool.driver, self.given)
+    def verdict(self, selector: Selector, steps: Steps) -> Verdict:
+        """Return a selector's verdict. Raises SearchTooLong."""
+        if selector not in self._verdicts:
+            steps.spend(LOOKUP_STEPS)
+            if len(self._verdicts) >= MAX_VERDICTS:
+                self._verdicts = {}
+            self._verdicts[selector] = selector.verdict(self.pool.driver, self.given, steps)
+        return self._verdicts[selector]
 
     def attribute(self, name: str) -> Hashable | None:
         """Return the type and value of an attribute by its full name; those of the driver's own domain may be written without it."""

@@ -9,6 +9,7 @@ from moorings_core.ports.objects import Object
 
 from .devices import Device
 from .errors import AllocationError
+from .selectors import selector_of
 from .steps import Steps
 
 MAX_ALTERNATIVES = 8
@@ -39,13 +40,15 @@ class Alternative:
         self.capacity: Mapping[str, str] = (given.get("capacity") or {}).get("requests") or {}
         owners = ((f"class {given['deviceClassName']}", device_class.get("spec") or {}), ("", given))
         self._selectors = [
-            (owner, i, each["cel"]["expression"]) for owner, spec in owners for i, each in enumerate(spec.get("selectors") or ())
+            (owner, i, selector_of(each["cel"]["expression"]))
+            for owner, spec in owners
+            for i, each in enumerate(spec.get("selectors") or ())
         ]
 
     def selects(self, device: Device, steps: Steps) -> bool:
         """Whether the selectors of the class and of the request all match. Raises AllocationError, SearchTooLong."""
-        for owner, index, expression in self._selectors:
-            verdict = device.traits.verdict(expression, steps)
+        for owner, index, selector in self._selectors:
+            verdict = device.verdict(selector, steps)
             if isinstance(verdict, str):
                 text = f"{owner}: selector #{index} on device {device}: CEL runtime error: {verdict}"
                 raise AllocationError(text, None if owner else self.claim)

@@ -1,4 +1,4 @@
-"""CEL selectors on devices, each evaluated once for all devices that look the same.
+"""CEL selectors on devices, each evaluated once for all devices that look the same to it.
 
 Source: k8s.io/dynamic-resource-allocation/cel (compile.go, errors.go). The API server has checked each expression's type and estimated
 cost; the evaluator bounds what it really costs.
@@ -6,54 +6,61 @@ cost; the evaluator bounds what it really costs.
 
 from __future__ import annotations
 
-import json
+import functools
 import re
 from collections.abc import Callable, Mapping
 from typing import Any
-from weakref import WeakValueDictionary
 
 from moorings_core.ports.objects import Object
 from moorings_core.values.quantity import parse
 
 from .steps import Steps
 
-MAX_CACHED_SELECTORS = 128
-"""Results kept for one kind of device"""
+MAX_SELECTORS, MAX_VERDICTS = 128, 256
+"""Selectors that are kept, and verdicts of each"""
 MAX_UNKNOWN_DOMAINS = 32
 EVALUATION_STEPS, LOOP_STEPS = 50, 5_000
 """What an evaluation counts as, and one with a loop, which may be long"""
 NO_SUCH_KEY = "no such key: "
 HINT = ". consider using CEL optional chaining (.? followed by orValue()) or guarding the check with has() for optional fields"
 _LOOP = re.compile(r"\.\s*(all|exists\w*|map|filter|transform\w+|sortBy|range)\s*\(")
+_DOMAIN = r"""\[(?:"[\w.-]*"|'[\w.-]*'|device\.driver)\]"""
+_NAME = r"""(?:\.\??(?P<field>\w+)\b(?!\s*(?:\(|//))|\[\??["'](?P<index>\w+)["']\])"""
+_NAMED = re.compile(rf"\bdevice\.(?:driver\b|allowMultipleAllocations\b|(?:attributes|capacity){_DOMAIN}{_NAME})")
 Verdict = bool | str
 """Whether a device matches, or the evaluation's error"""
 
 
-class Traits:
-    """What a selector can see of a device, and the verdicts on it."""
+class Selector:
+    """An expression and its verdicts, by what it reads of a device: a serial number that it does not name costs no evaluation."""
 
-    def __init__(self, driver: str, device: Object) -> None:
-        self._driver, self._device = driver, device
+    def __init__(self, expression: str) -> None:
+        self._expression, self._names = expression, _names_read(expression)
+        self._steps = LOOP_STEPS if _LOOP.search(expression) else EVALUATION_STEPS + len(expression) // 4
         self._verdicts: dict[str, Verdict] = {}
 
-    def verdict(self, expression: str, steps: Steps) -> Verdict:
-        """Return a selector's verdict. Raises SearchTooLong."""
-        found = self._verdicts.get(expression)
+    def verdict(self, driver: str, device: Object, steps: Steps) -> Verdict:
+        """Return the verdict on a device as its slice lists it. Raises SearchTooLong."""
+        named = (*(device.get("attributes") or {}).items(), None, *(device.get("capacity") or {}).items())
+        read = [each for each in named if each is None or self._names is None or each[0].rpartition("/")[2] in self._names]
+        key = repr((driver, device.get("allowMultipleAllocations"), read))
+        found = self._verdicts.get(key)
         if found is None:
-            steps.spend(LOOP_STEPS if _LOOP.search(expression) else EVALUATION_STEPS + len(expression) // 4)
-            if len(self._verdicts) >= MAX_CACHED_SELECTORS:
+            steps.spend(self._steps)
+            if len(self._verdicts) >= MAX_VERDICTS:
                 self._verdicts = {}
-            found = self._verdicts[expression] = _evaluate(expression, _variable(self._driver, self._device))
+            found = self._verdicts[key] = _evaluate(self._expression, _variable(driver, device))
         return found
 
 
-_known: WeakValueDictionary[str, Traits] = WeakValueDictionary()
+selector_of = functools.lru_cache(maxsize=MAX_SELECTORS)(Selector)
 
 
-def traits_of(driver: str, device: Object) -> Traits:
-    """Return the traits of a device: one object for all with the same driver, attributes and capacity."""
-    text = json.dumps([driver, device.get("allowMultipleAllocations"), device.get("attributes"), device.get("capacity")])
-    return _known.setdefault(text, Traits(driver, device))
+def _names_read(expression: str) -> set[str] | None:
+    """Return the attributes and capacities that an expression can read; None if it uses `device` in any way that does not name one."""
+    if re.search(r"\bdevice\b", _NAMED.sub("", expression)):
+        return None
+    return {name for found in _NAMED.finditer(expression) if (name := found["field"] or found["index"])}
 
 
 def _evaluate(expression: str, device: Object) -> Verdict:
