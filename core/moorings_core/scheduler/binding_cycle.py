@@ -9,7 +9,6 @@ from __future__ import annotations
 import time
 from collections.abc import Sequence
 
-from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import PERSISTENT_VOLUMES, PODS
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Create, Patch
@@ -19,6 +18,7 @@ from moorings_core.ports.objects import Key, Object
 from .framework import Rejected
 from .nominator import Nominator
 from .pending_writes import PendingWrites
+from .recorders import Recorders
 from .scheduler_cache import SchedulerCache, unassigned_pod
 from .scheduling_cycle import Decision
 from .scheduling_queue import QueuedPodInfo, SchedulingQueue
@@ -32,7 +32,7 @@ class BindingCycle:
     """Carries out the decisions that found a node."""
 
     def __init__(
-        self, events: EventRecorder, cache: SchedulerCache, queue: SchedulingQueue, nominations: Nominator, volumes: VolumeListers
+        self, events: Recorders, cache: SchedulerCache, queue: SchedulingQueue, nominations: Nominator, volumes: VolumeListers
     ) -> None:
         self._events, self._cache, self._queue, self._nominations, self._volumes = events, cache, queue, nominations, volumes
 
@@ -41,18 +41,21 @@ class BindingCycle:
         waiting, node = decision.waiting, decision.result.node
         self._nominations.drop(waiting.key)
         try:
-            self._cache.assume_pod(unassigned_pod(waiting.key, waiting.pod, decision.pods, node), decision.states)
+            self._cache.assume_pod(unassigned_pod(waiting.key, waiting.pod, decision.pods, node), decision.states, waiting.pod)
         except Rejected as reason:
             self._reject(waiting, reason)
             return None
         if claims.waiting:
-            return PendingWrites(waiting, node, writes_before_binding(claims, node, self._volumes.assume(claims, node)), False)
+            writes = writes_before_binding(claims, node, self._volumes.assume(claims, node))
+            return PendingWrites(waiting, node, [*writes, expectation(waiting, node)], False)
         if not decision.states:
             return PendingWrites(waiting, node, [binding(waiting, node)], True)
         waiting.reserved = decision.states
         before = [(state, state.pre_bind()) for _, state in decision.states]
         if writes := [write for _, own in before for write in own]:
-            return PendingWrites(waiting, node, writes, False, pre_binds=[(state, len(own)) for state, own in before])
+            return PendingWrites(
+                waiting, node, [*writes, expectation(waiting, node)], False, pre_binds=[(state, len(own)) for state, own in before]
+            )
         return self.bind_when_ready(waiting)
 
     def bind_when_ready(self, waiting: QueuedPodInfo) -> PendingWrites | None:
@@ -75,8 +78,7 @@ class BindingCycle:
             self._handle_error(one, errors[0], now)
         elif one.binds:
             self._queue.drop(one.waiting.key)
-            place = f"{one.waiting.key} to {one.node}"
-            self._events.event(one.waiting.pod, "Normal", "Scheduled", f"Successfully assigned {place}")
+            self._events.scheduled.add(one.waiting.pod, one.node)
         elif one.pre_binds:
             stored = (result for result in results if not isinstance(result, ApiError))
             for state, count in one.pre_binds:
@@ -103,7 +105,8 @@ class BindingCycle:
 
     def _handle_error(self, one: PendingWrites, error: ApiError, now: float) -> None:
         """Forget the pod on its node, and what was assumed of its volumes; retry it unless it is gone."""
-        self._cache.forget_pod(one.waiting.key)
+        if self._cache.is_assumed_pod(one.waiting.key):  # else the API shows it on a node
+            self._cache.forget_pod(one.waiting.key)
         reserved = (write.name for write in one.writes if isinstance(write, Patch) and write.resource == PERSISTENT_VOLUMES)
         self._volumes.available.revert_assumed(reserved)
         if one.binds and isinstance(error, NotFound):
@@ -111,6 +114,12 @@ class BindingCycle:
             return
         log.warning("failed to bind pod", pod=one.waiting.key, node=one.node, error=str(error))
         self._queue.retry(one.waiting, now)
+
+
+def expectation(waiting: QueuedPodInfo, node: str) -> Patch:
+    """Return the write that shows autoscalers, and a scheduler that takes over, where a pod is about to be bound (KEP-5278)."""
+    patch = {"metadata": {"uid": waiting.pod["metadata"]["uid"]}, "status": {"nominatedNodeName": node}}
+    return Patch(PODS, waiting.key.namespace, waiting.key.name, patch, "merge", "status")
 
 
 def binding(waiting: QueuedPodInfo, node: str) -> Create:
