@@ -3,21 +3,25 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import RESOURCE_SLICES
 from moorings_core.component_helpers.pod_claims import has_claims
+from moorings_core.log import RepeatFilter, get_logger
 from moorings_core.ports.client import Client
+from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.objects import Object
 
 if TYPE_CHECKING:
     from .dra.manager import DraManager
     from .dra.plugin import DraPlugin
 
+log = get_logger(__name__)
 DRA_PLUGIN, CHECKPOINT = "DRAPlugin", "dra"
+RETRY_SECONDS = 10.0
 
 
 class PodDevices:
@@ -29,15 +33,12 @@ class PodDevices:
         self._needed = asyncio.Event()
 
     async def run(self) -> None:
-        """Take up what an earlier agent has left, and run the manager from when there is one. Raises MooringsError, OSError."""
-        if any(self._directory.glob("*.json")):
-            await self._started().claims.load()
-        slices = await self._client.list(RESOURCE_SLICES, fields=f"spec.nodeName={self._node}")
-        for name in {each["spec"]["driver"] for each in slices.items}:
-            self._started().drivers.expect(name)
-        del slices
-        await self._needed.wait()
-        await self._started().drivers.run()
+        """Take up what an earlier agent has left, and run the manager from when there is one, until cancelled."""
+        async with asyncio.TaskGroup() as tasks:
+            for step in (self._read_checkpoint, self._expect_drivers):
+                tasks.create_task(_until_done(step))
+            await self._needed.wait()
+            await self._started().drivers.run()
 
     def register(self, name: str, endpoint: Path, services: Sequence[str]) -> DraPlugin:
         """Register an instance of a driver. Raises MooringsError."""
@@ -60,6 +61,14 @@ class PodDevices:
         """Return a pod's status with what its claims change in it; before: its last status."""
         return self._started().with_devices(pod, status, before) if has_claims(pod) else status
 
+    async def _read_checkpoint(self) -> None:
+        if any(self._directory.glob("*.json")):
+            await self._started().claims.load()
+
+    async def _expect_drivers(self) -> None:
+        for each in (await self._client.list(RESOURCE_SLICES, fields=f"spec.nodeName={self._node}")).items:
+            self._started().drivers.expect(each["spec"]["driver"])
+
     def _started(self) -> DraManager:
         if self._manager is None:
             from .dra.manager import DraManager
@@ -67,3 +76,13 @@ class PodDevices:
             self._manager = DraManager(self._client, self._node, self._directory, self._events, self._changed)
             self._needed.set()
         return self._manager
+
+
+async def _until_done(step: Callable[[], Awaitable[None]]) -> None:
+    failed = RepeatFilter(log.warning)
+    while True:
+        try:
+            return await step()
+        except (MooringsError, OSError) as error:
+            failed("recovering device claims failed, retrying", error=str(error))
+            await asyncio.sleep(RETRY_SECONDS)

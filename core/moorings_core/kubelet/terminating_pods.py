@@ -11,7 +11,7 @@ from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import PODS
 from moorings_core.component_helpers.pod_claims import has_claims
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import ApiError, NotFound
+from moorings_core.ports.errors import ApiError, MooringsError, NotFound
 from moorings_core.ports.objects import Object
 from moorings_core.ports.runtime import RuntimeFailure, RuntimeUnreachable
 
@@ -62,7 +62,7 @@ class TerminatingPods:
         state.stop_probes()
         uid, reason = pod["metadata"]["uid"], state.verdict[0] if state.verdict else (pod.get("status") or {}).get("reason")
         try:
-            await self._release_devices(pod)
+            await self._release_devices(pod, observed)
             if observed.runs or not has_ended(pod):  # else whatever is known of it is said
                 await self._reporter.report_end(pod, observed)
         finally:
@@ -77,7 +77,7 @@ class TerminatingPods:
         """End a deleted pod: its last status, then its clean-up. Its object is still to be deleted."""
         grace = deletion_grace(pod)
         observed = await self._stop(pod, observed, state, grace, self._drain(pod, observed, grace))
-        await self._release_devices(pod)
+        await self._release_devices(pod, observed)
         await self._reporter.report_end(pod, observed)
         await self._terminator.end(pod["metadata"]["uid"], keep=False)
 
@@ -115,11 +115,16 @@ class TerminatingPods:
         files = self._volumes.pod_directory(pod["metadata"]["uid"]) / "containers"
         await read_termination_messages(pod, observed, files, self._settings.log_directory(pod), state.messages)
 
-    async def _release_devices(self, pod: Object) -> None:
+    async def _release_devices(self, pod: Object, observed: RuntimePodStatus) -> None:
         """Unprepare claims before the last status, which lets other pods have their devices. The sandbox may hold some, too."""
-        if has_claims(pod):
-            await self._terminator.end(pod["metadata"]["uid"], keep=True)
+        if not has_claims(pod):
+            return
+        await self._terminator.end(pod["metadata"]["uid"], keep=True)
+        try:
             await self._devices.unprepare(pod["metadata"]["uid"], pod)
+        except (MooringsError, OSError):
+            self._reporter.report(pod, observed)  # it may wait long for its driver, and must not be Ready meanwhile
+            raise
 
     async def _stop(
         self, pod: Object, observed: RuntimePodStatus, state: PodState, grace: float, drain: Drain | None = None

@@ -14,6 +14,7 @@ from pathlib import Path
 
 from moorings_core.client.keyed_worker import KeyedWorker
 from moorings_core.client.resources import RESOURCE_SLICES
+from moorings_core.kubelet.csi.client import is_listening
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
@@ -23,7 +24,7 @@ from .health import HealthCache
 from .plugin import DraError, DraPlugin
 
 log = get_logger(__name__)
-WIPE_SECONDS, HEALTH_RETRY_SECONDS = 30.0, 5.0
+WIPE_SECONDS, CHECK_SECONDS, HEALTH_RETRY_SECONDS = 30.0, 5.0, 5.0
 HEALTH_STREAMS = 256
 
 
@@ -34,13 +35,13 @@ class Drivers:
         self._client, self._node, self._health = client, node, health
         self._instances: dict[str, list[DraPlugin]] = {}
         self._wipe_at: dict[str, float] = {}
-        self._wipes: KeyedWorker[str] = KeyedWorker("ResourceSlices of a gone driver", self._wipe)
+        self._checks: KeyedWorker[str] = KeyedWorker("presence of a DRA driver", self._check)
         self._streams: KeyedWorker[str] = KeyedWorker("device health", self._watch_health, at_once=HEALTH_STREAMS)
 
     async def run(self) -> None:
         """Work until cancelled."""
         async with asyncio.TaskGroup() as tasks:
-            for work in (self._wipes, self._streams, self._health.expiry):
+            for work in (self._checks, self._streams, self._health.expiry):
                 tasks.create_task(work.run())
 
     def register(self, name: str, endpoint: Path, services: Sequence[str]) -> DraPlugin:
@@ -49,21 +50,19 @@ class Drivers:
             raise DraError(f"the name of a DRA driver has to be a DNS subdomain: {name[:100]!r}")
         plugin = DraPlugin(name, endpoint, services, self._remove)
         self._instances.setdefault(name, []).append(plugin)
-        self._wipe_at.pop(name, None)
+        self._checks.add(name)
         self._streams.add(name)
         return plugin
 
     def get(self, name: str) -> DraPlugin:
-        """Return the newest instance of a driver. Raises DraError."""
+        """Return the newest instance of a driver, of those that listen if any does. Raises DraError."""
         if name not in self._instances:
             raise DraError(f"DRA driver {name} is not registered")
-        return self._instances[name][-1]
+        return max(reversed(self._instances[name]), key=lambda plugin: plugin.is_listening)
 
     def expect(self, name: str) -> None:
-        """Have the slices of a driver deleted unless it registers in time."""
-        if name not in self._instances:
-            self._wipe_at.setdefault(name, time.monotonic() + WIPE_SECONDS)
-            self._wipes.add(name)
+        """Have the slices of a driver deleted unless it is there in time."""
+        self._checks.add(name)
 
     def _remove(self, plugin: DraPlugin) -> None:
         self._instances[plugin.name].remove(plugin)
@@ -71,17 +70,27 @@ class Drivers:
             del self._instances[plugin.name]
         self.expect(plugin.name)
 
-    async def _wipe(self, name: str) -> float | None:
-        if name not in self._wipe_at:
-            return None
-        if (left := self._wipe_at[name] - time.monotonic()) > 0:
-            return left
+    async def _check(self, name: str) -> float | None:
+        if await self._is_there(name):
+            self._wipe_at.pop(name, None)
+            return CHECK_SECONDS
+        if (left := self._wipe_at.setdefault(name, time.monotonic() + WIPE_SECONDS) - time.monotonic()) > 0:
+            return min(left, CHECK_SECONDS)
+        await self._wipe(name)
+        del self._wipe_at[name]
+        return CHECK_SECONDS if name in self._instances else None
+
+    async def _is_there(self, name: str) -> bool:
+        for plugin in list(self._instances.get(name, ())):
+            plugin.is_listening = await is_listening(plugin.endpoint)
+        return any(plugin.is_listening for plugin in self._instances.get(name, ()))
+
+    async def _wipe(self, name: str) -> None:
         for each in (await self._client.list(RESOURCE_SLICES, fields=f"spec.nodeName={self._node},spec.driver={name}")).items:
-            if name not in self._instances:
+            if not await self._is_there(name):
                 with suppress(NotFound):
                     await self._client.delete(RESOURCE_SLICES, each["metadata"]["name"], uid=each["metadata"]["uid"])
                 log.info("ResourceSlice of a gone driver deleted", driver=name, slice=each["metadata"]["name"])
-        return None
 
     async def _watch_health(self, name: str) -> float | None:
         if name not in self._instances or not self.get(name).health_service:

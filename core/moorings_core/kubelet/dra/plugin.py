@@ -36,7 +36,9 @@ class DraPlugin:
     """One instance of a driver: during a rolling update there are two. Raises DraError if it offers no known service."""
 
     def __init__(self, name: str, endpoint: Path, services: Sequence[str], closed: Callable[[DraPlugin], None]) -> None:
-        self.name, self._closed, self._is_closed = name, closed, False
+        self.name, self.endpoint, self._closed, self._is_closed = name, endpoint, closed, False
+        self.is_listening = True
+        """As last seen: its registration may be served by another process than its calls"""
         self._service = next((service for service in SERVICES if service in services), "")
         self.health_service = next((service for service in HEALTH_SERVICES if service in services), "")
         if not self._service:

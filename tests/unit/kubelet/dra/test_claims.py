@@ -146,6 +146,18 @@ async def test_the_slices_of_a_driver_are_deleted_when_its_last_instance_is_gone
     await until(lambda: has_only("elsewhere"), "the slices are deleted")
 
 
+async def test_a_registered_driver_that_does_not_listen_loses_its_slices(api, node, monkeypatch):
+    async def is_wiped():
+        return not (await api.client.list(RESOURCE_SLICES)).items
+
+    monkeypatch.setattr(drivers, "WIPE_SECONDS", 0)
+    await api.create(resource_slice("own", []))
+    plugin = node.devices.register(DRIVER, node.root / "none.sock", ["v1.DRAPlugin"])
+    await until(is_wiped, "the slices are deleted")
+    assert await prepare(node, *await sharing(api, "web")) > 0 and "UNAVAILABLE" in node.events[0][1]
+    await plugin.close()
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("service", ["v1.DRAResourceHealth", "v1alpha1.DRAResourceHealth"])
 async def test_the_health_of_devices_is_in_the_status_until_it_expires(api, node, service):
