@@ -55,6 +55,14 @@ class TestCri(RuntimeContract):
         place = process.root / "agent" / "cni"
         assert (await runtime.features()).cni == (place / "conf.d", place / "bin")
 
+    async def test_a_runtime_without_cdi_ignores_devices_and_is_known_for_it(self, runtime, shell):
+        spec = self.container(shell, "sleep", "1000", cdi_devices=("example.org/gpu=none",))
+        if (await runtime.features()).cdi:
+            with pytest.raises(RuntimeFailure, match="unresolvable CDI devices"):
+                await started(runtime, shell, spec)
+        else:
+            assert (await runtime.inspect(await started(runtime, shell, spec))).state == "running"
+
     async def test_an_exit_seen_by_a_request_is_still_reported_as_a_change(self, runtime, shell):
         """`kubectl logs` and `exec` look at a pod at any time; its worker acts on what the regular look reports."""
         observer = PodLifecycleEventGenerator(runtime)
