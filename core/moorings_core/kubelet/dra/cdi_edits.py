@@ -57,10 +57,11 @@ def _edited(spec: ContainerSpec, edits: Object) -> ContainerSpec:
 
 
 def _variable(spec: ContainerSpec, variable: str) -> ContainerSpec:
+    """It comes first: upstream's e2e specs miss the last line of `env`, and crun, unlike runc, adds no HOME there."""
     name, equals, value = variable.partition("=")
     if not name or not equals:
         raise ValueError(f"{variable[:100]!r} is not NAME=VALUE")
-    return replace(spec, environment=tuple((dict(spec.environment) | {name: value}).items()))
+    return replace(spec, environment=((name, value), *(each for each in spec.environment if each[0] != name)))
 
 
 def _mount(spec: ContainerSpec, mount: Object) -> ContainerSpec:

@@ -84,7 +84,9 @@ async def test_a_runtime_gets_the_names_or_the_edits(tmp_path, monkeypatch, cdi)
     monkeypatch.setattr(cdi_specs, "DIRECTORIES", [tmp_path])
     write(tmp_path / "gpu.json", a={"env": ["GPU=a"]})
     config = container_config(await with_cdi_devices(SPEC, (A,), Runtime()))
-    assert ([device.name for device in config.CDI_devices], config.envs[1].value) == (([A], "own") if cdi else ([], "a"))
+    assert ([device.name for device in config.CDI_devices], {each.key: each.value for each in config.envs}["GPU"]) == (
+        ([A], "own") if cdi else ([], "a")
+    )
 
 
 @pytest.mark.parametrize(
