@@ -59,15 +59,20 @@ class BindingCycle:
         return self.bind_when_ready(waiting)
 
     def bind_when_ready(self, waiting: QueuedPodInfo) -> PendingWrites | None:
-        """Return the Binding of a pod for which plugins have reserved, or hold it until they are ready."""
+        """Return the Binding of a pod for which plugins have reserved, or their further writes, or hold it until they are ready."""
+        node = self._cache.nodes.node_of(waiting.key)
         try:
-            if not all(state.is_ready() for _, state in waiting.reserved):
+            for _, state in waiting.reserved:
+                if writes := state.more_writes():
+                    return PendingWrites(waiting, node, writes, False, pre_binds=[(state, len(writes))])
+            if unready := next((state for _, state in waiting.reserved if not state.is_ready()), None):
+                for event in unready.wait_events(node):
+                    self._events.event(waiting.pod, "Normal", *event)
                 self._queue.hold(waiting, time.monotonic())
                 return None
         except Rejected as reason:
             self._reject(waiting, reason)
             return None
-        node = self._cache.nodes.node_of(waiting.key)
         return PendingWrites(waiting, node, [binding(waiting, node)], True)
 
     def finish(self, one: PendingWrites, results: Sequence[Object | ApiError]) -> None:

@@ -33,6 +33,6 @@ class Components:
         self.volumes = VolumeListers(informers, cache.nodes)
         self.preemption = PreemptionEvaluator(cache.nodes, informers.pod, tie)
         EventHandlers({each.name for each in profiles}, cache, requeuer, self.preemption, self.volumes).add_all(informers, services)
-        plugins = [plugin(Handle(lister, cache.nodes, requeuer.requeue, requeuer.activate)) for plugin in PLUGINS]
+        plugins = [plugin(Handle(lister, cache.nodes, requeuer.requeue, requeuer.activate, requeuer.move_all)) for plugin in PLUGINS]
         selector = DefaultSelector(services, {resource: each.get for resource, each in informers.controllers.items()})
         self.cycle = SchedulingCycle(cache, self.volumes, selector, self.preemption, tie, profiles, plugins)

@@ -78,9 +78,9 @@ class ExtenderCycle:
     async def schedule(self, waiting: QueuedPodInfo) -> Decision | None:
         """Return the decision; None if the cluster has changed so that they must be asked again. Raises ExtenderError."""
         cycle, verdict = self._parts.cycle, Verdict(self._columns)
-        cycle.schedule(waiting, await cycle.classify(waiting), [(EXTENDERS, verdict)], post_filter=False)
+        await cycle.decide(waiting, await cycle.classify(waiting), [(EXTENDERS, verdict)], post_filter=False)
         await self._ask(waiting, verdict)
-        decision = cycle.schedule(waiting, await cycle.classify(waiting), [(EXTENDERS, verdict)])
+        decision = await cycle.decide(waiting, await cycle.classify(waiting), [(EXTENDERS, verdict)])
         if verdict.passed and not decision.result.node:
             return None
         if decision.preemption is not None and decision.preemption.node:

@@ -23,6 +23,10 @@ class Rejected(Exception):
     """A plugin rejects the pod on all nodes, or on the reserved one; the text goes into the FailedScheduling event."""
 
 
+class Outdated(Exception):
+    """A plugin's cached results were too good for the selected node; it has dropped them, and the decision is made again."""
+
+
 class Rejection(NamedTuple):
     """Nodes that a filter rejects; resolvable: preemption could help."""
 
@@ -49,6 +53,8 @@ class Handle:
     """Retry these pods, if unschedulable, after their back-off"""
     activate: Callable[[Iterable[Key]], None]
     """Retry these pods at once: unschedulable ones, those that pre_enqueue kept out, and those that wait for `is_ready`"""
+    requeue_all: Callable[[], None]
+    """Retry all unschedulable pods after their back-off"""
 
 
 class CycleState:
@@ -70,6 +76,9 @@ class CycleState:
         """React to a pod that fits nowhere, before preemption."""
         return None
 
+    def confirm(self, node: str) -> None:
+        """Check the selected node, where `filter` or `score` were optimistic. May raise Outdated."""
+
     def reserve(self, node: str) -> None:
         """Count what the pod takes on the selected node, so that the next decision sees it. May raise Rejected."""
 
@@ -82,6 +91,14 @@ class CycleState:
 
     def written(self, results: Sequence[Object]) -> None:
         """Take in the results of the writes of `pre_bind`, if all were stored."""
+
+    def more_writes(self) -> Sequence[Write]:
+        """Return writes that rest on those before, until there are none; `written` gets their results, too. May raise Rejected."""
+        return ()
+
+    def wait_events(self, node: str) -> Iterable[tuple[str, str]]:
+        """Return (reason, message) of the events that say why `is_ready` holds the pod."""
+        return ()
 
     def is_ready(self) -> bool:
         """Whether the pod may be bound now; if not, it is asked again after Handle.activate. May raise Rejected."""
@@ -101,6 +118,9 @@ class Plugin:
     def pre_enqueue(self, pod: Object) -> bool:
         """Whether the pod may be scheduled; if not, it waits without an event until Handle.activate or its own change."""
         return True
+
+    async def prepare(self, pod: Object, profile: Profile) -> None:
+        """Do ahead of `pre_filter` what would hold up the event loop; no other task runs between the two. Not called offline."""
 
     def pre_filter(self, pod: Object, profile: Profile) -> CycleState:
         """Begin an attempt. May raise Rejected."""

@@ -112,6 +112,13 @@ class NodeInfoTable:
         self.images.set(position, node.get("status", {}).get("images") or ())
         self.usage_changes.note(position)
 
+    def set_allocatable(self, resource: str, positions: Integers, amount: int) -> None:
+        """Override what nodes have of a resource, until their Node objects change."""
+        row = self.resource(resource)
+        self.allocatable[row, positions] = amount
+        for position in positions.tolist():
+            self.usage_changes.note(position)
+
     def remove_node(self, name: str) -> None:
         """Remove a node; its pods are counted again if it returns."""
         position = self.index.pop(name, None)

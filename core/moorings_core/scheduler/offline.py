@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 
 from moorings_core.client.resources import NODES, PODS
 from moorings_core.ports.objects import Key, Object, Resource, key_of
 
 from .built_in_profiles import BUILT_IN
 from .components import Components
+from .framework import Outdated
 from .listers import StaticLister
 from .node_info import NodeInfoTable
 from .profile import Profile
@@ -58,7 +60,9 @@ class OfflineScheduler:
     def schedule(self, pod: Object) -> Decision:
         """Decide for a pod that has no spec.nodeName and counts on no node; nothing changes."""
         waiting = QueuedPodInfo(key_of(pod), pod, 0)
-        return self._parts.cycle.schedule(waiting, self._parts.cycle.class_of(waiting))
+        while True:
+            with suppress(Outdated):
+                return self._parts.cycle.schedule(waiting, self._parts.cycle.class_of(waiting))
 
     def assume(self, decision: Decision) -> None:
         """Count a pod on the node that was found for it, with the volumes and devices that it takes. Raises framework.Rejected."""

@@ -120,7 +120,8 @@ class Scheduler:
             self._to_extenders.put_nowait((-(waiting.pod["spec"].get("priority") or 0), next(self._arrivals), waiting))
             return None
         pods = await self._scheduling.classify(waiting)
-        return self._carry_out(self._scheduling.schedule(waiting, pods)) if self._begin(waiting) else None
+        decision = await self._scheduling.decide(waiting, pods) if self._begin(waiting) else None
+        return self._carry_out(decision) if decision is not None and self._queue.has(waiting) else None
 
     def _begin(self, waiting: QueuedPodInfo) -> bool:
         """Take a pod off the node where it has waited for its volumes; return False if it was deleted or bound meanwhile."""

@@ -16,7 +16,7 @@ from moorings_core.ports.objects import Key, Object
 from .default_selector import DefaultSelector
 from .equivalence_cache import CachedFilterResults, EquivalenceCache
 from .equivalence_class import EquivalenceClass, RecentTemplates, equivalence_class
-from .framework import Plugin, PostFilterResult, Rejected, States
+from .framework import Outdated, Plugin, PostFilterResult, Rejected, States
 from .inter_pod_affinity import InterPodAffinity
 from .node_array_types import Booleans
 from .node_filters import only_node
@@ -121,8 +121,19 @@ class SchedulingCycle:
         self._rows.of(pods, self._nodes, singly=True)
         return pods
 
+    async def decide(self, waiting: QueuedPodInfo, pods: EquivalenceClass, last: States = (), *, post_filter: bool = True) -> Decision:
+        """Do as `schedule` on an event loop: plugins do their long work first."""
+        while True:
+            for plugin in self._plugins:
+                if plugin.concerns(waiting.pod) and pods.profile.runs("preFilter", plugin.name):
+                    await plugin.prepare(waiting.pod, pods.profile)
+            try:
+                return self.schedule(waiting, pods, last, post_filter=post_filter)
+            except Outdated:
+                continue
+
     def schedule(self, waiting: QueuedPodInfo, pods: EquivalenceClass, last: States = (), *, post_filter: bool = True) -> Decision:
-        """Decide for a pod of the class `pods`; it must not count on a node any more. last: run after the plugins."""
+        """Decide for a pod of the class `pods`; it must not count on a node any more. last: run after the plugins. Raises Outdated."""
         try:
             claims = claims_of(waiting.pod, self._volumes.view)
             if claims.waiting and not pods.profile.runs("preBind", "VolumeBinding"):
@@ -150,6 +161,8 @@ class SchedulingCycle:
         if not (states or against or (places and places.has_scores)) and (node := self._quick_choice(waiting.key, pods, neighbours)):
             return Decision(waiting, pods, ScheduleResult(node), claims)
         result = self._choose_node(waiting.key, self._rows.of(pods, self._nodes), against, places, neighbours, states)
+        for _, state in states if result.node else ():
+            state.confirm(result.node)
         decision = Decision(waiting, pods, result, claims, states=states)
         return self._post_filter(decision, places, neighbours) if post_filter and not result.node else decision
 
