@@ -101,11 +101,6 @@ def seconds(cursor: Cursor) -> float:
     return total
 
 
-def _as_written(cursor: Cursor) -> str:
-    seconds(cursor)
-    return str(cursor.value())
-
-
 def _plugin_set(point: str) -> Parser[Object]:
     known = [name for name, (_, points) in PLUGINS.items() if point == "multiPoint" or point in points]
 
@@ -196,9 +191,10 @@ _STRATEGY = mapping(
     requestedToCapacityRatio=mapping(["shape"], shape=_SHAPE),
 )
 _GROUP = checked(text, lambda group: "a group has no /: it is what comes before that" if "/" in group else "")
+_AT_LEAST_A_SECOND = checked(seconds, lambda given: "must be at least 1 second" if given < 1 else "")
 _ARGUMENTS: Mapping[str, Mapping[str, Parser[Any]]] = {
     "DefaultPreemption": {"minCandidateNodesPercentage": integer(0, 100), "minCandidateNodesAbsolute": integer(0, 2**31 - 1)},
-    "DynamicResources": {"filterTimeout": _as_written, "bindingTimeout": _as_written},
+    "DynamicResources": {"filterTimeout": seconds, "bindingTimeout": _AT_LEAST_A_SECOND},
     "InterPodAffinity": {"hardPodAffinityWeight": integer(0, 100), "ignorePreferredTermsOfExistingPods": boolean},
     "NodeAffinity": {"addedAffinity": _AFFINITY},
     "NodeResourcesBalancedAllocation": {"resources": unique(mapping(["name"], name=text, weight=integer(0, 1)), "name")},

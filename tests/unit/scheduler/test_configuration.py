@@ -88,6 +88,7 @@ def test_an_error_in_a_file_names_file_line_and_field(tmp_path):
         (f"{{profiles: [{arguments('NodeResourcesFit', '{scoringStrategy: {type: RequestedToCapacityRatio}}')}]}}", "needs requestedTo"),
         (f"{{profiles: [{arguments('InterPodAffinity', '{hardPodAffinityWeight: 101}')}]}}", "args.hardPodAffinityWeight: expected"),
         (f"{{profiles: [{arguments('DynamicResources', '{filterTimeout: soon}')}]}}", "expected a duration"),
+        (f"{{profiles: [{arguments('DynamicResources', '{bindingTimeout: 500ms}')}]}}", "at least 1 second"),
         ("{extenders: [{urlPrefix: 'ftp://x'}]}", "extenders[0].urlPrefix: expected a URL"),
         ("{extenders: [{urlPrefix: 'http://x', prioritizeVerb: p}]}", "weight has to be at least 1"),
         ("{extenders: [{urlPrefix: 'http://x', bindVerb: b}, {urlPrefix: 'http://y', bindVerb: b}]}", "only one extender"),
