@@ -106,7 +106,7 @@ class DeviceState(CycleState):
         """Raise Outdated if other pods have taken the network devices that made the node look good."""
         position = self._shared.handle.nodes.index[node]
         search = self._search_at(position)
-        if search is not None and position in search.answers.answers and not search.answers.confirm(position):
+        if search is not None and not search.answers.confirm(position):
             raise Outdated
 
     def reserve(self, node: str) -> None:

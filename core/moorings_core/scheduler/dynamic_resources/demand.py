@@ -75,7 +75,8 @@ class Demands:
 
     def _answers(self, claims: Sequence[Object]) -> Feasibility:
         text = json.dumps([(each.get("requests"), each.get("constraints")) for each in claims])
-        found = self._shapes[text] = self._shapes.pop(text, None) or Feasibility(Shape(claims, self._classes), self._catalog)
+        found = self._shapes.pop(text) if text in self._shapes else Feasibility(Shape(claims, self._classes), self._catalog)
+        self._shapes[text] = found
         if len(self._shapes) > MAX_SHAPES:
             del self._shapes[next(iter(self._shapes))]
         return found

@@ -63,7 +63,9 @@ class Feasibility:
 
     def confirm(self, position: int) -> bool:
         """Whether the answer for a node is still as good; if not, those of all nodes that share a pool with it become stale."""
-        before = self.answers[position]
+        before = self.answers.get(position)
+        if before is None or before.verdict != Verdict.FITS:  # a profile has switched the filter off: nothing was promised
+            return True
         try:
             self._store(position, self._shape.answer(self._question(position), before, MAX_STEPS_ON_LOOP))
             if self.verdicts[position] == Verdict.FITS and self.scores[position] >= before.score:

@@ -196,14 +196,15 @@ def test_a_selector_is_evaluated_once_for_devices_that_look_the_same_to_it(monke
 def test_a_claim_has_at_most_32_devices():
     slices = [resource_slice("here", 40)]
     assert "request r1: adding 3 devices exceeds the claim limit of 32, with 30" in ask(slices, claim("c", asking(30), asking(3)))["error"]
-    assert len(names(ask(slices, claim("c", [asking(30), asking(2)], asking(3)), steps=1000))) == 5
+    assert len(names(ask(slices, claim("c", [asking(30), asking(2)], asking(3)), steps=10_000))) == 5
 
 
 def test_too_few_devices_need_no_search_through_their_combinations():
-    assert ask([resource_slice("here", 31)], claim("c", asking(16), asking(16)), steps=5000) == {}
+    assert ask([resource_slice("here", 31)], claim("c", asking(16), asking(16)), steps=10_000) == {}
     halves = [device(f"d{i}", "ab"[i % 2]) for i in range(60)]
     assert (
-        ask([resource_slice("here", halves)], claim("c", asking(31), constraints=[{"matchAttribute": f"{DRIVER}/model"}]), steps=5000) == {}
+        ask([resource_slice("here", halves)], claim("c", asking(31), constraints=[{"matchAttribute": f"{DRIVER}/model"}]), steps=10_000)
+        == {}
     )
 
 
@@ -211,7 +212,7 @@ def test_a_search_ends_with_its_steps():
     halves = [device(f"d{i}", "ab"[i % 2]) for i in range(60)]
     hard = claim("c", asking(16), asking(16), constraints=[{"matchAttribute": f"{DRIVER}/model"}])
     with pytest.raises(SearchTooLong):
-        assert ask([resource_slice("here", halves)], hard, steps=5000)
+        assert ask([resource_slice("here", halves)], hard, steps=10_000)
 
 
 def test_a_pod_may_have_more_requests_than_python_has_frames():

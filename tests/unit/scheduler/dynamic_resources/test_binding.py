@@ -330,6 +330,16 @@ async def test_a_search_that_filter_timeout_ends_goes_on_in_the_next_attempt(api
         assert await cluster.on_node("p") == "c"
 
 
+async def test_without_the_filter_no_pod_is_bound_without_its_devices(api):
+    async with with_devices(api, nodes="a") as cluster:
+        await cluster.stop()
+        cluster.profile = replace(cluster.profile, disabled=frozenset({("filter", "DynamicResources")}))
+        cluster.start()
+        await cluster.own_claim("p")
+        await cluster.warns("claim allocation not found for node")
+        assert not cluster.node("p")
+
+
 async def test_preemption_clears_only_a_node_with_devices(api):
     async with with_devices(api, resource_slice("b")) as cluster:
         await api.client.create(PRIORITY_CLASSES, {"metadata": {"name": "high"}, "value": 10})

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import functools
 import re
+import time
 from collections.abc import Callable, Mapping
 from typing import Any
 
@@ -19,8 +20,8 @@ from .steps import Steps
 MAX_SELECTORS, MAX_VERDICTS = 128, 256
 """Selectors that are kept, and verdicts of each"""
 MAX_UNKNOWN_DOMAINS = 32
-EVALUATION_STEPS, LOOP_STEPS = 50, 5_000
-"""What an evaluation counts as, and one with a loop, which may be long"""
+EVALUATION_STEPS, LONG_STEPS = 50, 5_000
+"""What an evaluation counts as; what must be left for one that compiles or loops, which keeps it off the event loop"""
 NO_SUCH_KEY = "no such key: "
 HINT = ". consider using CEL optional chaining (.? followed by orValue()) or guarding the check with has() for optional fields"
 _LOOP = re.compile(r"\.\s*(all|exists\w*|map|filter|transform\w+|sortBy|range)\s*\(")
@@ -36,7 +37,7 @@ class Selector:
 
     def __init__(self, expression: str) -> None:
         self._expression, self._names = expression, _names_read(expression)
-        self._steps = LOOP_STEPS if _LOOP.search(expression) else EVALUATION_STEPS + len(expression) // 4
+        self._loops = bool(_LOOP.search(expression))
         self._verdicts: dict[str, Verdict] = {}
 
     def verdict(self, driver: str, device: Object, steps: Steps) -> Verdict:
@@ -45,11 +46,17 @@ class Selector:
         read = [each for each in named if each is None or self._names is None or each[0].rpartition("/")[2] in self._names]
         key = repr((driver, device.get("allowMultipleAllocations"), read))
         found = self._verdicts.get(key)
-        if found is None:
-            steps.spend(self._steps)
-            if len(self._verdicts) >= MAX_VERDICTS:
-                self._verdicts = {}
-            found = self._verdicts[key] = _evaluate(self._expression, _variable(driver, device))
+        return self._learn(key, driver, device, steps) if found is None else found
+
+    def _learn(self, key: str, driver: str, device: Object, steps: Steps) -> Verdict:
+        """The evaluator does not report its iterations, so a loop counts by its CPU time."""
+        steps.require(LONG_STEPS if self._loops or not self._verdicts else 0)
+        if len(self._verdicts) >= MAX_VERDICTS:
+            self._verdicts = {}
+        compiled, begun = bool(self._verdicts), time.thread_time()
+        found = self._verdicts[key] = _evaluate(self._expression, _variable(driver, device))
+        looped = int((time.thread_time() - begun) * 1e6) if self._loops and compiled else 0
+        steps.spend(EVALUATION_STEPS + len(self._expression) // 4 + looped)
         return found
 
 

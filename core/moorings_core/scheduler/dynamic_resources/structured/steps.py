@@ -1,4 +1,4 @@
-"""The bound on a search. It counts steps, not time, so that the same question always gets the same answer."""
+"""The bound on a search. It counts steps, not time, so that a busy machine gives the same answers."""
 
 from __future__ import annotations
 
@@ -12,7 +12,12 @@ class Steps:
         self.left = most
 
     def spend(self, steps: int) -> None:
-        """Account for work before it is done. Raises SearchTooLong."""
+        """Account for work. Raises SearchTooLong."""
         self.left -= steps
         if self.left < 0:
+            raise SearchTooLong
+
+    def require(self, steps: int) -> None:
+        """Raise SearchTooLong unless so many steps are left: before work of unknown length."""
+        if self.left < steps:
             raise SearchTooLong
