@@ -10,6 +10,8 @@ import gc
 import sys
 import time
 
+from moorings_core.api.context import User
+from moorings_core.api.local_client import LocalClient
 from moorings_core.client.resources import DEVICE_CLASSES, NODES, PODS, RESOURCE_CLAIMS, RESOURCE_SLICES
 from moorings_core.ports.client import Create, Patch
 from moorings_core.ports.objects import Object
@@ -66,10 +68,11 @@ async def measure_binding(count: int, pods: int) -> None:
         given = {DEVICE_CLASSES: [device_class()], NODES: nodes, RESOURCE_SLICES: slices, RESOURCE_CLAIMS: claims(pods), PODS: waiting}
         await api.client.commit([Create(resource, each) for resource, objects in given.items() for each in objects])
         await api.client.commit([Patch(NODES, "", each["metadata"]["name"], {"spec": {"taints": None}}) for each in nodes])
+        client = LocalClient(api.core, User("system:kube-scheduler", ()))  # as in a server: the test kit's copies every object
         since, bound = (await api.client.list(PODS, limit=1)).version, set()
-        begun, task = time.process_time(), asyncio.create_task(Scheduler(api.client).run())
+        begun, task = time.process_time(), asyncio.create_task(Scheduler(client).run())
         async with asyncio.timeout(600):
-            async for event in api.client.watch(PODS, since=since):
+            async for event in client.watch(PODS, since=since):
                 if event.object.get("spec", {}).get("nodeName"):
                     bound.add(event.object["metadata"]["name"])
                 if len(bound) == pods:
