@@ -188,7 +188,9 @@ def test_the_nodes_that_reject_a_class_are_counted_once_for_all_of_its_pods():
 async def test_a_change_about_volumes_requeues_only_pods_with_claims(api, monkeypatch):
     decided = []
     schedule = SchedulingCycle.schedule
-    monkeypatch.setattr(SchedulingCycle, "schedule", lambda self, one, pods: decided.append(one.key.name) or schedule(self, one, pods))
+    monkeypatch.setattr(
+        SchedulingCycle, "schedule", lambda self, one, *rest, **more: decided.append(one.key.name) or schedule(self, one, *rest, **more)
+    )
     async with scheduling(api, "n") as cluster:
         wanted = {"storageClassName": "late", "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
         await api.client.create(PERSISTENT_VOLUME_CLAIMS, {"metadata": {"name": "c", "namespace": "d"}, "spec": wanted})
