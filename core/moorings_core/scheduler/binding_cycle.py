@@ -53,9 +53,8 @@ class BindingCycle:
         waiting.reserved = decision.states
         before = [(state, state.pre_bind()) for _, state in decision.states]
         if writes := [write for _, own in before for write in own]:
-            return PendingWrites(
-                waiting, node, [*writes, expectation(waiting, node)], False, pre_binds=[(state, len(own)) for state, own in before]
-            )
+            shown = [expectation(waiting, node)] if any(state.may_wait() for state, _ in before) else []
+            return PendingWrites(waiting, node, [*writes, *shown], False, pre_binds=[(state, len(own)) for state, own in before])
         return self.bind_when_ready(waiting)
 
     def bind_when_ready(self, waiting: QueuedPodInfo) -> PendingWrites | None:

@@ -96,6 +96,10 @@ class CycleState:
         """Return writes that rest on those before, until there are none; `written` gets their results, too. May raise Rejected."""
         return ()
 
+    def may_wait(self) -> bool:
+        """Whether `is_ready` may hold the pod; only then is the selected node worth a write to the pod's status."""
+        return True
+
     def wait_events(self, node: str) -> Iterable[tuple[str, str]]:
         """Return (reason, message) of the events that say why `is_ready` holds the pod."""
         return ()

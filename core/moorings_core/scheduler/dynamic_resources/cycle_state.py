@@ -143,6 +143,10 @@ class DeviceState(CycleState):
             self._timer = asyncio.get_running_loop().call_later(min(left, MAX_TIMER_SECONDS), self._shared.handle.activate, [self._key])
         return not left
 
+    def may_wait(self) -> bool:
+        """Whether a device has binding conditions."""
+        return self._reservation.has_binding_conditions()
+
     def wait_events(self, node: str) -> Iterable[tuple[str, str]]:
         """Say what the pod waits for."""
         return [("BindingConditionsPending", f"waiting for binding conditions for device on node {node}")]

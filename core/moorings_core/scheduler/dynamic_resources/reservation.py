@@ -68,6 +68,11 @@ class Reservation:
             if result["metadata"]["uid"] != self._pod["metadata"]["uid"]:
                 self._tracker.stored(result)
 
+    def has_binding_conditions(self) -> bool:
+        """Whether a driver has to make any of the devices ready."""
+        expected = [*(allocation for _, allocation in self.claims.values()), *(flight.allocation for flight in self._flights)]
+        return any(result.get("bindingConditions") for allocation in expected for result in results_of(allocation))
+
     def time_to_wait(self, timeout: float, now: float) -> float:
         """Return 0 if all binding conditions are met, else the seconds until the first timeout. Raises Rejected."""
         return min(filter(None, [time_to_wait(self._current(key), timeout, now) for key in self.claims]), default=0)

@@ -218,7 +218,7 @@ async def test_a_pod_is_bound_when_the_binding_conditions_are_met(api):
     async with with_devices(api, resource_slice("a", [device("d0", **WAITS)])) as cluster:
         await cluster.own_claim("p")
         await cluster.warns("waiting for binding conditions for device on node a")
-        assert not cluster.node("p")
+        assert (cluster.node("p"), cluster.nominated("p")) == ("", "a")
         await cluster.report("p", "Attached")
         assert await cluster.on_node("p") == "a"
 
