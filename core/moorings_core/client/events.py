@@ -31,6 +31,8 @@ BACKLOG, BATCH = 100, 20
 """When more events than the first wait, the second number of them is written at once"""
 MAX_RATE = 400
 """Events a second of a backlog: they yield to the work that they are about"""
+MAX_NAME = 236
+"""What is left of 253 characters for the name of the object in that of its event"""
 REMEMBERED = 4096
 MAX_SIMILAR, SIMILAR_SECONDS = 10, 600.0
 BURST, REFILL_SECONDS = 25, 300.0
@@ -205,7 +207,7 @@ class EventRecorder:
         return _Series(event["metadata"]["name"], 1)
 
     def _event(self, entry: _Entry, message: str) -> Object:
-        name, when = f"{entry.about.get('name', '')}.{time.time_ns():x}", _stamp(entry.when)
+        name, when = f"{entry.about['name'][:MAX_NAME].rstrip('.-')}.{time.time_ns():x}", _stamp(entry.when)
         combined = "" if message == entry.message else f"{message}: "
         return {
             "apiVersion": "v1",

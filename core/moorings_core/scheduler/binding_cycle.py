@@ -83,7 +83,7 @@ class BindingCycle:
         elif one.binds:
             if self._queue.has(one.waiting):  # else its name may be that of a new pod
                 self._queue.drop(one.waiting.key)
-            self._events.scheduled.add(one.waiting.pod, one.node)
+            self._events.scheduled(one.waiting.pod, one.node)
         elif one.pre_binds:
             stored = (result for result in results if not isinstance(result, ApiError))
             for state, count in one.pre_binds:
