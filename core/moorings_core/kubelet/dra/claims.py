@@ -98,7 +98,8 @@ class Claims:
     def _joined(self, claim: ClaimState, pod: str) -> ClaimState:
         known = self._states.get(_key(claim), claim)
         if known.uid != claim.uid:
-            raise DraError(f"an earlier ResourceClaim {claim.name} ({known.uid}) is still prepared, for a pod that was deleted by force")
+            old = f"old ResourceClaim with same name {claim.name} and different UID {known.uid}"
+            raise DraError(f"{old} still exists (previous pod force-deleted?!)")  # upstream's words, which its e2e specs wait for
         return known if pod in known.pods else replace(known, pods=(*known.pods, pod))
 
     async def _prepare(self, claims: Sequence[ClaimState]) -> None:

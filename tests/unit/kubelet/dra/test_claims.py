@@ -8,7 +8,7 @@ import sys
 import pytest
 from tests.unit.device_claims import DRIVER, allocated_claim, claiming_pod, resource_slice
 
-from moorings_core.client.resources import RESOURCE_SLICES
+from moorings_core.client.resources import RESOURCE_CLAIMS, RESOURCE_SLICES
 from moorings_core.kubelet.dra import drivers
 from moorings_core.kubelet.dra.plugin import DraError
 from moorings_core.protos import dra_pb2 as dra
@@ -95,6 +95,18 @@ async def test_a_claim_whose_preparation_failed_is_unprepared_until_that_succeed
     driver.errors.clear()
     await unprepare(node, made)
     assert status(node, made, "Failed")["phase"] == "Failed"
+
+
+async def test_a_new_claim_waits_until_an_old_one_of_its_name_is_unprepared(api, node):
+    driver, (old,) = await node.driver(), await sharing(api, "old")
+    await prepare(node, old)
+    await api.client.patch(RESOURCE_CLAIMS, "shared", "d", {"metadata": {"finalizers": None}})
+    await api.client.delete(RESOURCE_CLAIMS, "shared", "d")
+    (new,) = await sharing(api, "new")
+    assert await prepare(node, new) > 0 and "old ResourceClaim with same name shared" in node.events[0][1]
+    await node.devices.unprepare(old["metadata"]["uid"])
+    assert await prepare(node, new) == {"main": (A, B)}
+    assert [call for call, _ in driver.calls] == ["prepare", "unprepare", "prepare"]
 
 
 async def test_after_a_restart_containers_start_from_the_checkpoint_and_sandboxes_ask_the_driver(api, node):
