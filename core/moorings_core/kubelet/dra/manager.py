@@ -12,7 +12,6 @@ from moorings_core.client.events import EventRecorder
 from moorings_core.component_helpers.pod_claims import used_claims
 from moorings_core.kubelet.containers import container_named, containers_of
 from moorings_core.kubelet.pod_phase import FINAL
-from moorings_core.kubelet.pod_starter import REPEAT_SECONDS
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import MooringsError
@@ -27,6 +26,8 @@ from .plugin import DraPlugin
 
 log = get_logger(__name__)
 FIRST_RETRY_SECONDS, MAX_RETRY_SECONDS = 0.25, 15.0
+REPEAT_SECONDS = 30.0
+"""How often the same failure has an event"""
 HEALTH = "allocatedResourcesStatus"
 
 
