@@ -19,6 +19,8 @@ from .api_servers import Server
 HELLO = Path(__file__).parents[2] / "labs" / "examples" / "hello-10000.yaml"
 DEPLOYMENT, PODS = "/apis/apps/v1/namespaces/default/deployments/hello-world", "/api/v1/namespaces/default/pods"
 POLL_SECONDS, READ_SECONDS = 0.05, 0.02
+READERS = 20
+"""Connections that take turns, so that a read does not wait for the one before it"""
 
 
 class User:
@@ -93,23 +95,23 @@ class User:
     @asynccontextmanager
     async def reading(self) -> AsyncIterator[list[float]]:
         """Get a node 50 times a second, and collect the seconds from when each read was due: a stall counts for all that it delays."""
-        connection, times = await self.load.connect(), list[float]()
+        connections, times = [await self.load.connect() for _ in range(READERS)], list[float]()
 
-        async def read() -> None:
-            due = time.perf_counter()
+        async def read(connection: Connection, due: float) -> None:
             while True:
+                await asyncio.sleep(due - time.perf_counter())
                 await connection.ask("GET", "/api/v1/nodes/sim-1")
                 times.append(time.perf_counter() - due)
-                due += READ_SECONDS
-                await asyncio.sleep(due - time.perf_counter())
+                due += READERS * READ_SECONDS
 
-        reader = asyncio.create_task(read())
+        readers = [asyncio.create_task(read(each, time.perf_counter() + turn * READ_SECONDS)) for turn, each in enumerate(connections)]
         try:
             yield times
-            assert not reader.done(), reader.exception()
+            assert not [reader.exception() for reader in readers if reader.done()]
         finally:
-            reader.cancel()
-            connection.close()
+            for reader, connection in zip(readers, connections, strict=True):
+                reader.cancel()
+                connection.close()
 
     async def _kubectl(self, *words: str, given: bytes = b"") -> None:
         place = (f"--kubeconfig={self._server.folder}/kubeconfig", f"--cache-dir={self._server.folder}/cache")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import time
 
-STRETCH_SECONDS = 0.004
+STRETCH_SECONDS = 0.003
 
 
 class TimeSlice:

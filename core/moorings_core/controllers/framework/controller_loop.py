@@ -28,7 +28,7 @@ from .workqueue import WorkQueue
 
 log = get_logger(__name__)
 KEYS_A_TICK = 256
-BUDGET = 0.004  # seconds of pure work before the event loop gets its turn
+BUDGET = 0.003  # seconds of pure work before the event loop gets its turn
 MAX_READ_ROUNDS = 4
 MAX_CONCURRENT_READS = 200
 
@@ -220,7 +220,11 @@ class ControllerLoop:
         flat = [(key, intent) for key, result in batch.results for intent in result.intents]
         answers = await self._client.commit([intent.write for _, intent in flat]) if flat else []
         failed: dict[WorkKey, list[ApiError]] = {}
+        end = time.perf_counter() + BUDGET
         for (key, intent), answer in zip(flat, answers, strict=True):
+            if time.perf_counter() > end:
+                await asyncio.sleep(0)
+                end = time.perf_counter() + BUDGET
             if isinstance(answer, ApiError) and _is_home_going(answer):
                 continue  # nothing is made there any more; the namespace's deletion takes the rest
             if isinstance(answer, ApiError) and not isinstance(answer, intent.ignored_errors):
