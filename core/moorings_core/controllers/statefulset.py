@@ -5,8 +5,10 @@ Source of behaviour: upstream pkg/controller/statefulset.
 
 from __future__ import annotations
 
+import heapq
 from collections.abc import Sequence
 from datetime import datetime
+from itertools import chain, groupby, islice
 
 from moorings_core.client.resources import CONTROLLER_REVISIONS, PERSISTENT_VOLUME_CLAIMS, PODS, STATEFUL_SETS
 from moorings_core.ports.client import Create, Patch
@@ -16,10 +18,15 @@ from moorings_core.ports.objects import Object
 from . import controller_history, deployment_rolling, pods, writes
 from .controller_ref import ControllerRefManager, by_controller, own_key
 from .framework import Intent, PendingEvent, Result, View, Watch, WorkKey
+from .framework.ledgers import Ledgers
+from .owned_pods import OwnedPods, adoption
 from .statefulset_claims import StatefulSetClaims
-from .statefulset_pods import NAME_LABEL, is_member, ordinal_of, pod_of, start_of
+from .statefulset_pods import NAME_LABEL, is_member, pod_of, start_of
+from .statefulset_replicas import StatefulReplicas
 
 REVISION_HASH = "controller.kubernetes.io/hash"
+BURST = 500
+"""How many ordinals one reconcile sees to, and how many pods it deletes"""
 
 
 class StatefulSetController:
@@ -30,6 +37,7 @@ class StatefulSetController:
     def __init__(self) -> None:
         self._pods = ControllerRefManager(STATEFUL_SETS, PODS, is_member)
         self._revisions = ControllerRefManager(STATEFUL_SETS, CONTROLLER_REVISIONS)
+        self._ledgers: Ledgers[StatefulReplicas] = Ledgers()
 
     def watches(self) -> Sequence[Watch]:
         """Reads its own kind, pods, claims and revisions."""
@@ -45,16 +53,22 @@ class StatefulSetController:
         """Return the next step of a set."""
         owner = view.get(STATEFUL_SETS, key[1], key[0])
         if owner is None:
+            self._ledgers.drop(key)
             return Result()
-        revisions, claim = self._revisions.claim(owner, view), self._pods.claim(owner, view)
-        if questions := [*revisions.reads, *claim.reads]:
-            return Result(reads=questions)
+        revisions = self._revisions.claim(owner, view)
+        if first := Result(reads=revisions.reads) if revisions.reads else adoption(self._pods.adopt(owner, view)):
+            return first
         past = controller_history.history_of(owner, STATEFUL_SETS, revisions, view, REVISION_HASH)
         if past.present is None:
             return past.result
-        step = _Step(owner, claim.owned, past, view, now)
+        update = past.present["metadata"]["name"]
+        basis = (owner["metadata"]["uid"], {**owner["spec"], "replicas": None, "updateStrategy": None}, update)
+        with self._ledgers.use(key, basis, lambda: StatefulReplicas(OwnedPods(self._pods, owner), update)) as replicas:
+            replicas.update(owner, view, now)
+        step = _Step(owner, replicas, past, view, now)
         step.do()
-        intents = [*past.result.intents, *claim.intents, *step.intents, *step.forget(), *writes.status(STATEFUL_SETS, owner, step.status())]
+        released = self._pods.release(owner, replicas.owned.unselected.values())
+        intents = [*past.result.intents, *released, *step.intents, *step.forget(), *writes.status(STATEFUL_SETS, owner, step.status())]
         return Result(intents, requeue_after=step.again)
 
 
@@ -62,39 +76,47 @@ class _Step:
     """One look at a set whose present revision is known."""
 
     def __init__(
-        self, owner: Object, owned: Sequence[Object], past: controller_history.ControllerHistory, view: View, now: datetime
+        self, owner: Object, replicas: StatefulReplicas, past: controller_history.ControllerHistory, view: View, now: datetime
     ) -> None:
         assert past.present is not None
         self.owner, self.spec, self.now, self.past = owner, owner["spec"], now, past
         self.min_ready = self.spec.get("minReadySeconds", 0)
-        self.monotonic = self.spec.get("podManagementPolicy") != "Parallel"
+        self.monotonic: bool = self.spec.get("podManagementPolicy") != "Parallel"
         self.update = past.present
         named = {revision["metadata"]["name"]: revision for revision in (*past.old, self.update)}
         self.current = named.get(owner.get("status", {}).get("currentRevision", ""), self.update)
         self.claims = StatefulSetClaims(owner, view)
-        self.pods = sorted(owned, key=ordinal_of)
+        self.replicas, self.pods, self.tally = replicas, replicas.pods, replicas.tally
         self.intents: list[Intent] = []
-        start = start_of(owner)
-        numbers = range(start, start + int(self.spec.get("replicas", 1)))
-        found = {ordinal_of(pod): pod for pod in self.pods}
-        self.replicas = [(number, found.get(number)) for number in numbers]
-        self.condemned = [pod for pod in reversed(self.pods) if ordinal_of(pod) not in numbers]
-        self.again = pods.until_available(self.pods, self.min_ready, now)
+        self.again = self.tally.until_due(now)
 
     def do(self) -> None:
         """Bring pods and claims one step nearer to what is wanted."""
-        if self.owner["metadata"].get("deletionTimestamp"):
+        if self.owner["metadata"].get("deletionTimestamp") or self._replicas():
             return
-        for number, pod in self.replicas:
-            if self._replica(number, pod) and self.monotonic:
-                return
-        for pod in self.condemned:
-            self.intents += self.claims.settle(pod, ordinal_of(pod), condemned=True)
-        for pod in self.condemned:
-            if self._condemn(pod) and self.monotonic:
-                return
+        for member in self.tally.members("unsettled condemned", reverse=True):
+            self.intents += self.claims.settle(self.pods[member], member[0], condemned=True)
+        if self.monotonic and self.tally.count("condemned"):
+            self._condemn_last()
+            return
+        for member in islice(self.tally.members("staying condemned", reverse=True), BURST):
+            self._delete(self.pods[member])
         if (self.spec.get("updateStrategy") or {}).get("type") != "OnDelete":
             self._roll()
+
+    def _replicas(self) -> bool:
+        """See to the ordinals that need it or hold others up, in order; return whether all else has to wait."""
+        tags = ("work", "unsettled replica", *(("unavailable replica",) if self.monotonic else ()))
+        seen_to = 0
+        for member, _ in groupby(heapq.merge(self.replicas.vacant(), *map(self.tally.members, tags))):
+            before = len(self.intents)
+            if self._replica(member[0], self.pods.get(member)) and self.monotonic:
+                return True
+            seen_to += len(self.intents) > before
+            if seen_to == BURST:
+                self.again = 1.0  # changes of claims alone bring no reconcile
+                return self.monotonic
+        return False
 
     def _replica(self, number: int, pod: Object | None) -> bool:
         """See to the pod of a number; return whether those after it have to wait."""
@@ -114,25 +136,23 @@ class _Step:
             self._name(pod)
         return False
 
-    def _condemn(self, pod: Object) -> bool:
-        """Take a pod away that is beyond the wanted number; return whether those after it have to wait."""
-        if pods.is_terminating(pod):
-            return True
-        if self.monotonic and not self._is_available(pod) and pod is not self._first_unavailable():
-            return True
-        self._delete(pod)
-        return True
+    def _condemn_last(self) -> None:
+        """Take the highest pod away; an unavailable one only if no pod before it is unavailable."""
+        last = next(self.tally.members("condemned", reverse=True))
+        pod = self.pods[last]
+        if not pods.is_terminating(pod) and (self._is_available(pod) or last == next(self.tally.members("unavailable condemned"), last)):
+            self._delete(pod)
 
     def _roll(self) -> None:
         """Replace pods of other revisions, the highest numbers first, as many at once as may be missing."""
-        rolling = (self.spec.get("updateStrategy") or {}).get("rollingUpdate") or {}
-        most = max(deployment_rolling.scaled(rolling.get("maxUnavailable") or 1, len(self.replicas), round_up=False), 1)
-        missing = sum(1 for _, pod in self.replicas if pod is None or not self._is_available(pod))
-        chosen = [pod for _, pod in self.replicas[rolling.get("partition", 0) :] if pod is not None and self._is_old(pod)]
-        broken = [] if self.monotonic else [pod for pod in chosen if not self._is_available(pod)]
-        whole = [pod for pod in reversed(chosen) if self._is_available(pod)]
-        for pod in (*broken, *whole[: max(most - missing, 0)]):
-            self._delete(pod)
+        rolling, numbers = (self.spec.get("updateStrategy") or {}).get("rollingUpdate") or {}, self.replicas.numbers
+        most = max(deployment_rolling.scaled(rolling.get("maxUnavailable") or 1, len(numbers), round_up=False), 1)
+        missing = max(len(numbers) - self.tally.count("replica"), 0) + self.tally.count("unavailable replica")
+        least = (numbers.start + rolling.get("partition", 0), "")
+        broken = () if self.monotonic else self.tally.members("old and unavailable", least)
+        whole = islice(self.tally.members("old", least, reverse=True), max(most - missing, 0))
+        for member in islice(chain(broken, whole), BURST):
+            self._delete(self.pods[member])
 
     def _create(self, number: int) -> None:
         if self.claims.are_stale(number):
@@ -167,40 +187,28 @@ class _Step:
         done = PendingEvent(self.owner, "Normal", f"Successful{reason}", f"{what} successful")
         return done, PendingEvent(self.owner, "Warning", f"Failed{reason}", f"{what} failed error: {{error}}")
 
-    def _first_unavailable(self) -> Object | None:
-        present = [pod for _, pod in self.replicas if pod is not None]
-        return next((pod for pod in (*present, *reversed(self.condemned)) if not self._is_available(pod)), None)
-
     def _is_available(self, pod: Object) -> bool:
         return not pods.is_terminating(pod) and pods.is_available(pod, self.min_ready, self.now)
 
-    def _is_old(self, pod: Object) -> bool:
-        return not pods.is_terminating(pod) and _revision_of(pod) != self.update["metadata"]["name"]
-
     def forget(self) -> list[Intent]:
         """Delete revisions that are of no use any more."""
-        live = {_revision_of(pod) for pod in self.pods} | {self.current["metadata"]["name"]}
+        live = set(+self.replicas.owned.revisions) | {self.current["metadata"]["name"]}
         return controller_history.surplus(self.owner, self.past.old, live)
 
     def status(self) -> Object:
         """Return how the set stands, as of the pods that were seen."""
-        staying = [_revision_of(pod) for pod in self.pods if not pods.is_terminating(pod)]
         names = {"currentRevision": self.current["metadata"]["name"], "updateRevision": self.update["metadata"]["name"]}
         counts = {
             "replicas": len(self.pods),
-            "readyReplicas": sum(1 for pod in self.pods if pods.is_ready(pod)),
-            "availableReplicas": sum(1 for pod in self.pods if pods.is_available(pod, self.min_ready, self.now)),
-            "currentReplicas": staying.count(names["currentRevision"]),
-            "updatedReplicas": staying.count(names["updateRevision"]),
+            "readyReplicas": self.tally.count("ready"),
+            "availableReplicas": self.tally.count("available"),
+            "currentReplicas": self.tally.count(("revision", names["currentRevision"])),
+            "updatedReplicas": self.tally.count(("revision", names["updateRevision"])),
         }
-        if counts["updatedReplicas"] == counts["readyReplicas"] == counts["replicas"] == len(self.replicas):
+        if counts["updatedReplicas"] == counts["readyReplicas"] == counts["replicas"] == len(self.replicas.numbers):
             counts["currentReplicas"], names["currentRevision"] = counts["updatedReplicas"], names["updateRevision"]
         old = self.owner.get("status", {})
         kept = {name: old[name] for name in ("conditions",) if name in old}
         reported = {name: number for name, number in counts.items() if number or name in ("replicas", "availableReplicas")}
         generation = {"observedGeneration": self.owner["metadata"].get("generation", 0)}
         return {**generation, **reported, **names, "collisionCount": old.get("collisionCount", 0), **kept}
-
-
-def _revision_of(pod: Object) -> str:
-    return str((pod["metadata"].get("labels") or {}).get(controller_history.HASH, ""))

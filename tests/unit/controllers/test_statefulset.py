@@ -173,3 +173,14 @@ async def test_ordinal_order_holds_under_random_events(seed):
             kubelet.report(pod, "Running", ready=True)
     await finish(sim, kubelet)
     assert names(api) == ["db-0", "db-1", "db-2"] and images(api) == ["v2"] * 3
+
+
+async def test_a_parallel_set_beyond_one_burst_is_created_and_deleted_whole(monkeypatch):
+    monkeypatch.setattr("moorings_core.controllers.statefulset.BURST", 2)
+    api, kubelet, sim = world()
+    api.create(STATEFUL_SETS, stateful(7, podManagementPolicy="Parallel"))
+    await sim.settle()
+    assert len(names(api)) == 7
+    change(api, replicas=1)
+    await finish(sim, kubelet)
+    assert names(api) == ["db-0"]
