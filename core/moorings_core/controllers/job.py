@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from datetime import datetime
+from itertools import islice, takewhile
 
 from moorings_core.client.resources import JOBS, PODS
 from moorings_core.ports.client import Create, Delete
@@ -15,11 +16,14 @@ from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object
 
 from . import conditions, job_policies, pods, timestamps, writes
-from .controller_ref import ControllerRefManager, by_controller, own_key
+from .controller_ref import ControllerRefManager, by_controller, own_key, selector_of
 from .framework import Intent, LiveRead, PendingEvent, Result, View, Watch, WorkKey
-from .job_tracking import INDEX, TRACKING, JobPods, is_tracked, job_name_of, parse_indexes
+from .job_pod_counts import INDEX, RULES, TRACKING, JobPodCounts, finish_time, is_tracked
+from .job_tracking import JobPods, job_name_of, parse_indexes
+from .owned_pods import adoption
 
 BACKOFF_FIRST, BACKOFF_MOST = 10.0, 360.0
+MAX_DOUBLINGS = 10
 BURST = 500
 INDEX_VARIABLE = "JOB_COMPLETION_INDEX"
 
@@ -37,10 +41,11 @@ class JobController:
         return (Watch(JOBS, own_key), Watch(PODS, self._touched, {"controller": by_controller, "job": _by_job}))
 
     def _touched(self, view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
-        yield from self._pods.owners_of(view, old, new)
-        for obj in (old, new):
-            if obj is not None and is_tracked(obj) and (name := job_name_of(obj)):
-                yield (obj["metadata"]["namespace"], name)
+        keys = self._pods.owners_of(view, old, new)
+        if not (old and "finalizers" in old["metadata"]) and not (new and "finalizers" in new["metadata"]):
+            return keys
+        tracked = (pod for pod in (old, new) if pod is not None and is_tracked(pod))
+        return [*keys, *((pod["metadata"]["namespace"], name) for pod in tracked if (name := job_name_of(pod)))]
 
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
         """Return the next step of a Job."""
@@ -52,23 +57,23 @@ class JobController:
             return strays
         if finished := finish_of(job):
             return _expire(job, finished, now, strays.intents)
-        claim = self._pods.claim(job, view)
-        if claim.reads:
-            return Result(reads=claim.reads)
-        step = _Step(job, JobPods(job, claim.owned), view, now)
-        result = step.result()
-        return Result([*strays.intents, *claim.intents, *result.intents], result.events, requeue_after=result.requeue_after)
+        if first := adoption(self._pods.adopt(job, view)):
+            return first
+        rules = {name: job["spec"].get(name) for name in RULES}
+        counts = view.summary(PODS, "controller", job["metadata"]["uid"], JobPodCounts, selector_of(job), rules)
+        result = _Step(job, JobPods(job, counts), view, now).result()
+        released = self._pods.release(job, counts.pods["unselected"].values())
+        return Result([*strays.intents, *released, *result.intents], result.events, requeue_after=result.requeue_after)
 
     @staticmethod
     def _strays(key: WorkKey, job: Object | None, view: View) -> Result:
         """Remove the tracking finalizer from pods of a deleted Job: they will not be counted any more."""
         uid = job["metadata"]["uid"] if job else ""
         done = job is not None and finish_of(job) is not None
-        tracked = [pod for pod in view.by_index(PODS, "job", "/".join(key)) if is_tracked(pod)]
-        owners = [(pod, _owner_uid(pod)) for pod in tracked]
-        lost = [pod for pod, owner in owners if owner != uid or done]
-        if not lost:
+        name = "/".join(key)
+        if view.count(PODS, "job", name) == (view.count(PODS, "job", f"{name}/{uid}") if job and not done else 0):
             return Result()
+        lost = list(islice((pod for pod in view.values(PODS, "job", name) if done or not job or _owner_uid(pod) != uid), BURST))
         question = LiveRead(JOBS, key[0], key[1])
         answer = view.answers.get(question)
         if answer is None:
@@ -127,10 +132,8 @@ class _Step:
             noted = conditions.pick(conditions_now, kind)
             if noted is not None and noted["status"] == "True":
                 return noted
-        for pod in self.count.pods:
-            action, reason = job_policies.verdict(self.job, pod)
-            if action == "FailJob":
-                return _condition("FailureTarget", "PodFailurePolicy", reason, self.now)
+        if fatal := self.count.counts.pods["fatal"]:
+            return _condition("FailureTarget", "PodFailurePolicy", job_policies.verdict(self.job, fatal[min(fatal)]).reason, self.now)
         limit = self.spec.get("backoffLimit", 6)
         if self.count.failed > limit or self._restarted_too_often(limit):
             said = "Job has reached the specified backoff limit"
@@ -169,22 +172,17 @@ class _Step:
     def _restarted_too_often(self, limit: int) -> bool:
         if (self.spec["template"]["spec"].get("restartPolicy")) != "OnFailure":
             return False
-        restarts = 0
-        for pod in self.count.pods:
-            if pods.phase(pod) in ("Running", "Pending"):
-                status = pod.get("status", {})
-                every = (*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ()))
-                restarts += sum(each.get("restartCount", 0) for each in every)
+        restarts = self.count.counts.restarts
         return restarts > 0 if limit == 0 else restarts >= limit
 
     def _stop(self, target: Object) -> None:
         self._put(target)
-        self._delete(self.count.active)
+        self._delete(islice(self.count.active, BURST))
 
     def _manage(self) -> None:
         active = self.count.active
         if self._suspended:
-            self._delete(active)
+            self._delete(islice(active, BURST))
             return
         surplus = self.count.surplus(self._wanted(len(active)), self.now)
         if surplus:
@@ -202,7 +200,7 @@ class _Step:
             self.again.append(left)
             return
         if self.count.indexed:
-            self.intents.extend(self._create(index) for index in self.count.pending_indexes(missing))
+            self.intents.extend(self._create(index) for index in islice(self.count.pending_indexes(), missing))
         else:
             self.intents.extend(self._create(None) for _ in range(missing))
 
@@ -214,8 +212,8 @@ class _Step:
 
     def _rested(self, most: int) -> Sequence[int]:
         """Return the first indexes that may have a pod now: each waits for itself after its failures."""
-        found = []
-        for index in self.count.pending_indexes(int(self.spec.get("completions") or 0)):
+        found: list[int] = []
+        for index in takewhile(lambda _: len(found) < most, self.count.pending_indexes()):
             failed = self.count.last_failed.get(index)
             failures = job_policies.failures_of(self.job, failed) if failed else 0
             left = _delay(failures) - timestamps.since(finish_time(failed), self.now) if failed and failures else 0
@@ -223,14 +221,12 @@ class _Step:
                 self.again.append(left)
             else:
                 found.append(index)
-        return found[:most]
+        return found
 
     def _backoff(self) -> float:
         """Return the seconds until a pod may replace failed ones: 10 doubling to 360 by failures since the last success."""
-        ends = sorted((finish_time(pod), pods.phase(pod)) for pod in self.count.pods if self.count.is_failed(pod) or pods.is_finished(pod))
-        failures = 0
-        while failures < len(ends) and ends[-1 - failures][1] != "Succeeded":
-            failures += 1
+        ends = self.count.counts.ends
+        failures = sum(1 for _ in takewhile(lambda end: end[1] != "Succeeded", islice(reversed(ends), MAX_DOUBLINGS + 1)))
         if not failures:
             return 0
         return _delay(failures) - timestamps.since(ends[-1][0], self.now)
@@ -247,7 +243,7 @@ class _Step:
         done = PendingEvent(self.job, "Normal", "SuccessfulCreate", "Created pod: {name}")
         return Intent(Create(PODS, pod), done, PendingEvent(self.job, "Warning", "FailedCreate", "Error creating: {error}"))
 
-    def _delete(self, doomed: Sequence[Object]) -> None:
+    def _delete(self, doomed: Iterable[Object]) -> None:
         for pod in doomed:
             done = PendingEvent(self.job, "Normal", "SuccessfulDelete", f"Deleted pod: {pod['metadata']['name']}")
             failed = PendingEvent(self.job, "Warning", "FailedDelete", "Error deleting: {error}")
@@ -293,22 +289,8 @@ def finish_of(job: Object) -> Object | None:
     return None
 
 
-def finish_time(pod: Object) -> str:
-    """Return when a pod finished, by its containers, its Ready condition or its deletion; else its creation time."""
-    ends = [
-        ((status.get("state") or {}).get("terminated") or {}).get("finishedAt") or ""
-        for status in pod.get("status", {}).get("containerStatuses") or ()
-    ]
-    if ends and all(ends):
-        return str(max(ends))
-    ready = conditions.find(pod, "Ready") or {}
-    if ready.get("status") == "False" and ready.get("lastTransitionTime"):
-        return str(ready["lastTransitionTime"])
-    return str(pod["metadata"].get("deletionTimestamp") or pod["metadata"].get("creationTimestamp") or "")
-
-
 def _delay(failures: int) -> float:
-    return float(min(BACKOFF_FIRST * 2 ** min(failures - 1, 10), BACKOFF_MOST))
+    return float(min(BACKOFF_FIRST * 2 ** min(failures - 1, MAX_DOUBLINGS), BACKOFF_MOST))
 
 
 def _expire(job: Object, finished: Object, now: datetime, intents: Sequence[Intent]) -> Result:
@@ -351,8 +333,11 @@ def _condition(kind: str, reason: str, message: str, now: datetime, status: str 
 
 
 def _by_job(pod: Object) -> Iterable[str]:
-    name = job_name_of(pod)
-    return (f"{pod['metadata'].get('namespace', '')}/{name}",) if name else ()
+    """Index function: tracked pods under "namespace/Job's name", and under that with the uid of their controller."""
+    if not is_tracked(pod) or not (name := job_name_of(pod)):
+        return ()
+    job = f"{pod['metadata'].get('namespace', '')}/{name}"
+    return job, f"{job}/{_owner_uid(pod)}"
 
 
 def _owner_uid(pod: Object) -> str:

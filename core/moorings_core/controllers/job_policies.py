@@ -5,12 +5,13 @@ Source: upstream pkg/controller/job, pod_failure_policy.go, success_policy.go an
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from moorings_core.ports.objects import Object
 
 from . import conditions
+from .intervals import Intervals
 
 FAILURES = "batch.kubernetes.io/job-index-failure-count"
 """The annotation of a pod: how many pods of its index failed before it"""
@@ -63,14 +64,13 @@ def has_failed_for_good(job: Object, pod: Object) -> bool:
     return limit is not None and (verdict(job, pod).action == "FailIndex" or failures_of(job, pod) > limit)
 
 
-def enough(job: Object, succeeded: Iterable[int], parse: Mapping[str, set[int]]) -> str:
+def enough(job: Object, done: Intervals, parse: Mapping[str, Intervals]) -> str:
     """Return which rule of the success policy holds, "" for none; parse: the indexes that each rule's text means."""
-    done = set(succeeded)
     for number, rule in enumerate((job["spec"].get("successPolicy") or {}).get("rules") or ()):
         text, count = rule.get("succeededIndexes"), rule.get("succeededCount")
         meant = parse[text] if text else done
         needed = len(meant) if count is None else count
-        if len(done & meant) >= needed:
+        if len(done.intersection(meant)) >= needed:
             return f"Matched rules at index {number}"
     return ""
 

@@ -7,17 +7,18 @@ taken off; (3) once that is stored, the uid leaves the list and the counter goes
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from datetime import datetime
+from itertools import chain, islice
 
 from moorings_core.client.resources import PODS
 from moorings_core.ports.objects import Object
 
 from . import job_policies, pods, writes
 from .framework import Intent
+from .intervals import Intervals
+from .job_pod_counts import TRACKING, JobPodCounts, index_of, is_tracked
 
-TRACKING = "batch.kubernetes.io/job-tracking"
-INDEX = "batch.kubernetes.io/job-completion-index"
 JOB_NAME = "batch.kubernetes.io/job-name"
 MAX_UNCOUNTED = 500
 
@@ -25,25 +26,18 @@ MAX_UNCOUNTED = 500
 class JobPods:
     """A Job's pods by their meaning for its status, at one moment; `write` and `release` return the next steps."""
 
-    def __init__(self, job: Object, owned: Sequence[Object]) -> None:
-        self._job, spec, status = job, job["spec"], job.get("status", {})
-        self.pods = sorted(owned, key=lambda pod: pod["metadata"]["name"])
-        self.indexed = spec.get("completionMode") == "Indexed"
-        self._completions = spec.get("completions")
-        self._replace_failed_only = spec.get("podReplacementPolicy") == "Failed"
+    def __init__(self, job: Object, counts: JobPodCounts) -> None:
+        self._job, self.counts, status = job, counts, job.get("status", {})
+        self.indexed, self.by_index, self.last_failed = counts.indexed, counts.by_index, counts.last_failed
+        self._ended = [pod for _, pod in sorted(counts.pods["uncounted"].items())]
         uncounted = status.get("uncountedTerminatedPods") or {}
         self._noted = {"succeeded": list(uncounted.get("succeeded") or ()), "failed": list(uncounted.get("failed") or ())}
         self._counted = {"succeeded": int(status.get("succeeded", 0)), "failed": int(status.get("failed", 0))}
-        self._tracked = {pod["metadata"]["uid"] for pod in self.pods if is_tracked(pod)}
         self._stored_indexes = parse_indexes(status.get("completedIndexes", ""))
-        self.indexes = self._stored_indexes | self._new_indexes()
-        self.by_index = self.indexed and spec.get("backoffLimitPerIndex") is not None
-        self.last_failed = self._last_failed() if self.by_index else {}
-        given_up = {index for index, pod in self.last_failed.items() if job_policies.has_failed_for_good(job, pod)}
-        self.failed_indexes = (parse_indexes(status.get("failedIndexes") or "") | given_up) - self.indexes
-        self.active = [pod for pod in self.pods if pods.is_active(pod)]
-        self.ready = sum(1 for pod in self.active if pods.is_ready(pod))
-        self.terminating = sum(1 for pod in self.pods if pods.is_terminating(pod) and not pods.is_finished(pod))
+        self.indexes = self._stored_indexes.union(self._new_indexes())
+        self.failed_indexes = parse_indexes(status.get("failedIndexes") or "").union(counts.given_up).difference(self.indexes)
+        self.active = counts.pods["active"].values()
+        self.ready, self.terminating = len(counts.pods["ready"]), len(counts.pods["terminating"])
 
     @property
     def succeeded(self) -> int:
@@ -57,36 +51,24 @@ class JobPods:
         """Failures, counted and seen."""
         return self._counted["failed"] + len(self._noted["failed"]) + len(self._fresh(self._is_counted))
 
-    def is_failed(self, pod: Object) -> bool:
-        """Whether a pod will not succeed: Failed, or terminating (unless podReplacementPolicy is Failed)."""
-        if pods.phase(pod) == "Failed":
-            return self._has_valid_index(pod)
-        out = pods.is_terminating(pod) and pods.phase(pod) != "Succeeded" and not self._replace_failed_only
-        return out and self._has_valid_index(pod)
-
-    def pending_indexes(self, most: int) -> Sequence[int]:
-        """Return the first indexes that have neither succeeded nor an active pod."""
-        taken = {index_of(pod) for pod in self.active} | self.indexes | self.failed_indexes
-        if self._replace_failed_only:
-            taken |= {index_of(pod) for pod in self.pods if pods.is_terminating(pod)}
-        return [index for index in range(self._completions or 0) if index not in taken][:most]
+    def pending_indexes(self) -> Iterator[int]:
+        """Iterate over the indexes that have neither ended nor an active pod."""
+        taken = self.indexes.union(self.failed_indexes, self.counts.occupied)
+        return chain.from_iterable(taken.gaps(0, self._job["spec"].get("completions") or 0))
 
     def surplus(self, wanted: int, now: datetime) -> Sequence[Object]:
         """Return the active pods to delete: of doubled, invalid or done indexes first, then by rank, until `wanted` are left."""
-        doomed: list[Object] = []
-        if self.indexed:
-            seen: set[int | None] = set(self.indexes)
-            for pod in self.active:
-                index = index_of(pod)
-                if index in seen or not self._has_valid_index(pod):
-                    doomed.append(pod)
-                seen.add(index)
-        left = [pod for pod in self.active if pod not in doomed]
-        return [*doomed, *pods.to_delete(left, left, max(len(left) - wanted, 0), now)]
+        doomed = dict(self.counts.pods["misplaced"])
+        for index in self.counts.doubled.union(self.indexes.intersection(self.counts.active_indexes)):
+            active = [(name, pod) for name, pod in sorted(self.counts.of_index[index].items()) if pods.is_active(pod)]
+            doomed.update(active if index in self.indexes else active[1:])
+        too_many = len(self.active) - len(doomed) - wanted
+        left = [pod for pod in self.active if pod["metadata"]["name"] not in doomed] if too_many > 0 else []
+        return [*(doomed[name] for name in sorted(doomed)), *pods.to_delete(left, left, max(too_many, 0), now)]
 
     def write(self, status: Object, target: Object | None) -> None:
         """Apply steps (1) and (3) to a new status."""
-        fresh = {"succeeded": self._fresh(self._is_succeeded), "failed": self._fresh(self._fails(target))}
+        fresh = {"succeeded": self._fresh(self._is_succeeded), "failed": self._fresh(self._fails(target), target)}
         if self.indexed:
             status["completedIndexes"] = format_indexes(self.indexes)
             if self.by_index:
@@ -94,7 +76,7 @@ class JobPods:
             fresh["succeeded"] = []
         uncounted: Object = {}
         for kind, noted in self._noted.items():
-            kept = [uid for uid in noted if uid in self._tracked]
+            kept = [uid for uid in noted if uid in self.counts.tracked]
             counted = self._counted[kind] + len(noted) - len(kept)
             if self.indexed and kind == "succeeded":
                 counted = len(self.indexes)
@@ -108,24 +90,27 @@ class JobPods:
     def release(self, job: Object, target: Object | None) -> list[Intent]:
         """Return step (2): take the finalizer off pods whose end is stored, and off those that need not be counted."""
         noted = {uid for uids in self._noted.values() for uid in uids}
-        over = [p for p in self.pods if is_tracked(p) and (p["metadata"]["uid"] in noted or self._is_free(p, job, target))]
+        tracked = self.counts.tracked
+        looked_at = tracked.values() if pods.is_terminating(job) else self._stopped(target)
+        over = [tracked[uid] for uid in sorted(noted) if uid in tracked]
+        over += islice((p for p in looked_at if p["metadata"]["uid"] not in noted and self._is_free(p, job, target)), MAX_UNCOUNTED)
         free = [pod for pod in over if target is not None or not self._is_remembered(pod)]
         return [writes.without_finalizer(PODS, pod, TRACKING) for pod in free]
 
     def is_settled(self, job: Object) -> bool:
         """Whether no pod is going and all are counted, in what is stored."""
-        return not (self.active or self.terminating or self._tracked or any(self._noted.values()))
+        return not (self.active or self.terminating or self.counts.tracked or any(self._noted.values()))
 
     def _is_free(self, pod: Object, job: Object, target: Object | None) -> bool:
         if self.indexed and self._is_succeeded(pod):
-            return index_of(pod) in self._stored_indexes or not self._has_valid_index(pod)
-        if pods.is_finished(pod) and not self._has_valid_index(pod):
+            return index_of(pod) in self._stored_indexes or not self.counts.has_valid_index(pod)
+        if pods.is_finished(pod) and not self.counts.has_valid_index(pod):
             return True
         if pods.phase(pod) == "Failed" and not self._is_counted(pod):
             return True
         if target is not None and target["type"] == "SuccessCriteriaMet":
             return pods.is_terminating(pod) and pods.phase(pod) != "Failed"
-        return bool(job["metadata"].get("deletionTimestamp")) and not pods.is_finished(pod) and not self.is_failed(pod)
+        return bool(job["metadata"].get("deletionTimestamp")) and not pods.is_finished(pod) and not self.counts.is_failed(pod)
 
     def _fails(self, target: Object | None) -> Callable[[Object], bool]:
         """When the Job fails, whatever it stops has failed too; when it succeeds, what it stops has not."""
@@ -137,61 +122,33 @@ class JobPods:
 
     def _is_counted(self, pod: Object) -> bool:
         """Whether a pod's end is a failure that the Job's policy does not ignore."""
-        return self.is_failed(pod) and job_policies.verdict(self._job, pod).action != "Ignore"
-
-    def _last_failed(self) -> dict[int, Object]:
-        """Return of each index the failed pod after which no other was made."""
-        found: dict[int, Object] = {}
-        for pod in sorted(self.pods, key=job_policies.before):
-            index = index_of(pod)
-            if index is None:
-                continue
-            if pods.phase(pod) == "Failed":
-                found[index] = pod
-            else:
-                found.pop(index, None)
-        return found
+        return self.counts.is_failed(pod) and job_policies.verdict(self._job, pod).action != "Ignore"
 
     def _is_remembered(self, pod: Object) -> bool:
         """Whether a failed pod stays, for it alone tells how often its index has failed, until there is another or none will come."""
         index = index_of(pod)
-        return index is not None and self.last_failed.get(index) is pod and index not in self.indexes | self.failed_indexes
+        is_open = index not in self.indexes and index not in self.failed_indexes
+        return index is not None and self.last_failed.get(index) is pod and is_open
 
-    def _fresh(self, test: Callable[[Object], bool]) -> list[str]:
+    def _stopped(self, target: Object | None) -> Iterable[Object]:
+        """Return the tracked pods that have ended; once the Job's end is known, also those that are being stopped."""
+        stopping = self.counts.pods["terminating"].values() if target is not None else ()
+        return [*self._ended, *(pod for pod in stopping if is_tracked(pod) and not self.counts.is_failed(pod))]
+
+    def _fresh(self, test: Callable[[Object], bool], target: Object | None = None) -> list[str]:
         """The uids of tracked pods that end so and are not noted yet."""
         noted = {*self._noted["succeeded"], *self._noted["failed"]}
-        uids = ((pod, pod["metadata"]["uid"]) for pod in self.pods if is_tracked(pod))
+        uids = ((pod, pod["metadata"]["uid"]) for pod in self._stopped(target))
         return [uid for pod, uid in uids if uid not in noted and test(pod)]
 
-    def _new_indexes(self) -> set[int]:
-        if not self.indexed:
-            return set()
+    def _new_indexes(self) -> Intervals:
         failed = set(self._noted["failed"])
-        done = (p for p in self.pods if is_tracked(p) and self._is_succeeded(p) and p["metadata"]["uid"] not in failed)
-        return {index for pod in done if (index := index_of(pod)) is not None and self._has_valid_index(pod)}
-
-    def _has_valid_index(self, pod: Object) -> bool:
-        if not self.indexed:
-            return True
-        index = index_of(pod)
-        return index is not None and 0 <= index < (self._completions or 0)
+        done = (p for p in self._ended if self.indexed and self._is_succeeded(p) and p["metadata"]["uid"] not in failed)
+        return Intervals(index for pod in done if (index := index_of(pod)) is not None and self.counts.has_valid_index(pod))
 
     @staticmethod
     def _is_succeeded(pod: Object) -> bool:
         return pods.phase(pod) == "Succeeded"
-
-
-def is_tracked(pod: Object) -> bool:
-    """Whether the pod waits to be counted."""
-    return TRACKING in (pod["metadata"].get("finalizers") or ())
-
-
-def index_of(pod: Object) -> int | None:
-    """Return the completion index that a pod stands for, or None."""
-    try:
-        return int((pod["metadata"].get("annotations") or {})[INDEX])
-    except (KeyError, ValueError):
-        return None
 
 
 def job_name_of(pod: Object) -> str:
@@ -202,21 +159,16 @@ def job_name_of(pod: Object) -> str:
     return str((pod["metadata"].get("labels") or {}).get(JOB_NAME, ""))
 
 
-def parse_indexes(text: str) -> set[int]:
+def parse_indexes(text: str) -> Intervals:
     """Return the numbers of "1,3-5,7"."""
-    found: set[int] = set()
+    found = Intervals()
     for part in filter(None, text.split(",")):
         first, _, last = part.partition("-")
-        found.update(range(int(first), int(last or first) + 1))
+        found.add(int(first), int(last or first) + 1)
     return found
 
 
 def format_indexes(indexes: Iterable[int]) -> str:
     """Return numbers as "1,3-5,7"; two in a row are written "3,4"."""
-    runs: list[list[int]] = []
-    for index in sorted(indexes):
-        if runs and runs[-1][-1] == index - 1:
-            runs[-1].append(index)
-        else:
-            runs.append([index])
+    runs = (indexes if isinstance(indexes, Intervals) else Intervals(indexes)).ranges()
     return ",".join(f"{r[0]}-{r[-1]}" if len(r) > 2 else ",".join(map(str, r)) for r in runs)
