@@ -15,11 +15,11 @@ from moorings_core.client.resources import (
     STATEFUL_SETS,
 )
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of
 from moorings_core.scheme.kinds import Scheme
-from moorings_core.scheme.selectors import from_label_selector
+from moorings_core.scheme.selectors import LabelSelector, from_label_selector
 
-from . import conditions, pods, timestamps, writes
+from . import conditions, pods, selected_pods, timestamps, writes
 from .controller_ref import controller_of, own_key
 from .framework import LiveRead, PendingEvent, Result, View, Watch, WorkKey
 from .scale_targets import DEFINITIONS, scale_targets
@@ -46,6 +46,31 @@ UNMANAGED = (
 )
 
 
+class _BudgetPods:
+    """The summary of the pods that a budget selects."""
+
+    def __init__(self) -> None:
+        self.by_name: dict[str, Object] = {}
+        self.by_owner: dict[str, dict[str, Object]] = {}
+        """By the uid of their controller, "" for none"""
+        self.healthy = 0
+
+    def add(self, obj: Object) -> None:
+        name = obj["metadata"]["name"]
+        self.by_name[name] = self.by_owner.setdefault((controller_of(obj) or {}).get("uid", ""), {})[name] = obj
+        self.healthy += _is_healthy(obj)
+
+    def remove(self, obj: Object) -> None:
+        name, owner = obj["metadata"]["name"], (controller_of(obj) or {}).get("uid", "")
+        del self.by_name[name], self.by_owner[owner][name]
+        if not self.by_owner[owner]:
+            del self.by_owner[owner]
+        self.healthy -= _is_healthy(obj)
+
+    def one_of_each_owner(self) -> list[Object]:
+        return [next(reversed(found.values())) for found in self.by_owner.values()]
+
+
 class DisruptionController:
     """Keeps the status of budgets. `scheme` has the built-in kinds."""
 
@@ -68,11 +93,13 @@ class DisruptionController:
         """Compute the status of one budget; if that fails, allow no disruptions."""
         budget = view.get(POD_DISRUPTION_BUDGETS, key[1], key[0])
         if budget is None:
+            selected_pods.forget(view, POD_DISRUPTION_BUDGETS, Key(*key))
             return Result()
         try:
             selector = from_label_selector(budget["spec"].get("selector"))
-            found = [p for p in view.within(PODS, key[0]) if selector.matches(p["metadata"].get("labels") or {})]
-            scales = self._scales(found, view) if _counts_owners(budget) else {}
+            selection = selected_pods.summary(view, POD_DISRUPTION_BUDGETS, Key(*key), selector, _BudgetPods)
+            found = selection.by_name
+            scales = self._scales(selection.one_of_each_owner(), view) if _counts_owners(budget) else {}
             if isinstance(scales, list):
                 return Result(reads=scales)
             expected, desired = _expectation(budget, len(found), sum(scales.values()))
@@ -82,10 +109,10 @@ class DisruptionController:
             )
             return Result(writes.status(POD_DISRUPTION_BUDGETS, budget, _failed(budget, str(error), now)), [note])
         disrupted, recheck = _disrupted(budget, found, now)
-        healthy = sum(_is_healthy(pod, disrupted) for pod in found)
+        healthy = selection.healthy - sum(_is_healthy(found[name]) for name in disrupted)
         status = _status(budget, healthy, desired, expected, disrupted, now)
         notes = [] if found else [PendingEvent(budget, "Normal", "NoPods", "No matching pods found")]
-        if _counts_owners(budget) and any(controller_of(pod) is None for pod in found):
+        if _counts_owners(budget) and "" in selection.by_owner:
             notes.append(PendingEvent(budget, "Warning", "UnmanagedPods", UNMANAGED))
         return Result(writes.status(POD_DISRUPTION_BUDGETS, budget, status), notes, requeue_after=recheck)
 
@@ -165,15 +192,15 @@ def _scaled(value: int | str, total: int) -> int:
     return math.ceil(int(value[:-1]) * total / 100)
 
 
-def _is_healthy(pod: Object, disrupted: Mapping[str, str]) -> bool:
-    return not pods.is_terminating(pod) and pod["metadata"]["name"] not in disrupted and pods.is_ready(pod)
+def _is_healthy(pod: Object) -> bool:
+    return not pods.is_terminating(pod) and pods.is_ready(pod)
 
 
-def _disrupted(budget: Object, found: Sequence[Object], now: datetime) -> tuple[dict[str, str], float | None]:
+def _disrupted(budget: Object, found: Mapping[str, Object], now: datetime) -> tuple[dict[str, str], float | None]:
     """Return the pods being evicted (disruptedPods), and the seconds until the next entry expires."""
     noted = (budget.get("status") or {}).get("disruptedPods") or {}
-    names = {p["metadata"]["name"] for p in found if not pods.is_terminating(p)}
-    left = {name: DELETION_SECONDS - timestamps.since(noted[name], now) for name in names if name in noted}
+    names = (name for name in noted if name in found and not pods.is_terminating(found[name]))
+    left = {name: DELETION_SECONDS - timestamps.since(noted[name], now) for name in names}
     going = {name: noted[name] for name in sorted(left) if left[name] > 0}
     return going, min((left[name] for name in going), default=None)
 
@@ -213,9 +240,11 @@ def _conditions(old: Object, word: str, reason: str, message: str, generation: i
 
 def _budgets_of_pod(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     """A change of a pod affects the budgets that select it, or did before."""
-    for pod in (old, new):
-        if pod is not None:
-            yield from _selecting(view, pod["metadata"].get("namespace", ""), pod["metadata"].get("labels") or {})
+    namespace = (new or old or {})["metadata"].get("namespace", "")
+    if not view.count(POD_DISRUPTION_BUDGETS, "namespace", namespace):
+        return ()
+    labels = [pod["metadata"].get("labels") or {} for pod in (old, new) if pod is not None]
+    return [key for each in (labels[:1] if labels[0] == labels[-1] else labels) for key in _selecting(view, namespace, each)]
 
 
 def _budgets_of_owner(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
@@ -229,13 +258,14 @@ def _budgets_of_owner(view: View, old: Object | None, new: Object | None) -> Ite
 
 
 def _selecting(view: View, namespace: str, labels: Mapping[str, str]) -> Iterable[WorkKey]:
-    for budget in view.within(POD_DISRUPTION_BUDGETS, namespace):
-        try:
-            selects = from_label_selector(budget["spec"].get("selector")).matches(labels)
-        except ValueError:
-            continue
-        if selects:
-            yield key_of(budget)
+    return selected_pods.selecting(view, POD_DISRUPTION_BUDGETS, "namespace", _selector, namespace, labels)
+
+
+def _selector(budget: Object) -> LabelSelector:
+    try:
+        return from_label_selector(budget["spec"].get("selector"))
+    except ValueError:
+        return LabelSelector(nothing=True)
 
 
 class StaleDisruptions:
@@ -262,14 +292,11 @@ class StaleDisruptions:
 
 
 def _condemnation(pod: Object) -> Object | None:
-    if pods.is_terminating(pod) or pods.is_finished(pod):
-        return None
     condition = conditions.find(pod, "DisruptionTarget")
     if condition is None or condition.get("status") != "True" or condition.get("reason") == "TerminationByKubelet":
         return None
-    return condition
+    return condition if pods.is_active(pod) else None
 
 
 def _condemned(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
-    if new is not None and _condemnation(new) is not None:
-        yield key_of(new)
+    return (key_of(new),) if new is not None and _condemnation(new) is not None else ()

@@ -2,8 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
 from datetime import datetime
+from itertools import islice
+from typing import Any
+
+from sortedcontainers import SortedDict
 
 from moorings_core.client.resources import ENDPOINTS, NODES, PODS, SERVICES
 from moorings_core.ports.client import Create, Update
@@ -12,12 +17,15 @@ from moorings_core.ports.objects import Object
 
 from . import endpoints_model as model
 from . import pods, writes
+from .backing_pods import BackingPods
 from .controller_ref import own_key
 from .framework import Intent, PendingEvent, Result, View, Watch, WorkKey
+from .framework.ledgers import Ledgers
 
 MAX_ADDRESSES = 1000
 MANAGER, OURS = "endpoints.kubernetes.io/managed-by", "endpoint-controller"
 OVER_CAPACITY = "endpoints.kubernetes.io/over-capacity"
+Entry = tuple[tuple[model.Port, ...], bool, Object]
 
 
 class EndpointsController:
@@ -25,10 +33,13 @@ class EndpointsController:
 
     name = "endpoint-controller"
 
+    def __init__(self) -> None:
+        self._ledgers: Ledgers[_Addresses] = Ledgers()
+
     def watches(self) -> Sequence[Watch]:
         """Reads services, pods and endpoints, and which nodes are simulated."""
         return (
-            Watch(SERVICES, own_key),
+            Watch(SERVICES, own_key, {"selecting": model.by_selecting}),
             Watch(PODS, model.services_of),
             Watch(ENDPOINTS, own_key),
             Watch(NODES, lambda view, old, new: ()),
@@ -36,13 +47,15 @@ class EndpointsController:
 
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
         """Say what to write for a Service."""
-        service, stored = view.get(SERVICES, key[1], key[0]), view.get(ENDPOINTS, key[1], key[0])
-        if service is None:
-            ours = stored is not None and (stored["metadata"].get("labels") or {}).get(MANAGER) == OURS
+        # MAX_ADDRESSES make a large object. It is only compared with as many here, while a worker thread would count all pods again.
+        service, stored = view.get(SERVICES, key[1], key[0]), view.caches[ENDPOINTS].get(key[1], key[0])
+        if service is None or not model.is_selecting(service) or service["metadata"].get("deletionTimestamp"):
+            if self._ledgers.drop(key):
+                model.forget(key, view)
+            ours = service is None and stored is not None and (stored["metadata"].get("labels") or {}).get(MANAGER) == OURS
             return Result([writes.delete(ENDPOINTS, stored)] if stored is not None and ours else [])
-        if not model.is_selecting(service) or service["metadata"].get("deletionTimestamp"):
-            return Result()
-        subsets, over = _subsets(service, model.pods_of(service, view))
+        with self._ledgers.use(key, (service["spec"], service["metadata"].get("annotations")), lambda: _Addresses(service)) as addresses:
+            subsets, over = addresses.subsets(view)
         wanted = _endpoints(service, stored, subsets, over)
         if stored is None:
             return Result([Intent(Create(ENDPOINTS, wanted), ignored_errors=(AlreadyExists,))])
@@ -52,27 +65,44 @@ class EndpointsController:
         return Result([Intent(Update(ENDPOINTS, wanted), failed=failed, ignored_errors=(NotFound,))])
 
 
-def _subsets(service: Object, behind: Sequence[Object]) -> tuple[list[Object], bool]:
-    primary = (service["spec"].get("ipFamilies") or ["IPv4"])[0]
-    groups: dict[tuple[model.Port, ...], tuple[list[Object], list[Object]]] = {}
-    count = 0
-    for pod in behind:
-        mine = [address for address in model.addresses(pod) if model.family(address) == primary]
-        ports = model.ports_of(service, pod)
-        unready_too = model.publishes_unready(service)
-        if not mine or (not ports and service["spec"].get("ports")) or (pods.is_terminating(pod) and not unready_too):
-            continue
-        ready, unready = groups.setdefault(ports, ([], []))
-        count += 1
-        if count <= MAX_ADDRESSES:
-            (ready if unready_too or pods.is_ready(pod) else unready).append(_address(service, pod, mine[0]))
+class _Addresses:
+    """The ledger of a Service: (ports, whether ready, address) by the name of each pod."""
+
+    def __init__(self, service: Object) -> None:
+        self._service, self._pods = service, BackingPods(service)
+        self._entries: Any = SortedDict()
+        self._subsets: list[Object] | None = None
+
+    def subsets(self, view: View) -> tuple[list[Object], bool]:
+        """Return the subsets of the first MAX_ADDRESSES pods, and whether there are more."""
+        for (_, name), pod, _ in self._pods.changes(view):
+            entry = None if pod is None else self._entry(pod)
+            if self._entries.pop(name, None) != entry and self._entries.bisect_left(name) < MAX_ADDRESSES:
+                self._subsets = None
+            if entry:
+                self._entries[name] = entry
+        if self._subsets is None:
+            self._subsets = _subsets(map(self._entries.get, islice(self._entries, MAX_ADDRESSES)))
+        return self._subsets, len(self._entries) > MAX_ADDRESSES
+
+    def _entry(self, pod: Object) -> Entry | None:
+        service, unready_too = self._service, model.publishes_unready(self._service)
+        ip, ports = model.address_of(pod, (service["spec"].get("ipFamilies") or ["IPv4"])[0]), model.ports_of(service, pod)
+        if not ip or (not ports and service["spec"].get("ports")) or (pods.is_terminating(pod) and not unready_too):
+            return None
+        return ports, unready_too or pods.is_ready(pod), _address(service, pod, ip)
+
+
+def _subsets(entries: Iterable[Entry]) -> list[Object]:
+    groups: dict[tuple[model.Port, ...], tuple[list[Object], list[Object]]] = defaultdict(lambda: ([], []))
+    for ports, is_ready, address in entries:
+        groups[ports][not is_ready].append(address)
     subsets = []
     for ports, (ready, unready) in sorted(groups.items()):
         lists = {"addresses": ready, "notReadyAddresses": unready, "ports": [port.written() for port in ports]}
         subset = {name: _sorted(values) if name != "ports" else values for name, values in lists.items() if values}
-        if ready or unready:
-            subsets.append(_unnamed(subset))
-    return subsets, count > MAX_ADDRESSES
+        subsets.append(_unnamed(subset))
+    return subsets
 
 
 def _address(service: Object, pod: Object, ip: str) -> Object:
@@ -85,7 +115,7 @@ def _address(service: Object, pod: Object, ip: str) -> Object:
 
 
 def _sorted(addresses: Sequence[Object]) -> list[Object]:
-    return sorted(addresses, key=lambda address: (str(address["ip"]), str(address["targetRef"]["uid"])))
+    return sorted(addresses, key=lambda address: (address["ip"], address["targetRef"]["uid"]))
 
 
 def _unnamed(subset: Object) -> Object:

@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-import ipaddress
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
-from moorings_core.client.resources import NODES, PODS, SERVICES
+from moorings_core.client.resources import SERVICES
 from moorings_core.component_helpers.sidecars import sidecars
-from moorings_core.ports.objects import Object, key_of
-from moorings_core.ports.simulation import WITH_ENDPOINTS, is_simulated
+from moorings_core.ports.objects import Key, Object, key_of
 
-from . import pods
+from . import pods, selected_pods
 from .controller_ref import selector_of
 from .framework import View, WorkKey
+from .framework.ledgers import ChangeLog
 
 HEADLESS = "service.kubernetes.io/headless"
 
@@ -47,23 +46,30 @@ def publishes_unready(service: Object) -> bool:
     return bool(service["spec"].get("publishNotReadyAddresses"))
 
 
-def pods_of(service: Object, view: View) -> Sequence[Object]:
-    """Return the pods that back a Service: selected, with an address, not finished. In order of their names."""
-    selector = selector_of(service)
-    found = [
-        pod
-        for pod in view.within(PODS, service["metadata"]["namespace"])
-        if not pods.is_finished(pod) and addresses(pod) and selector.matches(pod["metadata"].get("labels") or {})
-    ]
-    if (service["metadata"].get("annotations") or {}).get(WITH_ENDPOINTS) != "true":
-        found = [pod for pod in found if not _is_simulated(pod, view)]
-    return sorted(found, key=lambda pod: str(pod["metadata"]["name"]))
+def by_selecting(service: Object) -> Iterable[str]:
+    """Index function "selecting": Services that select pods, under their namespace."""
+    return (service["metadata"]["namespace"],) if is_selecting(service) else ()
 
 
-def _is_simulated(pod: Object, view: View) -> bool:
-    """Such a pod would swallow its share of a Service's connections, and every real node would have to program it."""
-    node = view.get(NODES, pod["spec"].get("nodeName") or "")
-    return node is not None and is_simulated(node)
+def pod_changes(service: Object, view: View) -> ChangeLog:
+    """Return the pods that a Service selects; `forget` ends that."""
+    return selected_pods.summary(view, SERVICES, key_of(service), selector_of(service), _PodChanges)
+
+
+def forget(key: WorkKey, view: View) -> None:
+    """Stop following the pods of a Service."""
+    selected_pods.forget(view, SERVICES, Key(*key))
+
+
+class _PodChanges(ChangeLog):
+    @staticmethod
+    def facts(obj: Object) -> object:
+        return _facts(obj)
+
+
+def address_of(pod: Object, wanted: str) -> str:
+    """Return the address of a family at which a pod backs Services, "" for none: a finished pod has none."""
+    return "" if pods.is_finished(pod) else next((address for address in addresses(pod) if family(address) == wanted), "")
 
 
 def addresses(pod: Object) -> Sequence[str]:
@@ -75,7 +81,7 @@ def addresses(pod: Object) -> Sequence[str]:
 
 def family(address: str) -> str:
     """Return "IPv4" or "IPv6"."""
-    return f"IPv{ipaddress.ip_address(address).version}"
+    return "IPv6" if ":" in address else "IPv4"
 
 
 def ports_of(service: Object, pod: Object) -> tuple[Port, ...]:
@@ -104,15 +110,15 @@ def hostname(service: Object, pod: Object) -> str:
 
 def services_of(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     """The mapping of a Watch on pods: the Services that the change matters to."""
-    if old is not None and new is not None and _facts(old) == _facts(new):
-        return
-    for pod in (old, new):
-        labels = pod["metadata"].get("labels") if pod is not None else None
-        if pod is None or not labels:
-            continue
-        for service in view.within(SERVICES, pod["metadata"]["namespace"]):
-            if service["spec"].get("selector", {}).items() <= labels.items() and is_selecting(service):
-                yield key_of(service)
+    namespace = (new or old or {})["metadata"]["namespace"]
+    if not view.count(SERVICES, "selecting", namespace):
+        return ()
+    backing = [pod for pod in (old, new) if pod is not None and addresses(pod)]
+    if len(backing) == 2 and _facts(backing[0]) == _facts(backing[1]):
+        return ()
+    labels = [pod["metadata"].get("labels") or {} for pod in backing]
+    distinct = labels[:1] if labels[:1] == labels[1:] else labels
+    return [key for each in distinct for key in selected_pods.selecting(view, SERVICES, "selecting", selector_of, namespace, each)]
 
 
 def _facts(pod: Object) -> tuple[object, ...]:

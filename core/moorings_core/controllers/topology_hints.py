@@ -15,9 +15,12 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from moorings_core.component_helpers.node_conditions import is_ready
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Key, Object
 from moorings_core.ports.simulation import is_simulated
 from moorings_core.values.quantity import to_milli
+
+from .framework import summarize
+from .framework.ledgers import ChangeSummary
 
 ZONE = "topology.kubernetes.io/zone"
 MODE, OLDER_MODE = "service.kubernetes.io/topology-mode", "service.kubernetes.io/topology-aware-hints"
@@ -46,7 +49,7 @@ class HintsNotPossible(Exception):
 
 @dataclass(eq=False)
 class Piece:
-    """A slice: its endpoints without hints, which `automatic` puts in, and those of the stored slice if they are the same but for hints."""
+    """A slice: its endpoints without hints, which `distribute` puts in, and the stored slice's if they are the same but for hints."""
 
     endpoints: list[Object]
     unchanged: Sequence[Object] | None = None
@@ -80,18 +83,40 @@ def without_hints(endpoints: Iterable[Object]) -> list[Object]:
     return [{k: v for k, v in e.items() if k != "hints"} if "hints" in e else e for e in endpoints]
 
 
-def shares(nodes: Iterable[Object]) -> Mapping[str, float]:
-    """Return each zone's part of the CPUs of nodes that are ready. Raises Unfit where one does not say what is needed, or for one zone."""
-    cpus: Counter[str] = Counter()
-    for node in nodes:
-        labels, status = node["metadata"].get("labels") or {}, node.get("status") or {}
-        if any(label in labels for label in EXCLUDED) or not is_ready(node) or is_simulated(node):
-            continue
-        milli = to_milli((status.get("allocatable") or {}).get("cpu") or 0)
-        if not milli or not labels.get(ZONE):
-            raise HintsNotPossible(NODES_UNKNOWN)
-        cpus[labels[ZONE]] += milli
-    if len(cpus) < 2:
+def hinted_zones(endpoints: Iterable[Object]) -> Counter[str]:
+    """Count the hints of ready endpoints by zone; an endpoint without one counts under ""."""
+    hints = ((endpoint.get("hints") or {}).get("forZones") or ({"name": ""},) for endpoint in endpoints if _is_ready(endpoint))
+    return Counter(zone["name"] for zones in hints for zone in zones)
+
+
+class ZoneCpus(ChangeSummary):
+    """The summary of nodes: the CPUs of ready ones by zone, in thousandths, and under "" how many don't say their zone or CPUs."""
+
+    def __init__(self) -> None:
+        self.cpus: Counter[str] = Counter()
+
+    def changed(self, key: Key, old: Object | None, new: Object | None) -> None:
+        """Count a node again."""
+        before, after = (None if node is None else _capacity(node) for node in (old, new))
+        for sign, capacity in ((-1, before), (1, after)) if before != after else ():
+            if capacity:
+                zone, milli = capacity[0], to_milli(capacity[1])
+                self.cpus[zone if milli else ""] += sign * (milli if zone and milli else 1)
+
+
+def _capacity(node: Object) -> tuple[str, str] | None:
+    labels, status = node["metadata"].get("labels") or {}, node.get("status") or {}
+    if any(label in labels for label in EXCLUDED) or not is_ready(node) or is_simulated(node):
+        return None
+    return labels.get(ZONE) or "", (status.get("allocatable") or {}).get("cpu") or "0"
+
+
+def shares(nodes: Iterable[Object] | ZoneCpus) -> Mapping[str, float]:
+    """Return each zone's part of the CPUs of ready nodes. Raises HintsNotPossible where one does not say its own, or for one zone."""
+    counted = nodes if isinstance(nodes, ZoneCpus) else summarize(nodes, ZoneCpus)
+    counted.flush()
+    cpus = +counted.cpus
+    if "" in cpus or len(cpus) < 2:
         raise HintsNotPossible(NODES_UNKNOWN)
     total = sum(cpus.values())
     return {zone: cpus[zone] / total for zone in sorted(cpus)}
@@ -110,10 +135,9 @@ def allocations(parts: Mapping[str, float], ready: int) -> dict[str, Allocation]
     return {zone: Allocation(least[zone], least[zone] + spare, max(desired[zone], float(least[zone]))) for zone in parts}
 
 
-def automatic(pieces: Sequence[Piece], nodes: Iterable[Object]) -> None:
-    """Give the endpoints of one address family their hints. Raises Unfit; then no endpoint has any."""
-    wanted = allocations(shares(nodes), sum(_is_ready(e) for piece in pieces for e in piece.endpoints))
-    given: Counter[str] = Counter()
+def distribute(pieces: Sequence[Piece], wanted: Mapping[str, Allocation], elsewhere: Mapping[str, int]) -> None:
+    """Give endpoints of one address family their hints; elsewhere: those of its other slices, by zone. Raises HintsNotPossible."""
+    given = Counter(elsewhere)
     open_: list[Piece] = []
     for piece in pieces:
         kept = _kept(piece.unchanged, given, wanted) if piece.unchanged is not None else None
@@ -186,4 +210,4 @@ def _hinted(endpoint: Object, zone: str) -> Object:
 
 
 def _is_ready(endpoint: Object) -> bool:
-    return bool(endpoint["conditions"].get("ready"))
+    return bool((endpoint.get("conditions") or {}).get("ready"))

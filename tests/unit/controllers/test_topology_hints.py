@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, PODS, SERVICES
 from moorings_core.controllers import topology_hints
 from moorings_core.controllers.endpointslice import EndpointSliceController
-from moorings_core.controllers.topology_hints import HintsNotPossible, Piece, allocations, automatic, shares
+from moorings_core.controllers.topology_hints import HintsNotPossible, Piece, allocations, distribute, shares
 from moorings_testing import pod
 from tests.examples import examples
 
@@ -32,6 +32,11 @@ def nodes(**cpus):
 def endpoint(zone, ready=True, hint=""):
     made = {"addresses": ["10.0.0.1"], "conditions": {"ready": ready}, "zone": zone}
     return made | ({"hints": {"forZones": [{"name": hint}]}} if hint else {})
+
+
+def automatic(pieces, nodes):
+    ready = sum(e["conditions"]["ready"] for piece in pieces for e in piece.endpoints)
+    distribute(pieces, allocations(shares(nodes), ready), {})
 
 
 def hints(pieces):

@@ -6,8 +6,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 
-from moorings_core.client.resources import HORIZONTAL_POD_AUTOSCALERS, PODS
-from moorings_core.controllers import writes
+from moorings_core.client.resources import HORIZONTAL_POD_AUTOSCALERS
+from moorings_core.controllers import selected_pods, writes
 from moorings_core.controllers.framework import Intent, LiveRead, PendingEvent, RawRead, Result, View, WorkKey
 from moorings_core.ports.client import Update
 from moorings_core.ports.objects import Object
@@ -106,7 +106,7 @@ class AutoscalerSync:
             words = f"couldn't convert selector into a corresponding internal selector object: {error}"
             raise self._ambiguous("InvalidSelector", words) from error
         self.known.selector = text
-        pods = [pod for pod in self.view.within(PODS, namespace) if chosen.matches(pod["metadata"].get("labels") or {})]
+        pods = selected_pods.selected(self.view, namespace, chosen)
         for key, selector in others.items():
             if selector and any(parse_labels(selector).matches(pod["metadata"].get("labels") or {}) for pod in pods):
                 both = f"[{namespace}/{self.autoscaler['metadata']['name']} {'/'.join(key)}]"
