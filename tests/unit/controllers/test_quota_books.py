@@ -1,0 +1,108 @@
+"""Quotas counted from caches that lag: never below what exists, exact at rest, and without a list while the caches keep up."""
+
+from __future__ import annotations
+
+import random
+
+import pytest
+from hypothesis import example, given
+from hypothesis import strategies as st
+
+from moorings_core.client.resources import PODS, RESOURCE_QUOTAS
+from moorings_core.component_helpers import quota_evaluators
+from moorings_core.component_helpers.resource_lists import add_resources, format_resources, parse_resources
+from moorings_core.controllers.resourcequota import OVERDUE, QuotaController
+from tests.examples import examples
+
+from .simulator import Api, World, merge, unavailable
+
+KIND = ("", "pods")
+
+
+class Charging(Api):
+    """Charges quotas for new pods as admission does, and counts lists."""
+
+    def __init__(self, seed=0):
+        super().__init__(seed)
+        self.lists = 0
+        for name, scopes in (("all", []), ("terminating", ["Terminating"])):
+            spec = {"hard": {"pods": "99", "requests.cpu": "99"}, "scopes": scopes}
+            self.create(RESOURCE_QUOTAS, {"metadata": {"name": name, "namespace": "d"}, "spec": spec})
+
+    async def list(self, *arguments, **options):
+        self.lists += 1
+        return await super().list(*arguments, **options)
+
+    def admit(self, cpu="100m", **spec):
+        containers = [{"name": "c", "resources": {"requests": {"cpu": cpu}}}]
+        pod = self.create(PODS, {"metadata": {"generateName": "p", "namespace": "d"}, "spec": {"containers": containers, **spec}})
+        for quota in self.all(RESOURCE_QUOTAS):
+            used = add_resources(parse_resources(quota["status"]["used"]), quota_evaluators.recalculate_usage(quota["spec"], {KIND: [pod]}))
+            self.update(RESOURCE_QUOTAS, merge(quota, {"status": {"used": format_resources(used)}}), "status")
+        return pod
+
+    def excess(self):
+        """Return by how much each figure of each quota is above a full count."""
+        counted = [(q, quota_evaluators.recalculate_usage(q["spec"], {KIND: self.all(PODS)})) for q in self.all(RESOURCE_QUOTAS)]
+        return {parse_resources(q["status"]["used"])[name].value - each.value for q, used in counted for name, each in used.items()}
+
+
+async def started(seed=0):
+    api = Charging(seed)
+    world = World(api, [QuotaController([PODS, RESOURCE_QUOTAS])])
+    await world.settle()
+    api.admit()
+    return api, world
+
+
+def some_deed(api, rng):
+    others = api.all(PODS)[1:]
+    if not others or rng.random() < 0.5:
+        api.admit(rng.choice(["100m", "200m"]), **rng.choice([{}, {"activeDeadlineSeconds": 5}]))
+    elif rng.random() < 0.3:
+        api.update(PODS, {**rng.choice(others), "status": {"phase": "Succeeded"}}, "status")
+    else:
+        api.delete(PODS, rng.choice(others)["metadata"]["name"], "d")
+
+
+@pytest.mark.slow
+@examples(15)
+@example(28)  # a pod comes and goes before a recount, and the cache sees it after
+@example(5357)  # the cached quota lacks the charge of a pod that has gone
+@given(st.integers(0, 10**6))
+async def test_usage_is_never_below_a_full_count_and_ends_at_it(seed):
+    (api, world), rng = await started(seed), random.Random(seed)
+
+    def chance():
+        assert min(api.excess()) >= 0
+        api.refuse = unavailable if rng.random() < 0.1 else lambda write: None
+        some_deed(api, rng)
+
+    await world.storm(rng, 300, chance)
+    api.refuse = lambda write: None
+    await world.pass_time(5)
+    assert api.excess() == {0}
+
+
+async def test_released_usage_is_found_without_a_list():
+    (api, world), rng = await started(), random.Random(1)
+    api.delete(PODS, api.admit()["metadata"]["name"], "d")
+    await world.settle()  # an empty namespace had no summary: its first release takes a list
+    listed = api.lists
+    for _ in range(30):
+        some_deed(api, rng)
+        await world.settle()
+        assert api.excess() == {0}
+    assert api.lists == listed
+
+
+async def test_a_pod_that_hangs_in_its_deletion_is_released_when_its_time_is_over(monkeypatch):
+    api, world = await started()
+    monkeypatch.setattr(quota_evaluators, "_is_overdue", lambda metadata: False)  # it reads the wall clock
+    pod = api.admit(nodeName="lost")
+    api.delete(PODS, pod["metadata"]["name"], "d")
+    await world.settle()
+    assert api.read(RESOURCE_QUOTAS, "all", "d")["status"]["used"]["pods"] == "2"
+    monkeypatch.setattr(quota_evaluators, "_is_overdue", lambda metadata: "deletionTimestamp" in metadata)
+    await world.pass_time(OVERDUE + 1)
+    assert api.read(RESOURCE_QUOTAS, "all", "d")["status"]["used"]["pods"] == "1"
