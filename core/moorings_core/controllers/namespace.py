@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
+from itertools import islice
 
 from moorings_core.client.resources import EVENTS, NAMESPACES, PODS
 from moorings_core.ports.client import ObjectList, Update
@@ -17,7 +18,7 @@ from moorings_core.ports.objects import Object, Resource
 
 from . import conditions, timestamps, writes
 from .controller_ref import own_key
-from .framework import Intent, LiveRead, Result, View, Watch, WorkKey
+from .framework import Intent, LiveRead, Result, View, Watch, WorkKey, summarize
 
 FINALIZER = "kubernetes"
 RECHECK = 5.0
@@ -29,7 +30,29 @@ FINE = {
     "NamespaceContentRemaining": ("ContentRemoved", "All content successfully removed"),
     "NamespaceFinalizersRemaining": ("ContentHasNoFinalizers", "All content-preserving finalizers finished"),
 }
-Content = Mapping[Resource, Sequence[Object]]
+
+
+class _Remaining:
+    """The summary of one kind's objects in a namespace."""
+
+    def __init__(self) -> None:
+        self.count = 0
+        self.finalizers: Counter[str] = Counter()
+        self.undeleted: dict[str, Object] = {}
+
+    def add(self, obj: Object) -> None:
+        self.count += 1
+        self.finalizers.update(obj["metadata"].get("finalizers") or ())
+        if not obj["metadata"].get("deletionTimestamp"):
+            self.undeleted[obj["metadata"]["name"]] = obj
+
+    def remove(self, obj: Object) -> None:
+        self.count -= 1
+        self.finalizers.subtract(obj["metadata"].get("finalizers") or ())
+        self.undeleted.pop(obj["metadata"]["name"], None)
+
+
+Content = Mapping[Resource, _Remaining]
 
 
 class NamespaceController:
@@ -43,7 +66,7 @@ class NamespaceController:
 
     def watches(self) -> Sequence[Watch]:
         """Reads all namespaced resources."""
-        return (Watch(NAMESPACES, own_key), *(Watch(resource, _home) for resource in self._watched))
+        return (Watch(NAMESPACES, own_key, {"terminating": _if_terminating}), *(Watch(resource, _home) for resource in self._watched))
 
     def adopt(self, resource: Resource) -> Watch | None:
         """Add a resource that was defined after the start."""
@@ -60,30 +83,30 @@ class NamespaceController:
             return Result()
         if FINALIZER not in (namespace["spec"].get("finalizers") or ()):
             return Result()
-        left: Content = {resource: view.within(resource, key[1]) for resource in self._watched}
-        if not any(left.values()):
+        left: Content = {resource: view.summary(resource, "namespace", key[1], _Remaining) for resource in self._watched}
+        if not any(each.count for each in left.values()):
             questions = [LiveRead(resource, key[1]) for resource in self._resources]
             if not view.answers:
                 return Result(reads=questions)
             left = self._listed(view, questions)
-        left = {resource: objects for resource, objects in left.items() if objects}
+        left = {resource: objects for resource, objects in left.items() if objects.count}
         if not left:
             spec = {**namespace["spec"], "finalizers": [f for f in namespace["spec"]["finalizers"] if f != FINALIZER]}
             return Result([Intent(Update(NAMESPACES, {**namespace, "spec": spec}, subresource="finalize"), ignored_errors=(NotFound,))])
         now_deleting = {PODS: left[PODS]} if PODS in left else left
-        doomed = [(r, o) for r, objects in now_deleting.items() for o in objects if not o["metadata"].get("deletionTimestamp")]
+        doomed = ((resource, obj) for resource, objects in now_deleting.items() for obj in objects.undeleted.values())
         status = _status(namespace, left, [str(error) for error in view.errors], now)
-        intents = [writes.delete(resource, obj) for resource, obj in doomed[:BURST]]
+        intents = [writes.delete(resource, obj) for resource, obj in islice(doomed, BURST)]
         return Result([*intents, *writes.status(NAMESPACES, namespace, status)], requeue_after=RECHECK)
 
     @staticmethod
     def _listed(view: View, questions: Sequence[LiveRead]) -> Content:
         """Return what the API has; a kind that it does not serve any more has nothing. Raises what else it answers."""
-        left: dict[Resource, Sequence[Object]] = {}
+        left: dict[Resource, _Remaining] = {}
         for question in questions:
             answer = view.answers[question]
             if isinstance(answer, ObjectList):
-                left[question.resource] = answer.items
+                left[question.resource] = summarize(answer.items, _Remaining)
             elif isinstance(answer, Exception) and not isinstance(answer, NotFound | MethodNotAllowed):
                 raise answer
         return left
@@ -92,9 +115,9 @@ class NamespaceController:
 def _status(namespace: Object, left: Content, errors: Sequence[str], now: datetime) -> Object:
     """Report the remaining objects and their finalizers in the status: they explain a stuck namespace."""
     bad: dict[str, tuple[str, str]] = {}
-    remaining = sorted(f"{r.plural}.{r.group} has {len(objects)} resource instances" for r, objects in left.items())
+    remaining = sorted(f"{r.plural}.{r.group} has {objects.count} resource instances" for r, objects in left.items())
     bad["NamespaceContentRemaining"] = ("SomeResourcesRemain", f"Some resources are remaining: {', '.join(remaining)}")
-    held = Counter(f for objects in left.values() for o in objects for f in o["metadata"].get("finalizers") or ())
+    held = sum((objects.finalizers for objects in left.values()), Counter[str]())
     if held:
         by = ", ".join(sorted(f"{finalizer} in {number} resource instances" for finalizer, number in held.items()))
         said = f"Some content in the namespace has finalizers remaining: {by}"
@@ -116,8 +139,9 @@ def _status(namespace: Object, left: Content, errors: Sequence[str], now: dateti
 
 def _home(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     """A change matters only in a namespace that is being emptied."""
-    obj = new if new is not None else old
-    name = obj["metadata"].get("namespace", "") if obj is not None else ""
-    namespace = view.get(NAMESPACES, name)
-    if namespace is not None and namespace["metadata"].get("deletionTimestamp"):
-        yield ("", name)
+    name = (new or old or {})["metadata"].get("namespace", "")
+    return (("", name),) if view.count(NAMESPACES, "terminating", name) else ()
+
+
+def _if_terminating(namespace: Object) -> Iterable[str]:
+    return (namespace["metadata"]["name"],) if namespace["metadata"].get("deletionTimestamp") else ()

@@ -7,19 +7,26 @@ of them never get the same range in one tick.
 from __future__ import annotations
 
 import ipaddress
-from collections.abc import Iterable, Iterator, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from datetime import datetime
+from itertools import chain
 
 from moorings_core.client.resources import NODES
 from moorings_core.ports.client import Patch
 from moorings_core.ports.cluster import NetworkConfig
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Key, Object
 
+from . import pods, timestamps
 from .framework import Intent, PendingEvent, Result, View, Watch, WorkKey
+from .framework.ledgers import ChangeLog, Follower, Ledgers
+from .intervals import Intervals
+from .tally import Tally
 
 SWEEP: WorkKey = ("", "nodes")
 PREFIX_V6 = 64
+BURST = 500
 Range = ipaddress.IPv4Network | ipaddress.IPv6Network
 
 
@@ -33,6 +40,7 @@ class NodeIpamController:
         self._services = [ipaddress.ip_network(cidr) for cidr in services]
         self._ranges = [ipaddress.ip_network(cidr) for cidr in network.pod_cidrs]
         self._prefix = {4: network.node_prefix, 6: max(PREFIX_V6, network.node_prefix)}
+        self._ledgers: Ledgers[_Allocations] = Ledgers()
 
     def watches(self) -> Sequence[Watch]:
         """Reads nodes."""
@@ -40,32 +48,87 @@ class NodeIpamController:
 
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
         """Give every node that lacks one the first free range, in order of age."""
-        nodes = sorted(view.all(NODES), key=lambda n: (n["metadata"].get("creationTimestamp", ""), n["metadata"]["name"]))
-        taken = {cidr for node in nodes for cidr in _cidrs(node)}
+        log = view.summary(NODES, "namespace", "", _NodeRanges)
+        with self._ledgers.use(key, None, lambda: _Allocations(self._services)) as allocations:
+            allocations.update(log)
+        free = [self._free(version, allocations) for version in dict.fromkeys(r.version for r in self._ranges)]
         intents: list[Intent] = []
-        notes: list[PendingEvent] = []
-        free = {version: self._free(version, taken) for version in (4, 6)}
-        versions = list(dict.fromkeys(r.version for r in self._ranges))
-        for node in nodes:
-            if _cidrs(node) or node["metadata"].get("deletionTimestamp"):
-                continue
-            given = [next(free[version], None) for version in versions]
-            if None in given or not given:
-                notes.append(PendingEvent(node, "Warning", "CIDRNotAvailable", f"Node {node['metadata']['name']}: no pod CIDR is free"))
-                continue
-            intents.append(_give(node, [str(cidr) for cidr in given]))
-        return Result(intents, notes)
+        for (_, name), *given in zip(allocations.nodes.members("waiting"), *free, strict=False) if free else ():
+            intents.append(_give(log.objects[Key("", name)], [str(cidr) for cidr in given]))
+            allocations.unreported.discard(name)
+            if len(intents) == BURST:
+                return Result(intents)
+        refused, allocations.unreported = sorted(allocations.unreported), set()
+        return Result(intents, [_refusal(log.objects[Key("", name)]) for name in refused])
 
-    def _free(self, version: int, taken: set[str]) -> Iterator[Range]:
-        used = [ipaddress.ip_network(cidr) for cidr in taken]
-        others = [net for net in used if net.version == version and net.prefixlen != self._prefix[version]]
-        others += [net for net in self._services if net.version == version]
-        for cluster in self._ranges:
-            if cluster.version != version:
-                continue
-            for part in cluster.subnets(new_prefix=max(self._prefix[version], cluster.prefixlen)):
-                if str(part) not in taken and not any(part.overlaps(net) for net in others):
-                    yield part
+    def _free(self, version: int, allocations: _Allocations) -> Iterator[Range]:
+        clusters = (cluster for cluster in self._ranges if cluster.version == version)
+        return chain.from_iterable(allocations.free(cluster, max(self._prefix[version], cluster.prefixlen)) for cluster in clusters)
+
+
+class _NodeRanges(ChangeLog):
+    @staticmethod
+    def facts(obj: Object) -> object:
+        return obj["metadata"].get("uid"), _cidrs(obj), pods.is_terminating(obj)
+
+
+class _Allocations:
+    """The ledger: the addresses that nodes and Services have, by family, and the nodes that wait for a range."""
+
+    def __init__(self, services: Sequence[Range]) -> None:
+        self._follower = Follower()
+        self._holders: dict[tuple[int, int], Counter[Range]] = defaultdict(Counter)
+        """By family and prefix length"""
+        self._taken = {4: Intervals(), 6: Intervals()}
+        self.nodes: Tally[tuple[str, str]] = Tally()
+        self.unreported: set[str] = set()
+        """Waiting nodes without an event that says so"""
+        for cidr in services:
+            self._take(cidr)
+
+    def update(self, log: ChangeLog) -> None:
+        for old, new in self._follower.changes(log):
+            if old is not None:
+                self._count(old, self._release, is_waiting=False)
+            if new is not None:
+                self._count(new, self._take, is_waiting=not _cidrs(new) and not pods.is_terminating(new))
+
+    def _count(self, node: Object, change: Callable[[Range], None], *, is_waiting: bool) -> None:
+        for cidr in _cidrs(node):
+            change(ipaddress.ip_network(cidr, strict=False))
+        self.nodes.put((timestamps.created(node), node["metadata"]["name"]), ("waiting",) if is_waiting else ())
+        (self.unreported.add if is_waiting else self.unreported.discard)(node["metadata"]["name"])
+
+    def _take(self, cidr: Range) -> None:
+        self._holders[cidr.version, cidr.prefixlen][cidr] += 1
+        self._taken[cidr.version].add(*_span(cidr))
+
+    def _release(self, cidr: Range) -> None:
+        """Two CIDRs overlap only if one contains the other: larger ones are looked up, and the few smaller ones taken again."""
+        alike = self._holders[cidr.version, cidr.prefixlen]
+        alike[cidr] -= 1
+        if not alike[cidr]:
+            del alike[cidr]
+        self._taken[cidr.version].discard(*_span(cidr))
+        for (version, length), holders in self._holders.items():
+            if version == cidr.version:
+                for other in holders if length > cidr.prefixlen else filter(holders.get, [cidr.supernet(new_prefix=length)]):
+                    self._taken[version].add(*_span(other))
+
+    def free(self, cluster: Range, length: int) -> Iterator[Range]:
+        """Iterate over the subnets of a prefix length of which no address is taken."""
+        size = 1 << (cluster.max_prefixlen - length)
+        for gap in self._taken[cluster.version].gaps(*_span(cluster)):
+            for start in range(gap.start + -gap.start % size, gap.stop - size + 1, size):
+                yield type(cluster)((start, length))
+
+
+def _span(cidr: Range) -> tuple[int, int]:
+    return int(cidr.network_address), int(cidr.network_address) + cidr.num_addresses
+
+
+def _refusal(node: Object) -> PendingEvent:
+    return PendingEvent(node, "Warning", "CIDRNotAvailable", f"Node {node['metadata']['name']}: no pod CIDR is free")
 
 
 def _give(node: Object, cidrs: Sequence[str]) -> Intent:
@@ -81,5 +144,7 @@ def _cidrs(node: Object) -> Sequence[str]:
 
 
 def _mapping(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
-    if new is None or not _cidrs(new):
-        yield SWEEP
+    """A waiting node is tried again when a range is released or its own write has failed, not at its heartbeats."""
+    if old is not None and new is not None and _NodeRanges.facts(old) == _NodeRanges.facts(new):
+        return ()
+    return (SWEEP,)

@@ -108,6 +108,8 @@ def _claims(view: View, old: Object | None, new: Object | None) -> Iterable[Work
     """A pod matters by coming to refer to a claim, and by ceasing to use it."""
     pod = new or old
     assert pod is not None
+    if not view.count(PERSISTENT_VOLUME_CLAIMS, "namespace", pod["metadata"].get("namespace", "")):
+        return
     has_ceased = old is not None and (new is None or not _uses(new))
     if not has_ceased and _refers(old) == _refers(new):
         return

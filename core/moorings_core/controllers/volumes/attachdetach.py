@@ -105,7 +105,7 @@ class AttachDetachController:
 
 def claim_keys(pod: Object) -> Sequence[str]:
     """Return "namespace/name" of the claims that a pod on a node uses."""
-    if not pod["spec"].get("nodeName") or pods.is_finished(pod):
+    if not pod["spec"].get("nodeName"):
         return []
     namespace, found = pod["metadata"]["namespace"], []
     for volume in pod["spec"].get("volumes") or ():
@@ -113,7 +113,7 @@ def claim_keys(pod: Object) -> Sequence[str]:
             found.append(f"{namespace}/{claim['claimName']}")
         elif volume.get("ephemeral"):
             found.append(f"{namespace}/{pod['metadata']['name']}-{volume['name']}")
-    return found
+    return [] if found and pods.is_finished(pod) else found
 
 
 def _wanted(volume: Object, view: View) -> dict[str, list[Object]]:
@@ -243,11 +243,11 @@ def _itself(view: View, old: Object | None, new: Object | None) -> Iterable[Work
 
 
 def _volumes_of_pod(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
-    for key in {*(claim_keys(old) if old else ()), *(claim_keys(new) if new else ())}:
-        namespace, _, name = key.partition("/")
-        claim = view.get(PERSISTENT_VOLUME_CLAIMS, name, namespace)
-        if claim is not None and claim["spec"].get("volumeName"):
-            yield "", claim["spec"]["volumeName"]
+    if not view.count(PERSISTENT_VOLUME_CLAIMS, "namespace", (new or old or {})["metadata"]["namespace"]):
+        return ()
+    places = (key.split("/", 1) for key in {*(claim_keys(old) if old else ()), *(claim_keys(new) if new else ())})
+    claims = (view.get(PERSISTENT_VOLUME_CLAIMS, name, namespace) for namespace, name in places)
+    return [("", claim["spec"]["volumeName"]) for claim in claims if claim is not None and claim["spec"].get("volumeName")]
 
 
 def _volume_of_claim(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
@@ -263,10 +263,10 @@ def _volume_of_attachment(view: View, old: Object | None, new: Object | None) ->
 
 def _volumes_of_node(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     """A node matters by its taints, by whether it is ready, and by what it says it has mounted."""
-    if old is not None and new is not None and _of_interest(old) == _of_interest(new):
-        return
     node = new or old
     assert node is not None
+    if not view.count(VOLUME_ATTACHMENTS, "node", node["metadata"]["name"]) or (old and new and _of_interest(old) == _of_interest(new)):
+        return
     for attachment in view.by_index(VOLUME_ATTACHMENTS, "node", node["metadata"]["name"]):
         yield "", _attached_volume(attachment)
 

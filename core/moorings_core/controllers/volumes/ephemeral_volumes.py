@@ -54,8 +54,9 @@ def _ephemeral(pod: Object) -> Sequence[Object]:
 
 
 def _with_ephemeral(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
-    if new is not None and (old is None or not _ephemeral(old)) and _ephemeral(new):
-        yield key_of(new)
+    """The volumes of a pod never change; one that has replaced another of its name has another uid."""
+    is_new = new is not None and (old is None or old["metadata"]["uid"] != new["metadata"]["uid"])
+    return (key_of(new),) if new is not None and is_new and _ephemeral(new) else ()
 
 
 def _owner_of_lost(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:

@@ -97,7 +97,7 @@ def _claims_of_unscheduled(pod: Object) -> Iterable[str]:
     """Return "namespace/name" of the claims of a pod that has no node."""
     if pod["spec"].get("nodeName") or not pod["spec"].get("volumes"):
         return ()
-    return tuple(f"{pod['metadata']['namespace']}/{name}" for name in sorted(claims(pod)))
+    return [f"{pod['metadata']['namespace']}/{name}" for name in claims(pod)]
 
 
 def _claim_keys(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:

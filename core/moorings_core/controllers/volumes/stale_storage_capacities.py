@@ -6,14 +6,15 @@ controller, which leaves that to owner references on the driver's pods.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
 
 from moorings_core.client.resources import CSI_NODES, CSI_STORAGE_CAPACITIES, NODES
 from moorings_core.component_helpers.csi_names import CAPACITY_DRIVER, CAPACITY_MANAGER
 from moorings_core.controllers import writes
-from moorings_core.controllers.framework import LiveRead, Result, View, Watch, WorkKey
+from moorings_core.controllers.framework import Answer, LiveRead, Result, View, Watch, WorkKey
 from moorings_core.ports.client import ObjectList
+from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object, key_of
 from moorings_core.scheme.selectors import from_label_selector
 
@@ -23,37 +24,83 @@ class StaleCapacityController:
 
     name = "storage-capacity-controller"
 
+    def __init__(self) -> None:
+        self._witnesses: dict[WorkKey, str] = {}
+        """Of each capacity a node that backs it: only a change of that node can make it stale"""
+        self._backed: dict[str, set[WorkKey]] = {}
+
     def watches(self) -> Sequence[Watch]:
         """Reads capacities, nodes and the drivers on them."""
         return (
-            Watch(CSI_STORAGE_CAPACITIES, _itself, {"driver": lambda capacity: (_driver(capacity),)}),
-            Watch(CSI_NODES, _of_drivers_gone),
-            Watch(NODES, lambda view, old, new: ()),
+            Watch(CSI_STORAGE_CAPACITIES, _itself),
+            Watch(CSI_NODES, lambda view, old, new: () if old and new and old["spec"] == new["spec"] else self._backed_by(new or old)),
+            Watch(NODES, lambda view, old, new: () if new is None or (old and _labels(old) == _labels(new)) else self._backed_by(new)),
         )
+
+    def _backed_by(self, node: Object | None) -> Iterable[WorkKey]:
+        return tuple(self._backed.get((node or {})["metadata"]["name"], ()))
+
+    def _note(self, key: WorkKey, witness: str) -> None:
+        """Note which node backs a capacity, "" for none."""
+        if before := self._witnesses.pop(key, ""):
+            self._backed[before].remove(key)
+            if not self._backed[before]:
+                del self._backed[before]
+        if witness:
+            self._witnesses[key] = witness
+            self._backed.setdefault(witness, set()).add(key)
 
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
         """Remove a capacity if no node in its topology has its driver, confirmed by a live read."""
         capacity = view.get(CSI_STORAGE_CAPACITIES, key[1], key[0])
-        if capacity is None or not _driver(capacity) or _is_backed(capacity, view.all(CSI_NODES), view):
+        if capacity is None or not _driver(capacity):
+            self._note(key, "")
             return Result()
-        question = LiveRead(CSI_NODES, "", whole=True)
-        answer = view.answers.get(question)
-        if answer is None:
+        own = self._witnesses[key] if self._witnesses.get(key) in _segments(capacity) else ""
+        question = LiveRead(CSI_NODES, "", own, whole=not own)  # no other node reaches a segment that has a node's name
+        witness = _witness(capacity, _cached(capacity, own, view), view)
+        if not witness and question not in view.answers:
             return Result(reads=[question])
-        if not isinstance(answer, ObjectList):
-            raise answer if isinstance(answer, Exception) else TypeError(type(answer))
-        return Result() if _is_backed(capacity, answer.items, view) else Result([writes.delete(CSI_STORAGE_CAPACITIES, capacity)])
+        if witness := witness or _witness(capacity, _listed(view.answers[question]), view):
+            self._note(key, witness)
+            return Result()
+        return Result([writes.delete(CSI_STORAGE_CAPACITIES, capacity)])
 
 
-def _is_backed(capacity: Object, csi_nodes: Sequence[Object], view: View) -> bool:
-    """Whether a node of a capacity's place has its driver; of a node that is not known yet that is taken for granted."""
+def _segments(capacity: Object) -> Collection[str]:
+    labels: Mapping[str, str] = (capacity.get("nodeTopology") or {}).get("matchLabels") or {}
+    return labels.values()
+
+
+def _cached(capacity: Object, own: str, view: View) -> Iterator[Object]:
+    """Yield the CSINodes that may back a capacity, first those that its topology names."""
+    yield from filter(None, (view.get(CSI_NODES, name) for name in _segments(capacity)))
+    if not own:
+        yield from view.values(CSI_NODES, "namespace", "")
+
+
+def _listed(answer: Answer) -> Sequence[Object]:
+    """Return the CSINodes of a live read. Raises its error."""
+    if isinstance(answer, NotFound):
+        return ()
+    if isinstance(answer, Exception):
+        raise answer
+    return answer.items if isinstance(answer, ObjectList) else (answer,)
+
+
+def _witness(capacity: Object, csi_nodes: Iterable[Object], view: View) -> str:
+    """Return a node of a capacity's place that has its driver, or ""; a node that is not known yet is taken to be there."""
     driver, place = _driver(capacity), from_label_selector(capacity.get("nodeTopology"))
     for csi_node in csi_nodes:
         if _lists(csi_node, driver):
             node = view.get(NODES, csi_node["metadata"]["name"])
-            if node is None or place.matches(node["metadata"].get("labels") or {}):
-                return True
-    return False
+            if node is None or place.matches(_labels(node)):
+                return str(csi_node["metadata"]["name"])
+    return ""
+
+
+def _labels(obj: Object) -> Mapping[str, str]:
+    return obj["metadata"].get("labels") or {}
 
 
 def _driver(capacity: Object) -> str:
@@ -67,12 +114,4 @@ def _lists(csi_node: Object, driver: str) -> bool:
 
 
 def _itself(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
-    if new is not None and old is None:
-        yield key_of(new)
-
-
-def _of_drivers_gone(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
-    present = {entry["name"] for entry in (new or {"spec": {}})["spec"].get("drivers") or ()}
-    for entry in (old or {"spec": {}})["spec"].get("drivers") or ():
-        if entry["name"] not in present:
-            yield from (key_of(capacity) for capacity in view.by_index(CSI_STORAGE_CAPACITIES, "driver", entry["name"]))
+    return (key_of(new or old or {}),) if old is None or new is None else ()

@@ -167,6 +167,8 @@ def _of_claim(view: View, old: Object | None, new: Object | None) -> Iterable[Wo
 
 
 def _of_pod(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
+    if not _is_adopted(view) or not view.count(VOLUME_MOVES, "namespace", (new or old or {})["metadata"]["namespace"]):
+        return ()
     return _moves_of(view, new or old or {}, (claim for pod in (old, new) if pod is not None for claim in claim_keys(pod)))
 
 
