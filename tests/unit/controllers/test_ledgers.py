@@ -1,0 +1,286 @@
+"""What controllers keep as things come and go, held at every reconcile against a new controller that counts everything again."""
+
+from __future__ import annotations
+
+import dataclasses
+import ipaddress
+import random
+from collections import Counter
+from datetime import timedelta
+
+import orjson
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from moorings_core.client import resources as r
+from moorings_core.controllers import pods, topology_hints
+from moorings_core.controllers.daemonset import DaemonSetController
+from moorings_core.controllers.disruption import DisruptionController
+from moorings_core.controllers.endpoints import EndpointsController
+from moorings_core.controllers.endpointslice import EndpointSliceController
+from moorings_core.controllers.framework import ledgers
+from moorings_core.controllers.intervals import Intervals
+from moorings_core.controllers.job import JobController
+from moorings_core.controllers.nodeipam import NodeIpamController
+from moorings_core.controllers.statefulset import StatefulSetController
+from moorings_core.ports.cluster import NetworkConfig
+from moorings_core.scheme.kinds import built_in
+from tests.examples import examples
+
+from .simulator import Api, Kubelet, World, merge, unavailable
+from .test_daemonset import Nodes, daemon
+from .test_job import job
+from .test_statefulset import stateful
+
+pytestmark = pytest.mark.slow
+SEEDS = st.integers(0, 10**6)
+STEPS = 400
+
+
+class Checked:
+    """A controller beside its reference. The loop catches what a reconcile raises, so differences are noted."""
+
+    def __init__(self, make):
+        self._make, self._kept, self.differences = make, make(), []
+        self.name, self.watches = self._kept.name, self._kept.watches
+
+    def reconcile(self, key, view, now):
+        self.differences.append(f"the reconcile of {key} has failed")
+        kept = self._kept.reconcile(key, view, now)
+        counted = self._make().reconcile(key, dataclasses.replace(view, on_loop=False), now)
+        self.differences.pop()
+        if essence(kept) != essence(counted):
+            self.differences.append((essence(kept), essence(counted)))
+        return kept
+
+
+def essence(result):
+    writes = sorted(orjson.dumps(intent.write, option=orjson.OPT_SORT_KEYS) for intent in result.intents)
+    return writes, result.reads, result.requeue_after is None
+
+
+def change(api, resource, obj, patch, subresource=""):
+    api.update(resource, merge(obj, patch), subresource)
+
+
+def to_one(api, rng, resource, patch=None, subresource=""):
+    """Patch or, without a patch, delete a random object."""
+    if found := api.all(resource):
+        obj = rng.choice(found)
+        if patch is None:
+            api.delete(resource, obj["metadata"]["name"], obj["metadata"].get("namespace", ""))
+        else:
+            change(api, resource, obj, patch, subresource)
+
+
+def add(api, resource, obj):
+    if all(each["metadata"]["name"] != obj["metadata"]["name"] for each in api.all(resource)):
+        api.create(resource, obj)
+
+
+def node_deeds(api, rng):
+    def labels():
+        return {topology_hints.ZONE: rng.choice("ab"), "pool": rng.choice("xxy")}
+
+    def arrive():
+        status = {"allocatable": {"cpu": rng.choice("12")}, "conditions": [{"type": "Ready", "status": "True"}]}
+        add(api, r.NODES, {"metadata": {"name": f"n{rng.randrange(6)}", "labels": labels()}, "spec": {}, "status": status})
+
+    def taint():
+        taints = rng.choice([[], [], [{"key": "k", "effect": rng.choice(["NoSchedule", "NoExecute"])}]])
+        to_one(api, rng, r.NODES, {"spec": {"taints": taints}})
+
+    return [arrive] * 3 + [taint, lambda: to_one(api, rng, r.NODES), lambda: to_one(api, rng, r.NODES, {"metadata": {"labels": labels()}})]
+
+
+def pod_deeds(api, rng, kubelet, labels):
+    def relabel():
+        to_one(api, rng, r.PODS, {"metadata": {"labels": rng.choice([labels, labels, dict.fromkeys(labels, "other")])}})
+
+    def work():
+        kubelet.some_deed(rng, rng.choice([(), (), ("Failed", "Succeeded")]))
+
+    return [relabel, lambda: to_one(api, rng, r.PODS), kubelet.all_ready, *[work] * 8]
+
+
+async def storm(api, rng, make, deeds):
+    """Return the controllers' world at rest, after random changes, late watches, refused writes and a few restarts."""
+    checked = Checked(make)
+    world = World(api, [checked])
+    for _ in range(STEPS):
+        api.refuse = unavailable if rng.random() < 0.05 else lambda write: None
+        match rng.random():
+            case x if x < 0.003:
+                world.restart()
+            case x if x < 0.05:
+                api.now += timedelta(seconds=rng.randrange(15))
+            case x if x < 0.35:
+                rng.choice(deeds)()
+            case x if x < 0.7:
+                for resource in rng.sample(list(world.caches), len(world.caches) - 1):
+                    world.deliver(resource, rng.randint(1, 9))
+            case _:
+                await world.step(world.loops[0])
+    api.refuse = lambda write: None
+    await world.pass_time(61)
+    return checked.differences[:1]
+
+
+@pytest.fixture(autouse=True, scope="module")
+def small_bounds():
+    """Logs overflow, and a Service has several slices and more pods than its Endpoints take."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(ledgers, "MIN_LOG", 1)
+        patch.setattr("moorings_core.controllers.endpointslice_plan.MAX_ENDPOINTS", 3)
+        patch.setattr("moorings_core.controllers.endpoints.MAX_ADDRESSES", 5)
+        yield
+
+
+@examples(15)
+@given(SEEDS)
+async def test_a_daemon_set(seed):
+    api, rng = Api(seed), random.Random(seed)
+
+    def spec():
+        rolling = rng.choice([{"maxUnavailable": 2, "maxSurge": 0}, {"maxUnavailable": 0, "maxSurge": "40%"}])
+        return {**daemon(rng.choice("ab"), rolling, nodeSelector={"pool": "x"})["spec"], "minReadySeconds": rng.choice([0, 10])}
+
+    api.create(r.DAEMON_SETS, {**daemon(), "spec": spec()})
+    deeds = [*node_deeds(api, rng), *pod_deeds(api, rng, Nodes(api), {"app": "log"})]
+    assert not await storm(api, rng, DaemonSetController, [*deeds, lambda: to_one(api, rng, r.DAEMON_SETS, {"spec": spec()})])
+
+
+@examples(15)
+@given(SEEDS)
+async def test_a_stateful_set(seed):
+    api, rng = Api(seed), random.Random(seed)
+    retention = {when: rng.choice(["Retain", "Delete"]) for when in ("whenScaled", "whenDeleted")}
+    claims = {"volumeClaimTemplates": [{"metadata": {"name": "v"}, "spec": {}}], "persistentVolumeClaimRetentionPolicy": retention}
+    policy = rng.choice(["Parallel", "OrderedReady"])
+    api.create(r.STATEFUL_SETS, stateful(4, podManagementPolicy=policy, minReadySeconds=rng.choice([0, 10]), **claims))
+
+    def respecify():
+        rolling = {"updateStrategy": {"rollingUpdate": {"partition": rng.randrange(3), "maxUnavailable": rng.randint(1, 3)}}}
+        scaled, template = {"replicas": rng.randrange(7)}, {"template": stateful(image=rng.choice("ab"))["spec"]["template"]}
+        to_one(api, rng, r.STATEFUL_SETS, {"spec": rng.choice([scaled, scaled, template, rolling, {"ordinals": {"start": seed % 3}}])})
+
+    deeds = [*pod_deeds(api, rng, Kubelet(api), {"app": "db"}), respecify, lambda: to_one(api, rng, r.PERSISTENT_VOLUME_CLAIMS)]
+    assert not await storm(api, rng, StatefulSetController, deeds)
+
+
+@examples(15)
+@given(SEEDS)
+async def test_a_job(seed):
+    api, rng = Api(seed), random.Random(seed)
+    mode = rng.choice([{}, {"completionMode": "Indexed"}, {"completionMode": "Indexed", "backoffLimitPerIndex": 1}])
+    replacement = rng.choice(["Failed", "TerminatingOrFailed"])
+    made = api.create(r.JOBS, job(completions=8, parallelism=4, backoffLimit=rng.choice([3, 99]), podReplacementPolicy=replacement, **mode))
+
+    def respecify():
+        to_one(api, rng, r.JOBS, {"spec": {"parallelism": rng.randint(1, 6), "suspend": rng.random() < 0.2}})
+
+    deeds = pod_deeds(api, rng, Kubelet(api), made["spec"]["selector"]["matchLabels"])
+    assert not await storm(api, rng, JobController, [*deeds, respecify])
+
+
+def selected_pod_deeds(api, rng):
+    def create():
+        ports = [{"name": "web", "containerPort": rng.choice([80, 80, 80, 81])}]
+        metadata = {"name": f"p{rng.randrange(30)}", "namespace": "d", "labels": rng.choice([{"app": "a"}] * 5 + [{}])}
+        add(api, r.PODS, {"metadata": metadata, "spec": {"containers": [{"name": "c", "ports": ports}]}})
+
+    return [*[create] * 10, *pod_deeds(api, rng, Kubelet(api), {"app": "a"})]
+
+
+def service(rng, **metadata):
+    spec = {"selector": {"app": "a"}, "ports": [{"port": 80, "targetPort": "web"}]}
+    spec |= rng.choice([{}, {"trafficDistribution": "PreferSameZone"}, {"publishNotReadyAddresses": True}])
+    return {"metadata": {"name": "s", "namespace": "d", **metadata}, "spec": spec}
+
+
+def service_deeds(api, rng):
+    def reselect():
+        to_one(api, rng, r.SERVICES, {"spec": {"selector": rng.choice([{"app": "other"}, None]) if rng.random() < 0.3 else {"app": "a"}}})
+
+    def copy_slice():
+        for stored in api.all(r.ENDPOINT_SLICES)[:1]:
+            api.create(r.ENDPOINT_SLICES, merge(stored, {"metadata": {"name": None, "resourceVersion": None}}))
+
+    return [*selected_pod_deeds(api, rng), *node_deeds(api, rng), reselect, copy_slice, lambda: to_one(api, rng, r.ENDPOINT_SLICES)]
+
+
+def backing(api):
+    selector = api.read(r.SERVICES, "s", "d")["spec"].get("selector")
+    found = [pod for pod in api.all(r.PODS) if pod["metadata"]["labels"] == selector and pod.get("status")]
+    return {pod["metadata"]["name"]: pod for pod in found if not pods.is_finished(pod)}
+
+
+@pytest.mark.parametrize("make", [EndpointSliceController, EndpointsController])
+@examples(15)
+@given(SEEDS)
+async def test_a_service(make, seed):
+    api, rng = Api(seed), random.Random(seed)
+    api.create(r.SERVICES, service(rng))
+    assert not await storm(api, rng, make, service_deeds(api, rng))
+
+
+@examples(15)
+@given(SEEDS)
+async def test_slices_have_each_pod_once_with_its_zone_and_all_or_no_hints(seed):
+    api, rng = Api(seed), random.Random(seed)
+    api.create(r.SERVICES, service(rng, annotations={topology_hints.MODE: "Auto"}))
+    deeds = [deed for deed in service_deeds(api, rng) if deed.__name__ not in ("reselect", "taint")]
+    await storm(api, rng, EndpointSliceController, deeds)  # which slices keep their hints depends on which were opened
+    endpoints = [each for stored in api.all(r.ENDPOINT_SLICES) for each in stored["endpoints"]]
+    zones = {node["metadata"]["name"]: node["metadata"]["labels"][topology_hints.ZONE] for node in api.all(r.NODES)}
+    wanted = sorted((name, zones.get(pod["spec"]["nodeName"], ""), pods.is_ready(pod)) for name, pod in backing(api).items())
+    assert sorted((each["targetRef"]["name"], each.get("zone", ""), each["conditions"]["serving"]) for each in endpoints) == wanted
+    ready = [each for each in endpoints if each["conditions"]["ready"]]
+    try:
+        topology_hints.allocations(topology_hints.shares(api.all(r.NODES)), len(ready))
+        are_possible = all("zone" in each for each in ready)
+    except topology_hints.HintsNotPossible:
+        are_possible = False
+    assert all(("hints" in each) == are_possible for each in ready)
+
+
+@examples(15)
+@given(SEEDS)
+async def test_a_disruption_budget(seed):
+    api, rng = Api(seed), random.Random(seed)
+    selector = rng.choice([{}, {"matchLabels": {"app": "a"}}])
+    api.create(r.POD_DISRUPTION_BUDGETS, {"metadata": {"name": "b", "namespace": "d"}, "spec": {"selector": selector, "minAvailable": 2}})
+    assert not await storm(api, rng, lambda: DisruptionController(built_in()), selected_pod_deeds(api, rng))
+    selected = [pod for pod in api.all(r.PODS) if not selector or pod["metadata"]["labels"] == {"app": "a"}]
+    status = api.read(r.POD_DISRUPTION_BUDGETS, "b", "d")["status"]
+    assert status["expectedPods"] == len(selected)
+    assert status["currentHealthy"] == sum(pods.is_ready(pod) and not pods.is_terminating(pod) for pod in selected)
+
+
+@examples(15)
+@given(SEEDS)
+async def test_pod_cidrs(seed):
+    api, rng = Api(seed), random.Random(seed)
+
+    def bring_own():
+        cidr = ipaddress.ip_network((f"10.0.{rng.randrange(8)}.0", rng.choice([23, 24, 25])), strict=False)
+        add(api, r.NODES, {"metadata": {"name": f"own{rng.randrange(2)}"}, "spec": {"podCIDR": str(cidr)}})
+
+    network = NetworkConfig(pod_cidrs=("10.0.0.0/21",))
+    assert not await storm(api, rng, lambda: NodeIpamController(network, ["10.0.2.0/25"]), [*node_deeds(api, rng), bring_own])
+    given_out = Counter(node["spec"].get("podCIDR") for node in api.all(r.NODES) if node["metadata"]["name"].startswith("n"))
+    assert "10.0.2.0/24" not in given_out and all(count == 1 for cidr, count in given_out.items() if cidr)
+
+
+@given(st.lists(st.tuples(st.booleans(), st.integers(0, 20), st.integers(0, 20))), st.sets(st.integers(0, 20)), st.integers(0, 22))
+def test_intervals_are_a_set(steps, others, start):
+    intervals, plain = Intervals(), set()
+    for adds, first, stop in steps:
+        (intervals.add if adds else intervals.discard)(first, stop)
+        (plain.update if adds else plain.difference_update)(range(first, stop))
+    assert list(intervals) == sorted(plain) and len(intervals) == len(plain)
+    assert all(each.start - 1 not in plain and each.stop not in plain and each for each in intervals.ranges())
+    assert [number for gap in intervals.gaps(start, 18) for number in gap] == [n for n in range(start, 18) if n not in plain]
+    for operation in ("union", "difference", "intersection"):
+        assert list(getattr(intervals, operation)(Intervals(others))) == sorted(getattr(plain, operation)(others))
