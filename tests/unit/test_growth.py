@@ -1,0 +1,68 @@
+"""The work at one change does not grow with the cluster: the rows of `make bench-growth`, in counted steps, at two small sizes."""
+
+from __future__ import annotations
+
+import asyncio
+import importlib
+import inspect
+import pkgutil
+
+import pytest
+
+from moorings_core import controllers
+from moorings_core.client.resources import PODS
+from moorings_core.controllers.framework import Controller, Result, Watch
+from tests.bench.growth import controllers as controller_rows
+from tests.bench.growth import table
+from tests.bench.growth.cluster import Size
+from tests.bench.growth.meter import WorkMeter
+
+pytestmark = pytest.mark.slow
+SIZES = (Size(25, 250), Size(100, 1000))
+FLOOR, MOST = 300, 1.5
+GROWING = {
+    "agent: peers of the pod network": "all peers are resolved again when a node comes or goes",
+    "agent: service proxy": "a Service's entry is made from all its slices",
+}
+"""Rows that are known to grow, and why"""
+
+
+class Counting:
+    """A controller that copies all pods at each change of one."""
+
+    name = "counting"
+
+    def watches(self):
+        return (Watch(PODS, lambda view, old, new: [("d", "all")]),)
+
+    def reconcile(self, key, view, now):
+        view.within(PODS, "d")
+        return Result()
+
+
+def growing(rows):
+    """Return the worst change of each row that grows."""
+    measured = [asyncio.run(table.measure(size, rows, WorkMeter)) for size in SIZES]
+    worst = (max(table.lines(row, measured), key=lambda line: line.growth(FLOOR)) for row in rows)
+    return {line.row: line for line in worst if line.growth(FLOOR) > MOST}
+
+
+def test_no_work_at_a_change_grows_with_the_cluster(monkeypatch):
+    monkeypatch.setattr("moorings_core.controllers.endpoints.MAX_ADDRESSES", 50)  # reached at both sizes
+    monkeypatch.setattr("moorings_core.controllers.endpointslice_plan.MAX_ENDPOINTS", 10)
+    rows = [row for row in table.rows() if row not in GROWING and not row.endswith(" pod")]  # a decision scores all nodes, in numpy
+    assert growing(rows) == {}
+
+
+def test_a_new_controller_has_a_row_that_shows_a_copy_of_a_collection(monkeypatch):
+    monkeypatch.setattr(controller_rows, "of_a_server", lambda: [Counting()])
+    rows = table.rows("counting")
+    assert len(rows) == 1 and list(growing(rows)) == rows
+
+
+def test_every_controller_has_a_row_of_its_own():
+    modules = [importlib.import_module(each.name) for each in pkgutil.walk_packages(controllers.__path__, f"{controllers.__name__}.")]
+    classes = {each for module in modules for _, each in inspect.getmembers(module, inspect.isclass)}
+    written = {each for each in classes if hasattr(each, "watches") and hasattr(each, "reconcile")} - {Controller}
+    assert written == {type(each) for each in controller_rows.of_a_server()}
+    assert len(set(table.rows())) == len(table.rows()) and set(GROWING) <= set(table.rows())
