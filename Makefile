@@ -3,7 +3,7 @@ export PATH := $(CURDIR)/build/bin:$(CURDIR)/.venv/bin:$(CURDIR)/build/go/bin:$(
 # With it Python keeps no compiled modules: every program that a test starts would compile all of them again.
 unexport PYTHONDONTWRITEBYTECODE
 .DEFAULT_GOAL := help
-.PHONY: help setup demo unit test test-vm lint landing bench bench-peers differential conformance conformance-more conformance-storage conformance-gateway upstream runtimes clouds libvirt faults upgrades security facts clean
+.PHONY: help setup demo unit test test-vm lint landing bench bench-peers bench-growth differential conformance conformance-more conformance-storage conformance-gateway upstream runtimes clouds libvirt faults upgrades security facts clean
 CONFORMANCE := e2e.test agnhost nonewprivs ginkgo etcd sample-apiserver coredns regression-issue-74839
 GATEWAY := gateway-conformance.test echo-basic coredns
 CLIENTS := helm informer operator mock-csi metrics-server dra-test-driver
@@ -53,6 +53,9 @@ bench-peers: setup  ## the same beside upstream's own programs, in one run
 	@scripts/setup.sh tests
 	@scripts/upstream.sh kube-apiserver etcd kube-controller-manager kube-scheduler coredns
 	@python -m tests.bench --peers
+
+bench-growth: setup  ## what one change costs each component, at three sizes of a cluster
+	@python -m tests.bench.growth
 
 differential: setup  ## the same requests to upstream's kube-apiserver and to ours, compared
 	@scripts/setup.sh tests
