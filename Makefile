@@ -51,7 +51,7 @@ bench: setup  ## print the figures of README's table, measured here
 
 bench-peers: setup  ## the same beside upstream's own programs, in one run
 	@scripts/setup.sh tests
-	@scripts/upstream.sh kube-apiserver etcd kube-controller-manager kube-scheduler coredns
+	@scripts/upstream.sh kube-apiserver etcd kube-controller-manager kube-scheduler coredns kwok
 	@python -m tests.bench --peers
 
 bench-growth: setup  ## what one change costs each component, at three sizes of a cluster
