@@ -7,8 +7,6 @@ from __future__ import annotations
 
 import fcntl
 import json
-import os
-import shutil
 import subprocess
 import time
 from collections.abc import Iterator, Sequence
@@ -17,6 +15,7 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
+from moorings_core import programs
 from moorings_core.kernel.open_file_limit import with_initial_limit
 from moorings_core.log import get_logger
 from moorings_core.ports.network import NetworkError
@@ -28,7 +27,6 @@ log = get_logger(__name__)
 PODS, BALANCERS = "pods", "balancers"
 """Who has routes: the pod network, the load balancer"""
 PATIENCE = 5.0
-SEARCH = os.pathsep.join((os.environ.get("PATH", os.defpath), "/usr/sbin", "/usr/local/sbin"))
 
 
 class Bird:
@@ -141,17 +139,13 @@ def _part(given: dict[str, Any]) -> Part:
 def check_installed(asker: str) -> None:
     """Raise NetworkError when bird is not installed. asker: the field of the cluster file that needs it."""
     for name in ("bird", "birdc"):
-        if not _found(name):
+        if not programs.find(name):
             raise NetworkError(f"{name} is not installed (Debian: apt-get install bird2): {asker} needs it")
 
 
 def program(name: str) -> str:
     """Return the path of a program. Raises NetworkError."""
-    found = _found(name)
+    found = programs.find(name)
     if not found:
         raise NetworkError(f"{name} is not installed (Debian: apt-get install bird2): BGP needs it")
     return found
-
-
-def _found(name: str) -> str | None:
-    return shutil.which(name, path=SEARCH)

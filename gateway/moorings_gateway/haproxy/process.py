@@ -14,11 +14,11 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
+from moorings_core import programs
 from moorings_core.ports.errors import MooringsError
 
 from .configuration import JAIL, NOBODY, SOCKET
 
-SEARCH = os.pathsep.join((os.environ.get("PATH", os.defpath), "/usr/sbin", "/usr/local/sbin"))
 START_SECONDS = 120
 
 
@@ -28,7 +28,7 @@ class HaproxyError(MooringsError):
 
 def program() -> str:
     """Return the path of HAProxy. Raises HaproxyError."""
-    found = shutil.which("haproxy", path=SEARCH)
+    found = programs.find("haproxy")
     if not found:
         raise HaproxyError(
             "haproxy is not installed (Debian: apt-get install haproxy; systemctl disable --now haproxy): the gateway needs it"

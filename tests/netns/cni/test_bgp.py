@@ -13,10 +13,10 @@ from tests.traffic import Echo, ask_tcp, ask_udp
 
 from moorings_cni.transports.routed import learned
 from moorings_core.bird.configuration import router_id
-from moorings_core.bird.daemon import SEARCH
 from moorings_core.kernel import rtnetlink, sysctl
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.ports.network import NetworkError
+from moorings_core.programs import SEARCH
 
 pytestmark = pytest.mark.netns
 ROUTER = """

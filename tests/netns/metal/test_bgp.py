@@ -14,9 +14,10 @@ from tests.bare_metal_cluster import Routers, cluster
 
 from moorings_cloud.metal.pools import parse_pools
 from moorings_cni.bgp import parse_config, part
-from moorings_core.bird.daemon import BALANCERS, PODS, SEARCH, Bird
+from moorings_core.bird.daemon import BALANCERS, PODS, Bird
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SERVICES
 from moorings_core.kernel.namespaces import call_in
+from moorings_core.programs import SEARCH
 from moorings_testing import until
 
 pytestmark = pytest.mark.netns
