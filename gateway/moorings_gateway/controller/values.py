@@ -6,9 +6,10 @@ import re
 import warnings
 from ipaddress import ip_network
 
+from moorings_core.values.durations import parse_duration
+
 MAX_REGEX = 4200
 MAX_MILLISECONDS = 24 * 3600 * 1000
-UNITS = {"h": 3_600_000, "m": 60_000, "s": 1000, "ms": 1}
 SIZES = {"": 1, "k": 1 << 10, "m": 1 << 20, "g": 1 << 30}
 
 
@@ -39,8 +40,8 @@ def token(text: str) -> str:
 
 
 def milliseconds(text: str) -> int:
-    """A duration as GEP-2257 writes it, a day at most."""
-    return min(sum(int(number) * UNITS[unit] for number, unit in re.findall(r"(\d+)(h|ms|m|s)", text)), MAX_MILLISECONDS)
+    """A duration of GEP-2257, which is a subset of Go's; a day at most."""
+    return min(round(parse_duration(text) * 1000), MAX_MILLISECONDS)
 
 
 def number(text: str) -> int:

@@ -4,9 +4,10 @@ import asyncio
 
 import pytest
 
-from moorings_core.api.deadlines import parse_duration, timeout_of, within
+from moorings_core.api.deadlines import timeout_of, within
 from moorings_core.http.message import Request
 from moorings_core.ports.errors import BadRequest, ServerTimeout
+from moorings_core.values.durations import parse_duration
 
 
 @pytest.mark.parametrize(
