@@ -6,17 +6,22 @@ import asyncio
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
+from moorings_core.config.backends import installed, load
 from moorings_core.ports.backend import Component
 from moorings_core.ports.gateway import RUN_DIRECTORY
 from moorings_core.ports.node import NodeContext
-from moorings_core.ports.server import ServerContext
+
+if TYPE_CHECKING:
+    from moorings_core.ports.server import ServerContext
 
 
 def create(context: NodeContext | ServerContext, parameters: Mapping[str, Any]) -> Component | None:
-    """Return what ends the HAProxy that a node may still have."""
-    return _CleanUp(context.run / RUN_DIRECTORY) if isinstance(context, NodeContext) else None
+    """Return what ends the data plane that another backend has left on a node, if there is one."""
+    if isinstance(context, NodeContext) and (directory := context.run / RUN_DIRECTORY).exists():
+        return _CleanUp(directory)
+    return None
 
 
 @dataclass(frozen=True)
@@ -24,7 +29,10 @@ class _CleanUp:
     directory: Path
 
     async def run(self) -> None:
-        from .haproxy.process import Process
-
-        await asyncio.to_thread(Process(self.directory).stop)
+        await asyncio.to_thread(self._ask_backends)
         await asyncio.Event().wait()
+
+    def _ask_backends(self) -> None:
+        for name in installed("gateway"):
+            if clean_up := getattr(load("gateway", name), "clean_up", None):
+                clean_up(self.directory)

@@ -76,6 +76,7 @@ HAPROXY = Declaration(
         Parameter("maxConnections", "number", "of clients on one node; more wait", str(MAX_CONNECTIONS), whole(10, 1_000_000)),
     ),
     "Ingress and the Gateway API, served by HAProxy on the nodes",
+    lab_defaults={"issuer": "local"},
     server_rules=(
         _rule("", ["secrets", "configmaps", "services"], READ + WRITE),
         _rule("", ["nodes"], READ),

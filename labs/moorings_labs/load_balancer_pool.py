@@ -8,6 +8,7 @@ from typing import Any
 import yaml
 
 from moorings_core.config import with_cloud
+from moorings_core.config.parameters import declaration
 
 from .layout import Layout
 
@@ -29,12 +30,13 @@ def with_pools(document: str, layout: Layout) -> str:
 
 
 def _for_gateway(tree: dict[str, Any], gateway: dict[str, Any]) -> dict[str, Any]:
-    """Return a cluster file with what a lab's gateway needs unless the file says otherwise: addresses, and certificates."""
-    issuer = {"issuer": "local"} if gateway["backend"] == "haproxy" else {}
+    """Return a cluster file with what a lab's gateway needs unless the file says otherwise: addresses, and its defaults for labs."""
+    declared = declaration("gateway", str(gateway["backend"]))
+    defaults = declared.lab_defaults if declared else {}
     return {
         **tree,
         "cloud": tree.get("cloud") or {"backend": "metal"},
-        "gateway": {**gateway, "parameters": issuer | (gateway.get("parameters") or {})},
+        "gateway": {**gateway, "parameters": defaults | (gateway.get("parameters") or {})},
     }
 
 

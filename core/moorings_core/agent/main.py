@@ -17,7 +17,7 @@ from moorings_core.client.events import EventRecorder
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.config import load_text
-from moorings_core.config.addons import Addon, run_addon, with_own_user
+from moorings_core.config.addons import on_nodes, run_addon
 from moorings_core.config.backends import BrokenBackend, create
 from moorings_core.config.parameters import declaration
 from moorings_core.config.passwords import insert_passwords
@@ -51,7 +51,6 @@ from moorings_core.pki.validity import validity
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.gateway import RUN_DIRECTORY
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.runtime import Features, Runtime, RuntimeContext, RuntimeFailure
 from moorings_core.supervise import Run, run_all, supervise, until
@@ -250,9 +249,7 @@ class Agent:
         found["storage"] = StorageSwap(context).run
         found["volume moves"] = self._movers.run
         found["cloud"] = CloudSwap(context).run
-        if (context.run / RUN_DIRECTORY).exists():  # `none` ends what another backend has left running
-            found["gateway"] = partial(run_addon, Addon("gateway", "gateway", "none", {}), context)
-        return found | {addon.component: partial(run_addon, addon, context) for addon in with_own_user(self._config)}
+        return found | {addon.component: partial(run_addon, addon, context) for addon in on_nodes(self._config)}
 
     async def _register(self) -> None:
         waiting = RepeatFilter(log.warning)

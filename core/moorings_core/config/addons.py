@@ -28,15 +28,15 @@ class Addon(NamedTuple):
         return f"addon {self.name}" if self.port == "addon" else self.port
 
 
-def addons(config: ClusterConfig) -> Sequence[Addon]:
-    """Return the addons of a configuration, the cloud first."""
-    return [Addon("cloud", "", config.cloud.backend, config.cloud.parameters), *with_own_user(config)]
+def on_nodes(config: ClusterConfig) -> Sequence[Addon]:
+    """Return the addons that an agent runs beside the cloud, which it swaps. A gateway `none` is among them."""
+    gateway = Addon("gateway", "gateway", config.gateway.backend, config.gateway.parameters)
+    return [gateway, *(Addon("addon", addon.name, addon.backend, addon.parameters) for addon in config.addons)]
 
 
 def with_own_user(config: ClusterConfig) -> Sequence[Addon]:
-    """Return the addons that run as a user of their own, with the rights that they declare: all but the cloud."""
-    gateway = [Addon("gateway", "gateway", config.gateway.backend, config.gateway.parameters)] * (config.gateway.backend != "none")
-    return [*gateway, *(Addon("addon", addon.name, addon.backend, addon.parameters) for addon in config.addons)]
+    """Return the addons that run beside the API server as a user of their own, with the rights that they declare."""
+    return [addon for addon in on_nodes(config) if (addon.port, addon.backend) != ("gateway", "none")]
 
 
 async def run_addon(addon: Addon, context: NodeContext | ServerContext, elect: Callable[[Run], Run] = lambda run: run) -> None:

@@ -45,6 +45,7 @@ class Declaration:
     csi_driver: of a storage backend: the fields of its CSIDriver's spec that differ from those of volumes on one node.
     initializes_nodes: a cloud that tells Nodes their machine and zone. They register with a taint that keeps pods away until then.
     filters_pods: a network that enforces NetworkPolicies, and keeps pods from the metadata service without the parameter cloudMetadata.
+    lab_defaults: of a gateway: the parameters that it has in a lab unless the cluster file says otherwise.
     """
 
     parameters: Sequence[Parameter] = ()
@@ -54,3 +55,4 @@ class Declaration:
     csi_driver: Object = field(default_factory=dict)
     initializes_nodes: bool = False
     filters_pods: bool = False
+    lab_defaults: Object = field(default_factory=dict)

@@ -10,7 +10,7 @@ import orjson
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import SECRETS
 from moorings_core.ports.client import Client, Create, Delete, Patch, Update, Write
-from moorings_core.ports.errors import AlreadyExists, Conflict, NotFound
+from moorings_core.ports.errors import AlreadyExists, ApiError, Conflict, NotFound
 from moorings_core.ports.gateway import NAMESPACE
 from moorings_core.ports.objects import Object, Resource, key_of
 from moorings_gateway import model
@@ -36,21 +36,11 @@ def plan(work: Work, outcome: Outcome, informers: Mapping[Resource, Informer]) -
 
 async def apply(client: Client, write: Write) -> None:
     """Do a write. One that was planned on an outdated cache is dropped: the change that is on its way queues the work again."""
-    try:
-        match write:
-            case Create():
-                await client.create(write.resource, write.object)
-            case Update():
-                await client.update(write.resource, write.object)
-            case Patch():
-                await client.patch(write.resource, write.name, write.namespace, write.patch, type=write.type, subresource=write.subresource)
-            case Delete():
-                await client.delete(write.resource, write.name, write.namespace, uid=write.uid)
-    except (Conflict, AlreadyExists):
-        pass
-    except NotFound:
-        if isinstance(write, Create) or (isinstance(write, Patch) and write.type == "apply"):
-            raise
+    (result,) = await client.commit([write])
+    creates = isinstance(write, Create) or (isinstance(write, Patch) and write.type == "apply")
+    is_outdated = isinstance(result, (Conflict, AlreadyExists)) or (isinstance(result, NotFound) and not creates)
+    if isinstance(result, ApiError) and not is_outdated:
+        raise result
 
 
 def _fragment(work: Work, fragment: model.Fragment) -> Iterator[tuple[Resource, Object]]:

@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import partial
 from importlib import import_module
+from pathlib import Path
 from typing import Any
 
 from moorings_core.ports.backend import Component
@@ -28,6 +29,13 @@ def check(parameters: Mapping[str, Any]) -> None:
     from .process import program
 
     program()
+
+
+def clean_up(directory: Path) -> None:
+    """Let the HAProxy of a run directory finish its connections, and remove its files. Blocks."""
+    from .process import Process
+
+    Process(directory).stop()
 
 
 @dataclass(frozen=True)

@@ -6,7 +6,7 @@ import pytest
 from tests.packages import importable, install, install_example_addon
 
 from moorings_core.config import ConfigError, load_text
-from moorings_core.config.addons import Addon, addons, run_addon
+from moorings_core.config.addons import Addon, on_nodes, run_addon, with_own_user
 from moorings_core.config.diff import changed_fields
 from moorings_core.config.json_schema import schema
 from moorings_core.config.validation import validate
@@ -45,7 +45,8 @@ def packages(tmp_path):
 def test_an_addon_has_the_name_of_its_backend_unless_it_has_one():
     config = load_text("addons: [{backend: kernels}, {name: two, backend: kernels, parameters: {configMap: x}}]")
     assert config.addons == (AddonConfig("kernels", "kernels"), AddonConfig("two", "kernels", {"configMap": "x"}))
-    assert [addon.component for addon in addons(config)] == ["cloud", "addon kernels", "addon two"]
+    assert [addon.component for addon in on_nodes(config)] == ["gateway", "addon kernels", "addon two"]
+    assert [addon.component for addon in with_own_user(config)] == ["addon kernels", "addon two"]
 
 
 @pytest.mark.parametrize(
