@@ -13,7 +13,7 @@ from moorings_core import atomic_files
 from moorings_core.ports.errors import MooringsError
 
 VERSION, FIRST_VERSION = "0.2.0", "0.1.0"
-FORMATS = dict.fromkeys(("sqlite", "etcd", "backup", "pki", "cni", "csi", "lab"), 1)
+FORMATS = dict.fromkeys(("sqlite", "etcd", "backup", "pki", "cni", "csi", "lab", "gateway"), 1)
 FORMAT_FILE = "format"
 
 

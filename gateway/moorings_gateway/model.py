@@ -11,6 +11,7 @@ from typing import Literal, NotRequired, TypedDict
 import orjson
 
 from moorings_core.ports.objects import Object
+from moorings_core.release import FORMATS, require_format
 
 KEY = "fragment.json"
 MAX_BYTES = 1000 * 1000
@@ -145,12 +146,14 @@ class Fragment(TypedDict, total=False):
 
 def encode(fragment: Fragment) -> Object:
     """Return the data of a fragment's Secret."""
-    return {KEY: base64.b64encode(orjson.dumps(fragment)).decode()}
+    return {KEY: base64.b64encode(orjson.dumps({**fragment, "format": FORMATS["gateway"]})).decode()}
 
 
 def decode(secret: Object) -> Fragment:
-    """Return the fragment in a Secret."""
-    fragment: Fragment = orjson.loads(base64.b64decode(secret["data"][KEY]))
+    """Return the fragment in a Secret. Raises UnknownFormat."""
+    stored = orjson.loads(base64.b64decode(secret["data"][KEY]))
+    require_format("gateway", stored.pop("format", None), f"the Secret {secret['metadata']['name']}")
+    fragment: Fragment = stored
     return fragment
 
 
