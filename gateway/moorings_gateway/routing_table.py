@@ -58,6 +58,10 @@ class RoutingTable:
                 self.frontends.pop(frontend["name"], None)
             self.frontends |= {frontend["name"]: frontend for frontend in new.get("frontends", ())}
 
+    def everything(self) -> Changes:
+        """Return the changes that lead from an empty table to this one."""
+        return Changes(True, self._rules.keys(), self._certificates.keys())
+
     def rules(self, location: Location) -> list[Rule]:
         """Return the rules of a location in the order in which they are tried; longer regular expressions come first."""
         found = self._rules.get(location)
@@ -92,8 +96,12 @@ class _Merged(Generic[K, V]):
             self._values.setdefault(key, {})[fragment] = values
         return {key for key in old.keys() | new.keys() if old.get(key) != new.get(key)}
 
+    def keys(self) -> set[K]:
+        return set(self._values)
+
     def get(self, key: K) -> list[V]:
-        return [value for values in self._values.get(key, {}).values() for value in values]
+        """By the fragments' names, so that ties are not decided by which came first."""
+        return [value for _, values in sorted(self._values.get(key, {}).items()) for value in values]
 
 
 def _rules(fragment: Fragment) -> dict[Location, list[Rule]]:

@@ -29,20 +29,16 @@ class _Line(NamedTuple):
 class Certificates:
     """The crt-lists of all frontends."""
 
-    def __init__(self) -> None:
+    def __init__(self, table: RoutingTable, hosts: Collection[Host]) -> None:
         self._lines: dict[_Line, set[str]] = {}
         self._of_host: dict[Host, set[_Line]] = {}
         self._defaults: dict[str, str] = {}
+        self._take_in(table, hosts, {})
 
     def follow(self, table: RoutingTable, hosts: Collection[Host]) -> list[str]:
         """Take in the certificates of some server names."""
-        commands: list[str] = []
         before: dict[_Line, frozenset[str]] = {}
-        for host in hosts:
-            pems = table.certificates(host)
-            if not host.name:
-                commands += self._default(host.frontend, pems[0] if pems else "")
-            self._move(host, {_Line(host.frontend, pem, _bucket(host.name)) for pem in pems[not host.name :]}, before)
+        commands = self._take_in(table, hosts, before)
         changed = [line for line, names in before.items() if names != self._lines.get(line, set())]
         commands += [each for line in changed if line in self._lines for each in _add(line, self._lines[line])]
         return commands + [each for line in changed if before[line] for each in _delete(line, before[line])]
@@ -55,6 +51,16 @@ class Certificates:
             files[_file(line, names)] = line.pem
             lists.get(line.frontend, []).append(f"{_text(line, names)}\n")
         return files | {list_file(frontend): "".join(lines) for frontend, lines in lists.items()}
+
+    def _take_in(self, table: RoutingTable, hosts: Collection[Host], before: dict[_Line, frozenset[str]]) -> list[str]:
+        """Return the commands that replace defaults, and note in `before` the names that the touched lines had."""
+        commands: list[str] = []
+        for host in hosts:
+            pems = table.certificates(host)
+            if not host.name:
+                commands += self._default(host.frontend, pems[0] if pems else "")
+            self._move(host, {_Line(host.frontend, pem, _bucket(host.name)) for pem in pems[not host.name :]}, before)
+        return commands
 
     def _default(self, frontend: str, pem: str) -> list[str]:
         old = self._defaults.pop(frontend, "")

@@ -10,6 +10,7 @@ from moorings_gateway.model import Frontend
 
 from .encoding import address
 from .frontends import frontend_sections
+from .route_metrics import STORED
 from .slots import Slots, server_name
 
 NOBODY = 65534
@@ -67,20 +68,18 @@ defaults slot from base
   timeout http-request 10s
   timeout http-keep-alive {keep_alive}s
 
-# Here the rule is parsed and kept once, not for each slot. HAProxy allows no use-server in defaults.
-defaults timed from slot
-  http-request set-timeout server var(txn.timeout) if {{ var(txn.timeout) -m found }}
-
+defaults ruled from slot
+{ruled}
 backend routes from base
-  stick-table type string len 330 size 100k expire 1d store http_req_cnt,gpc0,gpc1,bytes_in_cnt,bytes_out_cnt
+  stick-table type string len 330 size 100k expire 1d store {counters}
 
 backend clients from base
   stick-table type binary len 20 size 1m expire 2m store conn_cur,gpc0_rate(5s),gpc1_rate(1m)
 
-# The gateway's own requests, and those whose bodies are counted, name their slot in a header. Only HAProxy can open the socket.
+# The gateway's own requests, and those whose bodies are counted, have the id of their slot in a header. Only HAProxy can open the socket.
 frontend internal from slot
   bind unix@{jail}/internal.sock
-  http-request set-var(txn.entry) req.fhdr(x-moorings-slot)
+  http-request set-var(txn.entry) req.fhdr(x-moorings-slot),map(slots.map)
   http-request set-var(txn.timeout) req.fhdr(x-moorings-timeout)
   http-request set-var(txn.server) req.fhdr(x-moorings-server)
   http-request del-header x-moorings- -m beg
@@ -91,36 +90,34 @@ frontend internal from slot
 backend counted from slot
   filter lua.body_limit
   errorfile 400 '{lua}/too_large.http'
-  http-request set-timeout server var(txn.timeout) if {{ var(txn.timeout) -m found }}
   http-response set-var(res.server) res.fhdr(x-moorings-server)
   http-response del-header x-moorings-server
-  server internal unix@/internal.sock
+{ruled}  server internal unix@/internal.sock
 """
-HTTP_SLOT = """\
-  use-server %[var(txn.server)] if { var(txn.server) -m found }
+RULED = """\
+  http-request set-timeout server var(txn.timeout) if { var(txn.timeout) -m found }
+  http-response lua.respond if { var(txn.respond) -m found }
 """
 
 
 @dataclass(frozen=True, slots=True)
 class Settings:
-    """What the configuration depends on beside the objects. log: the descriptor of the access log, 0 for none."""
+    """What the configuration depends on beside the objects. log: whether there is an access log."""
 
     directory: Path
     addresses: tuple[str, ...]
     idle_seconds: int
     connections: int
-    log: int = 0
+    log: bool = False
 
 
-def configuration(
-    settings: Settings, frontends: Iterable[Frontend], slots: Slots, tls_files: Collection[str], user_lists: Mapping[str, tuple[str, str]]
-) -> str:
+def configuration(settings: Settings, frontends: Iterable[Frontend], slots: Slots, user_lists: Mapping[str, tuple[str, str]]) -> str:
     """Return haproxy.cfg. Files are named relative to its directory."""
     parts = [_global(settings)]
     for frontend in sorted(frontends, key=lambda each: each["name"]):
         parts += frontend_sections(frontend, settings.addresses, settings.directory / JAIL, settings.log)
     parts += [f"userlist {name}\n  user {user} password '{hashed}'\n" for name, (user, hashed) in sorted(user_lists.items())]
-    return "\n".join([*parts, _preload(tls_files), *_slots(slots)])
+    return "\n".join([*parts, _preload(slots.tls_files), *_slots(slots)])
 
 
 def _global(settings: Settings) -> str:
@@ -134,6 +131,8 @@ def _global(settings: Settings) -> str:
         idle=settings.idle_seconds,
         tunnel=max(settings.idle_seconds, 3600),
         keep_alive=KEEP_ALIVE_SECONDS,
+        ruled=RULED,
+        counters=STORED,
         fields=LOG_FIELDS,
         http_fields=HTTP_FIELDS,
     )
@@ -146,9 +145,9 @@ def _preload(files: Collection[str]) -> str:
 
 
 def _slots(slots: Slots) -> Iterator[str]:
-    used = {slot.name: slot for slot in slots.by_key.values()}
-    for mode, defaults, rules in (("http", "timed", HTTP_SLOT), ("tcp", "base", "")):
-        for name in (f"{mode}{number}" for number in range(slots.declared[mode])):
+    used = {slot.name: slot for slot in slots.by_id.values()}
+    for kind, count in sorted(slots.declared.items()):
+        for name in (f"{kind.name}{number}" for number in range(count)):
             slot = used.get(name)
             servers = (f"  server {server_name(each)} {address(each)}{slot.options}\n" for each in sorted(slot.servers)) if slot else ()
-            yield f"backend {name} from {defaults}\n{rules}{''.join(servers)}"
+            yield f"backend {name} from {kind.defaults}\n{kind.lines}{''.join(servers)}"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import resource
+import subprocess
 import time
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import nullcontext
@@ -23,6 +24,7 @@ from .configuration import SOCKET, Settings
 from .process import Process
 from .route_metrics import route_metrics
 from .runtime_api import DONE, RuntimeApi, failure
+from .slots import Slot, Slots
 from .state import State
 
 log = get_logger(__name__)
@@ -34,8 +36,9 @@ class Haproxy:
     """One node's HAProxy, as `node.data_plane.DataPlane` asks for it."""
 
     def __init__(self, settings: Settings, access_log: AccessLog | None) -> None:
-        self._settings, self._access_log = settings, access_log
-        self._state, self._process = State(), Process(settings.directory)
+        self._settings, self._access_log = replace(settings, log=access_log is not None), access_log
+        self._process = Process(settings.directory)
+        self._state: State | None = None
         self._api: RuntimeApi | None = None
         self._tidied = 0.0
         self.reloads = 0
@@ -51,12 +54,12 @@ class Haproxy:
 
     async def sync(self, table: RoutingTable, endpoints: Endpoints, changes: Changes, services: Collection[str]) -> None:
         """Follow changes. Raises HaproxyError, OSError."""
+        if self._state is None:
+            return await self._reload(table, endpoints)
         is_news = changes.frontends or changes.locations or changes.certificates or services
         commands = await asyncio.to_thread(self._state.follow, table, endpoints, changes, services) if is_news else []
-        if commands is None or not await self._apply(commands):
-            await self._reload(table)
-        elif time.monotonic() - self._tidied > TIDY_SECONDS:
-            await (self._reload(table) if await self._is_stopping() else self._tidy())
+        if commands is None or not await self._apply(commands) or not await self._tidy(self._state.slots):
+            await self._reload(table, endpoints)
 
     def metrics(self) -> Iterable[Metric]:
         """Return the metrics by route, and the number of reloads. Blocks."""
@@ -85,31 +88,42 @@ class Haproxy:
             log.warning("haproxy is reloaded", reason=problem)
         return not problem
 
-    async def _reload(self, table: RoutingTable) -> None:
+    async def _reload(self, table: RoutingTable, endpoints: Endpoints) -> None:
+        self._state, started = None, time.monotonic()
         if not table.frontends:
             return
-        started = time.monotonic()
-        await asyncio.to_thread(self._start, table)
+        self._state = await asyncio.to_thread(self._start, table, endpoints)
         await self.close()
         self._api = await RuntimeApi.connect(self._settings.directory / SOCKET)
         self.reloads += 1
         log.info("haproxy started", frontends=len(table.frontends), seconds=round(time.monotonic() - started, 3))
 
-    def _start(self, table: RoutingTable) -> None:
-        with self._access_log.opened() if self._access_log else nullcontext(0) as descriptor:
-            self._process.start(self._state.files(table, replace(self._settings, log=descriptor)), [descriptor] if descriptor else [])
+    def _start(self, table: RoutingTable, endpoints: Endpoints) -> State:
+        state = State(table, endpoints)
+        with self._access_log.opened() if self._access_log else nullcontext(subprocess.DEVNULL) as descriptor:
+            self._process.start(state.files(self._settings), descriptor)
+        return state
 
     async def _is_stopping(self) -> bool:
         """After another program's SIGUSR1 HAProxy no longer listens but keeps this connection."""
         return self._api is not None and "\nStopping: 1" in (await self._api.call(["show info"]))[0]
 
-    async def _tidy(self) -> None:
-        """Delete disabled servers; HAProxy refuses that while they have connections."""
-        self._tidied, leaving = time.monotonic(), self._state.slots.leaving()
+    async def _tidy(self, slots: Slots) -> bool:
+        """Do what is due once a second; return whether the process can stay."""
+        if time.monotonic() - self._tidied < TIDY_SECONDS:
+            return True
+        self._tidied = time.monotonic()
+        if await self._is_stopping() or not await self._apply(slots.free_unused()):
+            return False
+        await self._delete_servers(slots.leaving())
+        if self._access_log is not None:
+            await asyncio.to_thread(self._access_log.rotate)
+        return True
+
+    async def _delete_servers(self, leaving: Sequence[tuple[Slot, str]]) -> None:
+        """HAProxy refuses that while they have connections."""
         if leaving and self._api is not None:
             answers = await self._api.call([f"del server {slot.name}/{name}" for slot, name in leaving])
             for (slot, name), answer in zip(leaving, answers, strict=True):
                 if DONE.match(answer):
                     slot.leaving.discard(name)
-        if self._access_log is not None:
-            await asyncio.to_thread(self._access_log.rotate)

@@ -9,35 +9,43 @@ from moorings_gateway.model import Frontend
 
 from .certificates import list_file
 from .encoding import address, digest, frontend_id
+from .route_metrics import COUNT
 
 HTTP = """\
   bind unix@{jail}/{port}next accept-proxy
-  http-request allow if {{ stopping }} {{ fc_http_major 1 }}
+  acl plain var(txn.entry) -m beg http
+  acl by_path var(txn.entry) -m beg @
   http-request set-header X-Forwarded-For %[src]
   http-request set-header X-Forwarded-Proto {scheme}
-{more}\
-  http-request set-var(txn.host) req.hdr(host),host_only,lower
-  http-request set-var(txn.path) path
-  http-request set-var(req.table) var(txn.host),concat(|{id}),map(hosts.map)
-  http-request set-var(req.table) str(|{id}),map(hosts.map) unless {{ var(req.table) -m found }}
-  http-request set-var(txn.entry) var(req.table),concat(,txn.path,/?),map_beg(paths.map) if !{{ path -m reg /[./]|% }}{same_name}
-  http-request lua.route {id} {scheme} unless {{ var(txn.entry) -m beg http }}
+{more}{early}\
+  http-request set-var(txn.entry) {host},concat(|{id}),map(hosts.map) if !{{ stopping }}{same_name}
+  http-request track-sc0 var(txn.entry),field(2,|) table routes if plain
+  http-request allow if plain
+  http-request set-var(txn.entry) str(next{id}) if {{ stopping }} {{ fc_http_major 1 }}
+  http-request allow if {{ var(txn.entry) -m beg next }}
+{late}\
+  http-request set-var(txn.entry) str(|{id}),map(hosts.map) if !{{ var(txn.entry) -m found }} !{{ stopping }}{same_name}
+  http-request set-var(txn.entry) var(txn.entry),concat(,txn.path,/?),map_beg(paths.map) if by_path !{{ path -m reg /[./]|% }}
+  http-request lua.route {id} {scheme} unless plain
   http-request track-sc0 var(txn.entry),field(2,|) table routes
   http-request allow unless {{ var(req.lua) -m found }}
   http-request track-sc1 var(req.client),sha1 table clients
   http-request lua.admit
   http-request wait-for-body time 1s if {{ var(req.mirrors) -m found }}
   http-request lua.mirror if {{ var(req.mirrors) -m found }}
-  http-response lua.respond if {{ var(txn.respond) -m found }}
-  http-after-response set-var(res.count) sc0_inc_gpc0 if {{ status 400:499 }}
-  http-after-response set-var(res.count) sc0_inc_gpc1 if {{ status 500:599 }}
-  use_backend next{id} if {{ stopping }} !{{ var(txn.entry) -m found }}
+{count}\
   use_backend %[var(txn.entry),field(1,|)]
 
 backend next{id} from slot
   server next unix@/{port}next send-proxy-v2
 """
-"""A replaced process answers one more request on an idle HTTP/1 connection. It gets no changes, so it passes that to its successor"""
+"""txn.entry gets the values of maps.py's maps, and ends as SLOT|ROUTE.
+
+A replaced process answers one more request on an idle HTTP/1 connection. It gets no changes, so it passes that to its successor.
+"""
+HOST = "req.hdr(host),host_only,lower"
+VARIABLES = f"  http-request set-var(txn.host) {HOST}\n  http-request set-var(txn.path) path\n"
+"""A request that hosts.map decides needs them only for the log and for SAME_NAME"""
 OF_INGRESS = """\
   http-request set-header X-Real-IP %[src]
   http-request set-header X-Forwarded-Host %[req.fhdr(host)]
@@ -50,28 +58,28 @@ STREAM = """\
   tcp-request content track-sc0 var(txn.entry),field(2,|) table routes
   use_backend %[var(txn.entry),field(1,|)]
 """
-LOG = "  log fd@{descriptor} len 8192 format raw local0 emerg\n  {rule} set-log-level emerg\n"
-"""Only a lower level keeps HAProxy's own messages, which are not JSON, out of the access log"""
+LOG = "  log fd@3 len 8192 format raw local0 emerg\n  {rule} set-log-level emerg\n"
+"""Only a lower level keeps HAProxy's own messages, which are not JSON, out of the access log. process.py opens the descriptor"""
 CLIENT_HELLO = "  tcp-request inspect-delay 5s\n  tcp-request content reject if !{ req.ssl_hello_type 1 }\n"
 
 
-def frontend_sections(frontend: Frontend, addresses: Sequence[str], jail: Path, log: int) -> Iterator[str]:
+def frontend_sections(frontend: Frontend, addresses: Sequence[str], jail: Path, log: bool) -> Iterator[str]:
     """Yield the sections of a frontend. Where a port has TLS listeners, the server name decides which inner frontend decrypts, if any."""
     name, protocols = frontend_id(frontend["name"]), {each["protocol"] for each in frontend["listeners"] if each["valid"]}
     binds = [address((each, frontend["nodePort"])) for each in addresses]
 
     def section(suffix: str, mode: str, places: Sequence[str], options: str, rules: str) -> str:
-        logs = LOG.format(descriptor=log, rule="http-request" if mode == "http" else "tcp-request content") if log else ""
+        logs = LOG.format(rule="http-request" if mode == "http" else "tcp-request content") if log else ""
         return f"frontend {name}{suffix} from {mode}\n" + "".join(f"  bind {each}{options}\n" for each in places) + logs + rules
 
     if protocols in ({"HTTP"}, {"HTTPS"}):
-        yield section("", "http", binds, _https(frontend) * ("HTTPS" in protocols), _http(frontend, jail, secure="HTTPS" in protocols))
+        yield section("", "http", binds, _https(frontend) * ("HTTPS" in protocols), _http(frontend, jail, log, secure="HTTPS" in protocols))
     elif protocols == {"TCP"}:
         yield section("", "tcp", binds, "", STREAM.format(id=name, stage="plain"))
     elif protocols != {"UDP"}:
         yield section("", "tcp", binds, "", CLIENT_HELLO + STREAM.format(id=name, stage="hello"))
         inner = {
-            "HTTPS": ("http", _https(frontend), _http(frontend, jail, secure=True)),
+            "HTTPS": ("http", _https(frontend), _http(frontend, jail, log, secure=True)),
             "TLS": ("tcp", f" ssl crt-list {list_file(frontend['name'])}", STREAM.format(id=name, stage="decrypted")),
         }
         for protocol in sorted(protocols & inner.keys()):
@@ -91,8 +99,9 @@ def _https(frontend: Frontend) -> str:
     return f" ssl crt-list {list_file(frontend['name'])} alpn h2,http/1.1{clients}"
 
 
-def _http(frontend: Frontend, jail: Path, *, secure: bool) -> str:
+def _http(frontend: Frontend, jail: Path, log: bool, *, secure: bool) -> str:
     has_names = secure and any(each["hostname"] for each in frontend["listeners"])
     more, same_name = (OF_INGRESS.format(port=frontend["port"]), "") if frontend.get("ingress") else ("", SAME_NAME * has_names)
     about = {"id": frontend_id(frontend["name"]), "port": frontend["nodePort"], "scheme": "https" if secure else "http"}
-    return HTTP.format(**about, jail=jail, more=more, same_name=same_name)
+    early, late, host = (VARIABLES, "", "var(txn.host)") if log or same_name else ("", VARIABLES, HOST)
+    return HTTP.format(**about, jail=jail, more=more, same_name=same_name, early=early, late=late, host=host, count=COUNT)

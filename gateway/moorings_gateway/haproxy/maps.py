@@ -1,21 +1,22 @@
 """The routing table as entries of HAProxy's maps. Pure; methods return the commands that change the running process.
 
-hosts.map   HOST|FRONTEND        the same again where paths.map can be trusted for it, else "-"
-paths.map   HOST|FRONTEND+PATH   by longest prefix: SLOT|ROUTE where the first rule only forwards, else "-"
-rules.map   HOST|FRONTEND+PATH   the rules, for Lua; and under "@"+FRONTEND its listeners
+hosts.map   HOST|FRONTEND        SLOT|ROUTE where one rule only forwards all paths; "@"+HOST|FRONTEND where paths.map can be trusted; else "-"
+paths.map   @HOST|FRONTEND+PATH  by longest prefix: SLOT|ROUTE where the first rule only forwards, else "-"
+rules.map   HOST|FRONTEND+PATH   the rules with the ids of their slots, for Lua; and under "@"+FRONTEND its listeners
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Hashable, Iterator
+from collections.abc import Collection, Hashable, Iterator
 from typing import Any
 
 from moorings_gateway.matching import REGEX, regex_length
-from moorings_gateway.model import Rule
-from moorings_gateway.routing_table import Changes, Host, Location, RoutingTable
+from moorings_gateway.model import Actions, Frontend, Rule
+from moorings_gateway.routing_table import Host, Location, RoutingTable
 
 from .encoding import digest, frontend_id, lua, word
+from .slot_kinds import kind_of
 from .slots import Slots
 
 HOSTS, PATHS, RULES = NAMES = "hosts.map", "paths.map", "rules.map"
@@ -28,25 +29,28 @@ Entries = dict[tuple[str, str], str]
 class Maps:
     """The entries of all maps, by the location, host or frontend that they come from."""
 
-    def __init__(self, slots: Slots) -> None:
+    def __init__(self, slots: Slots, table: RoutingTable, locations: Collection[Location]) -> None:
+        """Begin with a table's frontends and locations. Those are sorted, because slots are numbered as they are acquired."""
         self._slots = slots
-        self._entries: dict[Hashable, Entries] = {}
-        self._targets: dict[Location, list[bytes]] = {}
-        self._passwords: dict[Location, dict[str, tuple[str, str]]] = {}
+        self._targets: dict[Location, list[str]] = {}
         self._paths: dict[Host, Counter[bool]] = {}
         """How many locations a host has, by whether only Lua can match them"""
         self._wildcards: Counter[str] = Counter()
-        self._frontends: set[str] = set()
-        self._user_lists: set[str] = set()
+        self.user_lists: dict[str, tuple[str, str]] = {}
+        """User and hash by name, for passwords that only crypt(3) can check"""
+        self.need_reload = False
+        self._entries: dict[Hashable, Entries] = {name: _frontend(each) for name, each in table.frontends.items()}
+        for location in sorted(locations):
+            self._store(location, self._location(table, location))
+        listeners = (Host(name, each["hostname"]) for name, frontend in table.frontends.items() for each in frontend["listeners"])
+        for host in _hosts(locations).union(listeners):
+            self._store(host, self._host(table, host))
         self.need_reload = False
 
-    def follow(self, table: RoutingTable, changes: Changes) -> list[str]:
-        """Take in changes."""
-        commands = [command for location in changes.locations for command in self._set(location, self._location(table, location))]
-        hosts = {each for location in changes.locations for each in (location.host, Host(location.host.frontend, ""))}
-        if changes.frontends:
-            hosts |= {*self._paths, *(each for each in self._entries if isinstance(each, Host)), *self._follow_frontends(table)}
-        return commands + [command for host in hosts for command in self._set(host, self._host(table, host))]
+    def follow(self, table: RoutingTable, locations: Collection[Location]) -> list[str]:
+        """Take in changes of locations."""
+        commands = [command for location in locations for command in self._set(location, self._location(table, location))]
+        return commands + [command for host in _hosts(locations) for command in self._set(host, self._host(table, host))]
 
     def files(self) -> dict[str, str]:
         """Return the text of each map."""
@@ -56,34 +60,21 @@ class Maps:
                 lines[name].append(f"{key} {value}\n")
         return {name: "".join(sorted(found)) for name, found in lines.items()}
 
-    def declare(self) -> dict[str, tuple[str, str]]:
-        """Note that a new process starts; return its user lists: user and hash by name, for passwords that only crypt(3) can check."""
-        found = {name: each for lists in self._passwords.values() for name, each in lists.items()}
-        self._user_lists, self.need_reload = set(found), False
-        return found
-
-    def _set(self, origin: Hashable, entries: Entries) -> Iterator[str]:
+    def _store(self, origin: Hashable, entries: Entries) -> Entries:
         old = self._entries.pop(origin, {})
         if entries:
             self._entries[origin] = entries
+        return old
+
+    def _set(self, origin: Hashable, entries: Entries) -> Iterator[str]:
+        old = self._store(origin, entries)
         for (name, key), value in entries.items():
             if old.get((name, key)) != value:
                 yield f"{'set' if (name, key) in old else 'add'} map {name} {key} {value}"
         yield from (f"del map {name} {key}" for name, key in reversed(old) if (name, key) not in entries)
 
-    def _follow_frontends(self, table: RoutingTable) -> Iterator[Host]:
-        for name in self._frontends - table.frontends.keys():
-            del self._entries[name]
-        self._frontends = set(table.frontends)
-        for name, frontend in table.frontends.items():
-            listeners = {each["hostname"]: each for each in frontend["listeners"]}
-            about = {"port": frontend["port"], "ingress": frontend.get("ingress"), "listeners": listeners}
-            self._entries[name] = _chunked(f"@{frontend_id(name)}", lua(about))
-            yield from (Host(name, hostname) for hostname in ("", *listeners))
-
     def _location(self, table: RoutingTable, location: Location) -> Entries:
         rules, before = table.rules(location), self._targets.pop(location, [])
-        self._passwords.pop(location, None)
         self._count(location, bool(rules) - (location in self._entries))
         compiled = [self._compiled(location, rule) for rule in rules]
         self._slots.release(before)
@@ -91,7 +82,7 @@ class Maps:
             return {}
         key = _key(location.host) + location.path
         entries = _chunked(key, lua(compiled))
-        return entries if location.path == REGEX else entries | {(PATHS, key): _shortcut(rules[0], compiled[0])}
+        return entries if location.path == REGEX else entries | {(PATHS, f"@{key}"): self._shortcut(compiled[0])}
 
     def _count(self, location: Location, more: int) -> None:
         host, known = location.host, location.host in self._paths
@@ -111,38 +102,57 @@ class Maps:
         if is_plain and not host.name:
             listeners = table.frontends[host.frontend]["listeners"]
             is_plain = not self._wildcards[host.frontend] and not any(each["hostname"].startswith("*") for each in listeners)
-        return {(HOSTS, _key(host)): _key(host) if is_plain else LUA}
+        return {(HOSTS, _key(host)): self._plain_host(host) if is_plain else LUA}
+
+    def _plain_host(self, host: Host) -> str:
+        whole = self._entries.get(Location(host, "/"), {}).get((PATHS, f"@{_key(host)}/"), LUA)
+        return whole if whole != LUA and self._paths[host].total() == 1 else f"@{_key(host)}"
 
     def _compiled(self, location: Location, rule: Rule) -> dict[str, Any]:
-        given: Any = rule
         about: dict[str, Any] = {"route": rule["route"], "path": rule["path"], "conditions": rule.get("conditions") or None}
         about["length"] = regex_length(rule["path"]) if location.path == REGEX else None
-        found: dict[str, Any] = self._with_slots(location, {"backends": given["backends"], "actions": given.get("actions", {})})
-        if auth := found["actions"].get("basicAuth"):
-            auth["lists"] = {
-                user: self._user_list(location, user, hashed) for user, hashed in auth["users"].items() if _needs_crypt(hashed)
-            }
-        return about | found
+        actions = rule.get("actions", {})
+        about["backends"] = [self._with_slots(location, each, {**actions, **each.get("actions", {})}) for each in rule["backends"]]
+        about["actions"] = self._with_slots(location, actions, {})
+        if auth := about["actions"].get("basicAuth"):
+            auth["lists"] = {user: self._user_list(user, hashed) for user, hashed in auth["users"].items() if _needs_crypt(hashed)}
+        return about
 
-    def _with_slots(self, location: Location, value: Any) -> Any:
-        """Return a copy with the name of its slot in the place of each target."""
+    def _with_slots(self, location: Location, value: Any, actions: Actions) -> Any:
+        """Return a copy with the id of its slot in the place of each target. actions: of the requests to the value's own target."""
         if isinstance(value, list):
-            return [self._with_slots(location, each) for each in value]
+            return [self._with_slots(location, each, {}) for each in value]
         if not isinstance(value, dict):
             return value
         if not isinstance(target := value.get("target"), dict):
-            return {name: self._with_slots(location, each) for name, each in value.items()}
-        found = self._with_slots(location, {name: each for name, each in value.items() if name != "target"})
+            return {name: self._with_slots(location, each, {}) for name, each in value.items()}
+        found = self._with_slots(location, {name: each for name, each in value.items() if name != "target"}, {})
         if target["protocol"] != "udp":
-            key, found["slot"] = self._slots.acquire(value["target"])
-            self._targets.setdefault(location, []).append(key)
+            found["slot"] = self._slots.acquire(value["target"], kind_of(value["target"], actions))
+            self._targets.setdefault(location, []).append(found["slot"])
         return found
 
-    def _user_list(self, location: Location, user: str, hashed: str) -> str:
+    def _user_list(self, user: str, hashed: str) -> str:
         name = digest(f"{user}:{hashed}")
-        self._passwords.setdefault(location, {})[name] = user, hashed
-        self.need_reload |= name not in self._user_lists
+        self.need_reload |= name not in self.user_lists
+        self.user_lists[name] = user, hashed
         return name
+
+    def _shortcut(self, rule: dict[str, Any]) -> str:
+        backends = rule["backends"]
+        only_forwards = len(backends) == 1 and backends[0].keys() == {"weight", "slot"} and not (rule["conditions"] or rule["actions"])
+        return f"{self._slots.by_id[backends[0]['slot']].name}|{word(rule['route'])}" if only_forwards else LUA
+
+
+def _hosts(locations: Collection[Location]) -> set[Host]:
+    """Return the hosts whose entries depend on some locations."""
+    return {each for location in locations for each in (location.host, Host(location.host.frontend, ""))}
+
+
+def _frontend(frontend: Frontend) -> Entries:
+    listeners = {each["hostname"]: each for each in frontend["listeners"]}
+    about = {"port": frontend["port"], "ingress": frontend.get("ingress"), "listeners": listeners}
+    return _chunked(f"@{frontend_id(frontend['name'])}", lua(about))
 
 
 def _needs_crypt(hashed: str) -> bool:
@@ -151,12 +161,6 @@ def _needs_crypt(hashed: str) -> bool:
 
 def _key(host: Host) -> str:
     return f"{word(host.name)}|{frontend_id(host.frontend)}"
-
-
-def _shortcut(rule: Rule, compiled: dict[str, Any]) -> str:
-    backends = compiled["backends"]
-    only_forwards = len(backends) == 1 and backends[0].keys() == {"weight", "slot"} and not (compiled["conditions"] or compiled["actions"])
-    return f"{backends[0]['slot']}|{word(rule['route'])}" if only_forwards else LUA
 
 
 def _chunked(key: str, value: str) -> Entries:

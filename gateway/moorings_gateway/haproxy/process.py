@@ -10,7 +10,7 @@ import shutil
 import signal
 import socket
 import subprocess
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 
@@ -20,6 +20,8 @@ from moorings_core.ports.errors import MooringsError
 from .configuration import JAIL, NOBODY, SOCKET
 
 START_SECONDS = 120
+LOG_AS_3 = ("sh", "-c", 'exec "$@" 3>&0 </dev/null', "sh")
+"""The configuration names the descriptor, and subprocess can't choose its number"""
 
 
 class HaproxyError(MooringsError):
@@ -42,15 +44,16 @@ class Process:
     def __init__(self, directory: Path) -> None:
         self.directory, self._pid, self._configuration = directory, directory / "haproxy.pid", directory / "haproxy.cfg"
 
-    def start(self, files: Mapping[str, str], descriptors: Sequence[int] = ()) -> None:
-        """Start a process with some files, and let the one before finish its connections. If that fails the old one serves on."""
+    def start(self, files: Mapping[str, str], log: int = subprocess.DEVNULL) -> None:
+        """Start a process with some files, and let the one before finish its connections. If that fails the old one serves on.
+
+        log: a descriptor for the access log.
+        """
         self._write(files)
-        command = [program(), "-D", "-f", str(self._configuration), "-p", str(self._pid)]
+        command = [*LOG_AS_3, program(), "-D", "-f", str(self._configuration), "-p", str(self._pid)]
         if old := self.running():
             command += [*(["-x", str(self.directory / SOCKET)] if self._listens() else []), "-sf", str(old)]
-        done = subprocess.run(
-            command, cwd=self.directory, pass_fds=descriptors, capture_output=True, text=True, timeout=START_SECONDS, check=False
-        )
+        done = subprocess.run(command, cwd=self.directory, stdin=log, capture_output=True, text=True, timeout=START_SECONDS, check=False)
         if done.returncode:
             raise HaproxyError(f"haproxy does not start with {self._configuration}: {done.stderr.strip()[-2000:]}")
 

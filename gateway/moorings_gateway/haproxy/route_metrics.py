@@ -8,6 +8,12 @@ from pathlib import Path
 
 from moorings_core.metrics import Metric
 
+STORED = "http_req_cnt,gpc0,gpc1,bytes_in_cnt,bytes_out_cnt"
+COUNT = """\
+  http-after-response allow if { status lt 400 }
+  http-after-response set-var(res.count) sc0_inc_gpc0 if { status 400:499 }
+  http-after-response set-var(res.count) sc0_inc_gpc1 if { status 500:599 }
+"""
 COUNTERS = {
     "http_req_cnt": ("requests", "Requests"),
     "gpc0": ("client_errors", "Responses with a 4xx status, also the gateway's own"),

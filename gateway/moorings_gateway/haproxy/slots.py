@@ -1,11 +1,12 @@
 """Slots: HAProxy can't add a backend while it runs, so it starts with spare ones, and each target in use has one. Pure.
 
-Methods return the commands of the runtime API that do the same to the running process. Source: management.txt, "add server", "del server"
+A slot's name is its process's own. Its id is the same in all, and slots.map leads from ids to names: a replaced process sends its
+subrequests to its successor. Methods return the commands of the runtime API. Source: management.txt, "add server", "del server"
 """
 
 from __future__ import annotations
 
-from collections import Counter, deque
+from collections import Counter, defaultdict, deque
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, field
 
@@ -15,9 +16,9 @@ from moorings_gateway.model import Target
 from moorings_gateway.node.endpoints import Address, Endpoints
 
 from .encoding import address, digest, word
+from .slot_kinds import USUAL, Kind
 
-SPARE = {"http": 128, "tcp": 16}
-"""At least so many slots of each mode are free after a reload, or a quarter of those in use"""
+SLOTS = "slots.map"
 
 
 @dataclass(slots=True)
@@ -25,6 +26,7 @@ class Slot:
     """A backend. options: of its servers. leaving: servers that are disabled, and deleted once they have no connections."""
 
     name: str
+    kind: Kind
     target: Target
     options: str
     users: int = 0
@@ -33,46 +35,57 @@ class Slot:
 
 
 class Slots:
-    """The slots of all targets. declared: how many of each mode the running process has."""
+    """The slots of one process. declared: how many of each kind it has."""
 
     def __init__(self) -> None:
-        self.declared, self._made = Counter[str](), Counter[str]()
-        self.by_key: dict[bytes, Slot] = {}
-        self._by_service: dict[str, set[bytes]] = {}
-        self._free: dict[str, deque[str]] = {mode: deque() for mode in SPARE}
-        self._touched: set[bytes] = set()
-        self._draining: set[bytes] = set()
-        self._loaded: set[str] = set()
-        self._lacks_files = False
+        self.declared, self._made = Counter[Kind](), Counter[Kind]()
+        self.by_id: dict[str, Slot] = {}
+        self.tls_files: dict[str, str] = {}
+        self._by_service: dict[str, set[str]] = {}
+        self._free: defaultdict[Kind, deque[str]] = defaultdict(deque)
+        self._new: list[str] = []
+        self._touched: set[str] = set()
+        self._draining: set[str] = set()
+        self.need_reload = False
+        """Whether the process lacks a slot, or a file for TLS to endpoints"""
 
-    @property
-    def need_reload(self) -> bool:
-        """Whether the running process lacks a slot, or a file for TLS to endpoints."""
-        return self._lacks_files or any(self._made[mode] > self.declared[mode] for mode in SPARE)
-
-    def acquire(self, target: Target) -> tuple[bytes, str]:
-        """Count one more use of a target; return its key and its slot's name."""
-        key = orjson.dumps(target, option=orjson.OPT_SORT_KEYS)
-        if key not in self.by_key:
-            self.by_key[key] = Slot(self._take("tcp" if target["protocol"] == "tcp" else "http"), target, server_options(target))
+    def acquire(self, target: Target, kind: Kind) -> str:
+        """Count one more use of a target; return the id of its slot."""
+        key = digest(kind.name.encode() + orjson.dumps(target, option=orjson.OPT_SORT_KEYS))
+        if key not in self.by_id:
+            self.by_id[key] = Slot(self._take(kind), kind, target, server_options(target))
             self._by_service.setdefault(target["service"], set()).add(key)
-            self._lacks_files |= not tls_files(target).keys() <= self._loaded
-        self.by_key[key].users += 1
+            self._new.append(key)
+            self.need_reload |= not tls_files(target).keys() <= self.tls_files.keys()
+        self.by_id[key].users += 1
         self._touched.add(key)
-        return key, self.by_key[key].name
+        return key
 
-    def release(self, keys: Iterable[bytes]) -> None:
-        """Count one use less of targets."""
-        for key in keys:
-            self.by_key[key].users -= 1
+    def release(self, ids: Iterable[str]) -> None:
+        """Count one use less of slots."""
+        for key in ids:
+            self.by_id[key].users -= 1
             self._touched.add(key)
 
+    def declare(self, endpoints: Endpoints) -> None:
+        """Note that the process starts with the slots acquired so far, their servers and files, and spare slots."""
+        for slot in self.by_id.values():
+            slot.servers = endpoints.of(slot.target)
+            self.tls_files |= tls_files(slot.target)
+        for kind in {*USUAL, *self._made}:
+            self.declared[kind] = self._made[kind] + max(kind.spare, self._made[kind] // 4)
+        self._new, self._touched, self.need_reload = [], set(), False
+
+    def files(self) -> dict[str, str]:
+        """Return slots.map and the files for TLS, by their names."""
+        return self.tls_files | {SLOTS: "".join(f"{key} {slot.name}\n" for key, slot in self.by_id.items())}
+
     def follow(self, endpoints: Endpoints, services: Collection[str]) -> tuple[list[str], list[str]]:
-        """Return the commands that add servers, and those that disable servers, after changes of uses and of Services' endpoints."""
-        added: list[str] = []
+        """Return the commands that add slots and servers, and those that disable servers, after changes of uses and of endpoints."""
+        added = [f"add map {SLOTS} {key} {self.by_id[key].name}" for key in self._new]
         removed: list[str] = []
         for key in self._touched.union(*(self._by_service.get(each, ()) for each in services)):
-            slot = self.by_key[key]
+            slot = self.by_id[key]
             wanted = endpoints.of(slot.target) if slot.users else set()
             added += [command for endpoint in sorted(wanted - slot.servers) for command in _add(slot, endpoint)]
             gone = [server_name(endpoint) for endpoint in sorted(slot.servers - wanted)]
@@ -81,40 +94,33 @@ class Slots:
             slot.servers = wanted
             if slot.leaving or not slot.users:
                 self._draining.add(key)
-        self._touched.clear()
+        self._new, self._touched = [], set()
         return added, removed
 
+    def free_unused(self) -> list[str]:
+        """Free the slots that have neither a use nor a server; return the commands for that."""
+        drained = {key for key in self._draining if not self.by_id[key].leaving}
+        self._draining -= drained
+        return [self._drop(key) for key in drained if not self.by_id[key].users]
+
     def leaving(self) -> list[tuple[Slot, str]]:
-        """Return the servers that are yet to be deleted, and free the slots that have neither a use nor a server."""
-        for key in [key for key in self._draining if not self.by_key[key].leaving]:
-            self._draining.remove(key)
-            if not self.by_key[key].users:
-                self._drop(key)
-        return [(self.by_key[key], name) for key in self._draining for name in self.by_key[key].leaving]
+        """Return the servers that are yet to be deleted."""
+        return [(self.by_id[key], name) for key in self._draining for name in self.by_id[key].leaving]
 
-    def declare(self) -> dict[str, str]:
-        """Note that a new process starts with the present servers and spare slots; return the files that it needs for TLS."""
-        for key in self._draining:
-            self.by_key[key].leaving.clear()
-        self.leaving()
-        for mode, spare in SPARE.items():
-            self.declared[mode] = self._made[mode] + max(spare, self._made[mode] // 4)
-        files = {name: text for slot in self.by_key.values() for name, text in tls_files(slot.target).items()}
-        self._loaded, self._lacks_files = set(files), False
-        return files
+    def _take(self, kind: Kind) -> str:
+        if self._free[kind]:
+            return self._free[kind].popleft()
+        self._made[kind] += 1
+        self.need_reload |= self._made[kind] > self.declared[kind]
+        return f"{kind.name}{self._made[kind] - 1}"
 
-    def _take(self, mode: str) -> str:
-        if self._free[mode]:
-            return self._free[mode].popleft()
-        self._made[mode] += 1
-        return f"{mode}{self._made[mode] - 1}"
-
-    def _drop(self, key: bytes) -> None:
-        slot = self.by_key.pop(key)
-        self._free[slot.name.rstrip("0123456789")].append(slot.name)
+    def _drop(self, key: str) -> str:
+        slot = self.by_id.pop(key)
+        self._free[slot.kind].append(slot.name)
         self._by_service[slot.target["service"]].remove(key)
         if not self._by_service[slot.target["service"]]:
             del self._by_service[slot.target["service"]]
+        return f"del map {SLOTS} {key}"
 
 
 def _add(slot: Slot, endpoint: Address) -> Iterator[str]:

@@ -1,4 +1,7 @@
-"""What HAProxy should have, and the commands or files that give it that. Pure."""
+"""What one HAProxy process has: the files that start it, and the commands that keep it up to date. Pure.
+
+Each process gets a new State, so its files depend on the table and the endpoints alone, not on the changes that led there.
+"""
 
 from __future__ import annotations
 
@@ -20,20 +23,25 @@ MAX_COMMANDS = 20_000
 class State:
     """Slots, maps and certificates."""
 
-    def __init__(self) -> None:
-        self.slots = Slots()
-        self._maps, self._certificates = Maps(self.slots), Certificates()
+    def __init__(self, table: RoutingTable, endpoints: Endpoints) -> None:
+        everything, self._frontends, self.slots = table.everything(), list(table.frontends.values()), Slots()
+        self._maps = Maps(self.slots, table, everything.locations)
+        self._certificates = Certificates(table, everything.certificates)
+        self.slots.declare(endpoints)
+
+    def files(self, settings: Settings) -> dict[str, str]:
+        """Return the files that start the process, by their names. Call it before `follow`."""
+        files = {name: text for frontend in self._frontends for name, text in client_ca_files(frontend).items()}
+        files |= self.slots.files() | self._maps.files() | self._certificates.files()
+        return files | {"haproxy.cfg": configuration(settings, self._frontends, self.slots, self._maps.user_lists)}
 
     def follow(self, table: RoutingTable, endpoints: Endpoints, changes: Changes, services: Collection[str]) -> list[str] | None:
-        """Take in changes; return the commands for the running process, make before break, or None where it takes a reload."""
-        rules = self._maps.follow(table, changes)
+        """Take in changes; return the commands for the process, make before break. None: it takes a reload, and a new State."""
+        if changes.frontends:
+            return None
+        rules = self._maps.follow(table, changes.locations)
+        if self.slots.need_reload or self._maps.need_reload:
+            return None
         added, removed = self.slots.follow(endpoints, services)
         commands = [*added, *self._certificates.follow(table, changes.certificates), *rules, *removed]
-        return None if changes.frontends or self.slots.need_reload or self._maps.need_reload or len(commands) > MAX_COMMANDS else commands
-
-    def files(self, table: RoutingTable, settings: Settings) -> dict[str, str]:
-        """Return the files of a new process by their names."""
-        tls, frontends = self.slots.declare(), table.frontends.values()
-        files = {name: text for frontend in frontends for name, text in client_ca_files(frontend).items()}
-        files |= tls | self._maps.files() | self._certificates.files()
-        return files | {"haproxy.cfg": configuration(settings, frontends, self.slots, tls, self._maps.declare())}
+        return commands if len(commands) <= MAX_COMMANDS else None

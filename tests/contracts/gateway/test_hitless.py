@@ -15,7 +15,7 @@ from aiohttp import web
 from moorings_core.client.resources import ENDPOINT_SLICES, SECRETS
 from moorings_core.pki.authority import Authority
 from moorings_gateway.haproxy.process import Process
-from moorings_gateway.haproxy.slots import SPARE
+from moorings_gateway.haproxy.slot_kinds import PLAIN
 from moorings_gateway.resources import GROUP, INGRESSES
 from moorings_testing.waiting import until
 
@@ -156,6 +156,31 @@ async def test_an_idle_connection_to_a_replaced_process_gets_the_present_endpoin
     assert answer.json()["headers"]["x-forwarded-for"] == LOOPBACK
 
 
+async def test_a_request_that_waits_over_a_reload_keeps_its_service(world):
+    """Its body is counted, so it goes through the new process, where the slots have other numbers."""
+    asked, allowed = asyncio.Event(), asyncio.Event()
+
+    async def authorize(request):
+        asked.set()
+        await allowed.wait()
+        return web.Response()
+
+    async def body():
+        yield b"x"
+
+    await world.service("gate", authorize)
+    await world.service("waiting")
+    annotations = {"auth-url": "http://gate.default.svc/", "proxy-body-size": "1k"}
+    await world.apply(ingress("waiting", rule("waiting.test", ("Prefix", "/", "waiting")), annotations=annotations))
+    answer = asyncio.create_task(world.who("http://waiting.test/", method="POST", content=body()))
+    await asked.wait()
+    await world.service("earlier")
+    await world.apply(ingress("earlier", rule("earlier.test", ("Prefix", "/", "earlier"))))
+    await reload(world, "sixth")
+    allowed.set()
+    assert await answer == "waiting"
+
+
 async def test_routes_endpoints_and_certificates_change_without_a_reload(world):
     before, authorities = world.haproxy.reloads, [Authority.create("first"), Authority.create("second")]
     trust = [ssl.create_default_context(cadata=each.cert_pem.decode()) for each in authorities]
@@ -183,7 +208,7 @@ async def test_rules_longer_than_a_command_are_stored_in_chunks(world):
 
 
 async def test_more_services_than_spare_slots_are_served(world):
-    names = [f"many{number}" for number in range(SPARE["http"] + 10)]
+    names = [f"many{number}" for number in range(PLAIN.spare + 10)]
     for name in names[:-1]:
         await world.api.create({"apiVersion": "v1", "kind": "Service", "metadata": {"name": name}, "spec": {"ports": [{"port": 80}]}})
     await world.service(names[-1])

@@ -1,4 +1,4 @@
-"""Users' text can't leave its place in HAProxy's maps and commands, and changes lead to the files of a fresh start."""
+"""Users' text can't leave its place in HAProxy's maps and commands."""
 
 import re
 
@@ -10,8 +10,6 @@ from moorings_gateway.haproxy.slots import Slots
 from moorings_gateway.routing_table import Changes, RoutingTable
 
 TEXT = st.text(st.characters(codec="utf-8") | st.sampled_from("\"'\\\n\r ;#%[]{}$<"), max_size=12)
-LISTENER = {"name": "l", "hostname": "", "protocol": "HTTP", "valid": True}
-FRONTEND = {"frontends": [{"name": "f", "port": 80, "nodePort": 28000, "listeners": [LISTENER]}]}
 
 
 def rules(text, paths):
@@ -28,34 +26,12 @@ def rules(text, paths):
     )
 
 
-def follow(table, maps, name, fragment):
-    table.update(name, fragment, changes := Changes())
-    return maps.follow(table, changes)
-
-
 @given(st.lists(rules(TEXT, TEXT), max_size=3))
 def test_a_command_has_its_words_and_no_sign_that_haproxy_reads(found):
-    for command in follow(RoutingTable(), Maps(Slots()), "r", {"rules": found}):
+    table, changes = RoutingTable(), Changes()
+    maps = Maps(Slots(), table, ())
+    table.update("r", {"rules": found}, changes)
+    for command in maps.follow(table, changes.locations):
         assert re.fullmatch(r"add map \w+\.map [^\s;\\#<\"]+ [^\s;\\#<\"]+", command)
         outside_of_strings = re.sub(r"d?'[^']*'", "", command.split()[-1])
         assert not command.startswith("add map rules") or re.fullmatch(r"[-{}\[\]=,0-9]*", outside_of_strings)
-
-
-@given(
-    st.lists(st.tuples(st.sampled_from("xyz"), st.lists(rules(st.just("t"), st.sampled_from(["/", "/a", "/ä"])), max_size=2)), max_size=8)
-)
-def test_the_commands_of_changes_lead_to_the_maps_of_a_fresh_start(updates):
-    table, maps = RoutingTable(), Maps(Slots())
-    follow(table, maps, "g", FRONTEND)
-    running = {(name, line.split()[0]): line.split()[1] for name, text in maps.files().items() for line in text.splitlines()}
-    for name, found in updates:
-        for verb, _, file, key, *value in map(str.split, follow(table, maps, name, {"rules": found})):
-            assert ((file, key) in running) == (verb != "add")
-            running.pop((file, key), None)
-            if value:
-                running[file, key] = value[0]
-    fresh, fresh_maps, changes = RoutingTable(), Maps(Slots()), Changes()
-    for name, fragment in {"g": FRONTEND, **{name: {"rules": found} for name, found in updates}}.items():
-        fresh.update(name, fragment, changes)
-    fresh_maps.follow(fresh, changes)
-    assert running == {(name, line.split()[0]): line.split()[1] for name, text in fresh_maps.files().items() for line in text.splitlines()}

@@ -40,7 +40,7 @@ local function admit(txn)
     end
     txn:set_var("txn.limit", request.counted)
   end
-  txn:set_var("txn.entry", (request.counted and "counted" or slot) .. "|" .. rule.route)
+  txn:set_var("txn.entry", (request.counted and "counted" or rules.slot(slot)) .. "|" .. rule.route)
 end
 
 local function respond(txn)
@@ -59,7 +59,7 @@ local function stream(txn, id, stage)
   local rule = matching.rule(txn, id, frontend, listener, host, "/")
   local slot = rule and matching.backend(rule).slot
   if not slot then return act.DENY end
-  txn:set_var("txn.entry", slot .. "|" .. rule.route)
+  txn:set_var("txn.entry", rules.slot(slot) .. "|" .. rule.route)
 end
 
 -- Counts a body without a Content-Length as it passes. A filter can't answer, and can fail only at the body's end: so the excess

@@ -1,6 +1,6 @@
 -- The entries of rules.map, decoded. They are Lua expressions of data that encoding.py writes, and are read without any library.
 local M = {}
-local map = Map.new("rules.map", Map._str)
+local map, slots = Map.new("rules.map", Map._str), Map.new("slots.map", Map._str)
 local MAX_CACHED = 20000
 local cache, cached = {}, 0
 
@@ -26,6 +26,11 @@ function M.get(key)
     cache[value], cached = found, cached + 1
   end
   return found
+end
+
+-- The name that this process has for the slot with an id.
+function M.slot(id)
+  return slots:lookup(id) or "-"
 end
 
 return M

@@ -1,0 +1,34 @@
+"""Kinds of slots: what HAProxy can't change in a running backend, its mode and its rules. Source: HAProxy 2.6's configuration.txt"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from moorings_gateway.model import Actions, Target
+
+
+class Kind(NamedTuple):
+    """name: what the names of its slots begin with. spare: so many are free at a start, or a quarter of those in use.
+
+    defaults: the section that its slots inherit. lines: of each slot.
+    """
+
+    name: str
+    spare: int
+    defaults: str
+    lines: str = ""
+
+
+USE_SERVER = "  use-server %[var(txn.server)] if { var(txn.server) -m found }\n"
+"""HAProxy allows no use-server in defaults"""
+PLAIN, TCP, RULED = USUAL = Kind("http", 128, "slot"), Kind("tcp", 16, "base"), Kind("ruled", 128, "ruled", USE_SERVER)
+"""A plain slot has no rules: even those that don't apply cost 4% of a request"""
+IN_SLOT = frozenset(("timeout", "affinity", "cors", "responseHeaders"))
+"""The actions that the rules of a ruled slot carry out"""
+
+
+def kind_of(target: Target, actions: Actions) -> Kind:
+    """Return the kind of slot for a target of requests with some actions."""
+    if target["protocol"] == "tcp":
+        return TCP
+    return PLAIN if IN_SLOT.isdisjoint(actions) else RULED
