@@ -18,6 +18,8 @@ MAX_BYTES = 1000 * 1000
 """Of a fragment: a Secret holds 1 MiB"""
 MAX_PATH = 1024
 """Characters of a path that is matched: the Gateway API's limit"""
+RETRY_CODES = (401, 403, 404, 408, 425, 500, 501, 502, 503, 504)
+"""Statuses that can be retried: those of `retry-on` in HAProxy 2.6's configuration.txt"""
 
 
 class BackendTls(TypedDict, total=False):
@@ -47,6 +49,14 @@ class Condition(TypedDict, total=False):
     negate: bool
 
 
+class Retry(TypedDict):
+    """How often a request is sent again after a connection error, a response with one of the codes, or, if chosen, its timeout."""
+
+    attempts: int
+    codes: list[int]
+    onTimeout: bool
+
+
 class Actions(TypedDict, total=False):
     """What is done with a request, in this order. Values that are an `Object` have the fields of the Gateway API's filter."""
 
@@ -73,6 +83,7 @@ class Actions(TypedDict, total=False):
     """name and attributes of a cookie"""
     timeout: int
     """Milliseconds that the endpoint may be silent"""
+    retry: Retry
     responseHeaders: Object
 
 

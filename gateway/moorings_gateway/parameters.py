@@ -22,6 +22,7 @@ WITH_STATUS = (
     "backendtlspolicies",
     *(f"{each}routes" for each in ("http", "grpc", "tls", "tcp", "udp")),
 )
+DEFINITIONS = [f"{each}.{GROUP}" for each in (*WITH_STATUS, "referencegrants")]
 
 
 def port_range(parameters: Mapping[str, Any]) -> range:
@@ -71,6 +72,7 @@ HAPROXY = Declaration(
         Parameter("serviceAnnotations", "annotations", "of the Ingresses' Service, for its cloud", "", _texts_by_name),
         Parameter("defaultCertificate", "NAMESPACE/NAME", "the TLS Secret for Ingress hosts without their own", "of the local CA", _secret),
         Parameter("issuer", "local or none", "who issues Ingresses' missing TLS Secrets", "none; in labs local", one_of("local", "none")),
+        Parameter("channel", "standard or experimental", "of the Gateway API's CRDs", "standard", one_of("standard", "experimental")),
         Parameter("accessLog", "true or false", "a line of JSON for each request", "true", flag),
         Parameter("idleSeconds", "number", "how long a request or stream may be silent", str(IDLE_SECONDS), whole(1, 86400)),
         Parameter("maxConnections", "number", "of clients on one node; more wait", str(MAX_CONNECTIONS), whole(10, 1_000_000)),
@@ -85,6 +87,7 @@ HAPROXY = Declaration(
         _rule("discovery.k8s.io", ["endpointslices"], READ + WRITE),
         _rule("rbac.authorization.k8s.io", ["roles", "rolebindings"], READ + WRITE),
         _rule("apiextensions.k8s.io", ["customresourcedefinitions"], ["get", "create"]),
+        _rule("apiextensions.k8s.io", ["customresourcedefinitions"], ["patch"]) | {"resourceNames": DEFINITIONS},
         _rule("networking.k8s.io", ["ingresses", "ingressclasses"], READ),
         _rule("networking.k8s.io", ["ingressclasses"], ["create"]),
         _rule("networking.k8s.io", ["ingresses/status"], ["patch"]),

@@ -1,5 +1,5 @@
 # The lab on which the Gateway API's suite runs. metal gets the lab's own pool: 40 addresses on its subnet, which this machine reaches.
-gateway: {backend: haproxy}
+gateway: {backend: haproxy, parameters: {channel: experimental}}
 cloud: {backend: metal}
 lab:
   profile: fast

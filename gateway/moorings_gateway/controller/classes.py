@@ -10,7 +10,7 @@ from moorings_gateway.resources import GATEWAY_CLASSES, INGRESS_CLASSES
 
 from . import load_balancer, local_issuer
 from .conditions import Problem, conditions, status_of
-from .features import FEATURES
+from .features import features
 from .references import key_pair
 from .view import Outcome, View
 
@@ -86,4 +86,5 @@ def reconcile_gateway_class(view: View, key: Key) -> Outcome:
     states = conditions(
         {"Accepted": unsupported if "parametersRef" in found["spec"] else None}, found, status_of(found).get("conditions"), view.now
     )
-    return Outcome(statuses=[(GATEWAY_CLASSES, found, {"conditions": states, "supportedFeatures": [{"name": each} for each in FEATURES]})])
+    supported = [{"name": each} for each in features(view.parameters.get("channel", "standard"))]
+    return Outcome(statuses=[(GATEWAY_CLASSES, found, {"conditions": states, "supportedFeatures": supported})])

@@ -14,3 +14,10 @@ OF_HTTP_ROUTES = (
 )  # fmt: skip
 OTHERS = ("BackendTLSPolicy", "GRPCRouteNamedRouteRule", "ListenerSet", "TLSRouteModeMixed", "TLSRouteModeTerminate")
 FEATURES = sorted((*CORE, *(f"Gateway{each}" for each in OF_GATEWAYS), *(f"HTTPRoute{each}" for each in OF_HTTP_ROUTES), *OTHERS))
+EXPERIMENTAL = ("HTTPRouteRetry",)
+"""Timeouts and connection errors are retried too, but the suite has no test of their features"""
+
+
+def features(channel: str) -> list[str]:
+    """Return the features with the CRDs of a channel."""
+    return sorted((*FEATURES, *EXPERIMENTAL)) if channel == "experimental" else FEATURES

@@ -1,6 +1,7 @@
 """What the controller creates at its start where it is missing: the CRDs, its namespace, an IngressClass and a GatewayClass.
 
-What exists is left as it is, so CRDs of another version or channel can be applied over these.
+What exists is left as it is, so CRDs of another version or channel can be applied over these. Only standard CRDs of this
+version are replaced, when the experimental channel is chosen: the way back would drop fields of stored routes.
 """
 
 from __future__ import annotations
@@ -12,28 +13,39 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.errors import AlreadyExists, NotFound
 from moorings_core.ports.gateway import CLASS, CONTROLLER, NAMESPACE
 from moorings_core.ports.objects import Object, Resource
-from moorings_gateway.crds.definitions import definitions
-from moorings_gateway.resources import GATEWAY_CLASSES, INGRESS_CLASSES
+from moorings_gateway.crds.definitions import channel_of, definitions
+from moorings_gateway.resources import GATEWAY_CLASSES, GROUP, INGRESS_CLASSES
 
 from .classes import IS_DEFAULT
 
 ESTABLISHED_SECONDS, POLL_SECONDS = 60, 0.05
+BUNDLE = f"{GROUP}/bundle-version"
 
 
-async def install(client: Client) -> None:
-    """Create what is missing. Raises ApiError, TimeoutError."""
+async def install(client: Client, channel: str) -> str:
+    """Create what is missing; return the channel that HTTPRoute has. Raises ApiError, TimeoutError."""
     await _ensure(client, NAMESPACES, {"metadata": {"name": NAMESPACE}})
     classes = (await client.list(INGRESS_CLASSES)).items
     is_first = not any((each["metadata"].get("annotations") or {}).get(IS_DEFAULT) == "true" for each in classes)
     metadata = {"name": CLASS, "annotations": {IS_DEFAULT: "true"} if is_first else {}}
     await _ensure(client, INGRESS_CLASSES, {"metadata": metadata, "spec": {"controller": CONTROLLER}})
-    wanted = await asyncio.to_thread(definitions)
+    wanted = await asyncio.to_thread(definitions, channel)
     for definition in wanted:
         await _ensure(client, CUSTOM_RESOURCE_DEFINITIONS, definition)
+        if channel == "experimental":
+            await _replace_standard(client, definition)
     async with asyncio.timeout(ESTABLISHED_SECONDS):
         for spec in (each["spec"] for each in wanted):
             await _served(client, Resource(spec["group"], "v1", spec["names"]["plural"], spec["names"]["kind"], False))
     await _ensure(client, GATEWAY_CLASSES, {"metadata": {"name": CLASS}, "spec": {"controllerName": CONTROLLER}})
+    return channel_of(await client.get(CUSTOM_RESOURCE_DEFINITIONS, f"httproutes.{GROUP}"))
+
+
+async def _replace_standard(client: Client, wanted: Object) -> None:
+    present, annotations = await client.get(CUSTOM_RESOURCE_DEFINITIONS, wanted["metadata"]["name"]), wanted["metadata"]["annotations"]
+    if channel_of(present) == "standard" and present["metadata"]["annotations"].get(BUNDLE) == annotations[BUNDLE]:
+        patch = {"metadata": {"annotations": annotations}, "spec": wanted["spec"]}
+        await client.patch(CUSTOM_RESOURCE_DEFINITIONS, wanted["metadata"]["name"], "", patch)
 
 
 async def _ensure(client: Client, resource: Resource, obj: Object) -> None:

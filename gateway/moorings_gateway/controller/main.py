@@ -64,7 +64,8 @@ class GatewayController:
 
     async def run(self) -> None:
         """Run until cancelled."""
-        await install(self._client)
+        parameters = self._cache.parameters  # reconcilers see the channel that is installed, which a user may have applied
+        self._cache.parameters = {**parameters, "channel": await install(self._client, parameters.get("channel", "standard"))}
         async with asyncio.TaskGroup() as tasks:
             for informer in self._informers.values():
                 tasks.create_task(informer.run())

@@ -8,10 +8,12 @@ from typing import Any, cast
 
 from moorings_core.ports.objects import Object
 from moorings_gateway.model import Actions, Backend, Condition, Rule
+from moorings_gateway.resources import PREFIX
 
 from .backends import RouteBackends
 from .conditions import Problem
 from .references import referrer
+from .retries import retry_of
 from .values import header_value, milliseconds, regex
 from .view import age
 
@@ -41,6 +43,10 @@ def _rules(route: Object, rule: Object, about: Any, number: int, backends: Route
     actions: Actions = {**common, **_actions(rule.get("filters") or (), backends)}
     if timeouts := [found for each in (rule.get("timeouts") or {}).values() if (found := milliseconds(each))]:
         actions["timeout"] = min(timeouts)
+    if "retry" in rule:
+        actions["retry"] = retry_of(rule)
+    if "sessionPersistence" in rule:
+        raise ValueError(f"sessionPersistence is not supported: use the annotation {PREFIX}affinity")
     weighted = [backend for each in rule.get("backendRefs") or () if (backend := _backend(each, backends))["weight"]]
     matches: Sequence[Object] = rule.get("matches") or ({},)
     for match in matches:

@@ -1,4 +1,4 @@
-"""Write facts.json from config/crd/standard of the Go module sigs.k8s.io/gateway-api; definitions.py describes the format."""
+"""Write facts.json from config/crd of the Go module sigs.k8s.io/gateway-api; definitions.py describes the format."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ import yaml
 
 from moorings_core.ports.objects import Object
 from moorings_core.scheme.generate.__main__ import module
+from moorings_gateway.resources import GROUP
 
 from .definitions import FACTS, REFERENCE
 
@@ -22,9 +23,9 @@ WORTH_SHARING = 40
 Change = Callable[[Object], Object]
 
 
-def facts(folder: Path) -> Object:
-    """Return the facts of the CRDs in a folder's YAML files."""
-    plain = [_with_schemas(definition, _without_descriptions) for definition in _read(folder)]
+def facts(*folders: Path) -> Object:
+    """Return the facts of the CRDs in some folders' YAML files."""
+    plain = [_with_schemas(definition, _without_descriptions) for folder in folders for definition in _read(folder)]
     sharing = _Sharing()
     for definition in plain:
         _with_schemas(definition, sharing.count)
@@ -32,7 +33,7 @@ def facts(folder: Path) -> Object:
 
 
 def _read(folder: Path) -> list[Object]:
-    documents = (document for file in sorted(folder.glob("*.yaml")) for document in yaml.safe_load_all(file.read_text()))
+    documents = (document for file in sorted(folder.glob(f"{GROUP}_*.yaml")) for document in yaml.safe_load_all(file.read_text()))
     found = (document for document in documents if document and document["kind"] == "CustomResourceDefinition")
     return [{key: value for key, value in definition.items() if key != "status"} for definition in found]
 
@@ -86,7 +87,7 @@ def _compact(value: Object) -> str:
 
 def main() -> None:
     """Write facts.json."""
-    made = facts(module(MODULE, VERSION) / "config/crd/standard")
+    made = facts(*(module(MODULE, VERSION) / "config/crd" / channel for channel in ("standard", "experimental")))
     FACTS.write_text(_compact(made) + "\n")
     sys.stdout.write(f"{FACTS}: {FACTS.stat().st_size} bytes, {len(made['definitions'])} definitions\n")
 

@@ -70,6 +70,10 @@ defaults slot from base
 
 defaults ruled from slot
 {ruled}
+# Rules of defaults are not inherited by other defaults.
+defaults retrying from slot
+  http-request wait-for-body time 1m if {{ req.hdr(content-length) -m found }}
+{ruled}
 backend routes from base
   stick-table type string len 330 size 100k expire 1d store {counters}
 

@@ -1,6 +1,6 @@
 """The routing table as entries of HAProxy's maps. Pure; methods return the commands that change the running process.
 
-hosts.map   HOST|FRONTEND        SLOT|ROUTE where one rule only forwards all paths; "@"+HOST|FRONTEND where paths.map can be trusted; else "-"
+hosts.map   HOST|FRONTEND        SLOT|ROUTE where one rule forwards all paths; "@"+HOST|FRONTEND where paths.map decides; else "-"
 paths.map   @HOST|FRONTEND+PATH  by longest prefix: SLOT|ROUTE where the first rule only forwards, else "-"
 rules.map   HOST|FRONTEND+PATH   the rules with the ids of their slots, for Lua; and under "@"+FRONTEND its listeners
 """

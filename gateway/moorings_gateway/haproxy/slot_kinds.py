@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from moorings_gateway.model import Actions, Target
+from moorings_gateway.model import Actions, Retry, Target
+
+from .encoding import digest
 
 
 class Kind(NamedTuple):
@@ -31,4 +33,13 @@ def kind_of(target: Target, actions: Actions) -> Kind:
     """Return the kind of slot for a target of requests with some actions."""
     if target["protocol"] == "tcp":
         return TCP
+    if "retry" in actions:
+        return _retrying(actions["retry"])
     return PLAIN if IN_SLOT.isdisjoint(actions) else RULED
+
+
+def _retrying(retry: Retry) -> Kind:
+    """HAProxy 2.6 sets retries by backend only, and sends a request again only if it had all of it in one buffer."""
+    events = ["conn-failure", "empty-response", *["response-timeout"] * retry["onTimeout"], *(f"{each:d}" for each in retry["codes"])]
+    lines = f"  retries {retry['attempts']:d}\n  retry-on {' '.join(events)}\n"
+    return Kind(f"retry{digest(lines)}_", 8, "retrying", USE_SERVER + lines)

@@ -8,6 +8,7 @@ from tests.unit.scheme.module_cache import module
 
 from moorings_gateway.crds import generate
 from moorings_gateway.crds.definitions import FACTS, definitions
+from moorings_gateway.resources import GROUP
 
 
 def undescribed(value):
@@ -17,11 +18,12 @@ def undescribed(value):
     return [undescribed(item) for item in value] if isinstance(value, list) else value
 
 
-def test_definitions_are_upstream_s_without_descriptions():
-    folder = module(f"{generate.MODULE}@{generate.VERSION}") / "config/crd/standard"
-    documents = [each for file in sorted(folder.glob("*.yaml")) for each in yaml.load_all(file.read_text(), yaml.CSafeLoader)]
+@pytest.mark.parametrize("channel", ["standard", "experimental"])
+def test_definitions_are_upstream_s_without_descriptions(channel):
+    folder = module(f"{generate.MODULE}@{generate.VERSION}") / "config/crd" / channel
+    documents = [each for file in sorted(folder.glob(f"{GROUP}_*.yaml")) for each in yaml.load_all(file.read_text(), yaml.CSafeLoader)]
     theirs = [each for each in documents if each and each["kind"] == "CustomResourceDefinition"]
-    assert definitions() == [undescribed({key: each[key] for key in each.keys() - {"status"}}) for each in theirs]
+    assert definitions(channel) == [undescribed({key: each[key] for key in each.keys() - {"status"}}) for each in theirs]
 
 
 def test_the_ten_are_whole_and_name_their_release():
@@ -43,11 +45,11 @@ def test_a_change_to_one_version_leaves_the_others_alone():
 
 
 def test_repeated_schemas_are_stored_once():
-    assert FACTS.stat().st_size < len(json.dumps(definitions(), separators=(",", ":"))) / 2
+    assert FACTS.stat().st_size < len(json.dumps(definitions() + definitions("experimental"), separators=(",", ":"))) / 2
 
 
 @pytest.mark.parametrize("kept", [{"properties": {"description": {"type": "string"}}}, {"default": {"description": "none"}}])
 def test_only_descriptions_of_schemas_are_dropped(tmp_path, kept):
     versions = [{"schema": {"openAPIV3Schema": kept | {"description": "dropped"}}}]
-    (tmp_path / "one.yaml").write_text(json.dumps({"kind": "CustomResourceDefinition", "spec": {"versions": versions}}))
+    (tmp_path / f"{GROUP}_one.yaml").write_text(json.dumps({"kind": "CustomResourceDefinition", "spec": {"versions": versions}}))
     assert generate.facts(tmp_path)["definitions"][0]["spec"]["versions"] == [{"schema": {"openAPIV3Schema": kept}}]
