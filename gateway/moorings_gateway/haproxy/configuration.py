@@ -59,6 +59,7 @@ defaults http from base
   mode http
   timeout http-request 10s
   timeout http-keep-alive {keep_alive}s
+  option {connection_mode}
   option idle-close-on-response
   option http-ignore-probes
   log-format '{{{fields},{http_fields}}}'
@@ -113,6 +114,7 @@ class Settings:
     idle_seconds: int
     connections: int
     log: bool = False
+    keep_alive: bool = True
 
 
 def configuration(settings: Settings, frontends: Iterable[Frontend], slots: Slots, user_lists: Mapping[str, tuple[str, str]]) -> str:
@@ -135,6 +137,7 @@ def _global(settings: Settings) -> str:
         idle=settings.idle_seconds,
         tunnel=max(settings.idle_seconds, 3600),
         keep_alive=KEEP_ALIVE_SECONDS,
+        connection_mode="http-keep-alive" if settings.keep_alive else "httpclose",
         ruled=RULED,
         counters=STORED,
         fields=LOG_FIELDS,

@@ -61,6 +61,11 @@ class Haproxy:
         if commands is None or not await self._apply(commands) or not await self._tidy(self._state.slots):
             await self._reload(table, endpoints)
 
+    def keep_alive(self, is_wanted: bool) -> None:
+        """A change takes a reload, by which the present process ends its kept connections."""
+        if is_wanted != self._settings.keep_alive:
+            self._settings, self._state = replace(self._settings, keep_alive=is_wanted), None
+
     def metrics(self) -> Iterable[Metric]:
         """Return the metrics by route, and the number of reloads. Blocks."""
         return [

@@ -19,6 +19,11 @@ from .encoding import address, digest, word
 from .slot_kinds import USUAL, Kind
 
 SLOTS = "slots.map"
+POOL = " pool-max-conn -1 pool-purge-delay 1s"
+"""Without these, a server that is added to a running HAProxy 2.6 gets a new connection for each request.
+
+The delay is short because a connection that was busy when its server was disabled goes back to the pool, and only ends there.
+"""
 
 
 @dataclass(slots=True)
@@ -53,7 +58,7 @@ class Slots:
         """Count one more use of a target; return the id of its slot."""
         key = digest(kind.name.encode() + orjson.dumps(target, option=orjson.OPT_SORT_KEYS))
         if key not in self.by_id:
-            self.by_id[key] = Slot(self._take(kind), kind, target, server_options(target))
+            self.by_id[key] = Slot(self._take(kind), kind, target, server_options(target) + POOL)
             self._by_service.setdefault(target["service"], set()).add(key)
             self._new.append(key)
             self.need_reload |= not tls_files(target).keys() <= self.tls_files.keys()

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import math
+import time
 from collections.abc import Callable, Mapping
 from contextlib import AsyncExitStack, suppress
 from functools import partial
@@ -27,6 +29,8 @@ from .endpoints import Endpoints, trim_slice
 from .udp_relay import UdpRelay
 
 TICK_SECONDS, SYNC_SECONDS, PAGE = 0.25, 600, 500
+HANDOVER_SECONDS = 1.0
+"""After a cordon, load balancers get so long to move away: a client that reconnects earlier would come back"""
 Pending = dict[Key, Object | None]
 
 
@@ -39,6 +43,7 @@ class GatewayNode:
         self._reports: KeyedWorker[str] = KeyedWorker("gateway ports", self._report, at_once=1)
         self._selected, self._flipped = False, asyncio.Event()
         self._ports: str | None = None
+        self._cordoned_at = math.inf
         self._node.on_change(self._node_changed)
 
     async def run(self) -> None:
@@ -49,7 +54,13 @@ class GatewayNode:
             await self._node.synced(SYNC_SECONDS)
             while True:
                 self._flipped.clear()
-                await until(self._flipped, _Feed(self._context, self._data_plane(), self._serves).run() if self._selected else self._rest())
+                await until(self._flipped, self._serve() if self._selected else self._rest())
+
+    async def _serve(self) -> None:
+        await _Feed(self._context, self._data_plane(), self._serves, self._is_drained).run()
+
+    def _is_drained(self) -> bool:
+        return time.monotonic() > self._cordoned_at + HANDOVER_SECONDS
 
     async def _rest(self) -> None:
         self._serves("")
@@ -58,6 +69,8 @@ class GatewayNode:
 
     def _node_changed(self, old: Object | None, new: Object | None) -> None:
         if new is not None:
+            is_cordoned = (new.get("spec") or {}).get("unschedulable")
+            self._cordoned_at = min(self._cordoned_at, time.monotonic()) if is_cordoned else math.inf
             if selects(self._parameters, new["metadata"].get("labels") or {}) != self._selected:
                 self._selected = not self._selected
                 self._flipped.set()
@@ -76,8 +89,8 @@ class GatewayNode:
 class _Feed:
     """Gives the changes of fragments and EndpointSlices to the data plane and the UDP relay, as many at once as have come."""
 
-    def __init__(self, context: NodeContext, data_plane: DataPlane, serves: Callable[[str], None]) -> None:
-        self._data_plane, self._serves, self._wake = data_plane, serves, asyncio.Event()
+    def __init__(self, context: NodeContext, data_plane: DataPlane, serves: Callable[[str], None], is_drained: Callable[[], bool]) -> None:
+        self._data_plane, self._serves, self._is_drained, self._wake = data_plane, serves, is_drained, asyncio.Event()
         self._table, self._endpoints = RoutingTable(), Endpoints(["IPv6" if ":" in each else "IPv4" for each in context.addresses])
         self._relay = UdpRelay(context.addresses)
         self._informers = (
@@ -111,6 +124,7 @@ class _Feed:
     async def _sync(self) -> None:
         (fragments, slices), self._pending = self._pending, [{}, {}]
         changes, services = await asyncio.to_thread(self._take_in, fragments, slices) if fragments or slices else (Changes(), set())
+        self._data_plane.keep_alive(not self._is_drained())
         await self._data_plane.sync(self._table, self._endpoints, changes, services)
         self._relay.sync(self._table, self._endpoints, changes, services)
         if changes.frontends:

@@ -20,6 +20,9 @@ class DataPlane(Protocol):
         It is called at least twice a second, also without changes. When it raises, all begins again with a new data plane.
         """
 
+    def keep_alive(self, is_wanted: bool) -> None:
+        """Say whether clients may keep their connections. If not, the next `sync` has those that are kept ended politely."""
+
     def metrics(self) -> Iterable[Metric]:
         """Return the metrics by route. May block."""
 

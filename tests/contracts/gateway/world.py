@@ -32,7 +32,7 @@ from moorings_testing.waiting import until
 from .echo import echo, serving
 
 ENDPOINT, LOOPBACK, NGINX = "192.0.2.10", "127.0.0.1", "nginx.ingress.kubernetes.io/"
-PORTS = 8
+PORTS = 10
 
 
 def backend(service: str):
