@@ -11,13 +11,13 @@ from typing import Any, Literal, NamedTuple
 
 
 class Metric(NamedTuple):
-    """One sample of a metric; a counter's name is without "_total"."""
+    """One sample of a metric; a counter's name is without "_total". A bucket is one of a histogram, and has the label `le`."""
 
     name: str
     help: str
     labels: tuple[tuple[str, str], ...]
     value: float
-    kind: Literal["counter", "gauge"] = "counter"
+    kind: Literal["counter", "gauge", "bucket"] = "counter"
     at: float | None = None
     """Timestamp in seconds since 1970; None: now"""
 
@@ -44,17 +44,20 @@ def render_all() -> bytes:
 def render(measures: Iterable[Metric], *, process: bool = False) -> bytes:
     """Return metrics in Prometheus' text format; process: with the process's own. Blocking."""
     from prometheus_client import CollectorRegistry, generate_latest, process_collector
-    from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily
+    from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, HistogramMetricFamily
 
     registry = CollectorRegistry()
     if process:
         process_collector.ProcessCollector(registry=registry)
     families: dict[str, Any] = {}
-    kinds = {"counter": CounterMetricFamily, "gauge": GaugeMetricFamily}
+    kinds = {"counter": CounterMetricFamily, "gauge": GaugeMetricFamily, "bucket": HistogramMetricFamily}
     for measure in measures:
         names = [name for name, _ in measure.labels]
         family = families.setdefault(measure.name, kinds[measure.kind](measure.name, measure.help, labels=names))
-        family.add_metric([value for _, value in measure.labels], measure.value, timestamp=measure.at)
+        if measure.kind == "bucket":
+            family.add_sample(f"{measure.name}_bucket", dict(measure.labels), measure.value, measure.at)
+        else:
+            family.add_metric([value for _, value in measure.labels], measure.value, timestamp=measure.at)
 
     class Told:
         def collect(self) -> Iterable[Any]:
