@@ -3,17 +3,26 @@
 from __future__ import annotations
 
 import socket
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 from moorings_core.metrics import Metric
 
-STORED = "http_req_cnt,gpc0,gpc1,bytes_in_cnt,bytes_out_cnt"
-COUNT = """\
-  http-after-response allow if { status lt 400 }
-  http-after-response set-var(res.count) sc0_inc_gpc0 if { status 400:499 }
-  http-after-response set-var(res.count) sc0_inc_gpc1 if { status 500:599 }
-"""
+MILLISECONDS = (5, 25, 100, 250, 1000, 2500, 10_000)
+"""The bounds of the histogram's buckets. Their counters follow those of errors, and a last one has the rest"""
+FIRST_BUCKET = 2
+STORED = f"http_req_cnt,gpc({FIRST_BUCKET + len(MILLISECONDS) + 1}),bytes_in_cnt,bytes_out_cnt"
+_BUCKETS = [
+    f"{{ var(res.milliseconds) -m int {low}:{high} }} {{ sc_inc_gpc({number},0) -m found }}"
+    for number, (low, high) in enumerate(zip((0, *MILLISECONDS), (*MILLISECONDS, ""), strict=True), FIRST_BUCKET)
+]
+COUNT = f"""\
+  http-after-response set-var-fmt(res.milliseconds) %Tr
+  http-after-response allow if {{ status lt 400 }} {_BUCKETS[0]}
+  http-after-response set-var(res.count) sc_inc_gpc(0,0) if {{ status 400:499 }}
+  http-after-response set-var(res.count) sc_inc_gpc(1,0) if {{ status 500:599 }}
+""" + "".join(f"  http-after-response allow if {each}\n" for each in _BUCKETS)
+"""A frontend's rules that count responses; most end at the second. %Tr is -1 where no endpoint has answered"""
 COUNTERS = {
     "http_req_cnt": ("requests", "Requests"),
     "gpc0": ("client_errors", "Responses with a 4xx status, also the gateway's own"),
@@ -30,6 +39,15 @@ def route_metrics(runtime_socket: Path) -> Iterator[Metric]:
         if fields.get("key", "").count("/") == 2:
             labels = tuple(zip(("kind", "namespace", "name"), fields["key"].split("/"), strict=True))
             yield from (Metric(f"moorings_gateway_{name}", about, labels, int(fields[field])) for field, (name, about) in COUNTERS.items())
+            yield from _histogram(labels, fields)
+
+
+def _histogram(labels: tuple[tuple[str, str], ...], fields: Mapping[str, str]) -> Iterator[Metric]:
+    """HAProxy 2.6 can only add one to a counter, so there is no sum."""
+    name, about, total = "moorings_gateway_response_seconds", "Time until an endpoint's response headers", 0
+    for number, bound in enumerate((*(str(each / 1000) for each in MILLISECONDS), "+Inf"), FIRST_BUCKET):
+        total += int(fields[f"gpc{number}"])
+        yield Metric(name, about, (*labels, ("le", bound)), total, "bucket")
 
 
 def _table(path: Path) -> list[str]:

@@ -5,8 +5,10 @@ import ssl
 
 import httpx
 import pytest
+from prometheus_client.parser import text_string_to_metric_families
 
 from moorings_core.client.resources import CONFIG_MAPS, SECRETS, SERVICES
+from moorings_core.metrics import render
 from moorings_core.pki.authority import Authority
 from moorings_core.ports.gateway import INGRESS_SERVICE, LOCAL_CA, NAMESPACE
 from moorings_gateway.haproxy.access_log import AccessLog
@@ -174,6 +176,18 @@ async def test_the_access_log_outlasts_reloads_and_rotation(world):
     assert await logged("after") == ["/before", "/after"]
     AccessLog(path, 1, 2).rotate()
     assert await logged("rotated") == ["/rotated"]
+
+
+async def test_latency_by_route(world):
+    await world.apply(ingress("timed"), ingress("unanswered", annotations={"denylist-source-range": "127.0.0.0/8"}))
+    for headers in ({}, {"x-status": "500"}, {"x-delay": "1.1"}):
+        await world.request("http://timed.test/", headers=headers)
+    await world.request("http://unanswered.test/")
+    (family,) = (each for each in text_string_to_metric_families(render(world.haproxy.metrics()).decode()) if each.type == "histogram")
+    found = {(each.labels["name"], each.labels["le"]): each.value for each in family.samples}
+    assert {each.name for each in family.samples} == {"moorings_gateway_response_seconds_bucket"}
+    assert [found["timed", each] for each in ("1.0", "10.0", "+Inf")] == [2, 3, 3]
+    assert found["unanswered", "+Inf"] == 0
 
 
 async def test_metrics_by_route(world):
