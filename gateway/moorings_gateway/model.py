@@ -69,6 +69,8 @@ class Actions(TypedDict, total=False):
     cors: Object
     redirect: Object
     """With `url` in place of the filter's fields: to that address as it stands"""
+    maxLength: int
+    """Bytes that a Content-Length may say; other bodies are not counted"""
     maxBody: int
     basicAuth: Object
     """realm; users: hashes of passwords by name"""

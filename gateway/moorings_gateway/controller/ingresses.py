@@ -116,8 +116,9 @@ class _Translation:
         is_challenge, actions = f"{match[1]}/".startswith(ACME), _for_path(self._options.actions, written, is_regex=match[0] == "Regex")
         for name in ("basicAuth", "externalAuth", "rewrite") if is_challenge else ():
             actions.pop(name, None)
-        if "target" in backend and backend["target"]["protocol"] == "h2" and actions.pop("maxBody", None):
-            self._warn("UnsupportedAnnotation", f"{field}: proxy-body-size has no effect, as its endpoints speak HTTP/2")
+        if "target" in backend and backend["target"]["protocol"] == "h2" and "maxBody" in actions:
+            actions["maxLength"] = actions.pop("maxBody")
+            self._warn("UnsupportedAnnotation", f"{field}: proxy-body-size limits only bodies with a Content-Length: endpoints of HTTP/2")
         rule["actions"] = cast("Actions", actions)
         has_tls = host in self._with_tls or f"*.{host.partition('.')[2]}" in self._with_tls
         if not is_challenge and (has_tls if self._options.ssl_redirect is None else self._options.ssl_redirect):

@@ -30,8 +30,10 @@ HTTP = """\
   http-request track-sc0 var(txn.entry),field(2,|) table routes
   http-request allow unless {{ var(req.lua) -m found }}
   http-request track-sc1 var(req.client),sha1 table clients
+  http-request wait-for-body time 1m at-least 1 if {{ var(req.peek) -m found }}
   http-request lua.admit
-  http-request wait-for-body time 1s if {{ var(req.mirrors) -m found }}
+  http-request use-service lua.discard if {{ var(txn.discard) -m found }}
+  http-request wait-for-body time 1m if {{ var(req.mirrors) -m found }} {{ req.hdr(content-length) -m found }}
   http-request lua.mirror if {{ var(req.mirrors) -m found }}
 {count}\
   use_backend %[var(txn.entry),field(1,|)]

@@ -21,6 +21,7 @@ COUNT = f"""\
   http-after-response allow if {{ status lt 400 }} {_BUCKETS[0]}
   http-after-response set-var(res.count) sc_inc_gpc(0,0) if {{ status 400:499 }}
   http-after-response set-var(res.count) sc_inc_gpc(1,0) if {{ status 500:599 }}
+  http-after-response allow if {{ var(txn.discard) -m found }}
 """ + "".join(f"  http-after-response allow if {each}\n" for each in _BUCKETS)
 """A frontend's rules that count responses; most end at the second. %Tr is -1 where no endpoint has answered"""
 COUNTERS = {

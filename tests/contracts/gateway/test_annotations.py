@@ -1,13 +1,16 @@
 """Annotations of ingress-nginx that change requests and answers, each by its effect."""
 
 import asyncio
+import socket
 import ssl
 from urllib.parse import quote
 
+import grpc
 import pytest
 from aiohttp import web
 
 from moorings_core.pki.authority import Authority
+from moorings_testing.waiting import until
 
 from .echo import H2c, echo
 from .world import ingress, rule, secret
@@ -101,7 +104,46 @@ async def test_an_endpoint_never_takes_a_cut_body_for_whole(world, http2):
     assert whole == [100_000]
 
 
-async def test_grpc_goes_by_http2_and_without_a_limit_of_the_body(world):
+@pytest.mark.parametrize(("host", "answer"), [("upload", b"413 Content Too Large\n2 413"), ("unknown", b"404 Not Found\n2 404")])
+async def test_curl_gets_the_answer_to_a_refused_upload_over_http2(world, tmp_path, host, answer):
+    await world.apply(ingress(f"for-{host}", rule("upload.test"), annotations={"proxy-body-size": "1k"}))
+    (tmp_path / "body").write_bytes(bytes(3_000_000))
+    options = ["--silent", "--http2", "--insecure", "--noproxy", "*", "--max-time", "10", "--write-out", "%{http_version} %{http_code}"]
+    request = ["--data-binary", f"@{tmp_path}/body", "--header", f"host: {host}.test", f"https://127.0.0.1:{world.https}/"]
+    curl = await asyncio.create_subprocess_exec("curl", *options, *request, stdout=asyncio.subprocess.PIPE)
+    assert (await curl.communicate())[0] == answer
+
+
+async def test_a_refused_upload_over_http2_may_be_broken_off(world):
+    async def half():
+        yield bytes(100_000)
+        raise OSError("broken off")
+
+    await world.apply(ingress("broken", annotations={"proxy-body-size": "1k"}))
+    with pytest.raises(OSError, match="broken off"):
+        await world.request("https://broken.test/", "POST", headers={"content-length": "200000"}, content=half(), http2=True)
+
+    def streams():
+        with socket.socket(socket.AF_UNIX) as runtime:
+            runtime.connect(str(world.directory / "gateway/runtime.sock"))
+            runtime.sendall(b"show sess\n")
+            return runtime.makefile().read()
+
+    await until(lambda: "fe=ingress443" not in streams(), "the stream ends", timeout=5)
+    assert await world.who("https://broken.test/", http2=True) == "a"
+
+
+async def test_the_body_of_a_get_over_http2_is_limited_though_it_comes_late(world):
+    async def late(size):
+        await asyncio.sleep(0.05)
+        yield bytes(size)
+
+    await world.apply(ingress("get", annotations={"proxy-body-size": "1k"}))
+    found = [await world.who("https://get.test/", content=body, http2=True) for body in (None, late(1024), late(1025))]
+    assert found == ["a", "a", 413]
+
+
+async def test_grpc_goes_by_http2_and_only_bodies_with_a_length_are_limited(world):
     whole = []
     server = await asyncio.get_running_loop().create_server(lambda: H2c(whole), "127.0.0.1")
     await world.stack.enter_async_context(server)
@@ -110,6 +152,7 @@ async def test_grpc_goes_by_http2_and_without_a_limit_of_the_body(world):
     annotations = {"backend-protocol": "GRPC", "proxy-body-size": "100k"}
     await world.apply(ingress("grpc", rule("grpc.test", ("Prefix", "/", "grpc")), annotations=annotations))
     assert await world.who("https://grpc.test/", method="POST", content=pieces(110_000), http2=True) == "h2c"
+    assert await world.who("https://grpc.test/", method="POST", content=bytes(110_000), http2=True) == 413
     assert whole == [110_000]
     assert "proxy-body-size" in await world.event("grpc", "UnsupportedAnnotation")
 
@@ -124,6 +167,36 @@ async def test_timeouts(world):
         world.who("http://patient.test/", **slow),
     )
     assert found == ["a", 504, 504, "a"]
+
+
+async def test_grpc_over_tls_on_both_sides(world):
+    authority = Authority.create("grpcs")
+    inner, outer = (authority.issue(each, hosts=[f"{each}.test"]) for each in ("inner", "grpcs"))
+
+    async def refuse(message, context):
+        await context.abort(grpc.StatusCode.NOT_FOUND, message.decode())
+
+    async def upper(message, context):
+        return message.upper()
+
+    methods = {each.__name__: grpc.unary_unary_rpc_method_handler(each) for each in (refuse, upper)}
+    server = grpc.aio.server(handlers=[grpc.method_handlers_generic_handler("Echo", methods)])
+    await world.api.create({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "grpcs"}, "spec": {"ports": [{"port": 80}]}})
+    await world.endpoint("grpcs", server.add_secure_port("127.0.0.1:0", grpc.ssl_server_credentials([(inner.key_pem, inner.cert_pem)])))
+    await server.start()
+    world.stack.push_async_callback(server.stop, None)
+    verified = {"backend-protocol": "GRPCS", "proxy-ssl-secret": "default/grpcs", "proxy-ssl-verify": "on", "proxy-ssl-name": "inner.test"}
+    tls = [{"hosts": ["grpcs.test"], "secretName": "grpcs"}]
+    await world.apply(
+        secret("grpcs", {"ca.crt": authority.cert_pem, "tls.crt": outer.cert_pem, "tls.key": outer.key_pem}),
+        ingress("grpcs", rule("grpcs.test", ("Prefix", "/", "grpcs")), annotations=verified, tls=tls),
+    )
+    options = [("grpc.ssl_target_name_override", "grpcs.test"), ("grpc.enable_http_proxy", 0)]
+    async with grpc.aio.secure_channel(f"127.0.0.1:{world.https}", grpc.ssl_channel_credentials(authority.cert_pem), options) as channel:
+        assert await channel.unary_unary("/Echo/upper")(b"word", timeout=10) == b"WORD"
+        with pytest.raises(grpc.aio.AioRpcError) as refused:
+            await channel.unary_unary("/Echo/refuse")(b"why", timeout=10)
+    assert (refused.value.code(), refused.value.details()) == (grpc.StatusCode.NOT_FOUND, "why")
 
 
 async def test_https_to_endpoints(world, tmp_path):

@@ -1,5 +1,7 @@
 """What routes have beyond the Gateway API's suite: annotations, bodies of mirrors, limits."""
 
+import asyncio
+
 import httpx
 import pytest
 import pytest_asyncio
@@ -61,6 +63,19 @@ async def test_a_mirror_gets_the_body_or_nothing(world, client):
     for size in (100_000, 30_000):
         assert (await client.post("/", headers={"host": "mirrored.test"}, content=b"x" * size)).json()["size"] == size
     assert await until(lambda: mirrored) == [30_000]
+
+
+async def test_a_mirrored_route_waits_for_a_slow_body(world, client):
+    async def slowly():
+        yield b"x"
+        await asyncio.sleep(1.2)
+        yield b"x"
+
+    await world.apply(route("slow", filters=[{"type": "RequestMirror", "requestMirror": {"backendRef": {"name": "b", "port": 80}}}]))
+    answers = await asyncio.gather(
+        *(client.post("/", headers={"host": "slow.test", **each}, content=slowly()) for each in ({}, {"content-length": "2"}))
+    )
+    assert [each.status_code for each in answers] == [200, 200]
 
 
 async def test_headers_beyond_the_limit_are_refused(world, client):

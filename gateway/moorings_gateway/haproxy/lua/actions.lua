@@ -35,6 +35,24 @@ local function rewrite_target(txn, request, template)
   txn.http:req_set_query(substituted(txn, request, query, "[^%w/._~-]") .. responses.uri(txn, ""):gsub("^%?", "&"))
 end
 
+local function too_long(txn, _, limit)
+  if tonumber(txn.f:req_fhdr("content-length") or 0) > limit then return 413 end
+end
+
+local function is_read(txn)
+  return txn.sf:method() == "GET" or txn.sf:method() == "HEAD"
+end
+
+-- No header of HTTP/2 announces a body. Counting takes a hop more, so a GET waits for its end or first byte, and is counted only then.
+function M.may_hide_body(txn)
+  return txn.sf:req_ver() == "2.0" and is_read(txn) and not txn.f:req_fhdr("upgrade")
+end
+
+local function may_have_body(txn)
+  if M.may_hide_body(txn) then return txn.f:req_body_len() > 0 end
+  return txn.f:req_fhdr("transfer-encoding") or (txn.sf:req_ver() == "2.0" and not is_read(txn))
+end
+
 local STEPS = {
   { "limits", function(txn, _, limits)
     if limits.connections and txn.f:sc1_conn_cur() > limits.connections then return 429 end
@@ -54,12 +72,10 @@ local STEPS = {
   { "redirect", function(txn, request, redirect)
     return redirect.statusCode or 302, { location = responses.location(txn, request, redirect) }
   end },
+  { "maxLength", too_long },
   { "maxBody", function(txn, request, limit)
-    local length = tonumber(txn.f:req_fhdr("content-length") or "")
-    if length and length > limit then return 413 end
-    local method = txn.sf:method()
-    local may_have_body = txn.f:req_fhdr("transfer-encoding") or (method ~= "GET" and method ~= "HEAD" and txn.sf:req_ver() == "2.0")
-    if not length and may_have_body then request.counted = limit end
+    if txn.f:req_fhdr("content-length") then return too_long(txn, request, limit) end
+    if may_have_body(txn) then request.counted = limit end
   end },
   { "basicAuth", function(txn, _, auth)
     if not passwords.is_authenticated(txn, auth) then

@@ -19,6 +19,7 @@ local function route(txn, id, scheme)
   txn:set_priv(request)
   txn:set_var("req.lua", true)
   txn:set_var("txn.entry", "-|" .. (request.rule and request.rule.route or ""))
+  if request.rule and request.rule.actions.maxBody and actions.may_hide_body(txn) then txn:set_var("req.peek", true) end
   if request.rule and request.rule.actions.limits then txn:set_var("req.client", request.rule.route .. " " .. txn.sf:src()) end
 end
 
@@ -83,4 +84,5 @@ core.register_action("admit", { "http-req" }, admit)
 core.register_action("mirror", { "http-req" }, function(txn) subrequests.mirror(txn, txn:get_priv().mirrors) end)
 core.register_action("respond", { "http-res" }, respond)
 core.register_action("stream", { "tcp-req" }, stream, 2)
+core.register_service("discard", "http", responses.answer_after_body)
 core.register_filter("body_limit", BodyLimit, function(made) return made end)

@@ -2,23 +2,43 @@
 local matching = require("matching")
 local M = {}
 local NONE = {}
+local MAX_DISCARDED, PIECE = 256 * 1024 * 1024, 16384
 local DEFAULT_PORTS = { http = 80, https = 443 }
 local REASONS = {
   [401] = "Unauthorized", [403] = "Forbidden", [404] = "Not Found", [413] = "Content Too Large", [421] = "Misdirected Request",
   [429] = "Too Many Requests", [500] = "Internal Server Error", [503] = "Service Unavailable",
 }
 
-function M.answer(txn, request, status, headers)
-  local reply = txn:reply()
+local function fill(reply, method, request, status, headers)
   reply:set_status(status)
   for _, each in ipairs({ request.cors or NONE, headers or NONE }) do
     for name, value in pairs(each) do reply:add_header(name, value) end
   end
-  if REASONS[status] then
-    reply:add_header("content-type", "text/plain")
-    if txn.sf:method() ~= "HEAD" then reply:set_body(status .. " " .. REASONS[status] .. "\n") end
+  if not REASONS[status] then return "" end
+  reply:add_header("content-type", "text/plain")
+  return method == "HEAD" and "" or status .. " " .. REASONS[status] .. "\n"
+end
+
+-- HAProxy 2.6 cancels a stream of HTTP/2 that it answers early, and clients such as curl then drop the answer. So the body is read first.
+function M.answer(txn, request, status, headers)
+  local length = txn.sf:req_ver() == "2.0" and tonumber(txn.f:req_fhdr("content-length") or "") or 0
+  if length > 0 and length <= MAX_DISCARDED then
+    request.status, request.headers = status, headers
+    return txn:set_var("txn.discard", true)
   end
+  local reply = txn:reply()
+  local body = fill(reply, txn.sf:method(), request, status, headers)
+  if body ~= "" then reply:set_body(body) end
   txn:done(reply)
+end
+
+function M.answer_after_body(applet)
+  local request = applet:get_priv()
+  repeat until #applet:receive(PIECE) < PIECE
+  local body = fill(applet, applet.method, request, request.status, request.headers)
+  applet:add_header("content-length", #body)
+  applet:start_response()
+  applet:send(body)
 end
 
 function M.modify(http, side, filter)
