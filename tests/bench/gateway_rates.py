@@ -8,6 +8,7 @@ from __future__ import annotations
 import http.client
 import ssl
 import statistics
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -68,6 +69,7 @@ async def measure(folder: Path, routes: int) -> None:
         OURS: await _ours(folder, 9001, pem, routes, {}),
         "nginx": Proxy(9002, peers.nginx(folder, 9002, pem, routes)),
         "gateway with access log": await _ours(folder, 9003, pem, routes, {}, AccessLog(folder / "access.log", 1 << 30, 2)),
+        "gateway with two paths a host": await _ours(folder, 9005, pem, routes, {}, paths=("/", "/api")),
         "gateway with header modifier": await _ours(folder, 9004, pem, routes, MODIFIER),
     }
     for proxy in proxies.values():
@@ -86,11 +88,13 @@ def _report(proxies: dict[str, Proxy], what: str) -> None:
     figure(f"gateway, {what}, requests a second to bare HAProxy's", statistics.median(ratios), "x", ">= 0.95")
 
 
-async def _ours(folder: Path, port: int, pem: Path, routes: int, actions: Actions, log: AccessLog | None = None) -> Proxy:
+async def _ours(
+    folder: Path, port: int, pem: Path, routes: int, actions: Actions, log: AccessLog | None = None, paths: Sequence[str] = ("/",)
+) -> Proxy:
     table, endpoints, changes, services = RoutingTable(), Endpoints(), Changes(), set[str]()
     table.update("gateway", _gateway(port, pem.read_text()), changes)
     for number in range(routes):
-        table.update(f"r{number}", {"rules": [_rule(number, actions)]}, changes)
+        table.update(f"r{number}", {"rules": [_rule(number, path, actions) for path in paths]}, changes)
         services |= endpoints.update(Key("default", f"r{number}"), trim_slice(endpoint_slice(number, peers.ENDPOINTS[0])))
     haproxy = Haproxy(Settings(folder / str(port), ("127.0.0.1",), IDLE_SECONDS, peers.CONNECTIONS), log)
     await haproxy.sync(table, endpoints, changes, services)
@@ -106,13 +110,13 @@ def _gateway(port: int, pem: str) -> Fragment:
     }
 
 
-def _rule(number: int, actions: Actions) -> Rule:
+def _rule(number: int, path: str, actions: Actions) -> Rule:
     return {
         "route": f"HTTPRoute/default/r{number}",
         "field": "spec.rules[0]",
         "hosts": [(FRONTEND, peers.HOST % number)],
         "pathType": "Prefix",
-        "path": "/",
+        "path": path,
         "order": [0],
         "backends": [{"weight": 1, "target": {"service": f"default/r{number}", "port": "", "protocol": "http"}}],
         "actions": actions,

@@ -146,6 +146,19 @@ async def test_the_local_issuer_leaves_a_foreign_secret_alone(world):
     assert await world.api.client.get(SECRETS, "theirs", "default") == before
 
 
+async def test_a_host_with_one_rule_follows_a_second_one_that_comes_and_goes(world):
+    async def answers():
+        return [await world.who(f"http://httpbin.test{path}") for path in ("/", "/b", "/x/../b")]
+
+    await world.apply(ingress("httpbin"))
+    assert await answers() == ["a", "a", "a"]
+    await world.apply(ingress("httpbin-b", rule("httpbin.test", ("Prefix", "/b", "b"))))
+    assert await answers() == ["a", "b", "b"]
+    await world.api.client.delete(INGRESSES, "httpbin", "default")
+    await world.settled()
+    assert await world.who("http://httpbin.test/b") == "b" and await world.who("http://httpbin.test/") != "a"
+
+
 async def test_the_access_log_is_json(world):
     await world.apply(ingress("logged"), ingress("refused", annotations={"denylist-source-range": "127.0.0.0/8"}))
     path = '/a"b\\c%0a%[src]'
