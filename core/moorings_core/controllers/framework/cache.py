@@ -12,13 +12,16 @@ from collections import OrderedDict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from moorings_core.client.informer import Handler, IndexFunction, isolated, notify
+from moorings_core.client.informer import Handler, IndexFunction, Informer, notify
 from moorings_core.client.large_objects import is_large
+from moorings_core.limits import LARGE_CACHED_BYTES
 from moorings_core.ports.client import ObjectList
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Key, Object, Resource, key_of
 
+from .index import Index
 from .reads import Read
+from .summaries import S, summarize
 
 ASSUME_SECONDS = 300.0  # as long as upstream's expectations live
 MAX_TOMBSTONES = 8192
@@ -35,9 +38,7 @@ class Cache:
         self._assumed: OrderedDict[Key, float] = OrderedDict()
         self._condemned: dict[Key, tuple[str, str]] = {}
         self._graves: OrderedDict[str, None] = OrderedDict()
-        self._functions: dict[str, IndexFunction] = {}
-        self._given: dict[str, IndexFunction] = {}
-        self._indexes: dict[str, dict[str, dict[Key, Object]]] = {}
+        self._indexes: dict[str, Index] = {}
         self._handlers: list[Handler] = []
         self._large: set[Key] = set()
         self.add_index("namespace", lambda obj: (obj["metadata"].get("namespace", ""),))
@@ -55,7 +56,23 @@ class Cache:
 
     def by_index(self, index: str, value: str) -> Sequence[Object]:
         """Return the objects that an index holds under value."""
-        return list(self._indexes[index].get(value, {}).values())
+        return list(self._indexes[index].objects(value).values())
+
+    def count(self, index: str, value: str) -> int:
+        """Return how many objects an index holds under value."""
+        return len(self._indexes[index].objects(value))
+
+    def values(self, index: str, value: str) -> Iterator[Object]:
+        """Iterate over the objects under value, in the order of their arrival there; the cache must not change meanwhile."""
+        return iter(self._indexes[index].objects(value).values())
+
+    def index_values(self, index: str) -> Sequence[str]:
+        """Return the values under which an index holds objects."""
+        return list(self._indexes[index].buckets)
+
+    def summary(self, index: str, value: str, kind: Callable[..., S], parameters: tuple[object, ...]) -> S:
+        """Return a summary of the objects under value, which is kept up to date from now on."""
+        return self._indexes[index].summary(value, kind, parameters)
 
     def has_index(self, name: str) -> bool:
         """Whether an index was added."""
@@ -67,21 +84,20 @@ class Cache:
 
     def any_large(self, index: str = "", value: str = "") -> bool:
         """Whether there are large objects in the cache, or among those that an index holds under value."""
-        return bool(self._large) and (not index or not self._large.isdisjoint(self._indexes[index].get(value, {})))
+        return bool(self._large) and (not index or not self._indexes[index].objects(value).keys().isdisjoint(self._large))
 
     def add_index(self, name: str, function: IndexFunction) -> None:
         """Keep objects findable under every value that function returns; adding the same index again is no change.
 
         Raises ValueError where the name stands for another function: one of the two readers would get the other's objects.
         """
-        if name in self._given:
-            if self._given[name] is not function:
+        if name in self._indexes:
+            if self._indexes[name].function is not function:
                 raise ValueError(f"two functions for the index {name!r} of {self.resource.plural}")
             return
-        self._given[name], self._indexes[name] = function, {}
-        self._functions[name] = isolated(function, f"{self.resource.plural} by {name}")
+        index = self._indexes[name] = Index(function, f"{self.resource.plural} by {name}")
         for key, obj in self._items.items():
-            self._index(name, key, None, obj)
+            index.replace(key, None, obj)
 
     def on_change(self, handler: Handler) -> None:
         """Call handler(old, new) at every change from now on, and at once for what is there."""
@@ -89,8 +105,12 @@ class Cache:
         for obj in list(self._items.values()):
             notify((handler,), None, obj, self.resource)
 
-    def observe(self, old: Object | None, new: Object | None) -> None:
-        """Take the informer's news in; it is a `Handler`."""
+    def follow(self, informer: Informer) -> None:
+        """Take an informer's changes in."""
+        informer.on_change(lambda old, new: self.observe(old, new, informer.event_size))
+
+    def observe(self, old: Object | None, new: Object | None, size: int = 0) -> None:
+        """Take the informer's news in. size: the bytes of the new object, if known, which saves measuring it."""
         self.expire()
         if new is None:
             if old is not None:
@@ -105,7 +125,7 @@ class Cache:
             self._set(key, doomed)  # news from before our delete: it stays assumed
             return
         self._assumed.pop(key, None)
-        self._set(key, new)
+        self._set(key, new, small=0 < size <= LARGE_CACHED_BYTES)
 
     def assume(self, obj: Object) -> None:
         """Take in the answer to our own write, unless the informer is further already."""
@@ -125,8 +145,7 @@ class Cache:
 
     def expire(self) -> None:
         """Let the informer be right about what it has not confirmed in time."""
-        now = self._clock()
-        while self._assumed and next(iter(self._assumed.values())) <= now:
+        while self._assumed and next(iter(self._assumed.values())) <= self._clock():
             key, _ = self._assumed.popitem(last=False)
             self._condemned.pop(key, None)
             informed = self._told.get(key)
@@ -158,14 +177,14 @@ class Cache:
         self._assumed[key] = self._clock() + ASSUME_SECONDS
         self._set(key, obj)
 
-    def _set(self, key: Key, new: Object | None) -> None:
+    def _set(self, key: Key, new: Object | None, *, small: bool = False) -> None:
         old = self._items.get(key)
         if old is new or (old and new and _version(old) == _version(new) and _same(old, new) and _deleting(old) == _deleting(new)):
             if new is not None:
                 self._items[key] = new
                 self._reindex(key, None, new)  # one version has the same index values
             return
-        large = new is not None and is_large(new)
+        large = new is not None and not small and is_large(new)
         if new is None:
             del self._items[key]
         else:
@@ -178,21 +197,9 @@ class Cache:
             self._large.discard(key)  # after the handlers, who are given the old object
 
     def _reindex(self, key: Key, old: Object | None, new: Object | None) -> None:
-        for name in self._functions:
-            self._index(name, key, old, new)
-
-    def _index(self, name: str, key: Key, old: Object | None, new: Object | None) -> None:
-        function, index = self._functions[name], self._indexes[name]
-        before, after = () if old is None else function(old), () if new is None else function(new)
-        for value in before if before != after else ():
-            bucket = index.get(value)
-            if bucket is not None:
-                bucket.pop(key, None)
-                if not bucket:
-                    del index[value]
-        if new is not None:
-            for value in after:
-                index.setdefault(value, {})[key] = new
+        large = key in self._large
+        for index in self._indexes.values():
+            index.replace(key, old, new, large=large)
 
 
 class ReadsLargeObject(BaseException):
@@ -229,6 +236,28 @@ class View:
         """Return the objects that an index declared in a Watch holds under value."""
         self._pass(self.caches[resource].any_large(index, value))
         return self.caches[resource].by_index(index, value)
+
+    def count(self, resource: Resource, index: str, value: str) -> int:
+        """Return how many objects an index holds under value, in constant time."""
+        return self.caches[resource].count(index, value)
+
+    def values(self, resource: Resource, index: str, value: str) -> Iterator[Object]:
+        """Iterate over the objects under value, oldest entry first; to take the first few costs nothing for the others."""
+        if not self.on_loop:  # the event loop changes the cache while a worker thread reads
+            return iter(self.by_index(resource, index, value))
+        self._pass(self.caches[resource].any_large(index, value))
+        return self.caches[resource].values(index, value)
+
+    def index_values(self, resource: Resource, index: str) -> Sequence[str]:
+        """Return the values under which an index holds objects."""
+        return self.caches[resource].index_values(index)
+
+    def summary(self, resource: Resource, index: str, value: str, kind: Callable[..., S], *parameters: object) -> S:
+        """Return `kind(*parameters)` with the objects under value added; see `summaries`. Never change it, and don't keep it."""
+        if not self.on_loop:
+            return summarize(self.by_index(resource, index, value), kind, *parameters)
+        self._pass(self.caches[resource].any_large(index, value))
+        return self.caches[resource].summary(index, value, kind, parameters)
 
     def _pass(self, large: bool) -> None:
         if large and self.on_loop:
