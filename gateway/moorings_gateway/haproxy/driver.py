@@ -99,7 +99,7 @@ class Haproxy:
             return
         self._state = await asyncio.to_thread(self._start, table, endpoints)
         await self.close()
-        self._api = await RuntimeApi.connect(self._settings.directory / SOCKET)
+        self._api = await RuntimeApi.connect(self._settings.directory / SOCKET, await asyncio.to_thread(self._process.running))
         self.reloads += 1
         log.info("haproxy started", frontends=len(table.frontends), seconds=round(time.monotonic() - started, 3))
 

@@ -5,10 +5,11 @@ from __future__ import annotations
 import asyncio
 import re
 from collections.abc import Sequence
+from contextlib import ExitStack, suppress
 from pathlib import Path
 
 PROMPT, PAYLOAD_PROMPT = b"\n> ", "+ \n"
-SECONDS, AT_ONCE = 10, 64
+SECONDS, POLL_SECONDS, AT_ONCE = 10, 0.01, 64
 DONE = re.compile(
     r"\s*$|New server registered|Server deleted|New empty certificate|Transaction (created|updated)|.*(Success!|deleted)", re.DOTALL
 )
@@ -22,15 +23,20 @@ class RuntimeApi:
         self._reader, self._writer = reader, writer
 
     @classmethod
-    async def connect(cls, socket: Path) -> RuntimeApi:
-        """Return a connection. Raises OSError."""
-        connection = cls(*await asyncio.open_unix_connection(socket))
-        try:
-            await connection.call(["prompt"])
-        except BaseException:
-            connection.close()
-            raise
-        return connection
+    async def connect(cls, socket: Path, pid: int) -> RuntimeApi:
+        """Return a connection to a process. Raises OSError.
+
+        The process that it replaces shares the socket, and accepts connections until it has handled its signal.
+        """
+        async with asyncio.timeout(SECONDS):
+            while True:
+                with ExitStack() as stack, suppress(ConnectionResetError, BrokenPipeError):
+                    connection = cls(*await asyncio.open_unix_connection(socket))
+                    stack.callback(connection.close)
+                    if f"Pid: {pid}" in (await connection.call(["prompt", "show info"]))[1].splitlines():
+                        stack.pop_all()
+                        return connection
+                await asyncio.sleep(POLL_SECONDS)
 
     @property
     def is_open(self) -> bool:
