@@ -6,14 +6,14 @@ unexport PYTHONDONTWRITEBYTECODE
 .PHONY: help setup demo unit test test-vm lint landing bench bench-peers differential conformance conformance-more conformance-storage conformance-gateway upstream runtimes clouds libvirt faults upgrades security facts clean
 CONFORMANCE := e2e.test agnhost nonewprivs ginkgo etcd sample-apiserver coredns regression-issue-74839
 GATEWAY := gateway-conformance.test echo-basic coredns
-CLIENTS := helm informer operator mock-csi metrics-server
+CLIENTS := helm informer operator mock-csi metrics-server dra-test-driver
 CHARTS := sealed-secrets kubeseal local-path-provisioner
 MORE_CHARTS := metrics-server-chart metallb-controller metallb-speaker cloudnative-pg cert-manager
 SIDECARS := csi-provisioner csi-resizer csi-snapshotter
 MOCK_DRIVER := mock-csi csi-provisioner csi-attacher csi-resizer csi-snapshotter csi-node-driver-registrar
 AUTOSCALING := resource-consumer consume-cpu metrics-server
 CLOUDS := aws-cloud-controller-manager aws-ebs-csi-driver gce-controller-manager gce-pd-csi-driver
-CONTROL_PLANE := kube-controller-manager kube-scheduler
+CONTROL_PLANE := kube-controller-manager kube-scheduler kwok
 
 help:  ## show these lines
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  %-14s%s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -115,7 +115,7 @@ upgrades: setup  ## a lab of the first release is upgraded at work, and downgrad
 	@scripts/setup.sh tests
 	@python -m tests.upgrades
 
-security: setup  ## the tests of the rows of `moorings cis`, by name; `make test` runs them among the others
+security: setup  ## the tests of the rows of `moorings cis`, by name; `make test` runs all but the long ones
 	@scripts/setup.sh tests
 	@pytest -v -m security tests/unit tests/contracts/volume_copy tests/contracts/storage tests/netns tests/e2e
 

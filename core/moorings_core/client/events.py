@@ -29,6 +29,10 @@ T = TypeVar("T")
 MAX_QUEUE = 20_000
 BACKLOG, BATCH = 100, 20
 """When more events than the first wait, the second number of them is written at once"""
+MAX_RATE = 400
+"""Events a second of a backlog: they yield to the work that they are about"""
+MAX_NAME = 236
+"""What is left of 253 characters for the name of the object in that of its event"""
 REMEMBERED = 4096
 MAX_SIMILAR, SIMILAR_SECONDS = 10, 600.0
 BURST, REFILL_SECONDS = 25, 300.0
@@ -116,6 +120,7 @@ class EventRecorder:
             while self._queue:
                 if len(self._queue) > BACKLOG:
                     await self._write_batch([self._queue.popleft() for _ in range(BATCH)])
+                    await asyncio.sleep(BATCH / MAX_RATE)
                 else:
                     await self._write(self._queue.popleft())
             self._work.clear()
@@ -202,7 +207,7 @@ class EventRecorder:
         return _Series(event["metadata"]["name"], 1)
 
     def _event(self, entry: _Entry, message: str) -> Object:
-        name, when = f"{entry.about.get('name', '')}.{time.time_ns():x}", _stamp(entry.when)
+        name, when = f"{entry.about['name'][:MAX_NAME].rstrip('.-')}.{time.time_ns():x}", _stamp(entry.when)
         combined = "" if message == entry.message else f"{message}: "
         return {
             "apiVersion": "v1",

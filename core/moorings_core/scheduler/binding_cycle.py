@@ -9,15 +9,16 @@ from __future__ import annotations
 import time
 from collections.abc import Sequence
 
-from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import PERSISTENT_VOLUMES, PODS
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Create, Patch
 from moorings_core.ports.errors import ApiError, NotFound
-from moorings_core.ports.objects import Key
+from moorings_core.ports.objects import Key, Object
 
+from .framework import Rejected
 from .nominator import Nominator
 from .pending_writes import PendingWrites
+from .recorders import Recorders
 from .scheduler_cache import SchedulerCache, unassigned_pod
 from .scheduling_cycle import Decision
 from .scheduling_queue import QueuedPodInfo, SchedulingQueue
@@ -31,38 +32,70 @@ class BindingCycle:
     """Carries out the decisions that found a node."""
 
     def __init__(
-        self, events: EventRecorder, cache: SchedulerCache, queue: SchedulingQueue, nominations: Nominator, volumes: VolumeListers
+        self, events: Recorders, cache: SchedulerCache, queue: SchedulingQueue, nominations: Nominator, volumes: VolumeListers
     ) -> None:
         self._events, self._cache, self._queue, self._nominations, self._volumes = events, cache, queue, nominations, volumes
 
-    def assume(self, decision: Decision, claims: PodClaims) -> PendingWrites:
-        """Count the pod on its node from now on; return the writes that bind it, or its claims if they are unbound."""
+    def assume(self, decision: Decision, claims: PodClaims) -> PendingWrites | None:
+        """Count the pod on its node from now on; return the writes that bind it, or those that have to come first."""
         waiting, node = decision.waiting, decision.result.node
         self._nominations.drop(waiting.key)
-        self._cache.assume_pod(unassigned_pod(waiting.key, waiting.pod, decision.pods, node))
+        try:
+            self._cache.assume_pod(unassigned_pod(waiting.key, waiting.pod, decision.pods, node), decision.states, waiting.pod)
+        except Rejected as reason:
+            self._reject(waiting, reason)
+            return None
         if claims.waiting:
-            return self._bind_claims(waiting, claims, node)
+            writes = writes_before_binding(claims, node, self._volumes.assume(claims, node))
+            return PendingWrites(waiting, node, [*writes, expectation(waiting, node)], False)
+        if not decision.states:
+            return PendingWrites(waiting, node, [binding(waiting, node)], True)
+        waiting.reserved = decision.states
+        before = [(state, state.pre_bind()) for _, state in decision.states]
+        if writes := [write for _, own in before for write in own]:
+            shown = [expectation(waiting, node)] if any(state.may_wait() for state, _ in before) else []
+            return PendingWrites(waiting, node, [*writes, *shown], False, pre_binds=[(state, len(own)) for state, own in before])
+        return self.bind_when_ready(waiting)
+
+    def bind_when_ready(self, waiting: QueuedPodInfo) -> PendingWrites | None:
+        """Return the Binding of a pod for which plugins have reserved, or their further writes, or hold it until they are ready."""
+        node = self._cache.nodes.node_of(waiting.key)
+        try:
+            for _, state in waiting.reserved:
+                if writes := state.more_writes():
+                    return PendingWrites(waiting, node, writes, False, pre_binds=[(state, len(writes))])
+            if unready := next((state for _, state in waiting.reserved if not state.is_ready()), None):
+                for event in unready.wait_events(node):
+                    self._events.event(waiting.pod, "Normal", *event)
+                self._queue.hold(waiting, time.monotonic())
+                return None
+        except Rejected as reason:
+            self._reject(waiting, reason)
+            return None
         return PendingWrites(waiting, node, [binding(waiting, node)], True)
 
-    def finish(self, one: PendingWrites, errors: Sequence[ApiError]) -> None:
+    def finish(self, one: PendingWrites, results: Sequence[Object | ApiError]) -> None:
         """Handle the outcome of the writes."""
+        errors = [result for result in results if isinstance(result, ApiError)]
         now = time.monotonic()
         if errors:
             self._handle_error(one, errors[0], now)
         elif one.binds:
-            self._queue.drop(one.waiting.key)
-            place = f"{one.waiting.key} to {one.node}"
-            self._events.event(one.waiting.pod, "Normal", "Scheduled", f"Successfully assigned {place}")
+            if self._queue.has(one.waiting):  # else its name may be that of a new pod
+                self._queue.drop(one.waiting.key)
+            self._events.scheduled(one.waiting.pod, one.node)
+        elif one.pre_binds:
+            stored = (result for result in results if not isinstance(result, ApiError))
+            for state, count in one.pre_binds:
+                state.written([next(stored) for _ in range(count)])
+            self._queue.resume(one.waiting)
         else:  # what it takes of the node stays taken until its claims are bound and it is decided on again
             self._wait_for_claims(one, now)
 
-    def _bind_claims(self, waiting: QueuedPodInfo, claims: PodClaims, name: str) -> PendingWrites:
-        """Return the writes that get the claims of a pod bound, or provisioned, on its node."""
-        node = self._cache.nodes.nodes[self._cache.nodes.index[name]]
-        given = claims.existing.on(node) or {} if node is not None else {}
-        for volume in given.values():
-            self._volumes.available.assume(volume)
-        return PendingWrites(waiting, name, writes_before_binding(claims, name, given), False)
+    def _reject(self, waiting: QueuedPodInfo, reason: Rejected) -> None:
+        self._events.event(waiting.pod, "Warning", "FailedScheduling", str(reason))
+        self._cache.forget_pod(waiting.key)
+        self._queue.retry(waiting, time.monotonic())
 
     def _wait_for_claims(self, one: PendingWrites, now: float) -> None:
         """Hold a pod until each of its claims is bound, or one can't be provisioned."""
@@ -77,14 +110,22 @@ class BindingCycle:
 
     def _handle_error(self, one: PendingWrites, error: ApiError, now: float) -> None:
         """Forget the pod on its node, and what was assumed of its volumes; retry it unless it is gone."""
-        self._cache.forget_pod(one.waiting.key)
         reserved = (write.name for write in one.writes if isinstance(write, Patch) and write.resource == PERSISTENT_VOLUMES)
         self._volumes.available.revert_assumed(reserved)
-        if isinstance(error, NotFound):
+        if not self._queue.has(one.waiting):  # deleted or bound meanwhile; its name may be that of a new pod
+            return
+        self._cache.forget_pod(one.waiting.key)
+        if one.binds and isinstance(error, NotFound):
             self._queue.drop(one.waiting.key)
             return
         log.warning("failed to bind pod", pod=one.waiting.key, node=one.node, error=str(error))
         self._queue.retry(one.waiting, now)
+
+
+def expectation(waiting: QueuedPodInfo, node: str) -> Patch:
+    """Return the write that shows autoscalers, and a scheduler that takes over, where a pod is about to be bound (KEP-5278)."""
+    patch = {"metadata": {"uid": waiting.pod["metadata"]["uid"]}, "status": {"nominatedNodeName": node}}
+    return Patch(PODS, waiting.key.namespace, waiting.key.name, patch, "merge", "status")
 
 
 def binding(waiting: QueuedPodInfo, node: str) -> Create:
