@@ -11,12 +11,15 @@ from typing import Literal, NotRequired, TypedDict
 import orjson
 
 from moorings_core.ports.objects import Object
+from moorings_core.release import FORMATS, require_format
 
 KEY = "fragment.json"
 MAX_BYTES = 1000 * 1000
 """Of a fragment: a Secret holds 1 MiB"""
 MAX_PATH = 1024
 """Characters of a path that is matched: the Gateway API's limit"""
+RETRY_CODES = (401, 403, 404, 408, 425, 500, 501, 502, 503, 504)
+"""Statuses that can be retried: those of `retry-on` in HAProxy 2.6's configuration.txt"""
 
 
 class BackendTls(TypedDict, total=False):
@@ -46,6 +49,14 @@ class Condition(TypedDict, total=False):
     negate: bool
 
 
+class Retry(TypedDict):
+    """How often a request is sent again after a connection error, a response with one of the codes, or, if chosen, its timeout."""
+
+    attempts: int
+    codes: list[int]
+    onTimeout: bool
+
+
 class Actions(TypedDict, total=False):
     """What is done with a request, in this order. Values that are an `Object` have the fields of the Gateway API's filter."""
 
@@ -58,6 +69,8 @@ class Actions(TypedDict, total=False):
     cors: Object
     redirect: Object
     """With `url` in place of the filter's fields: to that address as it stands"""
+    maxLength: int
+    """Bytes that a Content-Length may say; other bodies are not counted"""
     maxBody: int
     basicAuth: Object
     """realm; users: hashes of passwords by name"""
@@ -72,6 +85,7 @@ class Actions(TypedDict, total=False):
     """name and attributes of a cookie"""
     timeout: int
     """Milliseconds that the endpoint may be silent"""
+    retry: Retry
     responseHeaders: Object
 
 
@@ -145,12 +159,14 @@ class Fragment(TypedDict, total=False):
 
 def encode(fragment: Fragment) -> Object:
     """Return the data of a fragment's Secret."""
-    return {KEY: base64.b64encode(orjson.dumps(fragment)).decode()}
+    return {KEY: base64.b64encode(orjson.dumps({**fragment, "format": FORMATS["gateway"]})).decode()}
 
 
 def decode(secret: Object) -> Fragment:
-    """Return the fragment in a Secret."""
-    fragment: Fragment = orjson.loads(base64.b64decode(secret["data"][KEY]))
+    """Return the fragment in a Secret. Raises UnknownFormat."""
+    stored = orjson.loads(base64.b64decode(secret["data"][KEY]))
+    require_format("gateway", stored.pop("format", None), f"the Secret {secret['metadata']['name']}")
+    fragment: Fragment = stored
     return fragment
 
 

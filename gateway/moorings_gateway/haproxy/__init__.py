@@ -1,7 +1,7 @@
 """The gateway backend `haproxy`, for HAProxy 2.6 as Debian 12 has it.
 
 Only frontends stand in its configuration. Rules are entries of maps, and backends are slots to which servers are added, so both change
-through the runtime API; users' text is percent-encoded there. A rule that only forwards is served by two map lookups, any other by lua/.
+through the runtime API; users' text is percent-encoded there. A rule that only forwards is served by map lookups, any other by lua/.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import partial
 from importlib import import_module
+from pathlib import Path
 from typing import Any
 
 from moorings_core.ports.backend import Component
@@ -28,6 +29,13 @@ def check(parameters: Mapping[str, Any]) -> None:
     from .process import program
 
     program()
+
+
+def clean_up(directory: Path) -> None:
+    """Let the HAProxy of a run directory finish its connections, and remove its files. Blocks."""
+    from .process import Process
+
+    Process(directory).stop()
 
 
 @dataclass(frozen=True)

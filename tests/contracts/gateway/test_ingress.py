@@ -5,8 +5,10 @@ import ssl
 
 import httpx
 import pytest
+from prometheus_client.parser import text_string_to_metric_families
 
 from moorings_core.client.resources import CONFIG_MAPS, SECRETS, SERVICES
+from moorings_core.metrics import render
 from moorings_core.pki.authority import Authority
 from moorings_core.ports.gateway import INGRESS_SERVICE, LOCAL_CA, NAMESPACE
 from moorings_gateway.haproxy.access_log import AccessLog
@@ -144,6 +146,19 @@ async def test_the_local_issuer_leaves_a_foreign_secret_alone(world):
     assert await world.api.client.get(SECRETS, "theirs", "default") == before
 
 
+async def test_a_host_with_one_rule_follows_a_second_one_that_comes_and_goes(world):
+    async def answers():
+        return [await world.who(f"http://httpbin.test{path}") for path in ("/", "/b", "/x/../b")]
+
+    await world.apply(ingress("httpbin"))
+    assert await answers() == ["a", "a", "a"]
+    await world.apply(ingress("httpbin-b", rule("httpbin.test", ("Prefix", "/b", "b"))))
+    assert await answers() == ["a", "b", "b"]
+    await world.api.client.delete(INGRESSES, "httpbin", "default")
+    await world.settled()
+    assert await world.who("http://httpbin.test/b") == "b" and await world.who("http://httpbin.test/") != "a"
+
+
 async def test_the_access_log_is_json(world):
     await world.apply(ingress("logged"), ingress("refused", annotations={"denylist-source-range": "127.0.0.0/8"}))
     path = '/a"b\\c%0a%[src]'
@@ -174,6 +189,18 @@ async def test_the_access_log_outlasts_reloads_and_rotation(world):
     assert await logged("after") == ["/before", "/after"]
     AccessLog(path, 1, 2).rotate()
     assert await logged("rotated") == ["/rotated"]
+
+
+async def test_latency_by_route(world):
+    await world.apply(ingress("timed"), ingress("unanswered", annotations={"denylist-source-range": "127.0.0.0/8"}))
+    for headers in ({}, {"x-status": "500"}, {"x-delay": "1.1"}):
+        await world.request("http://timed.test/", headers=headers)
+    await world.request("http://unanswered.test/")
+    (family,) = (each for each in text_string_to_metric_families(render(world.haproxy.metrics()).decode()) if each.type == "histogram")
+    found = {(each.labels["name"], each.labels["le"]): each.value for each in family.samples}
+    assert {each.name for each in family.samples} == {"moorings_gateway_response_seconds_bucket"}
+    assert [found["timed", each] for each in ("1.0", "10.0", "+Inf")] == [2, 3, 3]
+    assert found["unanswered", "+Inf"] == 0
 
 
 async def test_metrics_by_route(world):
