@@ -67,7 +67,7 @@ FIXED = (
 """Why fields can't change"""
 RULES: Sequence[tuple[str, ApplyMethod, str]] = (
     (r"network\.backend|services\.backend|cloud\.backend|server\.store(\..*)?", ApplyMethod.SWAP, ""),
-    (r"server\.(audit|backups|oidc|podSecurity|encryption|run|scheduler)(\..*)?", ApplyMethod.SERVER, ""),
+    (r"server\.(audit|backups|oidc|podSecurity|encryption|run|scheduler|featureGates)(\..*)?", ApplyMethod.SERVER, ""),
     (r"services\.dns\.(upstreams|resolvConf|allowQueriesFrom|allowMetricsFrom)", ApplyMethod.AGENTS, ""),
     (r"network\.parameters\.(noMasquerade|cloudMetadata|stickyAddresses|bgp)(\..*)?", ApplyMethod.AGENTS, ""),
     (r"cloud\.parameters(\..*)?|gateway\..*|addons\[[^]]+\](\..*)?", ApplyMethod.AGENTS, ""),

@@ -25,6 +25,8 @@ from .custom import custom
 from .delete_collection import delete_collection
 from .discovery import discovery
 from .ended_containers import ended_containers
+from .gangs import PREFIX as GANGS
+from .gangs import gangs
 from .invalid_objects import invalid_objects
 from .kind_changes import kind_changes
 from .list_and_watch import list_and_watch
@@ -64,6 +66,7 @@ ALONE = {
     "costs:": costs,
     "wrong:": invalid_objects,
     MIXED: mixed,
+    GANGS: gangs,
     "pods:": pods,
     "resize:": resize,
     "ephemeral:": resize,
@@ -111,7 +114,7 @@ def main() -> None:
 
 def _listed(known: set[str], words: str) -> set[str]:
     """Return the listed differences that a run with these words has to find: one about some cases only is not asked for more."""
-    apart = (*COUNTED, *ASKING, MIXED)
+    apart = (*COUNTED, *ASKING, MIXED, GANGS)
     if words in apart:
         return {line for line in known if line.startswith(words)}
     return set() if words else {line for line in known if not line.startswith(apart)}
@@ -122,9 +125,9 @@ def run(wanted: Callable[[peers.Peer], Iterable[Case]], words: str, ranges: str)
     found: set[str] = set()
     ran = 0
     with tempfile.TemporaryDirectory() as directory:
-        theirs, ours = peers.upstream(Path(directory) / "upstream", ranges), None
+        theirs, ours = peers.upstream(Path(directory) / "upstream", ranges, gangs=words.startswith(GANGS)), None
         try:
-            ours = peers.moorings(Path(directory) / "moorings", ranges)
+            ours = peers.moorings(Path(directory) / "moorings", ranges, gangs=words.startswith(GANGS))
             for name, requests in wanted(theirs):
                 answers = zip(requests, theirs.ask_all(requests), ours.ask_all(requests), strict=True)
                 if words not in name:

@@ -21,6 +21,7 @@ ROOT = Path(__file__).parents[2]
 UPSTREAM = ROOT / "build" / "upstream"
 TOKEN = "administrator"
 TOKENS = f"{TOKEN},admin,1,system:masters\ndora,dora,2\n"
+GANG_FLAGS = ("--feature-gates=GenericWorkload=true", "--runtime-config=scheduling.k8s.io/v1beta1=true")
 READY_SECONDS = 90.0
 SETTLE_SECONDS = 5.0
 DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
@@ -131,8 +132,8 @@ class Peer:
             process.wait(timeout=30)
 
 
-def upstream(directory: Path, services: str = RANGE, bind: str = "127.0.0.1") -> Peer:
-    """Start etcd and kube-apiserver."""
+def upstream(directory: Path, services: str = RANGE, bind: str = "127.0.0.1", *, gangs: bool = False) -> Peer:
+    """Start etcd and kube-apiserver. gangs: with the feature gate GenericWorkload."""
     peer = Peer("upstream", directory)
     client, member = free_port(), free_port()
     to_client, to_member = f"http://127.0.0.1:{client}", f"http://127.0.0.1:{member}"
@@ -147,18 +148,19 @@ def upstream(directory: Path, services: str = RANGE, bind: str = "127.0.0.1") ->
         f"--cert-dir={directory}/certs", f"--token-auth-file={directory}/tokens.csv", "--authorization-mode=Node,RBAC",
         "--service-account-issuer=https://kubernetes.default.svc.cluster.local", f"--service-account-key-file={key}",
         f"--service-account-signing-key-file={key}", f"--service-cluster-ip-range={services}", "--advertise-address=192.0.2.1",
-        "--allow-privileged=true",
+        "--allow-privileged=true", *(GANG_FLAGS if gangs else ()),
     )  # fmt: skip
     peer.wait_ready()
     return peer
 
 
-def moorings(directory: Path, services: str = RANGE) -> Peer:
+def moorings(directory: Path, services: str = RANGE, *, gangs: bool = False) -> Peer:
     """Start `moorings server` with its API alone, and without the kinds that upstream's server does not bring along."""
     peer = Peer("moorings", directory)
     config = directory / "cluster.yaml"
+    gates = ", featureGates: {GenericWorkload: true}" if gangs else ""
     config.write_text(
-        f"server: {{run: [api], port: {peer.port}, podSecurity: {OPEN}}}\nstorage: []\nservices: {{CIDRs: [{services}]}}\n"
+        f"server: {{run: [api], port: {peer.port}, podSecurity: {OPEN}{gates}}}\nstorage: []\nservices: {{CIDRs: [{services}]}}\n"
     )  # no default class, as upstream without an installer
     pki = directory / "data" / "pki"
     pki.mkdir(parents=True)

@@ -42,7 +42,7 @@ class RestStorage:
 
     def __init__(self, config: ClusterConfig, store: Store, scheme: Scheme | None = None) -> None:
         self.config, self.store = config, store
-        self.scheme = scheme or built_in()
+        self.scheme = scheme or built_in(config.server.feature_gates)
         self.cache = WatchCache(store)
         self.reader = Reader(self.cache, store)
         self.services = ServiceAllocator(self.cache, config.services)

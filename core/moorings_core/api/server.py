@@ -22,6 +22,7 @@ from moorings_core.pki.jwt_keys import TokenSigner
 from moorings_core.ports.client import Write
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import AlreadyExists, ApiError, Conflict, ServiceUnavailable
+from moorings_core.ports.feature_gates import GENERIC_WORKLOAD
 from moorings_core.ports.objects import Key, Object, Resource
 from moorings_core.ports.store import Store, StoreError, write_problem
 from moorings_core.supervise import Run, run_all
@@ -228,7 +229,8 @@ class ApiServer:
         definitions = [each for each in wanted if each[0].kind == "CustomResourceDefinition"]
         await create_missing(client, [each for each in wanted if each[0].kind != "CustomResourceDefinition"])
         await create_missing(LocalClient(self.core, SYSTEM, validates=False), definitions)  # to validate these takes 0.3 s
-        await _commit(client, bootstrap_policy.plan_reconciliation(self._stored))
+        pod_groups = self._options.config.server.has_gate(GENERIC_WORKLOAD)
+        await _commit(client, bootstrap_policy.plan_reconciliation(self._stored, pod_groups=pod_groups))
 
     async def _retry_bootstrap(self, wanted: list[tuple[Resource, Object]]) -> None:
         """Create the bootstrap objects once the store accepts writes."""

@@ -44,7 +44,7 @@ from moorings_core.apis.rbac import role, rolebinding
 from moorings_core.apis.resource import deviceclass, devicetaintrule, resourceclaimtemplate
 from moorings_core.apis.resource.resourceclaim import strategy as resourceclaim
 from moorings_core.apis.resource.resourceslice import strategy as resourceslice
-from moorings_core.apis.scheduling import priorityclass
+from moorings_core.apis.scheduling import podgroup, priorityclass, workload
 from moorings_core.apis.storage import csidriver, csinode, csistoragecapacity, storageclass, volumeattachment, volumeattributesclass
 from moorings_core.apis.storagemigration import storageversionmigration
 from moorings_core.ports.objects import Resource
@@ -110,7 +110,9 @@ STRATEGIES: Mapping[tuple[str, str], Strategy] = {
     ("resource.k8s.io", "resourceclaims"): resourceclaim.STRATEGY,
     ("resource.k8s.io", "resourceclaimtemplates"): resourceclaimtemplate.STRATEGY,
     ("resource.k8s.io", "resourceslices"): resourceslice.STRATEGY,
+    ("scheduling.k8s.io", "podgroups"): podgroup.STRATEGY,
     ("scheduling.k8s.io", "priorityclasses"): priorityclass.STRATEGY,
+    ("scheduling.k8s.io", "workloads"): workload.STRATEGY,
     ("storage.k8s.io", "csidrivers"): csidriver.STRATEGY,
     ("storage.k8s.io", "csinodes"): csinode.STRATEGY,
     ("storage.k8s.io", "csistoragecapacities"): csistoragecapacity.STRATEGY,

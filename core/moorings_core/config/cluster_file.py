@@ -35,6 +35,7 @@ from moorings_core.ports.cluster import (
     StoreConfig,
     Timing,
 )
+from moorings_core.ports.feature_gates import FEATURE_GATES
 from moorings_core.ports.simulation import SimulatedGroup
 from moorings_core.values.quantity import to_int
 
@@ -368,6 +369,7 @@ _SERVER = record(
         "podSecurity": ("pod_security", _POD_SECURITY),
         "backups": ("backups", _BACKUPS),
         "scheduler": ("scheduler", _scheduler),
+        "featureGates": ("feature_gates", record(dict, {gate: (gate, boolean) for gate in FEATURE_GATES})),
     },
 )
 _NETWORK = record(

@@ -15,6 +15,7 @@ from moorings_core.log import get_logger
 from moorings_core.pki.csr_signing import SignRequest
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.feature_gates import GENERIC_WORKLOAD
 from moorings_core.ports.objects import Resource
 from moorings_core.scheme.kinds import Scheme, built_in
 
@@ -38,6 +39,7 @@ from .nodeipam import NodeIpamController
 from .nodelifecycle import NodeLifecycleController
 from .podautoscaler import AutoscalerController
 from .podgc import PodGarbageCollector
+from .podgroup_protection import PodGroupProtection
 from .pvc_pv_protection import ClaimProtection, VolumeProtection
 from .replicaset import ReplicaSetController, replication_controllers
 from .resourcequota import QuotaController
@@ -76,7 +78,7 @@ class Manager:
         now: Callable[[], datetime] = lambda: datetime.now(UTC),
     ) -> None:
         self._client, self._identity, self._clock, self._now = client, identity, clock, now
-        collected = deletable(built_in()) if resources is None else list(resources)
+        collected = deletable(built_in(config.server.feature_gates)) if resources is None else list(resources)
         self.controllers: list[Controller] = [*built_in_controllers(config, collected, ca, sign, certify), *extra]
         self.caches: dict[Resource, Cache] = {}
 
@@ -169,6 +171,7 @@ def built_in_controllers(
         StaleDisruptions(),
         ClaimProtection(),
         VolumeProtection(),
+        *([PodGroupProtection()] if config.server.has_gate(GENERIC_WORKLOAD) else []),
     ]
 
 

@@ -100,6 +100,11 @@ class ServerConfig:
     backups: BackupsConfig = field(default_factory=BackupsConfig)
     scheduler: str | Mapping[str, Any] = ""
     """A KubeSchedulerConfiguration, or the path of one"""
+    feature_gates: Mapping[str, bool] = field(default_factory=dict)
+
+    def has_gate(self, name: str) -> bool:
+        """Whether a feature gate of `feature_gates.py` is on."""
+        return self.feature_gates.get(name, False)
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,7 +16,7 @@ PATH = Path(__file__).with_name("facts.json")
 
 @functools.cache
 def facts() -> dict[str, Any]:
-    """Return the whole file: version, groups, resources, definitions, messages."""
+    """Return the whole file: version, groups, resources, gates, definitions, messages."""
     loaded: dict[str, Any] = orjson.loads(PATH.read_bytes())
     return loaded
 

@@ -112,11 +112,14 @@ class Scheme:
         return sorted(found, key=lambda k: k.resource.plural)
 
 
-def built_in() -> Scheme:
-    """Return a scheme of every kind that a default server serves."""
+def built_in(feature_gates: Mapping[str, bool] | None = None) -> Scheme:
+    """Return a scheme of every kind that a default server serves, and of those that the feature gates add."""
     loaded = facts()
-    groups = [(g["name"], tuple(g["versions"])) for g in loaded["groups"]]
-    return Scheme((_kind(entry) for entry in loaded["resources"]), groups)
+    added = [entry for gate, is_on in (feature_gates or {}).items() if is_on for entry in loaded["gates"][gate]["resources"]]
+    groups = {g["name"]: tuple(g["versions"]) for g in loaded["groups"]}
+    for group, version in dict.fromkeys((entry["group"], entry["version"]) for entry in added):
+        groups[group] += (version,)
+    return Scheme((_kind(entry) for entry in (*loaded["resources"], *added)), list(groups.items()))
 
 
 def _kind(entry: dict[str, object]) -> Kind:

@@ -48,9 +48,15 @@ class OpenApiV2:
         if protobuf not in made:
             custom = [kind for kind in self._scheme.kinds() if kind.custom is not None]
             remote = dict(self._scheme.remote_schemas)
-            plain = not custom and not remote
-            made[protobuf] = _built_in(protobuf=protobuf) if plain else _document(_custom(custom), remote, protobuf=protobuf)
+            added = _gated(self._scheme) | _custom(custom)
+            made[protobuf] = _document(added, remote, protobuf=protobuf) if added or remote else _built_in(protobuf=protobuf)
         return made[protobuf]
+
+
+def _gated(scheme: Scheme) -> dict[str, Object]:
+    served = {kind.definition for kind in scheme.kinds()}
+    on = (gate["definitions"] for gate in facts()["gates"].values() if not served.isdisjoint(gate["definitions"]))
+    return {name: _definition(name, facts()["definitions"][name]) for names in on for name in names}
 
 
 def _custom(kinds: Sequence[Kind]) -> dict[str, Object]:
@@ -71,7 +77,8 @@ def _built_in(*, protobuf: bool) -> Document:
 
 
 def _document(custom: Mapping[str, Object], remote: Mapping[tuple[str, str], OpenApiPart], *, protobuf: bool) -> Document:
-    own = {name: _definition(name, raw) for name, raw in sorted(facts()["definitions"].items())} | dict(custom)
+    gated = {name for gate in facts()["gates"].values() for name in gate["definitions"]}
+    own = {name: _definition(name, raw) for name, raw in sorted(facts()["definitions"].items()) if name not in gated} | dict(custom)
     whole = merge_parts(own, remote)
     if protobuf:
         body, kind = _encode(whole.definitions), _ANSWERED

@@ -85,13 +85,21 @@ REMOVED_RULES = (
     f"get,list,watch,patch,create,delete|{GROUPS}|volumegroupsnapshots,volumegroupsnapshotcontents,volumegroupsnapshotclasses",
 )
 """Rules of an earlier release that are removed from the stored role: they let a node write classes"""
+GROUP_ROLE = "system:controller:podgroup-protection-controller"
+GATED_RULES = {
+    "system:aggregate-to-view": ["get,list,watch|scheduling.k8s.io|podgroups,podgroups/status,workloads"],
+    "system:aggregate-to-edit": ["create,delete,deletecollection,patch,update|scheduling.k8s.io|podgroups,workloads"],
+    "system:kube-scheduler": ["get,list,watch|scheduling.k8s.io|podgroups", "patch,update|scheduling.k8s.io|podgroups/status"],
+    GROUP_ROLE: ["get,list,update,watch|scheduling.k8s.io|podgroups", "get,list,watch||pods"],
+}
+"""What the feature gate GenericWorkload adds to ClusterRoles"""
 Lookup = Callable[[Resource, str, str], "Object | None"]
 """Returns the stored object of a resource by namespace and name"""
 
 
-def objects() -> Iterator[tuple[Resource, Object]]:
-    """Yield the default roles and bindings, roles first."""
-    for facts in (_facts(), MOORINGS_ROLES):
+def objects(*, pod_groups: bool = False) -> Iterator[tuple[Resource, Object]]:
+    """Yield the default roles and bindings, roles first. pod_groups: the feature gate GenericWorkload is on."""
+    for facts in (_with_pod_groups(_facts()) if pod_groups else _facts(), MOORINGS_ROLES):
         for plural, kind in KINDS.items():
             namespaced = kind in ("Role", "RoleBinding")
             resource = Resource(RBAC, "v1", plural, kind, namespaced)
@@ -99,15 +107,24 @@ def objects() -> Iterator[tuple[Resource, Object]]:
                 yield resource, _object(kind, name, entry)
 
 
+def _with_pod_groups(facts: Object) -> Object:
+    roles = dict(facts["clusterroles"])
+    for name, rules in GATED_RULES.items():
+        role = roles.get(name, {"rules": []})
+        roles[name] = {**role, "rules": [*role["rules"], *rules]}
+    binding = {"role": f"ClusterRole:{GROUP_ROLE}", "to": ["ServiceAccount:kube-system/podgroup-protection-controller"]}
+    return {**facts, "clusterroles": roles, "clusterrolebindings": {**facts["clusterrolebindings"], GROUP_ROLE: binding}}
+
+
 def node_rules() -> list[PolicyRule]:
     """Return the rules of upstream's role for nodes."""
     return parse([_rule(text) for text in _facts()["clusterroles"]["system:node"]["rules"]])
 
 
-def plan_reconciliation(lookup: Lookup) -> list[Write]:
+def plan_reconciliation(lookup: Lookup, *, pod_groups: bool = False) -> list[Write]:
     """Return the writes that reconcile the stored roles and bindings with the defaults."""
     writes: list[Write] = []
-    for resource, wanted in objects():
+    for resource, wanted in objects(pod_groups=pod_groups):
         key = key_of(wanted)
         stored = lookup(resource, key.namespace, key.name)
         if stored is None:

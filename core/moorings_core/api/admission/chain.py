@@ -22,6 +22,7 @@ from . import (
     namespace_lifecycle,
     persistent_volume_claim_resize,
     persistent_volume_claim_switch,
+    pod_groups,
     pod_resize_validator,
     pod_security,
     pod_topology_labels,
@@ -53,6 +54,7 @@ MUTATE: Sequence[PluginStep] = (
     *default_toleration_seconds.TOLERATIONS,
     *default_classes.STORAGE_CLASS,
     *storage_object_in_use_protection.PROTECTED,
+    *pod_groups.PROTECTED,
     *runtime_class.MUTATE,
     *default_classes.INGRESS_CLASS_STEPS,
     *pod_topology_labels.LABELS,
@@ -110,6 +112,8 @@ class Admission:
             self.policies.mutate(a, lambda: self._run(MUTATE, a))
             if self.webhooks.concerns(*_place(a)):
                 await self.webhooks.mutate(a, lambda: self._again(a))
+            if a.operation in ("CREATE", "UPDATE") and not a.subresource:
+                pod_groups.drop_scheduling_group(self._cluster, a)  # last, as a webhook may have set it
             rejected = "false"
         finally:
             self.steps.observe(("admit", a.operation, rejected), time.perf_counter() - start)

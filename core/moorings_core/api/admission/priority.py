@@ -1,4 +1,4 @@
-"""Priority: resolves a pod's priority class, and allows one global default class at most."""
+"""Priority: resolves the priority class of a pod or a PodGroup, and allows one global default class at most."""
 
 from __future__ import annotations
 
@@ -23,6 +23,17 @@ def resolve(cluster: ClusterView, a: Attributes) -> None:
         text = f"the string value of PreemptionPolicy ({spec['preemptionPolicy']}) {computed} {policy} from the given PriorityClass name"
         raise a.forbidden(text)
     spec["priority"], spec["preemptionPolicy"] = value, policy
+
+
+def resolve_of_group(cluster: ClusterView, a: Attributes) -> None:
+    """Give a new PodGroup the priority of its class. Raises Forbidden."""
+    spec = a.new["spec"]
+    chosen = _chosen(cluster, a, spec.get("priorityClassName") or "")
+    value = chosen["value"] if chosen else 0
+    if spec.get("priority", value) != value:
+        computed = f"must match the priority computed ({value}) based on the priority class set in the spec"
+        raise a.forbidden(f"priority set in the pod group ({spec['priority']}) {computed}")
+    spec |= {"priority": value} | ({"priorityClassName": chosen["metadata"]["name"]} if chosen else {})
 
 
 def restore_priority(cluster: ClusterView, a: Attributes) -> None:
@@ -54,5 +65,5 @@ def _default(cluster: ClusterView) -> Object | None:
     return min((s.object for s in classes if s.object.get("globalDefault")), key=lambda c: c["value"], default=None)
 
 
-MUTATE = (PluginStep("Priority", resolve, ("CREATE",), ("", "pods")), PluginStep("Priority", restore_priority, ("UPDATE",), ("", "pods")))
+MUTATE = (PluginStep("Priority", resolve_of_group, ("CREATE",), ("scheduling.k8s.io", "podgroups")), PluginStep("Priority", resolve, ("CREATE",), ("", "pods")), PluginStep("Priority", restore_priority, ("UPDATE",), ("", "pods")))
 VALIDATE = (PluginStep("Priority", check_global_default, ("CREATE", "UPDATE"), ("scheduling.k8s.io", "priorityclasses")),)

@@ -10,7 +10,7 @@ from pathlib import Path
 from .definitions import definitions
 from .messages import messages
 from .omitempty import mark
-from .resources import groups, resources
+from .resources import gated, groups, resources
 
 OUTPUT = Path(__file__).parent.parent / "facts.json"
 VERSION, STAGING_VERSION = "v1.37.2", "v0.37.2"
@@ -29,12 +29,18 @@ def main() -> None:
     kubernetes = module("k8s.io/kubernetes", VERSION)
     staging = [module(f"k8s.io/{name}", STAGING_VERSION) for name in STAGING]
     served = resources(kubernetes / "api/discovery")
-    schemas = definitions(kubernetes / "api/openapi-spec/swagger.json", served)
+    by_gate, swagger = gated(kubernetes / "api/discovery"), kubernetes / "api/openapi-spec/swagger.json"
+    schemas = definitions(swagger, [*served, *(each for added in by_gate.values() for each in added)])
+    always = definitions(swagger, served).keys()
+    gates = {
+        gate: {"resources": added, "definitions": sorted(definitions(swagger, added).keys() - always)} for gate, added in by_gate.items()
+    }
     mark(staging, schemas)
     facts = {
         "version": VERSION,
         "groups": groups(kubernetes / "api/discovery"),
         "resources": served,
+        "gates": gates,
         "definitions": schemas,
         "messages": messages(staging, schemas),
     }

@@ -27,7 +27,7 @@ def messages(modules: Iterable[Path], definitions: dict[str, Any]) -> dict[str, 
             parsed = _parse(file.read_text())
             _mark_bare(parsed, file.parent)
             found.update(parsed)
-    pending = [name for name in found if STABLE_PACKAGE.fullmatch(name.rpartition(".")[0])]
+    pending = [name for name in found if STABLE_PACKAGE.fullmatch(name.rpartition(".")[0]) or _definition_name(name) in definitions]
     kept: dict[str, Fields] = {}
     while pending:
         name = pending.pop()

@@ -7,7 +7,12 @@ import re
 from pathlib import Path
 from typing import Any
 
+from moorings_core.ports.feature_gates import GENERIC_WORKLOAD
+
 STABLE = re.compile(r"v\d+")
+STABLE_GROUP_VERSION = re.compile(r"(.*/)?v\d+")
+GATED = {"scheduling.k8s.io/v1beta1": GENERIC_WORKLOAD}
+"""Versions that are served only with a feature gate"""
 
 
 def groups(discovery: Path) -> list[dict[str, Any]]:
@@ -20,12 +25,17 @@ def groups(discovery: Path) -> list[dict[str, Any]]:
     return found
 
 
-def resources(discovery: Path) -> list[dict[str, Any]]:
-    """Return every served resource with its verbs, names and subresources."""
+def gated(discovery: Path) -> dict[str, list[dict[str, Any]]]:
+    """Return the resources that each feature gate adds."""
+    return {gate: resources(discovery, re.compile(re.escape(version))) for version, gate in GATED.items()}
+
+
+def resources(discovery: Path, versions: re.Pattern[str] = STABLE_GROUP_VERSION) -> list[dict[str, Any]]:
+    """Return every resource of these group versions with its verbs, names and subresources."""
     found: dict[tuple[str, str, str], dict[str, Any]] = {}
     for file in sorted(discovery.glob("api*.json")):
         document = json.loads(file.read_text())
-        if document.get("kind") != "APIResourceList" or not STABLE.fullmatch(document["groupVersion"].rpartition("/")[2]):
+        if document.get("kind") != "APIResourceList" or not versions.fullmatch(document["groupVersion"]):
             continue
         group, _, version = document["groupVersion"].rpartition("/")
         for entry in document["resources"]:

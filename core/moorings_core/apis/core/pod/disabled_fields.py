@@ -17,7 +17,6 @@ HOOKS = ("postStart", "preStop")
 USERS = ("secret", "configMap", "downwardAPI")
 POD = (
     "evictionResponders",
-    "schedulingGroup",
     "volumes.*.emptyDir.mode",
     *(f"volumes.*.{source}.defaultUser" for source in (*USERS, "projected")),
     *(f"volumes.*.{source}.items.*.user" for source in USERS),

@@ -110,7 +110,7 @@ def _least_domains(constraint: Object, path: Path) -> list[FieldError]:
 
 
 def gates(spec: Object, path: Path) -> list[FieldError]:
-    """Validate the names of a pod's gates."""
+    """Validate the names of a pod's gates and of its group."""
     found: list[FieldError] = []
     for i, gate in enumerate(spec.get("readinessGates") or ()):
         found += qualified(gate.get("conditionType", ""), (path / "readinessGates").at(i) / "conditionType")
@@ -121,4 +121,12 @@ def gates(spec: Object, path: Path) -> list[FieldError]:
         if name in seen:
             found.append(duplicate(where, name))
         seen.add(name)
-    return found
+    return found + _group(spec.get("schedulingGroup"), path / "schedulingGroup" / "podGroupName")
+
+
+def _group(group: Object | None, path: Path) -> list[FieldError]:
+    if group is None:
+        return []
+    if (name := group.get("podGroupName")) is None:
+        return [invalid(path, None, "must specify one of: `podGroupName`")]
+    return [invalid(path, name, complaint) for complaint in names.complaints(names.subdomain, name)]
