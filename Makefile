@@ -60,6 +60,7 @@ differential: setup  ## the same requests to upstream's kube-apiserver and to ou
 	@python -m tests.differential
 	@python -m tests.differential mutated:
 	@python -m tests.differential mixed:
+	@python -m tests.differential gangs:
 	@python -m tests.differential 'mutated updates:'
 	@python -m tests.differential populated:
 	@python -m tests.differential published:

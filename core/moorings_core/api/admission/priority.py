@@ -65,5 +65,9 @@ def _default(cluster: ClusterView) -> Object | None:
     return min((s.object for s in classes if s.object.get("globalDefault")), key=lambda c: c["value"], default=None)
 
 
-MUTATE = (PluginStep("Priority", resolve_of_group, ("CREATE",), ("scheduling.k8s.io", "podgroups")), PluginStep("Priority", resolve, ("CREATE",), ("", "pods")), PluginStep("Priority", restore_priority, ("UPDATE",), ("", "pods")))
+MUTATE = (
+    PluginStep("Priority", resolve_of_group, ("CREATE",), ("scheduling.k8s.io", "podgroups")),
+    PluginStep("Priority", resolve, ("CREATE",), ("", "pods")),
+    PluginStep("Priority", restore_priority, ("UPDATE",), ("", "pods")),
+)
 VALIDATE = (PluginStep("Priority", check_global_default, ("CREATE", "UPDATE"), ("scheduling.k8s.io", "priorityclasses")),)

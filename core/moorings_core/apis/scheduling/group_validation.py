@@ -35,7 +35,7 @@ def validate_group_update(new: Object, old: Object, path: Path) -> list[FieldErr
     found = _one_of(policy, ("basic", "gang"), where) + immutable(policy, before, ("basic",), where)
     if ("gang" in policy) != ("gang" in before):
         text = "field cannot be set once created" if "gang" in policy else "field cannot be cleared once set"
-        found.append(invalid(where / "gang", policy.get("gang"), text))
+        found.append(invalid(where / "gang", None, text))
     else:
         found += _min_count(policy, where)
     return found + immutable(new, old, ("disruptionMode", "priorityClassName", "priority"), path)
@@ -48,7 +48,7 @@ def validate_policy(policy: Object, path: Path) -> list[FieldError]:
 
 def immutable(new: Object, old: Object, fields: Sequence[str], path: Path) -> list[FieldError]:
     """Validate that fields are unchanged."""
-    return [invalid(path / field, new.get(field), "field is immutable") for field in fields if new.get(field) != old.get(field)]
+    return [invalid(path / field, None, "field is immutable") for field in fields if new.get(field) != old.get(field)]
 
 
 def _min_count(policy: Object, path: Path) -> list[FieldError]:

@@ -89,7 +89,7 @@ STRATEGY = Strategy(
     validate=validate,
     validate_update=validate_update,
     update_validation="alone",
-    dropped_fields=("spec.compositePodGroupTemplates", *(f"spec.podGroupTemplates.*.{field}" for field in DISABLED)),
+    disabled_fields=[["spec.compositePodGroupTemplates"], *([f"spec.podGroupTemplates.*.{field}"] for field in DISABLED)],
     allows_unconditional_update=False,
     columns=(NAME, AGE),
 )
