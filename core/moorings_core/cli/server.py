@@ -42,6 +42,7 @@ from moorings_core.pki.csr_signing import sign
 from moorings_core.pki.encryption_keys import BadKeyring, Keyring
 from moorings_core.pki.jwt_keys import TokenSigner
 from moorings_core.ports.client import Client
+from moorings_core.ports.feature_gates import GENERIC_WORKLOAD
 from moorings_core.ports.cluster import AuditConfig, ClusterConfig
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.objects import Key
@@ -305,7 +306,8 @@ def components(server: ApiServer, config: ClusterConfig, controllers: Run, turn:
         from moorings_core.scheduler.scheduler import Scheduler
 
         client = server.client("system:kube-scheduler")
-        found["scheduler"] = turn.of(client, "kube-scheduler", Scheduler(client, configuration(config.server.scheduler)).run)
+        scheduler = Scheduler(client, configuration(config.server.scheduler), gangs=config.server.has_gate(GENERIC_WORKLOAD))
+        found["scheduler"] = turn.of(client, "kube-scheduler", scheduler.run)
     if "controllers" in config.server.run and config.lab.simulated:
         from moorings_core.simulated_nodes.simulator import simulate
 

@@ -7,7 +7,7 @@ of its own; here the writes of many decisions are stored in one commit.
 from __future__ import annotations
 
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from moorings_core.client.resources import PERSISTENT_VOLUMES, PODS
 from moorings_core.log import get_logger
@@ -45,8 +45,13 @@ class BindingCycle:
         except Rejected as reason:
             self._reject(waiting, reason)
             return None
+        return self.begin(decision, claims, self._volumes.assume(claims, node) if claims.waiting else {})
+
+    def begin(self, decision: Decision, claims: PodClaims, volumes: Mapping[str, Object]) -> PendingWrites | None:
+        """Return the first writes for a pod that is assumed on its node, with the existing volumes that its claims take."""
+        waiting, node = decision.waiting, decision.result.node
         if claims.waiting:
-            writes = writes_before_binding(claims, node, self._volumes.assume(claims, node))
+            writes = writes_before_binding(claims, node, volumes)
             return PendingWrites(waiting, node, [*writes, expectation(waiting, node)], False)
         if not decision.states:
             return PendingWrites(waiting, node, [binding(waiting, node)], True)

@@ -54,7 +54,7 @@ class FailureHandler:
     def unschedulable(self, decision: Decision) -> PendingWrites | None:
         """Park an unschedulable pod; return the writes of its preemption, if there is one."""
         waiting, plan = decision.waiting, decision.preemption
-        self._remember_reason(decision)
+        self.remember_reason(decision)
         message = decision.message()
         self._events.event(waiting.pod, "Warning", "FailedScheduling", message)
         self._explain(decision)
@@ -96,7 +96,8 @@ class FailureHandler:
             waiting.closest = text, now
             self._events.closest_node(waiting.pod, text)
 
-    def _remember_reason(self, decision: Decision) -> None:
+    def remember_reason(self, decision: Decision) -> None:
+        """Note what an unschedulable pod waits for, so that it is requeued then."""
         if decision.awaited is not None:
             self._requeuer.waiting_for_claims.put(decision.waiting.key, decision.awaited)
         if decision.claims is None or decision.claims:

@@ -187,6 +187,10 @@ class NodeInfoTable:
         node = self.nodes[position]
         return str(node["metadata"]["name"]) if node else ""
 
+    def pod(self, key: Key) -> PodInfo | None:
+        """Return a pod that counts on a node, or None."""
+        return self._placed.get(key)
+
     def node_of(self, key: Key) -> str:
         """Return the node on which a pod counts, or ""."""
         pod = self._placed.get(key)

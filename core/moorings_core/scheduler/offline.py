@@ -10,6 +10,7 @@ from moorings_core.ports.objects import Key, Object, Resource, key_of
 
 from .built_in_profiles import BUILT_IN
 from .components import Components
+from .gang_trial import GangDecision, GangTrial
 from .listers import StaticLister
 from .node_info import NodeInfoTable
 from .profile import Profile
@@ -67,6 +68,20 @@ class OfflineScheduler:
         parts.cache.assume_pod(unassigned_pod(waiting.key, waiting.pod, decision.pods, node), decision.states, waiting.pod)
         if decision.claims:
             parts.volumes.assume(decision.claims, node)
+
+    def schedule_gang(self, pods: Sequence[Object], needed: int) -> GangDecision:
+        """Decide for pods of which `needed` must fit together; if they do, so many are assumed, and the caller schedules the others.
+
+        Else nothing changes; if the decision has victims, the caller removes them and decides again.
+        """
+        queued = [QueuedPodInfo(key_of(pod), pod, 0) for pod in pods]
+        trial = GangTrial(self._parts, needed).run([(each, self._parts.cycle.class_of(each)) for each in queued])
+        try:
+            trial.send(None)
+        except StopIteration as done:
+            decision: GangDecision = done.value
+            return decision
+        raise AssertionError("an offline trial never suspends")
 
     def nominate(self, decision: Decision) -> None:
         """Keep the room for a pod that its preemption will make; the caller removes the victims and schedules it again."""

@@ -12,6 +12,7 @@ import time
 from collections.abc import Sequence
 
 from moorings_core.client.informer import Informer
+from moorings_core.client.resources import POD_GROUPS
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, NotFound
@@ -23,6 +24,9 @@ from .configuration import Configuration
 from .extender import Extender, ExtenderError
 from .extender_cycle import ExtenderCycle
 from .failure_handler import FailureHandler
+from .gang_cycle import GangCycle
+from .gang_reports import GroupReports, PodReports
+from .gangs import gang_cycle
 from .pending_writes import PendingWrites
 from .preemption_executor import PreemptionExecutor
 from .profile import Profile
@@ -40,7 +44,8 @@ DEFAULT = Configuration()
 class Scheduler:
     """Assigns nodes to the pods that name one of its profiles as their scheduler."""
 
-    def __init__(self, client: Client, config: Configuration | Sequence[Profile] = DEFAULT, *, seed: int = 0) -> None:
+    def __init__(self, client: Client, config: Configuration | Sequence[Profile] = DEFAULT, *, seed: int = 0, gangs: bool = False) -> None:
+        """gangs: the API serves PodGroups."""
         config = config if isinstance(config, Configuration) else Configuration(config)
         self._client, self._events = client, Recorders(client, [each.name for each in config.profiles])
         self._informers: dict[Resource, Informer] = {}
@@ -54,7 +59,13 @@ class Scheduler:
         self._extenders = [Extender(each) for each in config.extenders]
         self._extended, self._arrivals = ExtenderCycle(self._extenders, parts), itertools.count()
         self._to_extenders = asyncio.PriorityQueue[tuple[int, int, QueuedPodInfo]]()
-        self._tasks = asyncio.TaskGroup()
+        self._tasks, self._deciding, self._group_reports = asyncio.TaskGroup(), asyncio.Lock(), GroupReports(client)
+        self._gangs = self._gang_cycle(parts, {each.name for each in config.profiles}) if gangs else None
+
+    def _gang_cycle(self, parts: Components, names: set[str]) -> GangCycle:
+        handlers = self._binding, self._extended, self._failures, self._preemption
+        reports = PodReports(self._client, self._events, parts.preemption), self._group_reports
+        return gang_cycle(parts, self._informer(POD_GROUPS), names, handlers, reports, self._deciding)
 
     def _informer(self, resource: Resource) -> Informer:
         return self._informers.setdefault(resource, Informer(self._client, resource))
@@ -73,7 +84,12 @@ class Scheduler:
                 extender.disconnect()
 
     async def _schedule(self) -> None:
+        if self._gangs is not None:
+            self._tasks.create_task(self._group_reports.run())
+            await self._write(await self._gangs.resume_interrupted(self._schedule_one))
         while True:
+            if self._gangs is not None:
+                await self._gangs.written()
             await self._wait_for_work()
             await self._write(await self._decide_batch())
 
@@ -102,7 +118,9 @@ class Scheduler:
             if (waiting := self._queue.pop(now)) is None:
                 break
             try:
-                if result := await self._schedule_one(waiting):
+                if self._gangs is not None and "schedulingGroup" in waiting.pod["spec"]:
+                    decided += await self._gangs.schedule(waiting, self._schedule_one)
+                elif result := await self._schedule_one(waiting):
                     decided.append(result)
             except Exception as error:
                 self._failures.error(waiting, error)
@@ -132,6 +150,8 @@ class Scheduler:
 
     def _carry_out(self, decision: Decision) -> PendingWrites | None:
         if decision.claims is None or not decision.result.node:
+            if self._gangs is not None:
+                self._gangs.add_companions(decision)
             return self._failures.unschedulable(decision)
         return self._binding.assume(decision, decision.claims)
 
@@ -139,7 +159,8 @@ class Scheduler:
         while True:
             waiting = (await self._to_extenders.get())[2]
             try:
-                one = await self._schedule_with_extenders(waiting) if self._begin(waiting) else None
+                async with self._deciding:
+                    one = await self._schedule_with_extenders(waiting) if self._begin(waiting) else None
             except Exception as error:
                 one = None
                 self._failures.error(waiting, error)

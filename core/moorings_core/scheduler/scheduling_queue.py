@@ -96,6 +96,18 @@ class SchedulingQueue:
                 return waiting
         return None
 
+    def is_deciding(self, key: Key) -> bool:
+        """Whether a pod has been popped, and not parked or dropped since."""
+        return self._pods.get(key, _GONE).state == "deciding"
+
+    def take(self, key: Key) -> QueuedPodInfo | None:
+        """Return a pod as `pop` does, whatever it waits for: its gang is being scheduled."""
+        waiting = self._pods.get(key)
+        if waiting is not None and waiting.state != "deciding":
+            self._unpark(key)
+            waiting.state, waiting.attempts, waiting.moves = "deciding", waiting.attempts + 1, self._moves
+        return waiting
+
     def unschedulable(self, waiting: QueuedPodInfo, now: float, *, by_nodes_alone: bool = False) -> None:
         """Park a pod until the cluster changes or the flush; if it changed while the pod was being scheduled, only for its back-off."""
         if self._pods.get(waiting.key) is not waiting:

@@ -1,0 +1,76 @@
+"""A gang's trial in the live scheduler: it shares the event loop, asks extenders, and knows the PodGroups of victims."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Sequence
+
+from moorings_core.ports.objects import Key
+
+from .components import Components
+from .extender import ExtenderError
+from .extender_cycle import ExtenderCycle
+from .gang_members import Gang, GangMembers
+from .gang_trial import GangTrial, Member
+from .pod_info import PodInfo
+from .scheduling_cycle import Decision
+
+SLICE_SECONDS = 0.002
+MAX_EXTENDER_ROUNDS = 3
+
+
+class Slices:
+    """Lets others run on the event loop during long work."""
+
+    def __init__(self) -> None:
+        self._end = 0.0
+
+    async def pause(self) -> None:
+        """Yield if the slice is used up."""
+        if time.monotonic() > self._end:
+            await asyncio.sleep(0)
+            self._end = time.monotonic() + SLICE_SECONDS
+
+
+class LiveTrial(GangTrial):
+    """Informers run during its pauses; no other pod is decided."""
+
+    def __init__(self, parts: Components, gang: Gang, members: GangMembers, extenders: ExtenderCycle, slices: Slices) -> None:
+        super().__init__(parts, max(gang.missing - len(gang.reserved), 1))
+        self._gang, self._members, self._extenders, self._slices = gang, members, extenders, slices
+
+    async def pause(self) -> None:
+        """Yield if the slice is used up."""
+        await self._slices.pause()
+
+    async def decide(self, member: Member, *, preempt: bool) -> Decision:
+        """Decide for one member. Raises ExtenderError."""
+        for _ in range(MAX_EXTENDER_ROUNDS):
+            asks = self._extenders.with_verb(member[0].pod, "filterVerb", "prioritizeVerb", "preemptVerb")
+            decision = await self._extenders.schedule(member[0]) if asks else await super().decide(member, preempt=preempt)
+            if decision is not None:
+                if not self._parts.queue.has(member[0]):
+                    decision.claims = decision.preemption = None  # deleted or bound meanwhile
+                return decision
+        raise ExtenderError("nodes kept changing while extenders were asked")
+
+    def is_pending(self, key: Key) -> bool:
+        """Whether a member still waits for a node."""
+        return key in self._gang.pending
+
+    def with_companions(self, victims: Sequence[PodInfo]) -> Sequence[PodInfo]:
+        """Return victims with the pods that must go with them."""
+        return with_companions(victims, self._members, self._parts)
+
+
+def with_companions(victims: Sequence[PodInfo], members: GangMembers, parts: Components) -> Sequence[PodInfo]:
+    """Add the other pods of the victims' PodGroups that have the disruptionMode `all`, unless these are more important."""
+    found, seen = {victim.key: victim for victim in victims}, set[Gang]()
+    for victim in victims:
+        gang = members.of(pod) if (pod := parts.informers.pod(victim.key)) else None
+        if gang and gang not in seen and gang.group and "all" in gang.group["spec"].get("disruptionMode", ()):
+            seen.add(gang)
+            others = filter(None, map(parts.cache.nodes.pod, (*gang.bound, *gang.sent, *gang.reserved)))
+            found |= {each.key: each for each in others if each.priority <= victim.priority}
+    return list(found.values())

@@ -1,0 +1,33 @@
+"""The parts of gang scheduling, put together for a live scheduler."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Collection
+
+from .binding_cycle import BindingCycle
+from .components import Components
+from .extender_cycle import ExtenderCycle
+from .failure_handler import FailureHandler
+from .gang_cycle import GangCycle
+from .gang_failure import GangFailure
+from .gang_live_trial import Slices
+from .gang_members import GangMembers
+from .gang_reports import GroupReports, PodReports
+from .listers import Lister
+from .preemption_executor import PreemptionExecutor
+
+
+def gang_cycle(
+    parts: Components,
+    groups: Lister,
+    schedulers: Collection[str],
+    handlers: tuple[BindingCycle, ExtenderCycle, FailureHandler, PreemptionExecutor],
+    reports: tuple[PodReports, GroupReports],
+    deciding: asyncio.Lock,
+) -> GangCycle:
+    """Return the cycle for pods that name a PodGroup; handlers: what the scheduler has for all pods."""
+    (binding, extenders, failures, executor), slices = handlers, Slices()
+    members = GangMembers(parts.informers.pods, groups, schedulers, parts.requeuer.activate, reports[1].changed)
+    failure = GangFailure(parts, failures, executor, reports, slices)
+    return GangCycle(parts, members, binding, extenders, failure, reports[0], slices, deciding)
