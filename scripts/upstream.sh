@@ -100,6 +100,7 @@ build() {
     informer | operator) ;; # ours to change, and quickly built again
     sample-apiserver) [ -x "$target" ] && [ -d "$target-module" ] && return 0 ;; # without it, it is of another version
     coredns) [ "$target" -nt tests/upstream/coredns/main.go ] && return 0 ;;
+    device-allocator) [ "$target" -nt tests/upstream/devices/allocator/main.go ] && return 0 ;;
     gce-controller-manager) [ "$target" -nt tests/upstream/clouds/gce/main.go ] && return 0 ;;
     cert-manager) [ -x "$target" ] && [ -z "$(find tests/upstream/certmanager -newer "$target")" ] && return 0 ;;
     mock-csi) [ -x "$target" ] && [ -z "$(find tests/upstream/mockcsi -newer "$target")" ] && return 0 ;;
@@ -119,6 +120,13 @@ build() {
     agnhost)
         kubernetes_module
         (cd build/upstream/kubernetes && go build -ldflags "$(version_flags)" -o "$target" k8s.io/kubernetes/test/images/agnhost)
+        ;;
+    dra-test-driver) # the e2e suite's DRA driver, with its example manifests
+        kubernetes_module
+        (cd build/upstream/kubernetes && go build -ldflags "-s -w" -o "$target.new" k8s.io/kubernetes/test/e2e/dra/test-driver)
+        manifests="$(go env GOMODCACHE)/k8s.io/kubernetes@$KUBERNETES/test/e2e/dra/test-driver/deploy/example"
+        mkdir -p "$target-manifests" && install -m 644 "$manifests"/*.yaml "$target-manifests"
+        mv "$target.new" "$target"
         ;;
     consume-cpu)
         kubernetes_module
@@ -180,6 +188,12 @@ build() {
         printf 'module moorings.dev/coredns\n\ngo 1.26\n\nrequire github.com/coredns/coredns %s\n' "$COREDNS" >build/upstream/coredns-module/go.mod
         cp tests/upstream/coredns/main.go build/upstream/coredns-module/
         (cd build/upstream/coredns-module && go build -ldflags "-s -w" -o "$target" .)
+        ;;
+    device-allocator) # the scheduler's allocator of devices; the main function is ours
+        kubernetes_module
+        mkdir -p "$target-module"
+        cp build/upstream/kubernetes/go.mod build/upstream/kubernetes/go.sum tests/upstream/devices/allocator/main.go "$target-module/"
+        (cd "$target-module" && go build -ldflags "-s -w" -o "$target" .)
         ;;
     mock-csi) # the mock driver of the e2e suite; the main function is ours, the driver is not
         kubernetes_module

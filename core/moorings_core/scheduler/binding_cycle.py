@@ -58,21 +58,25 @@ class BindingCycle:
         waiting.reserved = decision.states
         before = [(state, state.pre_bind()) for _, state in decision.states]
         if writes := [write for _, own in before for write in own]:
-            return PendingWrites(
-                waiting, node, [*writes, expectation(waiting, node)], False, pre_binds=[(state, len(own)) for state, own in before]
-            )
+            shown = [expectation(waiting, node)] if any(state.may_wait() for state, _ in before) else []
+            return PendingWrites(waiting, node, [*writes, *shown], False, pre_binds=[(state, len(own)) for state, own in before])
         return self.bind_when_ready(waiting)
 
     def bind_when_ready(self, waiting: QueuedPodInfo) -> PendingWrites | None:
-        """Return the Binding of a pod for which plugins have reserved, or hold it until they are ready."""
+        """Return the Binding of a pod for which plugins have reserved, or their further writes, or hold it until they are ready."""
+        node = self._cache.nodes.node_of(waiting.key)
         try:
-            if not all(state.is_ready() for _, state in waiting.reserved):
+            for _, state in waiting.reserved:
+                if writes := state.more_writes():
+                    return PendingWrites(waiting, node, writes, False, pre_binds=[(state, len(writes))])
+            if unready := next((state for _, state in waiting.reserved if not state.is_ready()), None):
+                for event in unready.wait_events(node):
+                    self._events.event(waiting.pod, "Normal", *event)
                 self._queue.hold(waiting, time.monotonic())
                 return None
         except Rejected as reason:
             self._reject(waiting, reason)
             return None
-        node = self._cache.nodes.node_of(waiting.key)
         return PendingWrites(waiting, node, [binding(waiting, node)], True)
 
     def finish(self, one: PendingWrites, results: Sequence[Object | ApiError]) -> None:
@@ -84,7 +88,7 @@ class BindingCycle:
         elif one.binds:
             if self._queue.has(one.waiting):  # else its name may be that of a new pod
                 self._queue.drop(one.waiting.key)
-            self._events.scheduled.add(one.waiting.pod, one.node)
+            self._events.scheduled(one.waiting.pod, one.node)
         elif one.pre_binds:
             stored = (result for result in results if not isinstance(result, ApiError))
             for state, count in one.pre_binds:
