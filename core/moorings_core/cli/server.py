@@ -42,9 +42,9 @@ from moorings_core.pki.csr_signing import sign
 from moorings_core.pki.encryption_keys import BadKeyring, Keyring
 from moorings_core.pki.jwt_keys import TokenSigner
 from moorings_core.ports.client import Client
-from moorings_core.ports.feature_gates import GENERIC_WORKLOAD
 from moorings_core.ports.cluster import AuditConfig, ClusterConfig
 from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.feature_gates import GENERIC_WORKLOAD
 from moorings_core.ports.objects import Key
 from moorings_core.ports.server import ServerContext
 from moorings_core.ports.store import Store, StoreContext

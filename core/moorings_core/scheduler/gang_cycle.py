@@ -108,7 +108,9 @@ class GangCycle:
     async def _attempt(self, gang: Gang, waiting: QueuedPodInfo) -> list[PendingWrites]:
         was_reserved = waiting.key in gang.reserved
         goes_on = was_reserved and bool(waiting.reserved) and self._cache.is_assumed_pod(waiting.key)
-        if not goes_on and self._queue.has(waiting):
+        if goes_on:
+            gang.reserved[waiting.key] = None  # its plugins are asked again
+        elif self._queue.has(waiting):
             self._set_back(gang, waiting)
         if gang.group is None:
             await self._failure.hold(gang, waiting, f'PodGroup "{gang.key.name}" does not exist')
@@ -188,8 +190,9 @@ class GangCycle:
 
     async def _reserve(self, gang: Gang, taken: Sequence[QueuedPodInfo], decision: GangDecision) -> list[PendingWrites]:
         """Begin the binding cycles of the placed members; the others go back to the queue."""
-        writes, gang.failure, gang.victims = [], None, []
-        placed = [each for each in decision.placements if each.decision.waiting.key in gang.pending]
+        writes: list[PendingWrites] = []
+        gang.failure, gang.victims = None, []
+        placed = [each for each in decision.placements if self._queue.has(each.decision.waiting)]
         for placement in placed:
             gang.remove(placement.decision.waiting.key)
             gang.reserved[placement.decision.waiting.key] = None
@@ -238,7 +241,7 @@ class GangCycle:
         gang.ready = 0
         for one in ready:
             await self._slices.pause()
-            if self._queue.take(one.waiting.key):
+            if self._queue.has(one.waiting) and self._queue.take(one.waiting.key):
                 self._note_sent(gang, one.waiting.key)
         for key in list(gang.pending):
             await self._slices.pause()

@@ -48,7 +48,7 @@ class LiveTrial(GangTrial):
         """Decide for one member. Raises ExtenderError."""
         for _ in range(MAX_EXTENDER_ROUNDS):
             asks = self._extenders.with_verb(member[0].pod, "filterVerb", "prioritizeVerb", "preemptVerb")
-            decision = await self._extenders.schedule(member[0]) if asks else await super().decide(member, preempt=preempt)
+            decision = await self._extenders.schedule(member[0]) if asks else await self._parts.cycle.decide(*member, post_filter=preempt)
             if decision is not None:
                 if not self._parts.queue.has(member[0]):
                     decision.claims = decision.preemption = None  # deleted or bound meanwhile

@@ -8,6 +8,7 @@ pods that differ from each other.
 from __future__ import annotations
 
 from collections.abc import Hashable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
@@ -15,7 +16,7 @@ from moorings_core.ports.objects import Key, Object
 
 from .components import Components
 from .equivalence_class import EquivalenceClass
-from .framework import Rejected
+from .framework import Outdated, Rejected
 from .pod_info import PodInfo, pod_labels
 from .pod_resources import finished
 from .schedule_one import ScheduleResult
@@ -72,7 +73,9 @@ class GangTrial:
 
     async def decide(self, member: Member, *, preempt: bool) -> Decision:
         """Decide for one member."""
-        return self._parts.cycle.schedule(*member, post_filter=preempt)
+        while True:
+            with suppress(Outdated):
+                return self._parts.cycle.schedule(*member, post_filter=preempt)
 
     def with_companions(self, victims: Sequence[PodInfo]) -> Sequence[PodInfo]:
         """Return victims with the pods that must go with them."""

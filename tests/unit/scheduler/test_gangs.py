@@ -4,11 +4,22 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
+from functools import partial
 from random import Random
 
 import pytest
 
-from moorings_core.client.resources import CONFIG_MAPS, NODES, PERSISTENT_VOLUME_CLAIMS, POD_GROUPS, PODS, PRIORITY_CLASSES
+from moorings_core.client.resources import (
+    CONFIG_MAPS,
+    DEVICE_CLASSES,
+    NODES,
+    PERSISTENT_VOLUME_CLAIMS,
+    POD_GROUPS,
+    PODS,
+    PRIORITY_CLASSES,
+    RESOURCE_CLAIMS,
+    RESOURCE_SLICES,
+)
 from moorings_core.component_helpers.pod_group import INITIALLY_SCHEDULED, condition_of
 from moorings_core.ports.client import Create
 from moorings_core.ports.cluster import ClusterConfig, ServerConfig
@@ -19,6 +30,8 @@ from moorings_core.scheduler.offline import OfflineScheduler
 from moorings_core.scheduler.scheduler import Scheduler
 from moorings_testing import in_memory_api, until
 
+from . import test_extenders, test_preemption_executor
+from .dynamic_resources.objects import claim, device_class, resource_slice, uses
 from .objects import node, pod
 from .test_framework import calls, create_maps  # noqa: F401
 from .test_preemption_executor import CLASSES, Cluster
@@ -275,6 +288,32 @@ async def test_a_gang_waits_for_the_volume_of_one_member_and_gives_its_room_back
     await cluster.client.patch(PERSISTENT_VOLUME_CLAIMS, "c", "d", bound)
     await cluster.client.patch(PERSISTENT_VOLUME_CLAIMS, "c", "d", {"status": {"phase": "Bound"}}, subresource="status")
     assert await cluster.runs("g", 2)
+
+
+async def test_devices_are_allocated_to_all_members_or_to_none(cluster):
+    await cluster.nodes(2, "9")
+    await cluster.client.create(DEVICE_CLASSES, device_class())
+    await cluster.client.create(RESOURCE_SLICES, resource_slice("a", 2))
+    for number in range(3):
+        await cluster.client.create(RESOURCE_CLAIMS, claim(f"c{number}"))
+        await cluster.members("g", [number], resourceClaims=uses(f"c{number}"))
+    await cluster.group("g", 3)
+    await cluster.says("g", "only 2 of the 3")
+    assert not any(each.get("status") for each in (await cluster.client.list(RESOURCE_CLAIMS)).items)
+    await cluster.client.create(RESOURCE_SLICES, resource_slice("b", 1))
+    assert await cluster.runs("g", 3)
+    assert sorted(cluster.node(f"g{number}") for number in range(3)) == ["a", "a", "b"]
+
+
+async def test_a_node_that_an_extender_rejects_is_no_room_for_a_gang(monkeypatch):
+    monkeypatch.setattr(test_extenders, "Scheduler", partial(Scheduler, gangs=True))
+    monkeypatch.setattr(test_preemption_executor, "Cluster", Gangs)
+    verbs = {"filter": lambda request: {"NodeNames": [name for name in request["NodeNames"] if name != "a"]}}
+    async with in_memory_api(GATED) as api, test_extenders.extended(api, verbs) as cluster:
+        await cluster.gang("g", 3)
+        await cluster.says("g", "only 2 of the 3")
+        await cluster.add_node("d", "1")
+        assert await cluster.runs("g", 3)
 
 
 @pytest.mark.parametrize("seed", range(3))
