@@ -13,7 +13,6 @@ from dataclasses import replace
 
 from moorings_core.component_helpers.pod_group import min_count
 from moorings_core.log import get_logger
-from moorings_core.ports.objects import Key
 
 from .binding_cycle import BindingCycle
 from .components import Components
@@ -21,6 +20,7 @@ from .extender_cycle import ExtenderCycle
 from .gang_failure import SCHEDULER_ERROR, GangFailure
 from .gang_live_trial import LiveTrial, Slices, with_companions
 from .gang_members import Gang, GangMembers
+from .gang_permit import GangPermit
 from .gang_reports import PodReports
 from .gang_trial import GangDecision, Member, unplace
 from .pending_writes import PendingWrites
@@ -50,7 +50,7 @@ class GangCycle:
         """deciding: held during an attempt, in which the node table shows what may never be."""
         self._parts, self._queue, self._cache, self._members, self._binding = parts, parts.queue, parts.cache, members, binding
         self._extenders, self._failure, self._reports, self._slices, self._deciding = extenders, failure, reports, slices, deciding
-        self._sent: list[tuple[Gang, Key]] = []
+        self._barrier = GangPermit(parts, slices)
 
     async def schedule(self, waiting: QueuedPodInfo, alone: Alone) -> list[PendingWrites]:
         """Return the writes that follow from a member's turn. alone: schedules a pod by itself."""
@@ -70,8 +70,8 @@ class GangCycle:
         gang.set_back(waiting.key)
         one = await alone(waiting)
         if one is not None and one.binds:
-            self._note_sent(gang, waiting.key)
-        return [*filter(None, [one]), *await self._permit(gang, [])]
+            self._barrier.note_sent(gang, waiting.key)
+        return [*filter(None, [one]), *await self._barrier.permit(gang, [])]
 
     async def _schedule_together(self, gang: Gang, waiting: QueuedPodInfo) -> list[PendingWrites]:
         if gang.group is not None and waiting.key in gang.pending and len(gang.reserved) >= gang.missing:
@@ -93,11 +93,8 @@ class GangCycle:
         return writes
 
     async def written(self) -> None:
-        """Follow the commit of a batch: members whose Binding failed are pending again."""
-        sent, self._sent = self._sent, []
-        for gang, key in sent:
-            if not self._cache.is_assumed_pod(key):
-                gang.set_back(key)
+        """Follow the commit of a batch, and say why pods wait."""
+        self._barrier.written()
         await self._reports.write()
 
     def add_companions(self, decision: Decision) -> None:
@@ -118,7 +115,7 @@ class GangCycle:
             message = f'PodGroup "{gang.key.name}" needs {min_count(gang.group)} pods and has fewer'
             await self._failure.hold(gang, waiting, message, f": {gang.size}")
         elif goes_on and len(gang.reserved) >= gang.missing:
-            return await self._permit(gang, list(filter(None, [self._binding.bind_when_ready(waiting)])))
+            return await self._barrier.permit(gang, list(filter(None, [self._binding.bind_when_ready(waiting)])))
         elif self._has_victims(gang) and time.monotonic() < gang.tried + VICTIM_SECONDS:
             self._queue.retry(waiting, time.monotonic())
         elif was_reserved and not goes_on and len(gang.reserved) + 1 >= gang.missing:  # no spare member is to take its place
@@ -204,7 +201,7 @@ class GangCycle:
                 writes += filter(None, [self._binding.begin(placement.decision, claims, placement.volumes)])
             else:
                 unplace(self._parts, placement)
-        writes = await self._permit(gang, writes)
+        writes = await self._barrier.permit(gang, writes)
         for waiting in taken:
             await self._slices.pause()
             if waiting.key in gang.pending:
@@ -217,33 +214,3 @@ class GangCycle:
             self._queue.hold(waiting, time.monotonic())
         else:
             self._queue.resume(waiting)
-
-    async def _permit(self, gang: Gang, writes: Sequence[PendingWrites]) -> list[PendingWrites]:
-        """Hold Bindings back until there are enough of them, then return all; other writes pass."""
-        for one in writes:
-            await self._slices.pause()
-            if one.binds and one.waiting.key in gang.reserved:
-                gang.reserved[one.waiting.key], gang.ready = one, gang.ready + 1
-                self._queue.hold(one.waiting, time.monotonic())
-        passing = [one for one in writes if not one.binds]
-        if gang.group is None or not gang.ready or gang.ready < gang.missing:
-            return passing
-        ready = [one for key, one in gang.reserved.items() if one is not None and self._cache.is_assumed_pod(key)]
-        gang.ready = len(ready)
-        return [*passing, *await self._send(gang, ready)] if len(ready) >= gang.missing else passing
-
-    def _note_sent(self, gang: Gang, member: Key) -> None:
-        gang.remove(member)
-        gang.sent.add(member)
-        self._sent.append((gang, member))
-
-    async def _send(self, gang: Gang, ready: Sequence[PendingWrites]) -> Sequence[PendingWrites]:
-        gang.ready = 0
-        for one in ready:
-            await self._slices.pause()
-            if self._queue.has(one.waiting) and self._queue.take(one.waiting.key):
-                self._note_sent(gang, one.waiting.key)
-        for key in list(gang.pending):
-            await self._slices.pause()
-            self._queue.release(key)
-        return ready

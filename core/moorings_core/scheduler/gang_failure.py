@@ -20,6 +20,7 @@ from .scheduling_queue import QueuedPodInfo
 from .victim_selection import PreemptionPlan
 
 UNSCHEDULABLE, SCHEDULER_ERROR = "Unschedulable", "SchedulerError"
+NOT_ENQUEUED = "The others can't be tried yet, e.g. as their ResourceClaims are still being made."
 
 
 class GangFailure:
@@ -62,7 +63,8 @@ class GangFailure:
         for failure in decision.failures:
             self._failures.remember_reason(failure)
         writes = await self._preempt(gang, decision) if decision.victims else _post_filter_writes(decision)
-        await self.park(gang, members, f"{message}; waiting for preempted pods to end" if gang.victims else f"{message}. {decision.why()}")
+        why = "; waiting for preempted pods to end" if gang.victims else f". {decision.why() or NOT_ENQUEUED}"
+        await self.park(gang, members, message + why)
         return writes
 
     async def find_victims(self, gang: Gang, members: Sequence[QueuedPodInfo]) -> None:

@@ -295,14 +295,33 @@ async def test_devices_are_allocated_to_all_members_or_to_none(cluster):
     await cluster.client.create(DEVICE_CLASSES, device_class())
     await cluster.client.create(RESOURCE_SLICES, resource_slice("a", 2))
     for number in range(3):
-        await cluster.client.create(RESOURCE_CLAIMS, claim(f"c{number}"))
         await cluster.members("g", [number], resourceClaims=uses(f"c{number}"))
     await cluster.group("g", 3)
-    await cluster.says("g", "only 2 of the 3")
+    await cluster.says("g", "only 0 of the 3")
+    for number in range(3):
+        await cluster.client.create(RESOURCE_CLAIMS, claim(f"c{number}"))
+    await cluster.says("g", "only 2 of the 3 pods it needs fit. 0/2 nodes")
     assert not any(each.get("status") for each in (await cluster.client.list(RESOURCE_CLAIMS)).items)
     await cluster.client.create(RESOURCE_SLICES, resource_slice("b", 1))
     assert await cluster.runs("g", 3)
     assert sorted(cluster.node(f"g{number}") for number in range(3)) == ["a", "a", "b"]
+
+
+async def test_members_may_share_a_claim(cluster):
+    await cluster.nodes(2, "9")
+    await cluster.client.create(DEVICE_CLASSES, device_class())
+    await cluster.client.create(RESOURCE_SLICES, resource_slice("b", 1))
+    await cluster.client.create(RESOURCE_CLAIMS, claim("shared"))
+    await cluster.gang("g", 60, cpu="0", resourceClaims=uses("shared"))
+    assert await cluster.runs("g", 60)
+    assert len((await cluster.client.get(RESOURCE_CLAIMS, "shared", "d"))["status"]["reservedFor"]) == 60
+
+
+async def test_members_whose_claims_are_not_made_yet_are_mentioned(cluster):
+    await cluster.nodes(2)
+    await cluster.gang("g", 2, resourceClaims=[{"name": "c", "resourceClaimTemplateName": "t"}])
+    await cluster.says("g", "their ResourceClaims are still being made")
+    assert cluster.bound("g") == 0
 
 
 async def test_a_node_that_an_extender_rejects_is_no_room_for_a_gang(monkeypatch):
