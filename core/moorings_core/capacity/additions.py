@@ -21,7 +21,7 @@ from .workloads import SCALABLE, WORKLOADS, Rollout
 if TYPE_CHECKING:
     from .dry_run import DryRun
 
-SETTING = (r.NAMESPACES, *POLICIES, r.PERSISTENT_VOLUMES, r.PERSISTENT_VOLUME_CLAIMS, r.SERVICES)
+SETTING = (r.NAMESPACES, *POLICIES, r.PERSISTENT_VOLUMES, r.PERSISTENT_VOLUME_CLAIMS, r.SERVICES, r.POD_GROUPS)
 """What a manifest may bring that bears on where pods go, in the order in which it is created"""
 READ = WORKLOADS | {(each.api_version, each.kind): each for each in SETTING}
 
@@ -99,6 +99,8 @@ class Applier:
         """Claims and volumes that exist stay bound as they are. Of a Service only the selector counts: no address is allocated."""
         if resource in (r.PERSISTENT_VOLUMES, r.PERSISTENT_VOLUME_CLAIMS) and key_of(manifest.obj) in map(key_of, self._cluster[resource]):
             return
+        if resource == r.POD_GROUPS and resource not in self._cluster:
+            raise manifest.error("the cluster serves no PodGroups: they need the feature gate GenericWorkload")
         if resource == r.SERVICES and isinstance(spec := manifest.obj.get("spec"), dict):
             manifest = manifest._replace(obj=manifest.obj | {"spec": {"clusterIP": "None", "selector": spec.get("selector")}})
         made = await self._create(resource, manifest)

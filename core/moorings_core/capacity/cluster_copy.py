@@ -17,6 +17,7 @@ from moorings_core.scheduler.scheduling_cycle import Decision
 from moorings_core.scheduler.volume_binding import BOUND, is_bound
 
 from . import workloads
+from .gangs import ShortGang, group_of, short_gangs
 from .snapshot import Snapshot
 
 GATED = "it has scheduling gates"
@@ -44,6 +45,7 @@ class ClusterCopy:
         self._queue: dict[Key, Fate] = {}
         self._classes = {each["metadata"]["name"]: each for each in cluster[r.STORAGE_CLASSES]}
         self._claims = {key_of(each): each for each in cluster[r.PERSISTENT_VOLUME_CLAIMS]}
+        self._groups = {key_of(each): each for each in cluster.get(r.POD_GROUPS, ())}
         self._read = set(scheduler.resources)
         for resource in scheduler.resources:
             self.add(resource, cluster[resource] if resource != r.PODS else ())
@@ -51,6 +53,8 @@ class ClusterCopy:
 
     def add(self, resource: Resource, objects: Iterable[Object]) -> None:
         """Add or replace objects other than pods."""
+        if resource == r.POD_GROUPS:
+            self._groups |= {key_of(each): each for each in objects}
         for each in objects if resource in self._read else ():
             if resource == r.STORAGE_CLASSES:
                 self._classes[each["metadata"]["name"]] = each
@@ -105,7 +109,12 @@ class ClusterCopy:
         """Schedule by priority, then in the order of the queue; again as long as that places pods, as one may wait for another."""
         placed = True
         while placed or not all(fate.reason for fate in self._queue.values()):
-            placed = sum(map(self._place, sorted(self._queue.values(), key=_turn))) > 0
+            gangs, placed = short_gangs([each.pod for each in self._queue.values()], self._pods.values(), self._groups), False
+            for fate in sorted(self._queue.values(), key=_turn):
+                if (gang := gangs.get(group_of(fate.pod))) is None or fate.pod["spec"].get("schedulingGates"):
+                    placed |= self._place(fate)
+                elif gang.pending[0] is fate.pod:
+                    placed |= self._place_gang(gang)
 
     def _renew_ephemeral_claims(self, pod: Object) -> None:
         """They go with their pod; its replacement gets unbound ones."""
@@ -128,10 +137,31 @@ class ClusterCopy:
         except Rejected as rejected:
             fate.reason = str(rejected)
             return False
-        self._select_node_of_claims(decision)
-        fate.outcome, fate.node, fate.reason = "placed", decision.result.node, ""
-        self._placed[key_of(fate.pod)] = self._queue.pop(key_of(fate.pod))
+        self._note_placed(decision)
         return True
+
+    def _note_placed(self, decision: Decision) -> None:
+        self._select_node_of_claims(decision)
+        fate = self._placed[decision.waiting.key] = self._queue.pop(decision.waiting.key)
+        fate.outcome, fate.node, fate.reason = "placed", decision.result.node, ""
+
+    def _place_gang(self, gang: ShortGang) -> bool:
+        """Place as many members as the gang lacks, or none; the others follow in the next round."""
+        reason = gang.problem
+        if not reason:
+            decision = self.scheduler.schedule_gang(gang.pending, gang.missing)
+            if decision.victims:
+                for victim in decision.victims:
+                    self.displace(self._pods[victim.key], "preempted")
+                decision = self.scheduler.schedule_gang(gang.pending, gang.missing)
+            if decision.fits:
+                for placement in decision.placements:
+                    self._note_placed(placement.decision)
+                return True
+            reason = f'PodGroup "{gang.name}": only {decision.fitting} of the {gang.missing} pods it lacks fit. {decision.why()}'
+        for pod in gang.pending:
+            self._queue[key_of(pod)].reason = reason
+        return False
 
     def _decide(self, pod: Object) -> Decision:
         decision = self.scheduler.schedule(pod)

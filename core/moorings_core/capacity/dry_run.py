@@ -14,8 +14,9 @@ from moorings_core.api.json_body import deep_copy
 from moorings_core.api.local_client import LocalClient
 from moorings_core.api.rest_storage import RestStorage
 from moorings_core.client.resources import NAMESPACES, PODS, RESOURCE_QUOTAS, SERVICE_ACCOUNTS
-from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.cluster import ClusterConfig, ServerConfig
 from moorings_core.ports.errors import AlreadyExists
+from moorings_core.ports.feature_gates import GENERIC_WORKLOAD
 from moorings_core.ports.objects import Object, Resource
 from moorings_core.store.memory import MemoryStore
 
@@ -60,9 +61,9 @@ class DryRun:
 
 
 @asynccontextmanager
-async def dry_run() -> AsyncIterator[DryRun]:
-    """Run an empty API server in memory until the end of the block."""
-    core = RestStorage(ClusterConfig(), MemoryStore())
+async def dry_run(*, pod_groups: bool) -> AsyncIterator[DryRun]:
+    """Run an empty API server in memory until the end of the block. pod_groups: it serves them."""
+    core = RestStorage(ClusterConfig(server=ServerConfig(feature_gates={GENERIC_WORKLOAD: pod_groups})), MemoryStore())
     await core.cache.load()
     following = asyncio.create_task(core.cache.follow())
     try:

@@ -82,7 +82,7 @@ async def _additions(scenario: Scenario, cluster: Snapshot, staying: Sequence[Ob
         return Additions()
     from .dry_run import dry_run  # the API server's code takes a while to import
 
-    async with dry_run() as api:
+    async with dry_run(pod_groups=r.POD_GROUPS in cluster) as api:
         return await Applier(api, cluster, scenario.namespace).apply(scenario.manifests, scenario.replicas, [*staying, *new], new)
 
 

@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from moorings_core.client import resources as r
 from moorings_core.client.paging import pages_of
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import NotFound
+from moorings_core.ports.errors import Forbidden, NotFound
 from moorings_core.ports.objects import Object, Resource
 
 Snapshot = defaultdict[Resource, list[Object]]
@@ -28,11 +28,11 @@ NOT_FINISHED = "status.phase!=Succeeded,status.phase!=Failed"
 
 
 async def take(client: Client, of_scheduler: Iterable[Resource]) -> Snapshot:
-    """List all at once; a resource that the cluster does not serve is empty. Raises ApiError."""
-    resources = list(dict.fromkeys((*of_scheduler, *POLICIES, *MUTATING, r.RESOURCE_QUOTAS, r.DAEMON_SETS)))
+    """List all at once; a resource that the cluster does not serve has no key. Raises ApiError."""
+    resources = list(dict.fromkeys((*of_scheduler, *POLICIES, *MUTATING, r.RESOURCE_QUOTAS, r.DAEMON_SETS, r.POD_GROUPS)))
     async with asyncio.TaskGroup() as tasks:
         lists = {resource: tasks.create_task(_listed(client, resource)) for resource in resources}
-    return Snapshot(list, {resource: task.result() for resource, task in lists.items()})
+    return Snapshot(list, {resource: found for resource, task in lists.items() if (found := task.result()) is not None})
 
 
 @contextmanager
@@ -45,11 +45,15 @@ def without_collector() -> Iterator[None]:
         gc.enable()
 
 
-async def _listed(client: Client, resource: Resource) -> list[Object]:
+async def _listed(client: Client, resource: Resource) -> list[Object] | None:
     try:
         return [_slim(each) async for each in pages_of(client, resource, fields=NOT_FINISHED if resource == r.PODS else "")]
     except NotFound:
-        return []
+        return None
+    except Forbidden:
+        if resource != r.POD_GROUPS:  # no role has them while their feature gate is off
+            raise
+        return None
 
 
 def _slim(obj: Object) -> Object:
