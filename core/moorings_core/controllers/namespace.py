@@ -85,7 +85,7 @@ class NamespaceController:
             return Result()
         left: Content = {resource: view.summary(resource, "namespace", key[1], _Remaining) for resource in self._watched}
         if not any(each.count for each in left.values()):
-            questions = [LiveRead(resource, key[1]) for resource in self._resources]
+            questions = [LiveRead(resource, key[1], whole=False) for resource in self._resources]
             if not view.answers:
                 return Result(reads=questions)
             left = self._listed(view, questions)

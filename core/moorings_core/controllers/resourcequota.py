@@ -82,7 +82,7 @@ class QuotaController:
         self, key: WorkKey, kinds: Mapping[quota_evaluators.Kind, Resource], cached: CachedUsage, view: View, now: float
     ) -> Result:
         itself, books = LiveRead(RESOURCE_QUOTAS, key[0], key[1]), self._books[key]
-        questions = {kind: LiveRead(resource, key[0], whole=True) for kind, resource in kinds.items()}
+        questions = {kind: LiveRead(resource, key[0]) for kind, resource in kinds.items()}
         if itself not in view.answers or any(q not in view.answers for q in questions.values()):
             return Result(reads=[itself, *questions.values()])
         live = view.answers[itself]

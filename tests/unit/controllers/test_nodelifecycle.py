@@ -24,6 +24,7 @@ from moorings_core.controllers.podgc import PodGarbageCollector
 from moorings_core.controllers.pvc_pv_protection import ClaimProtection, VolumeProtection
 from moorings_core.controllers.serviceaccount import RootCaPublisher, ServiceAccountController
 from moorings_core.controllers.tainteviction import TaintEvictionController
+from moorings_core.ports.client import ObjectList
 from moorings_core.ports.cluster import FAST, NetworkConfig, Timing
 from moorings_testing import pod
 
@@ -378,3 +379,20 @@ def test_of_several_tolerations_of_a_taint_the_shortest_counts():
     taint = {"key": "k", "effect": "NoExecute"}
     assert Tolerations([*own, {"operator": "Exists"}]).seconds(taint) == 10
     assert Tolerations([{"operator": "Exists"}]).seconds(taint) is None
+
+
+async def test_a_claim_is_kept_for_an_uncached_pod_behind_hundreds_of_others():
+    api = Api()
+    sim = World(api, [ClaimProtection()])
+    api.create(PERSISTENT_VOLUME_CLAIMS, {"metadata": {"name": "c", "namespace": "d"}, "spec": {}})
+    await sim.settle()
+    user = {"nodeName": "n", "volumes": [{"name": "x", "persistentVolumeClaim": {"claimName": "c"}}]}
+    uncached = [{"metadata": {"name": f"p{n}", "namespace": "d"}, "spec": user if n == 600 else {}} for n in range(601)]
+
+    async def live(resource, namespace="", *, limit=0):
+        return ObjectList(uncached[: limit or None], str(api.version))
+
+    api.list = live
+    api.delete(PERSISTENT_VOLUME_CLAIMS, "c", "d")
+    await sim.settle()
+    assert api.all(PERSISTENT_VOLUME_CLAIMS)

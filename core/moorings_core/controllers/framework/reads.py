@@ -11,13 +11,13 @@ from moorings_core.ports.objects import Resource
 class LiveRead:
     """A live read, where a cache may be stale: of an object, or of a collection when name is "".
 
-    Of a collection the answer has 500 objects at most, or with `whole` all.
+    Of a collection the answer has all objects. Without `whole` it has 500 at most, which only shows whether there are any.
     """
 
     resource: Resource
     namespace: str
     name: str = ""
-    whole: bool = False
+    whole: bool = True
     subresource: str = ""
 
 

@@ -57,7 +57,7 @@ class StaleCapacityController:
             self._note(key, "")
             return Result()
         own = self._witnesses[key] if self._witnesses.get(key) in _segments(capacity) else ""
-        question = LiveRead(CSI_NODES, "", own, whole=not own)  # no other node reaches a segment that has a node's name
+        question = LiveRead(CSI_NODES, "", own)  # no other node reaches a segment that has a node's name
         witness = _witness(capacity, _cached(capacity, own, view), view)
         if not witness and question not in view.answers:
             return Result(reads=[question])

@@ -74,7 +74,7 @@ def outgrown(state: MoveState, target: Object) -> str:
 
 def _begin_hold(state: MoveState, target: Object) -> Result:
     """No pod starts from now on, and one that has started before is in a live list, whatever the cache has."""
-    question = LiveRead(PODS, state.namespace, whole=True)
+    question = LiveRead(PODS, state.namespace)
     answer = state.view.answers.get(question)
     if isinstance(answer, ApiError):
         raise answer
