@@ -2,19 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import replace
+from functools import cached_property
 
 from moorings_core.client.resources import PODS
 from moorings_core.ports.errors import ApiError, Conflict, Forbidden, ServerTimeout, TooManyRequests
 from moorings_core.ports.objects import Key, Object, Resource
 from moorings_core.ports.store import PutRecord
 from moorings_core.scheme.kinds import Kind
-from moorings_core.scheme.selectors import from_label_selector
 
 from . import status_errors
+from .budget_index import BudgetIndex
 from .codec import now
-from .collection import Stored
 from .committer import Pending
 from .context import SYSTEM, Context, WriteOptions
 from .json_body import deep_copy
@@ -70,15 +69,14 @@ class Evictions:
 
     def _budget(self, pod: Object) -> Object | None:
         """Return the budget that a pod counts for, or None. Raises ApiError where there are several."""
-        found = list(self._budgets(pod))
+        found = self._budgets.selecting(pod)
         if len(found) > 1:
             raise ApiError("This pod has more than one PodDisruptionBudget, which the eviction subresource does not support.", reason="")
-        return found[0].object if found else None
+        return found[0] if found else None
 
-    def _budgets(self, pod: Object) -> list[Stored]:
-        labels = pod["metadata"].get("labels") or {}
-        stored = self._cache.collection("policy", "poddisruptionbudgets").select(pod["metadata"]["namespace"])
-        return [s for s in stored if _selects(s.object, labels)]
+    @cached_property
+    def _budgets(self) -> BudgetIndex:
+        return BudgetIndex(self._cache.collection("policy", "poddisruptionbudgets"))
 
     async def _decrement(self, budgets: Kind, budget: Object, pod: str, context: Context) -> None:
         """Take one disruption from a budget and note for its controller which pod it is for."""
@@ -135,13 +133,6 @@ def _lets_unready_go(budget: Object) -> bool:
         return True
     healthy, desired = int(status.get("currentHealthy", 0)), int(status.get("desiredHealthy", 0))
     return healthy >= desired > 0
-
-
-def _selects(budget: Object, labels: Mapping[str, str]) -> bool:
-    try:
-        return from_label_selector(budget["spec"].get("selector")).matches(labels)
-    except ValueError:
-        return False  # an empty selector selects nothing
 
 
 def _decremented(budget: Object, pod: str) -> Object:

@@ -9,10 +9,10 @@ from typing import NamedTuple
 from moorings_core.ports.client import Patch
 from moorings_core.ports.errors import Invalid, NotFound
 from moorings_core.ports.objects import Key, Object, Resource, key_of
+from moorings_core.scheme.label_index import ByLabel, BySelector
 from moorings_core.scheme.selectors import LabelSelector, from_label_selector
 
 from .framework import Intent, LiveRead, View, WorkKey
-from .label_index import ByLabel, BySelector
 
 
 class ClaimedObjects(NamedTuple):

@@ -7,11 +7,11 @@ from typing import Any
 
 from moorings_core.client.resources import PODS
 from moorings_core.ports.objects import Key, Object, Resource
+from moorings_core.scheme.label_index import ByLabel, BySelector
 from moorings_core.scheme.selectors import LabelSelector
 
 from .framework import View, summarize
 from .framework.summaries import S
-from .label_index import ByLabel, BySelector
 
 
 class _Selections:

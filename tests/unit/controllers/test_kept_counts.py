@@ -12,10 +12,10 @@ from moorings_core.client.resources import PODS, REPLICA_SETS
 from moorings_core.controllers import pods
 from moorings_core.controllers.controller_ref import by_controller, selector_of
 from moorings_core.controllers.framework import Cache, View
-from moorings_core.controllers.label_index import ByLabel, BySelector
 from moorings_core.controllers.node_heartbeats import Heartbeats
 from moorings_core.controllers.replica_counts import DeletionOrder, ReplicaCounts
 from moorings_core.ports.objects import key_of
+from moorings_core.scheme.label_index import ByLabel, BySelector
 from moorings_core.scheme.selectors import from_label_selector
 
 from .simulator import START, stamp
