@@ -14,7 +14,8 @@ from pathlib import Path
 from typing import Any
 
 from moorings_core.agent.network_swap_plan import view_of
-from moorings_core.agent.peers import PeerCache, read, spec_ranges
+from moorings_core.agent.peer_cache import PeerCache
+from moorings_core.agent.peers import read, spec_ranges
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NAMESPACES, NODES
 from moorings_core.client.shared_informer import SharedInformer

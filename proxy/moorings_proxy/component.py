@@ -14,13 +14,14 @@ from moorings_core.kernel import malloc_trim
 from moorings_core.log import get_logger
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Key, Object
-from moorings_core.ports.proxy import Delta, Proxy, ProxyError, ProxySettings, ServiceEntry
+from moorings_core.ports.proxy import Delta, Proxy, ProxyError, ProxySettings
 from moorings_core.supervise import until
 
-from .endpoint_selection import ZONE, NodeTopology, service_entry, trim_service, trim_slice
+from .endpoint_selection import ZONE, NodeTopology, trim_service, trim_slice
 from .healthcheck import HealthServers, ProxyHealth
 from .node_health import NodeHealthServers, health
 from .packed_table import PackedTable
+from .service_entries import ServiceEntries
 
 log = get_logger(__name__)
 COALESCE = 0.005
@@ -88,6 +89,7 @@ class ProxyComponent:
         config = context.config
         self._settings = ProxySettings(config.network.pod_cidrs, config.services.cidrs, context.addresses, cgroup=context.cgroup)
         self._place = NodeTopology(context.name, "", context.addresses)
+        self._entries = ServiceEntries(self._services, self._slices)
         self._served = PackedTable()
         self._dirty: set[Key] = set()
         self._changes: list[Object] = []
@@ -143,7 +145,7 @@ class ProxyComponent:
         self._listen()  # from here on nothing is missed, and up to the next `await` nothing changes
         table = PackedTable()
         for name in self._services.items:
-            if (entry := self._entry(name)) is not None:
+            if (entry := self._entries.get(name, self._place)) is not None:
                 table[name] = entry
         self._observer.queued(services=len(self._services.items), slices=len(self._slices.items))
         started = time.monotonic()
@@ -228,7 +230,7 @@ class ProxyComponent:
             self._settings = wanted
 
     def _delta(self, names: set[Key]) -> Delta:
-        found = {name: self._entry(name) for name in names}
+        found = {name: self._entries.get(name, self._place) for name in names}
         return {name: entry for name, entry in found.items() if entry != self._served.get(name)}
 
     def _took(self, delta: Delta) -> None:
@@ -237,10 +239,6 @@ class ProxyComponent:
                 self._served.pop(name, None)
             else:
                 self._served[name] = entry
-
-    def _entry(self, name: Key) -> ServiceEntry | None:
-        service = self._services.get(name.name, name.namespace)
-        return service_entry(service, self._slices.by_index("service", str(name)), self._place) if service else None
 
     def _touch(self, name: Key, *, slices: int = 0) -> None:
         self._keeping_up.queued()
@@ -253,7 +251,9 @@ class ProxyComponent:
             self._changes.append(new)
         names = {text for obj in (old, new) if obj for text in _service_of(obj)}
         for text in names:
-            self._touch(Key(*text.split("/", 1)), slices=1)
+            name = Key(*text.split("/", 1))
+            self._entries.note(name, _key(new or old).name)
+            self._touch(name, slices=1)
 
     def _look_around(self, old: Object | None, new: Object | None) -> None:
         """Take in the node's zone: hints depend on it."""

@@ -51,7 +51,9 @@ class EndpointState(NamedTuple):
     nodes: frozenset[str] = frozenset()
 
 
-class _Candidate(NamedTuple):
+class Candidate(NamedTuple):
+    """An endpoint that may be chosen."""
+
     endpoint: Endpoint
     state: EndpointState
 
@@ -121,7 +123,7 @@ def service_entry(service: Object, slices: Iterable[Object], place: NodeTopology
         external_local=spec.get("externalTrafficPolicy") == "Local",
         affinity=int(config.get("timeoutSeconds") or AFFINITY_DEFAULT) if affinity else 0,
         health_port=int(spec.get("healthCheckNodePort") or 0),
-        local_ready=_local_ready(slices, place) if spec.get("healthCheckNodePort") else 0,
+        local_ready=len(local_ready(slices, place)) if spec.get("healthCheckNodePort") else 0,
     )
 
 
@@ -141,9 +143,9 @@ def _source_ranges(spec: Object, balanced: Sequence[str], place: NodeTopology) -
     return tuple(str(network) for network in (*kept, *looped))
 
 
-def _local_ready(slices: Iterable[Object], place: NodeTopology) -> int:
-    """Count the addresses of endpoints that are ready, and not terminating, on this node."""
-    return len({address for piece in slices for address, state in _endpoints_of(piece, place.node) if state.local and state.ready})
+def local_ready(slices: Iterable[Object], place: NodeTopology) -> set[str]:
+    """Return the addresses of endpoints that are ready, and not terminating, on this node."""
+    return {address for piece in slices for address, state in _endpoints_of(piece, place.node) if state.local and state.ready}
 
 
 def _load_balancer_ips(service: Object) -> tuple[str, ...]:
@@ -154,40 +156,44 @@ def _load_balancer_ips(service: Object) -> tuple[str, ...]:
 
 
 def _port(port: Object, slices: Sequence[Object], place: NodeTopology) -> ServicePort:
-    candidates = list(_candidates(port, slices, place))
-    local = [c for c in candidates if c.state.local]
+    every = list(candidates(port, slices, place))
     protocol = port.get("protocol") or "TCP"
-    chosen = _endpoints(_by_family(candidates, lambda some: _near([c for c in some if c.state.ready], place) or _last(some)))
-    chosen_here = _endpoints(_by_family(local, lambda some: [c for c in some if c.state.ready] or _last(some)))
+    chosen = _endpoints(_by_family(every, lambda some: _near([c for c in some if c.state.ready], place) or _last(some)))
+    chosen_here = local_choice([c for c in every if c.state.local])
     return ServicePort(
         protocol=protocol,
         port=int(port["port"]),
         node_port=int(port.get("nodePort") or 0),
         endpoints=chosen,
         local_endpoints=chosen_here,
-        draining_endpoints=() if protocol == "TCP" else _draining(candidates, {*chosen, *chosen_here}),
+        draining_endpoints=() if protocol == "TCP" else _draining(every, {*chosen, *chosen_here}),
     )
 
 
-def _draining(candidates: Iterable[_Candidate], chosen: Collection[Endpoint]) -> tuple[Endpoint, ...]:
+def local_choice(local: Sequence[Candidate]) -> tuple[Endpoint, ...]:
+    """Return those of this node's endpoints that serve the traffic policy Local."""
+    return _endpoints(_by_family(local, lambda some: [c for c in some if c.state.ready] or _last(some)))
+
+
+def _draining(every: Iterable[Candidate], chosen: Collection[Endpoint]) -> tuple[Endpoint, ...]:
     """Return the endpoints that keep their flows though new ones go elsewhere.
 
     Source: upstream pkg/proxy/conntrack/cleanup.go: flows stay with every serving endpoint, whatever traffic policies, topology and
     termination say about new ones.
     """
-    return _endpoints([c for c in candidates if c.state.serving and c.endpoint not in chosen])
+    return _endpoints([c for c in every if c.state.serving and c.endpoint not in chosen])
 
 
-def _candidates(port: Object, slices: Sequence[Object], place: NodeTopology) -> Iterable[_Candidate]:
+def candidates(port: Object, slices: Sequence[Object], place: NodeTopology) -> Iterable[Candidate]:
     """Return each endpoint once; of two at one address one may be a pod that ends while its address has a new pod: that counts."""
-    found: dict[tuple[str, int], _Candidate] = {}
+    found: dict[tuple[str, int], Candidate] = {}
     for piece in slices:
         number = _target(piece, port)
         if number is None or piece.get("addressType") == "FQDN":
             continue
         for address, state in _endpoints_of(piece, place.node):
             if (address, number) not in found or not state.terminating:
-                found[address, number] = _Candidate(Endpoint(address, number, state.local), state)
+                found[address, number] = Candidate(Endpoint(address, number, state.local), state)
     return found.values()
 
 
@@ -224,19 +230,19 @@ def _state(endpoint: Object, node: str) -> EndpointState:
     return EndpointState(local, ready, serving, terminating, zones, nodes)
 
 
-def _by_family(some: Sequence[_Candidate], choose: Callable[[list[_Candidate]], list[_Candidate]]) -> list[_Candidate]:
+def _by_family(some: Sequence[Candidate], choose: Callable[[list[Candidate]], list[Candidate]]) -> list[Candidate]:
     """Decide for each address family alone: terminating endpoints of one don't stand in while the other has ready ones."""
     four = [c for c in some if ":" not in c.endpoint.address]
     six = [c for c in some if ":" in c.endpoint.address]
     return choose(four) + choose(six)
 
 
-def _last(some: Sequence[_Candidate]) -> list[_Candidate]:
+def _last(some: Sequence[Candidate]) -> list[Candidate]:
     """Without a ready endpoint those that still serve while they terminate are better than none."""
     return [c for c in some if c.state.serving and c.state.terminating]
 
 
-def _near(ready: list[_Candidate], place: NodeTopology) -> list[_Candidate]:
+def _near(ready: list[Candidate], place: NodeTopology) -> list[Candidate]:
     """Follow topology hints only when every endpoint has one and this place is among them."""
     if ready and all(c.state.nodes for c in ready) and (mine := [c for c in ready if place.node in c.state.nodes]):
         return mine
@@ -245,5 +251,5 @@ def _near(ready: list[_Candidate], place: NodeTopology) -> list[_Candidate]:
     return ready
 
 
-def _endpoints(some: Sequence[_Candidate]) -> tuple[Endpoint, ...]:
+def _endpoints(some: Sequence[Candidate]) -> tuple[Endpoint, ...]:
     return tuple(sorted(c.endpoint for c in some))

@@ -1,13 +1,15 @@
-"""A memory-saving table of Services: each entry is stored as bytes and decoded on access."""
+"""A memory-saving table of Services: each entry is stored as bytes and decoded on access, but for those of large Services."""
 
 from __future__ import annotations
 
 import marshal
-from collections.abc import Callable, Iterator, Mapping, MutableMapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, MutableMapping
 from functools import partial
 
 from moorings_core.ports.objects import Key
 from moorings_core.ports.proxy import Endpoint, ServiceEntry, ServicePort
+
+from .endpoint_slots import EndpointSlots
 
 
 def _pack(entry: ServiceEntry) -> bytes:
@@ -22,7 +24,7 @@ def _pack(entry: ServiceEntry) -> bytes:
     return bytes(memoryview(marshal.dumps((ports, rest))))
 
 
-def _plain(endpoints: tuple[Endpoint, ...]) -> tuple[tuple[str, int, bool], ...]:
+def _plain(endpoints: Iterable[Endpoint]) -> tuple[tuple[str, int, bool], ...]:
     return tuple((address, port, local) for address, port, local in endpoints)
 
 
@@ -41,11 +43,11 @@ def _endpoints(plain: tuple[tuple[str, int, bool], ...]) -> tuple[Endpoint, ...]
 
 
 class PackedTable(MutableMapping[Key, ServiceEntry]):
-    """A table. What is read is equal to what was written, and a new object each time."""
+    """A table. What is read is equal to what was written. Entries with EndpointSlots are kept as they are: they share their pages."""
 
     def __init__(self, table: Mapping[Key, ServiceEntry] | None = None) -> None:
         """Take in a table; one that is packed shares its entries' bytes."""
-        self._packed: dict[Key, bytes] = {}
+        self._packed: dict[Key, bytes | ServiceEntry] = {}
         if isinstance(table, PackedTable):
             self._packed |= table._packed
         else:
@@ -54,14 +56,16 @@ class PackedTable(MutableMapping[Key, ServiceEntry]):
     def having(self, character: str) -> PackedTable:
         """Return the entries in which a character may occur: those without a colon have no address of IPv6, and need not be read."""
         found = PackedTable()
-        found._packed = {name: data for name, data in self._packed.items() if character.encode() in data}
+        wanted = character.encode()
+        found._packed = {name: data for name, data in self._packed.items() if not isinstance(data, bytes) or wanted in data}
         return found
 
     def __getitem__(self, name: Key) -> ServiceEntry:
-        return _unpack(self._packed[name])
+        data = self._packed[name]
+        return _unpack(data) if isinstance(data, bytes) else data
 
     def __setitem__(self, name: Key, entry: ServiceEntry) -> None:
-        self._packed[name] = _pack(entry)
+        self._packed[name] = entry if any(isinstance(port.endpoints, EndpointSlots) for port in entry.ports) else _pack(entry)
 
     def __delitem__(self, name: Key) -> None:
         del self._packed[name]

@@ -21,8 +21,9 @@ pytestmark = pytest.mark.slow
 SIZES = (Size(25, 250), Size(100, 1000))
 FLOOR, MOST = 300, 1.5
 GROWING = {
-    "agent: peers of the pod network": "all peers are resolved again when a node comes or goes",
-    "agent: service proxy": "a Service's entry is made from all its slices",
+    "agent: metal speaker": "all addresses are decided again when a node comes or goes; with the policy Local, from all slices",
+    "agent: endpoints of the gateway": "a target's endpoints are collected from all slices of its Service",
+    "agent: leader of CSI sidecars": "all CSINodes are read when one changes, or a Node's labels or readiness",
 }
 """Rows that are known to grow, and why"""
 
@@ -50,6 +51,8 @@ def growing(rows):
 def test_no_work_at_a_change_grows_with_the_cluster(monkeypatch):
     monkeypatch.setattr("moorings_core.controllers.endpoints.MAX_ADDRESSES", 50)  # reached at both sizes
     monkeypatch.setattr("moorings_core.controllers.endpointslice_plan.MAX_ENDPOINTS", 10)
+    monkeypatch.setattr("moorings_proxy.service_entries.LARGE", 2)
+    monkeypatch.setattr("moorings_proxy.endpoint_slots.PAGE", 16)
     rows = [row for row in table.rows() if row not in GROWING and not row.endswith(" pod")]  # a decision scores all nodes, in numpy
     assert growing(rows) == {}
 

@@ -28,8 +28,9 @@ from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import REAL_NODES
 
 from .cluster_file_informer import cluster_file_informer
-from .network_swap_plan import SwapStep, TransportState, joined, listed, next_step, view_of
-from .peers import PeerCache, PeerView
+from .network_swap_plan import Announcements, SwapStep, TransportState, joined, listed, next_step, view_of
+from .peer_cache import PeerCache
+from .peers import PeerView
 
 log = get_logger(__name__)
 PERIOD, RETRY, CALM = 10.0, 2.0, 1.0
@@ -52,8 +53,10 @@ class NetworkSwap:
         self._started = self._swept = False
         self._events = EventRecorder(context.client, "moorings-network", context.name)
         self._agreed = PeerCache(context.name, context.addresses)
+        self._announcements = Announcements()
         self._wrong: dict[str, tuple[str, ...]] = {}
         self.component: NodeComponent | None = None
+        self._nodes.on_change(self._announcements.note)
         self._nodes.on_change(lambda old, new: self._wake.set() if self._agreed.notes(old, new) else None)
         self._configs.on_change(lambda old, new: self._wake.set())
 
@@ -116,7 +119,7 @@ class NetworkSwap:
         await self._keep(own, peers)
         if int(mine["metadata"]["resourceVersion"]) < self._announced_at:
             return
-        views = [view_of(node) for node in self._nodes.items.values()]
+        views = self._announcements.views(self._nodes.get(self._context.name))
         step = next_step(self.desired, views, self._context.name, self._actual)
         await self._announce(mine, await self._do(step, own, peers))
 

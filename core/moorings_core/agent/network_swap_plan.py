@@ -13,8 +13,9 @@ Both functions are pure, the goal on a given view and the one step that is safe 
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from moorings_core.ports.network import ACCEPTS, SENDS
 from moorings_core.ports.objects import Object
@@ -58,6 +59,24 @@ class TransportState:
 
     accepts: set[str] = field(default_factory=set)
     sends: str = ""
+
+
+class Announcements:
+    """The distinct views of all Nodes, kept as they change: a step depends on what is announced, not by how many."""
+
+    def __init__(self) -> None:
+        self._counts: Counter[NodeView] = Counter()
+
+    def note(self, old: Object | None, new: Object | None) -> None:
+        """Take a change of a Node in."""
+        if old is not None:
+            self._counts -= Counter([replace(view_of(old), name="")])
+        if new is not None:
+            self._counts[replace(view_of(new), name="")] += 1
+
+    def views(self, own: Object | None) -> list[NodeView]:
+        """Return the own Node's view, and each distinct one without a name."""
+        return [*([view_of(own)] if own else []), *self._counts]
 
 
 def swap_target(desired: str, nodes: Sequence[NodeView], self_name: str, now: str = "") -> SwapTarget:

@@ -6,7 +6,6 @@ anything. So each value is parsed here, once, and where two Nodes claim the same
 
 from __future__ import annotations
 
-import asyncio
 import re
 from bisect import bisect_right, insort
 from collections.abc import Iterable, Sequence
@@ -72,30 +71,8 @@ def facts(node: Object | None) -> tuple[object, ...]:
     if node is None:
         return ()
     metadata, view = node["metadata"], view_of(node)
-    return _of_spec(node), (node.get("status") or {}).get("addresses"), metadata.get("annotations"), view.live
-
-
-class PeerCache:
-    """The Agreement of one node, worked out when a Node has changed, beside the event loop: it takes longer the more there are."""
-
-    def __init__(self, name: str, addresses: Sequence[str]) -> None:
-        self._name, self._addresses = name, addresses
-        self._known: tuple[int, Sequence[str], PeerView] | None = None
-        self._changes = 0
-
-    def notes(self, old: Object | None, new: Object | None) -> bool:
-        """Take a change of a Node in; return whether it matters to peers."""
-        if facts(old) == facts(new):
-            return False
-        self._changes += 1
-        return True
-
-    async def get(self, own: Object, nodes: Iterable[Object], cluster: Sequence[str]) -> PeerView:
-        """Return what holds now."""
-        if self._known is None or self._known[:2] != (self._changes, cluster):
-            changes = self._changes
-            self._known = changes, cluster, await asyncio.to_thread(resolve_peers, own, list(nodes), self._addresses, cluster)
-        return self._known[2]
+    addresses = (node.get("status") or {}).get("addresses")
+    return _of_spec(node), addresses, metadata.get("annotations"), metadata.get("creationTimestamp"), view.live
 
 
 def spec_ranges(node: Object | None) -> tuple[str, ...]:
@@ -113,7 +90,7 @@ def resolve_peers(own: Object, nodes: Sequence[Object], addresses: Sequence[str]
     mine = read(own, addresses)
     readings[mine.peer.name] = mine
     wrong = {name: list(reading.wrong) for name, reading in readings.items()}
-    by_age = sorted([own, *(n for n in nodes if n["metadata"]["name"] != mine.peer.name)], key=_seniority)
+    by_age = sorted([own, *(n for n in nodes if n["metadata"]["name"] != mine.peer.name)], key=seniority)
     order = [node["metadata"]["name"] for node in by_age]
     macs = _macs(order, readings, wrong)
     ledger = _Ledger([network for text in cluster if (network := parse_network(text))], mine.peer)
@@ -128,7 +105,7 @@ def resolve_peers(own: Object, nodes: Sequence[Object], addresses: Sequence[str]
     return PeerView(own_peer, tuple(found), {name: tuple(words) for name, words in wrong.items() if words})
 
 
-def _seniority(node: Object) -> tuple[bool, str, str]:
+def seniority(node: Object) -> tuple[bool, str, str]:
     """Ranges that an administrator's side gave (spec) count more than those that a node says it has; then the older Node's."""
     metadata = node["metadata"]
     return not _of_spec(node), str(metadata.get("creationTimestamp") or ""), metadata["name"]

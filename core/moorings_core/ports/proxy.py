@@ -8,7 +8,7 @@ Contract suite: moorings_testing.contracts.proxy.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from typing import NamedTuple, Protocol, runtime_checkable
 
@@ -37,15 +37,15 @@ class ServicePort:
 
     endpoints serve the traffic policy Cluster, local_endpoints (a choice of its own, not always a subset) the policy Local.
     draining_endpoints, of UDP and SCTP ports, are given no new flows but still serve those they have: they are terminating, or traffic
-    policy and topology hints prefer others.
+    policy and topology hints prefer others. Endpoints come in any order, which is the same each time that one entry is read.
     """
 
     protocol: str
     port: int
     node_port: int = 0
-    endpoints: tuple[Endpoint, ...] = ()
+    endpoints: Collection[Endpoint] = ()
     local_endpoints: tuple[Endpoint, ...] = ()
-    draining_endpoints: tuple[Endpoint, ...] = ()
+    draining_endpoints: Collection[Endpoint] = ()
 
 
 @dataclass(frozen=True, slots=True)

@@ -63,7 +63,7 @@ def render(entry: ServiceEntry) -> MapElements:
     return items
 
 
-def _lead(items: MapElements, addresses: Iterable[str], port: ServicePort, endpoints: Sequence[Endpoint]) -> None:
+def _lead(items: MapElements, addresses: Iterable[str], port: ServicePort, endpoints: Iterable[Endpoint]) -> None:
     for address in addresses:
         family = (backend(e.address, e.port) for e in endpoints if (":" in e.address) == (":" in address))
         key = frontend(address, port.port, port.protocol)

@@ -29,6 +29,8 @@ DRAIN_EVERY = 30.0
 class IpvsFamilyTable(FamilyTable):
     """One family: what Family does for nftables, with virtual servers made before what leads to them and removed after."""
 
+    by_slots = False
+
     def __init__(self, layout: IpvsRuleset, settings: ProxySettings, connection: Connection, commands: Commands, ipvs: Ipvs) -> None:
         super().__init__(layout, settings, connection, commands)
         self.servers = VirtualServers(ipvs, layout, lambda mark: mark & MASK == MARKED)

@@ -135,21 +135,21 @@ class IpvsRenderer(Renderer):
                 self.member("routed", self.layout.address(address))
         return super().run()
 
-    def serve(self, prefix: str, key: bytes, port: ServicePort, view: list[bytes], local: bool) -> None:
+    def serve(self, prefix: str, key: bytes, port: ServicePort, view: Collection[bytes], local: bool) -> None:
         """Mark packets to a key; a sticky port is translated by nftables."""
         if self.entry.affinity:
             super().serve(prefix, key, port, view, local)
         else:
             self._mark(prefix, "marks", key, port, view, local)
 
-    def serve_inside(self, prefix: str, key: bytes, port: ServicePort, view: list[bytes]) -> None:
+    def serve_inside(self, prefix: str, key: bytes, port: ServicePort, view: Collection[bytes]) -> None:
         """Mark packets of the node and its pods."""
         if self.entry.affinity:
             super().serve_inside(prefix, key, port, view)
         else:
             self._mark(prefix, "in_marks", key, port, view, False)
 
-    def _mark(self, prefix: str, name: str, key: bytes, port: ServicePort, view: list[bytes], local: bool) -> None:
+    def _mark(self, prefix: str, name: str, key: bytes, port: ServicePort, view: Collection[bytes], local: bool) -> None:
         mark = self._marks.of(self.identity(port, local), port.protocol)
         self.put(prefix, prefix + name, key, mark.to_bytes(4, "little"))
         serving = () if port.protocol == "TCP" else (*port.endpoints, *port.local_endpoints, *port.draining_endpoints)

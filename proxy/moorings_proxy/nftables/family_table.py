@@ -18,6 +18,7 @@ from moorings_proxy.packed_table import PackedTable
 from .element_ownership import ElementOwnership
 from .ruleset import RAW_CHAINS, Ruleset
 from .service_elements import MapElements, Rendered, VirtualServer, render
+from .slot_changes import SlotRenderer, differ_in_slots
 
 log = get_logger(__name__)
 CHUNK = 16_000
@@ -41,6 +42,9 @@ def _without_collector() -> Iterator[None]:
 
 class FamilyTable:
     """The state of one family; calls come one at a time."""
+
+    by_slots = True
+    """Whether endpoints are chosen by the slots of maps"""
 
     def __init__(self, layout: Ruleset, settings: ProxySettings, connection: Connection, commands: Commands) -> None:
         self.layout, self._settings, self._connection, self._commands = layout, settings, connection, commands
@@ -97,8 +101,7 @@ class FamilyTable:
 
     def _replace(self, name: Key, entry: ServiceEntry | None) -> set[str]:
         """Note what a service is now; return the affinity identities that lost an endpoint."""
-        old = self._render(name, self._entries[name]) if name in self._entries else Rendered()
-        new = self._render(name, entry) if entry else Rendered()
+        old, new = self._render_change(name, self._entries.get(name), entry)
         self._shadow.replace(name, old.items, new.items)
         self._changed(old.servers, new.servers)
         self._chains |= new.chains
@@ -114,6 +117,12 @@ class FamilyTable:
         else:
             self._entries.pop(name, None)
         return dropped
+
+    def _render_change(self, name: Key, old: ServiceEntry | None, new: ServiceEntry | None) -> tuple[Rendered, Rendered]:
+        """Return a service before and after a change; slots that are the same in both may be left out."""
+        if self.by_slots and old and new and differ_in_slots(old, new):
+            return SlotRenderer(self.layout, name, old, new).run(), SlotRenderer(self.layout, name, new, old).run()
+        return self._render(name, old) if old else Rendered(), self._render(name, new) if new else Rendered()
 
     def _desired(self) -> Iterator[dict[str, dict[bytes, bytes]]]:
         """Render everything again; yield the elements by map, for some Services at a time."""

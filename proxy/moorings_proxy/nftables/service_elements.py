@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import struct
-from collections.abc import Sequence
+from collections.abc import Collection
 from dataclasses import dataclass, field
 from functools import lru_cache
 from ipaddress import collapse_addresses, ip_network
@@ -21,6 +21,9 @@ ElementKey = tuple[str, bytes]
 
 MapElements = dict[ElementKey, dict[str, dict[bytes, bytes]]]
 """Owned key -> map -> key -> data."""
+
+View = Collection[bytes]
+"""Endpoints as map data, in the order of their slots"""
 
 _port = lru_cache(maxsize=1024)(struct.Struct(">H2x").pack)
 _SLOTS = [struct.pack("=I", n) for n in range(256)]
@@ -76,7 +79,7 @@ class Renderer:
         ranges = self._ranges() if balanced and entry.source_ranges else []
         for port in entry.ports:
             rest = port_key(port.protocol, port.port)
-            near, every = self._data(port.local_endpoints), self._data(port.endpoints)
+            near, every = self._data(port.local_endpoints), self._every(port)
             for address in cluster:
                 self._cluster_ip(address + rest, port, every, near)
             for address in outer:
@@ -96,7 +99,10 @@ class Renderer:
         """Add the element that a map of addresses and ports (prefix "np_": of NodePorts) has for a key."""
         self.items.setdefault((prefix, key), {}).setdefault(name, {})[key] = data
 
-    def _data(self, endpoints: Sequence[Endpoint]) -> list[bytes]:
+    def _every(self, port: ServicePort) -> View:
+        return self._data(port.endpoints)
+
+    def _data(self, endpoints: Collection[Endpoint]) -> View:
         """Return the endpoints of this family as map data, and note the local ones: they may come back to themselves."""
         pack, six = self.layout.address, self.layout.length == 16
         mine = [each for each in endpoints if (":" in each[0]) == six]
@@ -104,7 +110,7 @@ class Renderer:
             self.member("hairpin", address + address)
         return [pack(address) + _port(port) for address, port, _ in mine]
 
-    def _cluster_ip(self, key: bytes, port: ServicePort, every: list[bytes], near: list[bytes]) -> None:
+    def _cluster_ip(self, key: bytes, port: ServicePort, every: View, near: View) -> None:
         local = self.entry.internal_local
         view = near if local else every
         if view:
@@ -112,7 +118,7 @@ class Renderer:
         else:
             self.put("", "none", key, DROP if every else REJECT)
 
-    def _external(self, prefix: str, key: bytes, port: ServicePort, every: list[bytes], near: list[bytes]) -> None:
+    def _external(self, prefix: str, key: bytes, port: ServicePort, every: View, near: View) -> None:
         """Serve an external address, or (prefix "np_") a NodePort."""
         if not every and not (near and self.entry.external_local):
             self.put(prefix, prefix + "none", key, REJECT)
@@ -130,7 +136,7 @@ class Renderer:
         if every:  # the node and its pods are not bound to this node's endpoints
             self.serve_inside(prefix, key, port, every)
 
-    def serve_inside(self, prefix: str, key: bytes, port: ServicePort, view: list[bytes]) -> None:
+    def serve_inside(self, prefix: str, key: bytes, port: ServicePort, view: View) -> None:
         """Let the node and its pods come to all endpoints of an external address whose policy is Local."""
         self._slots(prefix, key, view, False)
         verdict = self._verdict(prefix, len(view), False)
@@ -138,7 +144,7 @@ class Renderer:
             verdict = self._stick(prefix, "_in", key, port, view, verdict, local=False)
         self.put(prefix, "np_in" if prefix else "svc_in", key, verdict)
 
-    def serve(self, prefix: str, key: bytes, port: ServicePort, view: list[bytes], local: bool) -> None:
+    def serve(self, prefix: str, key: bytes, port: ServicePort, view: View, local: bool) -> None:
         """Lead a key of svc (or, prefix "np_", of np) to endpoints; local: they are those of the policy Local."""
         self._slots(prefix, key, view, local)
         verdict = self._verdict(prefix, len(view), local)
@@ -146,7 +152,7 @@ class Renderer:
             verdict = self._stick(prefix, "", key, port, view, verdict, local=local)
         self.put(prefix, "np" if prefix else "svc", key, verdict)
 
-    def _stick(self, prefix: str, suffix: str, key: bytes, port: ServicePort, view: list[bytes], verdict: bytes, *, local: bool) -> bytes:
+    def _stick(self, prefix: str, suffix: str, key: bytes, port: ServicePort, view: View, verdict: bytes, *, local: bool) -> bytes:
         """Return the verdict that leads a client where it was before, and by the given one where it was nowhere.
 
         suffix "_in": for pods and the node itself, whose view differs from that of others.
@@ -157,7 +163,7 @@ class Renderer:
         self.put(prefix, f"{prefix}remember{suffix}", key, goto(record_affinity_chain(identity)))
         return goto(affinity_chain(identity))
 
-    def _slots(self, prefix: str, key: bytes, view: list[bytes], local: bool) -> None:
+    def _slots(self, prefix: str, key: bytes, view: View, local: bool) -> None:
         slots, first = (_LOCAL_SLOTS, LOCAL_VIEW) if local else (_SLOTS, 0)
         if len(view) > len(slots):
             slots = [struct.pack("=I", first + n) for n in range(len(view))]

@@ -8,15 +8,20 @@ from functools import partial
 from pathlib import Path
 from unittest.mock import patch
 
-from moorings_core.agent.peers import PeerCache
+from moorings_core.agent.network_swap_plan import Announcements
+from moorings_core.agent.peer_cache import PeerCache
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, PODS, SERVICES
+from moorings_core.kernel.nftables import wire
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object
+from moorings_core.ports.proxy import ProxySettings, Table
 from moorings_proxy import component as proxy
 from moorings_proxy.dns import trimmed_objects
 from moorings_proxy.dns.component import InformerCluster
+from moorings_proxy.nftables.family_table import FamilyTable
+from moorings_proxy.nftables.ruleset import Ruleset
 
 from . import changes, cluster
 from .fake_api import FakeApi
@@ -32,7 +37,8 @@ def _slice(service: str, number: int, endpoints: range, *, ready: bool = True) -
     return cluster.made(ENDPOINT_SLICES, f"{service}-{number}", meta=meta, addressType="IPv4", ports=PORTS, endpoints=listed)
 
 
-def _add_slices(api: FakeApi) -> None:
+def add_slices(api: FakeApi) -> None:
+    """Give the Services their EndpointSlices."""
     for number in range(api.size.pods // 100):
         api.put(ENDPOINT_SLICES, _slice("all", number, range(number * 100, number * 100 + 100)))
     for key in [key for key in api.objects[SERVICES] if key.name.startswith("small")]:
@@ -57,13 +63,29 @@ OF_SERVICES: dict[str, changes.Change] = {
 Measure = Callable[[dict[str, changes.Change]], Awaitable[None]]
 
 
+class _NoNetlink:
+    def commit(self, batch: object) -> None:
+        pass
+
+    def rules(self, *_: object) -> dict:
+        return {"services": ()}
+
+
 class _NoKernel:
-    """A proxy backend that does nothing."""
+    """A proxy backend that makes the transactions of nftables for IPv4, and sends none."""
+
+    def __init__(self) -> None:
+        self._table = FamilyTable(Ruleset(wire.IPV4), ProxySettings(), _NoNetlink(), None)
+
+    async def sync(self, table: Table) -> None:
+        self._table.change(table)
+
+    change = sync
 
     async def _nothing(self, *_: object) -> int:
         return 0
 
-    configure = sync = change = flush_conntrack = verify = close = _nothing
+    configure = flush_conntrack = verify = close = _nothing
 
     async def watch(self) -> None:
         await asyncio.Event().wait()
@@ -77,8 +99,16 @@ async def _informer(api: FakeApi, measure: Measure) -> None:
         await measure(changes.OF_PODS)
 
 
+def _as_peer(node: Object) -> Object:
+    """Return a node with a pod range and an address that others can route to: one on loopback is no peer."""
+    number = int(node["metadata"]["name"][1:])
+    addresses = [{"type": "InternalIP", "address": cluster.address(172, number + 2)}]
+    return {**node, "spec": cluster.node(number)["spec"], "status": {**node["status"], "addresses": addresses}}
+
+
 async def _peers(api: FakeApi, measure: Measure) -> None:
-    nodes, peers, changed = Informer(api, NODES), PeerCache("n0", ()), asyncio.Event()
+    nodes, peers, changed = Informer(api, NODES, transform=_as_peer), PeerCache("n0", ()), asyncio.Event()
+    nodes.on_change(Announcements().note)
     nodes.on_change(lambda old, new: changed.set() if peers.notes(old, new) else None)
 
     async def follow() -> None:
@@ -92,7 +122,7 @@ async def _peers(api: FakeApi, measure: Measure) -> None:
 
 
 async def _proxy(api: FakeApi, measure: Measure) -> None:
-    _add_slices(api)
+    add_slices(api)
     component = proxy.ProxyComponent(NodeContext("n0", (), api, ClusterConfig(), Path(), Path()), lambda settings: _NoKernel())
     with patch.object(proxy, "COALESCE", 0):
         async with running(component.run()):
@@ -101,7 +131,7 @@ async def _proxy(api: FakeApi, measure: Measure) -> None:
 
 
 async def _dns(api: FakeApi, measure: Measure) -> None:
-    _add_slices(api)
+    add_slices(api)
     services = Informer(api, SERVICES, transform=trimmed_objects.trim_service)
     slices = Informer(api, ENDPOINT_SLICES, transform=trimmed_objects.trim_slice("dns"))
     InformerCluster(services, slices)
@@ -126,6 +156,11 @@ async def _measure(meter: Meter, row: str, api: FakeApi, chosen: dict[str, chang
 
 async def measure(size: cluster.Size, chosen: list[str], meter: Meter) -> None:
     """Measure the chosen rows."""
-    for row in chosen:
+    await measure_rows(size, {row: ROWS[row] for row in chosen}, meter)
+
+
+async def measure_rows(size: cluster.Size, chosen: dict[str, Callable[[FakeApi, Measure], Awaitable[None]]], meter: Meter) -> None:
+    """Measure components, each on an API of its own."""
+    for row, run in chosen.items():
         api = FakeApi(size)
-        await ROWS[row](api, partial(_measure, meter, row, api))
+        await run(api, partial(_measure, meter, row, api))

@@ -5,14 +5,18 @@ import dataclasses
 import signal
 import subprocess
 import sys
+from unittest.mock import patch
 
 import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
+from tests.unit.proxy.large_services import PLACE, SERVICES, slice_changes
 
 from moorings_core.kernel.nftables import connect, wire
 from moorings_core.ports.objects import Key
 from moorings_core.ports.proxy import Endpoint, ProxySettings, ServiceEntry, ServicePort
+from moorings_proxy import endpoint_slots
+from moorings_proxy.endpoint_index import EndpointIndex
 from moorings_proxy.nftables import NftablesProxy
 from moorings_proxy.nftables.ruleset import Ruleset
 
@@ -186,3 +190,23 @@ async def test_a_cold_start_may_be_killed_after_any_transaction(pair, commits: i
     whole = dump(one)
     assert whole == dump(two)
     assert len(whole[wire.IPV4, "svc"]) == 400
+
+
+@settings(max_examples=10, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
+@given(SERVICES, slice_changes())
+def test_changes_of_a_large_service_slot_by_slot_leave_nothing_to_repair(pair, service, changes) -> None:
+    async def body() -> None:
+        proxy, index, name = NftablesProxy(ProxySettings(netns=pair[0])), EndpointIndex(service, PLACE), Key("d", "web")
+        try:
+            await proxy.sync({name: index.entry(service)})
+            for change in changes:
+                index.put(*change)
+                await proxy.change(delta := {name: index.entry(service)})
+                await proxy.flush_conntrack(delta)
+                check_slots(dump(pair[0]))
+                assert await proxy.verify() == 0
+        finally:
+            await proxy.close()
+
+    with patch.object(endpoint_slots, "PAGE", 2):
+        asyncio.run(body())

@@ -65,7 +65,10 @@ async def eventually(lab, wanted: str | type[OSError], where: str = "p2") -> Non
     await until(is_wanted, f"{where} gets {wanted} from the Service", timeout=100)
 
 
-async def test_objects_become_traffic(lab, client) -> None:
+@pytest.mark.parametrize("large", [False, True])
+async def test_objects_become_traffic(lab, client, large, monkeypatch) -> None:
+    if large:
+        monkeypatch.setattr("moorings_proxy.service_entries.LARGE", 1)
     _, address, _ = lab.pod()
     lab.pod()
     lab.serve("p1")

@@ -10,7 +10,7 @@ import sys
 
 import pytest
 
-from moorings_core.agent.peers import PeerCache
+from moorings_core.agent.peer_cache import PeerCache
 from moorings_core.csi_sidecars.storage_capacity import CapacityController
 from moorings_core.kernel import mounts
 from moorings_core.kubelet.csi.published_volume import PublishedVolume

@@ -1,0 +1,63 @@
+"""Renders a large Service without the slots that another version of it has, too: the difference of the two is all the same. Pure."""
+
+from __future__ import annotations
+
+import struct
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+
+from moorings_core.ports.objects import Key
+from moorings_core.ports.proxy import ServiceEntry, ServicePort
+from moorings_proxy.endpoint_slots import EndpointSlots
+
+from .ruleset import Ruleset
+from .service_elements import Renderer, View
+
+
+def differ_in_slots(old: ServiceEntry, new: ServiceEntry) -> bool:
+    """Whether `SlotRenderer` can render two versions: only endpoints differ, and there is no affinity, which needs all of them."""
+    slotted = all(isinstance(port.endpoints, EndpointSlots) for port in (*old.ports, *new.ports))
+    return slotted and not new.affinity and _bare(old) == _bare(new)
+
+
+def _bare(entry: ServiceEntry) -> ServiceEntry:
+    return replace(entry, ports=tuple(ServicePort(port.protocol, port.port, port.node_port) for port in entry.ports), local_ready=0)
+
+
+@dataclass(frozen=True, slots=True)
+class _SomeSlots:
+    """A view of count endpoints, of which only some are known, by slot."""
+
+    count: int
+    known: dict[int, bytes]
+
+    def __len__(self) -> int:
+        return self.count
+
+    def __iter__(self) -> Iterator[bytes]:
+        return iter(self.known.values())
+
+    def __contains__(self, data: object) -> bool:
+        return data in self.known.values()
+
+
+class SlotRenderer(Renderer):
+    """Makes the elements of entry, less the slots that are the same in other."""
+
+    def __init__(self, layout: Ruleset, name: Key, entry: ServiceEntry, other: ServiceEntry) -> None:
+        super().__init__(layout, name, entry)
+        self._others = {(port.protocol, port.port): port.endpoints for port in other.ports}
+
+    def _every(self, port: ServicePort) -> View:
+        mine, theirs, six = port.endpoints, self._others[port.protocol, port.port], self.layout.length == 16
+        assert isinstance(mine, EndpointSlots)
+        assert isinstance(theirs, EndpointSlots)
+        differing = dict(mine.differences(theirs, six=six))
+        return _SomeSlots(mine.count(six=six), dict(zip(differing, self._data(differing.values()), strict=True)))
+
+    def _slots(self, prefix: str, key: bytes, view: View, local: bool) -> None:
+        if not isinstance(view, _SomeSlots):
+            super()._slots(prefix, key, view, local)
+            return
+        found = self.items.setdefault((prefix, key), {}).setdefault(prefix + "ep", {})
+        found.update((key + struct.pack("=I", slot), data) for slot, data in view.known.items())

@@ -1,0 +1,87 @@
+"""Rows of the parts of an agent that only some clusters run: the metal speaker, the gateway's node part, the CSI sidecars' leader."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from types import SimpleNamespace
+from unittest.mock import patch
+
+from moorings_cloud.metal import speaker
+from moorings_core.client.informer import Informer
+from moorings_core.client.resources import ENDPOINT_SLICES, SERVICES
+from moorings_core.csi_sidecars import driver_assignment
+from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.node import NodeContext
+from moorings_core.ports.objects import Object, key_of
+from moorings_gateway.node import component as gateway
+
+from . import changes, cluster
+from .agents import OF_SERVICES, Measure, add_slices, measure_rows
+from .fake_api import FakeApi
+from .meter import Meter
+from .running import rest, running
+
+
+class _Silent:
+    """Announces nothing."""
+
+    def __init__(self, *_: object) -> None:
+        pass
+
+    saw = want = unwant = announce = withdraw = __init__
+
+
+def _balance(api: FakeApi) -> None:
+    """Make every Service a load balancer with the traffic policy Local."""
+    for number, key in enumerate(list(api.objects[SERVICES])):
+        status = {"loadBalancer": {"ingress": [{"ip": cluster.address(172, number + 1)}]}}
+        api.change(SERVICES, key.name, {"spec": {"type": "LoadBalancer", "externalTrafficPolicy": "Local"}, "status": status})
+
+
+async def _speaker(api: FakeApi, measure: Measure) -> None:
+    add_slices(api)
+    _balance(api)
+    with patch.multiple(speaker, Layer2=_Silent, BgpAnnouncer=_Silent, COALESCE=0):
+        part = speaker.Speaker(NodeContext("n0", (), api, ClusterConfig(), Path(), Path()))
+        informers = (part._services, part._slices, part._node_objects)
+        async with running(*(each.run() for each in informers)):
+            await rest(lambda: all(each.has_synced for each in informers))
+            await measure(changes.OF_NODES | OF_SERVICES)
+
+
+async def _gateway(api: FakeApi, measure: Measure) -> None:
+    add_slices(api)
+    slices, endpoints = Informer(api, ENDPOINT_SLICES, transform=gateway.trim_slice), gateway.Endpoints(["IPv4"])
+
+    def take_in(old: Object | None, new: Object | None) -> None:
+        for service in endpoints.update(key_of(new or old), new):
+            if slices.has_synced:
+                endpoints.of({"service": service, "port": next(iter(new["ports"]))})  # as a data plane does for each route to it
+
+    slices.on_change(take_in)
+    async with running(slices.run()):
+        await rest(lambda: slices.has_synced)
+        await measure(OF_SERVICES)
+
+
+async def _leader(api: FakeApi, measure: Measure) -> None:
+    driver = SimpleNamespace(name=cluster.DRIVER, controller=True, topology={}, client=SimpleNamespace(socket="csi.sock"))
+    plugins = SimpleNamespace(drivers={driver.name: driver}, on_registered=[], on_gone=[])
+    part = driver_assignment.DriverAssignment(api, plugins, {}, "n0")
+    with patch.object(driver_assignment, "SETTLE_SECONDS", 0):
+        async with running(part.run(), *(each.run() for each in part.informers[1:])):
+            await rest(lambda: all(each.has_synced for each in part.informers[1:]))
+            await measure(changes.OF_NODES)
+
+
+ROWS = {"agent: metal speaker": _speaker, "agent: endpoints of the gateway": _gateway, "agent: leader of CSI sidecars": _leader}
+
+
+def rows() -> list[str]:
+    """Return the names of the rows."""
+    return list(ROWS)
+
+
+async def measure(size: cluster.Size, chosen: list[str], meter: Meter) -> None:
+    """Measure the chosen rows."""
+    await measure_rows(size, {row: ROWS[row] for row in chosen}, meter)
