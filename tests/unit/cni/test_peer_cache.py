@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 
 import pytest
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 from tests.examples import examples
 
@@ -14,8 +14,8 @@ from moorings_core.agent.peer_cache import PeerCache
 from moorings_core.agent.peers import resolve_peers
 from moorings_core.ports.network import ACCEPTS, RANGES, SENDS, VTEP_MAC
 
-OWN, ADDRESSES, CLUSTER = "c", ("192.0.2.1",), ("10.64.0.0/16", "fd00:64::/48")
-HOSTS = ["192.0.2.1", "192.0.2.2", "192.0.2.3", "10.64.2.7", "10.64.3.255", "fd00:64:0:2::9", "2001:db8::7", "nonsense"]
+OWN, ADDRESSES, CLUSTER = "b", ("192.0.2.1",), ("10.64.0.0/16", "fd00:64::/48")
+HOSTS = ["192.0.2.1", "192.0.2.2", "10.64.1.9", "10.64.2.7", "10.64.3.255", "fd00:64:0:2::9", "2001:db8::7", "nonsense"]
 CIDRS = [*(f"10.64.{n}.0/24" for n in range(6)), "10.64.2.0/23", "10.64.2.128/25", "10.64.2.7/32", "192.0.2.0/30", "fd00:64:0:2::/64"]
 
 
@@ -47,6 +47,7 @@ def first_nodes():
 @pytest.mark.slow
 @examples(200)
 @given(st.lists(STEP, min_size=2, max_size=8))
+@example([(["a"], CLUSTER), ([node("e", ["10.64.3.255"], ["10.64.2.128/25"], day=2)], CLUSTER), (["c"], CLUSTER), (["d"], CLUSTER)])
 def test_kept_peers_are_those_of_all_nodes(steps):
     async def views():
         cache, nodes = PeerCache(OWN, ADDRESSES), first_nodes()
@@ -72,13 +73,13 @@ async def test_a_change_is_not_lost_with_a_cancelled_call():
     await asyncio.sleep(0)
     call.cancel()
     await asyncio.wait([call])
-    assert [peer.name for peer in (await cache.get(nodes[OWN], nodes.values(), CLUSTER)).peers] == ["b", "d"]
+    assert [peer.name for peer in (await cache.get(nodes[OWN], nodes.values(), CLUSTER)).peers] == ["c", "d"]
 
 
 async def test_a_node_that_went_without_notice_is_no_peer():
     cache, nodes = PeerCache(OWN, ADDRESSES), first_nodes()
     await cache.get(nodes[OWN], nodes.values(), CLUSTER)
-    del nodes["b"]
+    del nodes["c"]
     assert [peer.name for peer in (await cache.get(nodes[OWN], nodes.values(), CLUSTER)).peers] == ["a", "d"]
 
 

@@ -6,7 +6,7 @@ from dataclasses import replace
 from unittest.mock import patch
 
 import pytest
-from hypothesis import given
+from hypothesis import example, given
 from tests.examples import examples
 from tests.unit.proxy.large_services import PLACE, PORTS, SERVICES, piece, service, slice_changes
 
@@ -23,6 +23,10 @@ from moorings_proxy.nftables.slot_changes import SlotRenderer, differ_in_slots
 from moorings_proxy.service_entries import LARGE, ServiceEntries
 
 NAME = Key("d", "web")
+READY = {"addresses": ["10.64.0.1"], "nodeName": PLACE.node}
+ENDING = {"addresses": ["10.64.0.2"], "nodeName": PLACE.node, "conditions": {"ready": False, "terminating": True}}
+RELIEVED = [("s", piece("s", [ENDING, {"addresses": ["10.64.0.3"]}])), ("u", None), ("t", piece("t", [READY]))]
+"""A local endpoint begins to drain by a change of another slice"""
 
 
 def in_order(entry):
@@ -46,6 +50,7 @@ def writes(old, new):
 @pytest.mark.slow
 @examples(150)
 @given(SERVICES, slice_changes())
+@example(service(), RELIEVED)
 def test_the_index_chooses_what_all_slices_give(chosen, changes):
     index, slices = EndpointIndex(chosen, PLACE), {}
     with patch.object(endpoint_slots, "PAGE", 2):
