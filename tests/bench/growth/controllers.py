@@ -18,7 +18,8 @@ from unittest.mock import Mock, patch
 from moorings_core.cli.server import controller_manager
 from moorings_core.client.resources import NODES, PODS
 from moorings_core.controllers.framework import Cache, Controller, ControllerLoop, Result, View, Watch, WorkKey
-from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.cluster import ClusterConfig, ServerConfig
+from moorings_core.ports.feature_gates import GENERIC_WORKLOAD
 from moorings_core.ports.objects import Key
 from tests.unit.controllers.simulator import START, Silent
 
@@ -33,7 +34,7 @@ MOST_ROUNDS = 10_000
 
 def of_a_server() -> Sequence[Controller]:
     """Return the controllers that a server with a CA runs."""
-    config = ClusterConfig()
+    config = ClusterConfig(server=ServerConfig(feature_gates={GENERIC_WORKLOAD: True}))
     config = dataclasses.replace(config, network=dataclasses.replace(config.network, pod_cidrs=("10.0.0.0/9",)))
     with patch.object(Path, "read_text", return_value="ca"):
         run = controller_manager(Mock(), config, Path(), Mock(), SimpleNamespace(sign=lambda *claims: "token"))

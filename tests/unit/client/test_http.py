@@ -226,7 +226,7 @@ async def test_watch_yields_events_however_the_stream_is_chunked(tmp_path):
     async with talking(tmp_path, answer) as (_, client):
         for size in (1, 7, 1000):
             got = [event async for event in client.watch(PODS, "n", since=str(size))]
-            assert got == [WatchEvent(e["type"], e["object"]) for e in events]
+            assert got == [WatchEvent(e["type"], e["object"], len(line)) for e, line in zip(events, text.splitlines(), strict=True)]
 
 
 @pytest.mark.parametrize("in_stream", [True, False])
