@@ -56,6 +56,8 @@ def notify(handlers: Iterable[Handler], old: Object | None, new: Object | None, 
 
 
 RETRY_FIRST, RETRY_MOST = 0.1, 5.0
+MANY, AT_ONCE = 5000, 100
+"""A list of more objects than the first is taken in by steps of the second, between which other tasks run"""
 STEADY_SECONDS = 1.0
 """After a watch that has lasted so long the back-off starts over"""
 
@@ -188,18 +190,31 @@ class Informer:
 
     async def _relist(self) -> str:
         fresh, version = await self._list()
-        self._replace(fresh)
+        if len(fresh) > MANY:
+            for count, _ in enumerate(self._changes_to(fresh)):
+                if not count % AT_ONCE:
+                    await asyncio.sleep(0)
+            self._synced.set()
+        else:
+            self._replace(fresh)
         return version
 
     def _replace(self, fresh: Mapping[Key, Any]) -> None:
         """Take in the whole collection, and report the difference as changes."""
+        for _ in self._changes_to(fresh):
+            pass
+        self._synced.set()
+
+    def _changes_to(self, fresh: Mapping[Key, Any]) -> Iterator[None]:
+        """Apply the difference, one object for each step."""
         for key in [key for key in self._kept if key not in fresh]:
             self._apply(key, None)
+            yield
         for key, obj in fresh.items():
             known = self._items.get(key)
             if known is None or _version(known) != _version(self._read(obj)):
                 self._apply(key, obj)
-        self._synced.set()
+            yield
 
     async def _list(self) -> tuple[dict[Key, Any], str]:
         """Return the whole collection, what is kept of it, as of one version. Raises Expired when it became too old on the way."""

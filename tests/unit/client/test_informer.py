@@ -153,3 +153,14 @@ async def test_a_watch_resumes_only_after_the_server_was_unavailable(error, prob
     await asyncio.wait([running])
     assert (api.calls, informer.problem) == (["list", "1", *calls], problem)
     assert (informer.get("a") is None) == ("list" in calls)
+
+
+async def test_other_tasks_run_while_a_long_list_is_taken_in():
+    informer, seen = Informer(Told([node(f"n{number}", 1, frozenset()) for number in range(6000)], []), NODES), []
+    running = asyncio.create_task(informer.run())
+    while not informer.has_synced:
+        seen.append(len(informer.items))
+        await asyncio.sleep(0)
+    running.cancel()
+    assert len(informer.items) == 6000
+    assert max(after - before for before, after in zip(seen, [*seen[1:], 6000], strict=True)) <= 100
