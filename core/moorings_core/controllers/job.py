@@ -45,10 +45,13 @@ class JobController:
         if not (old and "finalizers" in old["metadata"]) and not (new and "finalizers" in new["metadata"]):
             return keys
         tracked = (pod for pod in (old, new) if pod is not None and is_tracked(pod))
-        return [*keys, *((pod["metadata"]["namespace"], name) for pod in tracked if (name := job_name_of(pod)))]
+        return [*keys, *((pod["metadata"]["namespace"], job_name_of(pod)) for pod in tracked)]
 
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
-        """Return the next step of a Job."""
+        """Return the next step of a Job. The name "" stands for tracked pods that have lost both their controller and their labels."""
+        if not key[1]:
+            lost = islice(view.values(PODS, "job", f"{key[0]}/"), BURST)
+            return Result([writes.without_finalizer(PODS, pod, TRACKING) for pod in lost])
         job = view.get(JOBS, key[1], key[0])
         strays = self._strays(key, job, view)
         if strays.reads or job is None:
@@ -334,7 +337,7 @@ def _condition(kind: str, reason: str, message: str, now: datetime, status: str 
 
 def _by_job(pod: Object) -> Iterable[str]:
     """Index function: tracked pods under "namespace/Job's name", and under that with the uid of their controller."""
-    if not is_tracked(pod) or not (name := job_name_of(pod)):
+    if not is_tracked(pod) or (not (name := job_name_of(pod)) and _owner_uid(pod)):
         return ()
     job = f"{pod['metadata'].get('namespace', '')}/{name}"
     return job, f"{job}/{_owner_uid(pod)}"

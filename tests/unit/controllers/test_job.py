@@ -49,6 +49,18 @@ async def end_all(api, kubelet, sim, how="Succeeded"):
     await sim.settle()
 
 
+async def test_a_pod_that_loses_its_labels_is_released_and_can_be_deleted():
+    api, _, sim = world()
+    api.create(JOBS, job())
+    await sim.settle()
+    (pod,) = api.all(PODS)
+    api.update(PODS, {**pod, "metadata": {**pod["metadata"], "labels": {}}})
+    await sim.settle()
+    metadata = api.read(PODS, pod["metadata"]["name"], "d")["metadata"]
+    assert not metadata.get("ownerReferences") and not metadata.get("finalizers")
+    assert len(api.all(PODS)) == 2
+
+
 async def test_a_completed_job_releases_its_pods():
     api, kubelet, sim = world()
     api.create(JOBS, job(completions=3, parallelism=2))
