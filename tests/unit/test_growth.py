@@ -23,7 +23,6 @@ FLOOR, MOST = 300, 1.5
 GROWING = {
     "agent: metal speaker": "all addresses are decided again when a node comes or goes; with the policy Local, from all slices",
     "agent: endpoints of the gateway": "a target's endpoints are collected from all slices of its Service",
-    "agent: leader of CSI sidecars": "all CSINodes are read when one changes, or a Node's labels or readiness",
 }
 """Rows that are known to grow, and why"""
 

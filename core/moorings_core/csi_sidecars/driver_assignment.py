@@ -20,7 +20,7 @@ from moorings_core.client.shared_informer import SharedInformer
 from moorings_core.kubelet.csi.csi_driver_lister import CsiDriverLister
 from moorings_core.kubelet.csi.driver_registration import Driver, PluginWatcher
 from moorings_core.ports.client import Client
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, key_of
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.scheme.selectors import Requirement
 
@@ -39,16 +39,16 @@ class DriverAssignment:
         self.csi_drivers = csi_drivers
         self._csi_nodes, self._nodes = Informer(client, CSI_NODES), SharedInformer(client, NODES, labels=REAL_NODES)
         self.informers = (self.csi_drivers, self._csi_nodes, self._nodes)
-        self._leading: dict[str, bool] = {}
-        """Whether this agent leads, by driver; empty when nodes or drivers have changed since"""
+        self._candidates: dict[str, _Candidates] = {}
+        """By driver, from the first question on"""
         self._moved = asyncio.Event()
         self.on_leading: list[Callable[[], None]] = []
         """Called when this agent begins to lead: what the leader before it has left undone is looked at again."""
-        self._csi_nodes.on_change(lambda old, new: self._forget_leaders())
-        self._nodes.on_change(lambda old, new: self._forget_leaders() if _place(old) != _place(new) else None)
+        self._csi_nodes.on_change(self._node_changed)
+        self._nodes.on_change(lambda old, new: self._node_changed(old, new) if _place(old) != _place(new) else None)
         plugins.on_registered.append(self._forget_leaders)
         plugins.on_gone.append(self._forget_leaders)
-        self.own_sidecars.on_changed.append(self._forget_leaders)
+        self.own_sidecars.on_changed.append(self._moved.set)
 
     async def run(self) -> None:
         """Track the leader of each driver until cancelled."""
@@ -64,7 +64,13 @@ class DriverAssignment:
             led = leads
 
     def _forget_leaders(self) -> None:
-        self._leading.clear()
+        self._candidates.clear()
+        self._moved.set()
+
+    def _node_changed(self, old: Object | None, new: Object | None) -> None:
+        name = key_of(new or old or {}).name
+        for candidates in self._candidates.values():
+            candidates.note(name, self._may_lead(name, candidates.driver))
         self._moved.set()
 
     def driver(self, name: str) -> Driver | None:
@@ -78,10 +84,12 @@ class DriverAssignment:
         """Whether this agent acts for all nodes that reach the same volumes."""
         if self._node in driver.topology.values():
             return True  # a segment that is the node's own name: nobody else reaches these volumes
-        if driver.name not in self._leading:
-            alive = [name for name in self._peers(driver) if self._is_alive(name)]
-            self._leading[driver.name] = self._node == min(alive, default=self._node)
-        return self._leading[driver.name]
+        candidates = self._candidates.get(driver.name)
+        if candidates is None or candidates.driver.topology != driver.topology:
+            candidates = self._candidates[driver.name] = _Candidates(driver, self._node)
+            for key in self._csi_nodes.items:
+                candidates.note(key.name, self._may_lead(key.name, driver))
+        return candidates.leads()
 
     def answers_for(self, volume: Object) -> Driver | None:
         """Return the driver of a PersistentVolume if this agent is to work on it."""
@@ -95,20 +103,30 @@ class DriverAssignment:
         declares = declared is not None and (declared["metadata"].get("annotations") or {}).get(SIDECARS) == "own"
         return declares or self.own_sidecars.work_at(driver.client.socket)
 
-    def _peers(self, driver: Driver) -> Sequence[str]:
-        """Return the nodes with the same driver in the same place."""
-        found = []
-        for csi_node in self._csi_nodes.items.values():
-            name = csi_node["metadata"]["name"]
-            node = self._nodes.get(name)
-            labels: Mapping[str, str] = (node or {"metadata": {}})["metadata"].get("labels") or {}
-            registered = any(d["name"] == driver.name for d in csi_node["spec"].get("drivers") or ())
-            if registered and all(labels.get(k) == v for k, v in driver.topology.items()):
-                found.append(name)
-        return found
+    def _may_lead(self, name: str, driver: Driver) -> bool:
+        """Whether a node is alive, with the same driver in the same place."""
+        csi_node, node = self._csi_nodes.get(name), self._nodes.get(name)
+        if csi_node is None or node is None or not _is_ready(node):
+            return False
+        labels: Mapping[str, str] = node["metadata"].get("labels") or {}
+        registered = any(d["name"] == driver.name for d in csi_node["spec"].get("drivers") or ())
+        return registered and all(labels.get(k) == v for k, v in driver.topology.items())
 
-    def _is_alive(self, name: str) -> bool:
-        return _is_ready(self._nodes.get(name))
+
+class _Candidates:
+    """The nodes that may lead for a driver, as one node sees them: those before it by name, and the rest."""
+
+    def __init__(self, driver: Driver, own: str) -> None:
+        self.driver, self._own = driver, own
+        self._before, self._rest = set[str](), set[str]()
+
+    def note(self, name: str, may_lead: bool) -> None:
+        names = self._before if name < self._own else self._rest
+        (names.add if may_lead else names.discard)(name)
+
+    def leads(self) -> bool:
+        """Whether the own node is the first, or there is none."""
+        return not self._before and (self._own in self._rest or not self._rest)
 
 
 def _is_ready(node: Object | None) -> bool:
