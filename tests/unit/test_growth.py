@@ -22,7 +22,6 @@ SIZES = (Size(25, 250), Size(100, 1000))
 FLOOR, MOST = 300, 1.5
 GROWING = {
     "agent: metal speaker": "all addresses are decided again when a node comes or goes; with the policy Local, from all slices",
-    "agent: endpoints of the gateway": "a target's endpoints are collected from all slices of its Service",
 }
 """Rows that are known to grow, and why"""
 

@@ -156,5 +156,7 @@ def _slots(slots: Slots) -> Iterator[str]:
     for kind, count in sorted(slots.declared.items()):
         for name in (f"{kind.name}{number}" for number in range(count)):
             slot = used.get(name)
-            servers = (f"  server {server_name(each)} {address(each)}{slot.options}\n" for each in sorted(slot.servers)) if slot else ()
+            servers = (
+                (f"  server {server_name(each)} {address(each)}{slot.options}\n" for each in sorted(slot.servers.addresses)) if slot else ()
+            )
             yield f"backend {name} from {kind.defaults}\n{kind.lines}{''.join(servers)}"

@@ -9,7 +9,7 @@ from typing import Any
 from urllib.parse import quote
 
 from moorings_core.addresses import url_host
-from moorings_gateway.node.endpoints import Address
+from moorings_gateway.node.endpoint_counts import Address
 
 NAME = re.compile(r"[A-Za-z0-9_./*-]*")
 

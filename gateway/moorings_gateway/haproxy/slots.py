@@ -13,7 +13,8 @@ from dataclasses import dataclass, field
 import orjson
 
 from moorings_gateway.model import Target
-from moorings_gateway.node.endpoints import Address, Endpoints
+from moorings_gateway.node.endpoint_counts import Address
+from moorings_gateway.node.endpoints import Endpoints, Servers
 
 from .encoding import address, digest, word
 from .slot_kinds import USUAL, Kind
@@ -35,7 +36,7 @@ class Slot:
     target: Target
     options: str
     users: int = 0
-    servers: set[Address] = field(default_factory=set)
+    servers: Servers = field(default_factory=Servers)
     leaving: set[str] = field(default_factory=set)
 
 
@@ -75,7 +76,7 @@ class Slots:
     def declare(self, endpoints: Endpoints) -> None:
         """Note that the process starts with the slots acquired so far, their servers and files, and spare slots."""
         for slot in self.by_id.values():
-            slot.servers = endpoints.of(slot.target)
+            slot.servers.follow(endpoints, slot.target)
             self.tls_files |= tls_files(slot.target)
         for kind in {*USUAL, *self._made}:
             self.declared[kind] = self._made[kind] + max(kind.spare, self._made[kind] // 4)
@@ -91,12 +92,11 @@ class Slots:
         removed: list[str] = []
         for key in self._touched.union(*(self._by_service.get(each, ()) for each in services)):
             slot = self.by_id[key]
-            wanted = endpoints.of(slot.target) if slot.users else set()
-            added += [command for endpoint in sorted(wanted - slot.servers) for command in _add(slot, endpoint)]
-            gone = [server_name(endpoint) for endpoint in sorted(slot.servers - wanted)]
+            come, left = slot.servers.follow(endpoints, slot.target if slot.users else None)
+            added += [command for endpoint in come for command in _add(slot, endpoint)]
+            gone = [server_name(endpoint) for endpoint in left]
             removed += [f"disable server {slot.name}/{name}" for name in gone]
             slot.leaving.update(gone)
-            slot.servers = wanted
             if slot.leaving or not slot.users:
                 self._draining.add(key)
         self._new, self._touched = [], set()

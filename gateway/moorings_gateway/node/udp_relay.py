@@ -9,18 +9,22 @@ import asyncio
 import random
 import socket
 import time
+from bisect import bisect_left, insort
 from collections import OrderedDict
 from collections.abc import Collection, Sequence
 from contextlib import suppress
 from typing import Any, NamedTuple
 
-from moorings_gateway.model import is_udp
+from moorings_gateway.model import Backend, is_udp
 from moorings_gateway.routing_table import Changes, Host, Location, RoutingTable
 
-from .endpoints import Address, Endpoints
+from .endpoint_counts import Address
+from .endpoints import Endpoints, Servers
 
 IDLE_SECONDS, MAX_FLOWS, MAX_DATAGRAM = 30, 4096, 65535
 """Flows of one port; beyond that the one that has been idle longest ends"""
+FEW = 100
+"""So many changes of a sorted list are made one by one"""
 
 
 class _Flow(NamedTuple):
@@ -29,30 +33,47 @@ class _Flow(NamedTuple):
     used: float
 
 
+class _Backend:
+    """listed: its endpoints, sorted, to draw from."""
+
+    def __init__(self, backend: Backend) -> None:
+        self.weight, self.target = backend["weight"], backend.get("target")
+        self.servers, self.listed = Servers(), list[Address]()
+
+    def follow(self, endpoints: Endpoints) -> None:
+        come, gone = self.servers.follow(endpoints, self.target)
+        if len(come) + len(gone) > FEW:
+            self.listed = sorted(self.servers.addresses)
+            return
+        for each in gone:
+            del self.listed[bisect_left(self.listed, each)]
+        for each in come:
+            insort(self.listed, each)
+
+
 class UdpRelay:
     """All UDP frontends of a node."""
 
     def __init__(self, addresses: Sequence[str]) -> None:
         self._addresses = addresses
         self._ports: dict[tuple[str, int], list[_Port]] = {}
+        self._backends: dict[str, list[_Backend]] = {}
 
     def sync(self, table: RoutingTable, endpoints: Endpoints, changes: Changes, services: Collection[str]) -> None:
         """Follow the table, and end idle flows. Raises OSError where a port is taken."""
         if changes.frontends:
             self._listen({(name, each["nodePort"]) for name, each in table.frontends.items() if is_udp(each)})
+            self._backends.clear()
         for (name, _), ports in self._ports.items():
             location = Location(Host(name, ""), "/")
-            backends = [backend for rule in table.rules(location)[:1] for backend in rule["backends"]]
-            is_due = (
-                changes.frontends
-                or location in changes.locations
-                or any(each["target"]["service"] in services for each in backends if "target" in each)
-            )
+            if is_new := name not in self._backends or location in changes.locations:
+                self._backends[name] = [_Backend(backend) for rule in table.rules(location)[:1] for backend in rule["backends"]]
+            due = [each for each in self._backends[name] if is_new or (each.target and each.target["service"] in services)]
+            for backend in due:
+                backend.follow(endpoints)
             for port in ports:
-                if is_due:
-                    port.choose_from(
-                        [(each["weight"], sorted(endpoints.of(each["target"])) if "target" in each else []) for each in backends]
-                    )
+                if is_new or due:
+                    port.choose_from(self._backends[name])
                 port.expire()
 
     def close(self) -> None:
@@ -71,13 +92,15 @@ class UdpRelay:
 class _Port:
     def __init__(self, address: Address) -> None:
         self._loop, self._socket = asyncio.get_running_loop(), _open(address, connect=False)
-        self._backends: Sequence[tuple[int, Sequence[Address]]] = ()
+        self._backends: Sequence[_Backend] = ()
         self._flows: OrderedDict[Any, _Flow] = OrderedDict()
         self._loop.add_reader(self._socket, self._from_client)
 
-    def choose_from(self, backends: Sequence[tuple[int, Sequence[Address]]]) -> None:
-        self._backends, known = backends, {each for _, endpoints in backends for each in endpoints}
-        for client in [client for client, flow in self._flows.items() if flow.endpoint not in known]:
+    def choose_from(self, backends: Sequence[_Backend]) -> None:
+        self._backends, gone = backends, {flow.endpoint for flow in self._flows.values()}
+        for backend in backends:
+            gone -= gone & backend.servers.addresses
+        for client in [client for client, flow in self._flows.items() if flow.endpoint in gone]:
             self._end(client)
 
     def expire(self, keep: int = MAX_FLOWS) -> None:
@@ -104,7 +127,7 @@ class _Port:
         return flow.socket
 
     def _begin(self, client: Any) -> bool:
-        endpoints = self._backends and random.choices(self._backends, [weight for weight, _ in self._backends])[0][1]
+        endpoints = self._backends and random.choices(self._backends, [each.weight for each in self._backends])[0].listed
         if endpoints:
             self.expire(MAX_FLOWS - 1)
             endpoint: Any = random.choice(endpoints)

@@ -13,6 +13,8 @@ from moorings_core.csi_sidecars import driver_assignment
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object, key_of
+from moorings_gateway.haproxy.slot_kinds import PLAIN
+from moorings_gateway.haproxy.slots import Slots
 from moorings_gateway.node import component as gateway
 
 from . import changes, cluster
@@ -52,15 +54,19 @@ async def _speaker(api: FakeApi, measure: Measure) -> None:
 async def _gateway(api: FakeApi, measure: Measure) -> None:
     add_slices(api)
     slices, endpoints = Informer(api, ENDPOINT_SLICES, transform=gateway.trim_slice), gateway.Endpoints(["IPv4"])
+    slots = Slots()
+    for key in api.objects[SERVICES]:
+        slots.acquire({"service": str(key), "port": "", "protocol": "http"}, PLAIN)
 
     def take_in(old: Object | None, new: Object | None) -> None:
-        for service in endpoints.update(key_of(new or old), new):
-            if slices.has_synced:
-                endpoints.of({"service": service, "port": next(iter(new["ports"]))})  # as a data plane does for each route to it
+        services = endpoints.update(key_of(new or old), new)
+        if slices.has_synced:
+            slots.follow(endpoints, services)
 
     slices.on_change(take_in)
     async with running(slices.run()):
         await rest(lambda: slices.has_synced)
+        slots.declare(endpoints)
         await measure(OF_SERVICES)
 
 
