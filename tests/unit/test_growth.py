@@ -20,9 +20,7 @@ from tests.bench.growth.meter import WorkMeter
 pytestmark = pytest.mark.slow
 SIZES = (Size(25, 250), Size(100, 1000))
 FLOOR, MOST = 300, 1.5
-GROWING = {
-    "agent: metal speaker": "all addresses are decided again when a node comes or goes; with the policy Local, from all slices",
-}
+GROWING: dict[str, str] = {}
 """Rows that are known to grow, and why"""
 
 

@@ -7,12 +7,17 @@ cordoned. Source: upstream's service controller (which nodes get a load balancer
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections import Counter
+from collections.abc import Iterator
+from typing import TypeVar
 
 from moorings_cloud.excluded_nodes import is_excluded
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Key, Object, key_of
 
 SERVICE_NAME = "kubernetes.io/service-name"
+RANKS = READY, DRAINING, ENDING = range(3)
+"""Of an endpoint on a usable node, the best first"""
+K = TypeVar("K")
 
 
 def is_usable(node: Object) -> bool:
@@ -44,37 +49,80 @@ class Nodes:
     def __init__(self) -> None:
         self.usable: set[str] = set()
         self.draining: set[str] = set()
+        self._endpoints: dict[str, Counter[tuple[Key, bool]]] = {}
+        """How many each node has, by Service and whether they are ready"""
+        self._ranks = Counter[tuple[Key, int]]()
+        """How many endpoints each Service has of a rank"""
 
     def changed(self, old: Object | None, new: Object | None) -> bool:
         """Take in a change of a Node; return whether it counts."""
         name = (new or old or {})["metadata"]["name"]
         before = (name in self.usable, name in self.draining)
-        self.usable.discard(name)
-        self.draining.discard(name)
-        if new is not None and is_usable(new):
-            self.usable.add(name)
-            if (new.get("spec") or {}).get("unschedulable"):
-                self.draining.add(name)
-        return before != (name in self.usable, name in self.draining)
-
-    def may_announce(self, node: str, service: Object, slices: Iterable[Object]) -> bool:
-        """Whether a node is among the best for a Service; slices: its EndpointSlices, which count with externalTrafficPolicy Local."""
-        if node not in self.usable:
+        is_in = new is not None and is_usable(new)
+        is_draining = is_in and bool(((new or {}).get("spec") or {}).get("unschedulable"))
+        if before == (is_in, is_draining):
             return False
+        self._count_all(name, -1)
+        (self.usable.add if is_in else self.usable.discard)(name)
+        (self.draining.add if is_draining else self.draining.discard)(name)
+        self._count_all(name, 1)
+        return True
+
+    def slice_changed(self, old: Object | None, new: Object | None) -> set[Key]:
+        """Take in a change of an EndpointSlice; return the Services for which it counts."""
+        steps = Counter(_serving(new))
+        steps.subtract(_serving(old))
+        changed = {entry: step for entry, step in steps.items() if step}
+        for (node, service, is_ready), step in changed.items():
+            _add(self._endpoints.setdefault(node, Counter()), (service, is_ready), step)
+            if not self._endpoints[node]:
+                del self._endpoints[node]
+            self._count(node, service, is_ready, step)
+        return {service for _, service, _ in changed}
+
+    def services_on(self, node: str) -> set[Key]:
+        """Return the Services that have endpoints on a node."""
+        return {service for service, _ in self._endpoints.get(node, ())}
+
+    def may_announce(self, node: str, service: Object) -> bool:
+        """Whether a node is among the best for a Service. Endpoints count with externalTrafficPolicy Local."""
         if service["spec"].get("externalTrafficPolicy") != "Local":
-            return node not in self.draining or len(self.draining) == len(self.usable)
-        ready, ending = set[str](), set[str]()
-        for name, is_ready in _serving(slices):
-            if name in self.usable:
-                (ready if is_ready else ending).add(name)
-        return node in next(filter(None, (ready - self.draining, ready, ending)), ())
+            return self.may_announce_any(node)
+        key, own = key_of(service), self._endpoints.get(node, ())
+        best = next((rank for rank in RANKS if (key, rank) in self._ranks), None)
+        return node in self.usable and any((key, is_ready) in own and self._rank(node, is_ready) == best for is_ready in (True, False))
+
+    def may_announce_any(self, node: str) -> bool:
+        """Whether a node is among the best for the Services with externalTrafficPolicy Cluster."""
+        return node in self.usable and (node not in self.draining or len(self.draining) == len(self.usable))
+
+    def _rank(self, node: str, is_ready: bool) -> int:
+        if not is_ready:
+            return ENDING
+        return DRAINING if node in self.draining else READY
+
+    def _count(self, node: str, service: Key, is_ready: bool, step: int) -> None:
+        if node in self.usable:
+            _add(self._ranks, (service, self._rank(node, is_ready)), step)
+
+    def _count_all(self, node: str, sign: int) -> None:
+        for (service, is_ready), count in self._endpoints.get(node, Counter()).items():
+            self._count(node, service, is_ready, sign * count)
 
 
-def _serving(slices: Iterable[Object]) -> Iterator[tuple[str, bool]]:
-    """Yield (node, whether it is ready) of each endpoint that takes connections."""
-    for piece in slices:
-        for endpoint in piece.get("endpoints") or ():
-            conditions = endpoint.get("conditions") or {}
-            is_ready = conditions.get("ready") is not False
-            if endpoint.get("nodeName") and (is_ready or (conditions.get("serving") and conditions.get("terminating"))):
-                yield endpoint["nodeName"], is_ready
+def _add(counts: Counter[K], key: K, step: int) -> None:
+    counts[key] += step
+    if not counts[key]:
+        del counts[key]
+
+
+def _serving(piece: Object | None) -> Iterator[tuple[str, Key, bool]]:
+    """Yield (node, Service, whether it is ready) of each endpoint that takes connections."""
+    if piece is None or not (name := (piece["metadata"].get("labels") or {}).get(SERVICE_NAME)):
+        return
+    service = Key(piece["metadata"]["namespace"], name)
+    for endpoint in piece.get("endpoints") or ():
+        conditions = endpoint.get("conditions") or {}
+        is_ready = conditions.get("ready") is not False
+        if endpoint.get("nodeName") and (is_ready or (conditions.get("serving") and conditions.get("terminating"))):
+            yield endpoint["nodeName"], service, is_ready

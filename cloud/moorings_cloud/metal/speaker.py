@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Iterable
 from itertools import islice
 
 from moorings_core.client.informer import Informer
@@ -15,7 +16,7 @@ from moorings_core.ports.simulation import REAL_NODES
 
 from .allocate import age, ingress, wants_address
 from .bgp import Announcement, BgpAnnouncer
-from .eligibility import SERVICE_NAME, Nodes, addresses_of, slim
+from .eligibility import Nodes, addresses_of, slim
 from .layer2 import Layer2
 from .lease_cleaner import lease_name
 from .lease_records import RENEWED_SECONDS, LeaseRecords
@@ -36,14 +37,15 @@ class Speaker:
         self._services = Informer(context.client, SERVICES)
         self._slices = Informer(context.client, ENDPOINT_SLICES)
         self._node_objects = Informer(context.client, NODES, labels=REAL_NODES, transform=slim)
-        self._slices.add_index("service", _service_of)
         self._nodes = Nodes()
         self._at: dict[str, dict[Key, None]] = {}
         """The Services at each address: those that share one are announced together, from where the oldest may be"""
         self._leases = LeaseRecords(context.client, context.name, self._held, self._renewed_elsewhere)
         self._layer2 = Layer2(context.name, context.addresses, self._took, self._neighbours, netns, self._predecessor)
         self._bgp = BgpAnnouncer(announcement, context.addresses, context.run / "bgp", netns)
-        self._rechecking = False
+        self._rechecking = self._all_due = False
+        self._due: set[Key] = set()
+        """The Services with endpoints on nodes that have changed"""
         self._node_objects.on_change(self._node_changed)
         self._services.on_change(self._service_changed)
         self._slices.on_change(self._slice_changed)
@@ -74,15 +76,22 @@ class Speaker:
 
     def _node_changed(self, old: Object | None, new: Object | None) -> None:
         self._saw(new)
-        if self._nodes.changed(old, new) and not self._rechecking:
+        before = self._nodes.may_announce_any(self._node)
+        if not self._nodes.changed(old, new):
+            return
+        self._all_due |= before != self._nodes.may_announce_any(self._node)
+        self._due |= self._nodes.services_on(key_of(new or old or {}).name)
+        if not self._rechecking:
             self._rechecking = True
             asyncio.get_running_loop().call_later(COALESCE, self._recheck)
 
     def _recheck(self) -> None:
-        """Decide on all addresses, once for many changes of nodes."""
-        self._rechecking = False
-        for address in tuple(self._at):
+        """Decide on the addresses that changes of nodes concern, once for many changes."""
+        addresses, services = tuple(self._at) if self._all_due else (), self._due
+        self._rechecking, self._all_due, self._due = False, False, set()
+        for address in addresses:
             self._decide(address)
+        self._decide_local(services)
 
     def _service_changed(self, old: Object | None, new: Object | None) -> None:
         self._saw(new)
@@ -98,9 +107,12 @@ class Speaker:
 
     def _slice_changed(self, old: Object | None, new: Object | None) -> None:
         self._saw(new)
-        for name in dict.fromkeys(name for piece in (old, new) if piece is not None for name in _service_of(piece)):
-            namespace, _, short = name.partition("/")
-            service = self._services.get(short, namespace)
+        self._decide_local(self._nodes.slice_changed(old, new))
+
+    def _decide_local(self, services: Iterable[Key]) -> None:
+        """Decide on the addresses of those Services for which endpoints count."""
+        for key in services:
+            service = self._services.get(key.name, key.namespace)
             if service is not None and service["spec"].get("externalTrafficPolicy") == "Local":
                 for address in _announced(service):
                     self._decide(address)
@@ -115,7 +127,7 @@ class Speaker:
         leader = self._leader(address)
         if leader is None:
             self._at.pop(address, None)
-        if leader is not None and self._nodes.may_announce(self._node, leader, self._slices.by_index("service", str(key_of(leader)))):
+        if leader is not None and self._nodes.may_announce(self._node, leader):
             self._layer2.want(address, lease_name(leader))
             self._bgp.announce(address)
         else:
@@ -157,9 +169,3 @@ class Speaker:
 def _announced(service: Object) -> tuple[str, ...]:
     """Return the addresses of a Service that nodes announce."""
     return ingress(service) if wants_address(service) else ()
-
-
-def _service_of(piece: Object) -> list[str]:
-    metadata = piece["metadata"]
-    name = (metadata.get("labels") or {}).get(SERVICE_NAME)
-    return [f"{metadata['namespace']}/{name}"] if name else []

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from functools import partial
 from pathlib import Path
+from socket import inet_aton
 from types import SimpleNamespace
 from unittest.mock import patch
 
@@ -40,11 +42,21 @@ def _balance(api: FakeApi) -> None:
         api.change(SERVICES, key.name, {"spec": {"type": "LoadBalancer", "externalTrafficPolicy": "Local"}, "status": status})
 
 
+def _on_nodes(nodes: int, piece: Object) -> Object:
+    """Return a slice with its endpoints on nodes. Those that arrive and are lost have some of the Service of all pods."""
+    first, count = (nodes, nodes + Meter.repeats) if piece["metadata"]["name"].startswith("all") else (0, nodes)
+    numbers = (int.from_bytes(inet_aton(each["addresses"][0])[1:]) - 1 for each in piece["endpoints"])
+    return piece | {
+        "endpoints": [each | {"nodeName": f"n{(first + n) % count}"} for each, n in zip(piece["endpoints"], numbers, strict=True)]
+    }
+
+
 async def _speaker(api: FakeApi, measure: Measure) -> None:
     add_slices(api)
     _balance(api)
     with patch.multiple(speaker, Layer2=_Silent, BgpAnnouncer=_Silent, COALESCE=0):
         part = speaker.Speaker(NodeContext("n0", (), api, ClusterConfig(), Path(), Path()))
+        part._slices._transform = partial(_on_nodes, api.size.nodes)
         informers = (part._services, part._slices, part._node_objects)
         async with running(*(each.run() for each in informers)):
             await rest(lambda: all(each.has_synced for each in informers))

@@ -7,7 +7,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from moorings_cloud.metal.announcements import EVERY, GAPS, Announcements
-from moorings_cloud.metal.eligibility import Nodes, slim
+from moorings_cloud.metal.eligibility import SERVICE_NAME, Nodes, slim
 from moorings_cloud.metal.heartbeat import ENTRIES, Listener, decode, encode
 from moorings_cloud.metal.lease_cleaner import lease_name
 from moorings_cloud.metal.lease_records import LeaseRecords
@@ -219,14 +219,20 @@ def endpoints(**ready: bool | None) -> list[dict]:
     for name, is_ready in ready.items():
         conditions = {"ready": bool(is_ready)} | ({} if is_ready is not None else {"serving": True, "terminating": True})
         found.append({"nodeName": name, "conditions": conditions})
-    return [{"endpoints": found}]
+    return [{"metadata": {"namespace": "n", "labels": {SERVICE_NAME: "s"}}, "endpoints": found}]
 
 
 def test_which_nodes_may_announce() -> None:
     nodes, everywhere, local = Nodes(), {"spec": {}}, {"spec": {"externalTrafficPolicy": "Local"}}
+    local["metadata"] = {"namespace": "n", "name": "s"}
 
     def who(asked: dict, slices: list) -> str:
-        return "".join(name for name in "abc" if nodes.may_announce(name, asked, slices))
+        for piece in slices:
+            nodes.slice_changed(None, piece)
+        found = "".join(name for name in "abc" if nodes.may_announce(name, asked))
+        for piece in slices:
+            nodes.slice_changed(piece, None)
+        return found
 
     for name in "abc":
         assert nodes.changed(None, node(name))
