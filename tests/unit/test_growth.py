@@ -20,11 +20,7 @@ from tests.bench.growth.meter import WorkMeter
 pytestmark = pytest.mark.slow
 SIZES = (Size(25, 250), Size(100, 1000))
 FLOOR, MOST = 300, 1.5
-GROWING = {
-    "agent: metal speaker": "all addresses are decided again when a node comes or goes; with the policy Local, from all slices",
-    "agent: endpoints of the gateway": "a target's endpoints are collected from all slices of its Service",
-    "agent: leader of CSI sidecars": "all CSINodes are read when one changes, or a Node's labels or readiness",
-}
+GROWING: dict[str, str] = {}
 """Rows that are known to grow, and why"""
 
 
