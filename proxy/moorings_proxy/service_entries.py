@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from moorings_core.client.informer import Informer
 from moorings_core.ports.objects import Key, Object
 from moorings_core.ports.proxy import ServiceEntry
 
-from .endpoint_index import EndpointIndex
 from .endpoint_selection import NodeTopology, service_entry
+
+if TYPE_CHECKING:
+    from .endpoint_index import EndpointIndex
 
 LARGE = 10
 """Slices from which a Service has an index: it takes about 450 bytes for each endpoint and port."""
@@ -43,6 +47,8 @@ class ServiceEntries:
         slices = list(self._slices.by_index("service", str(name)))
         if len(slices) < LARGE or service_entry(service, (), place) is None:
             return service_entry(service, slices, place)
+        from .endpoint_index import EndpointIndex  # few clusters have such Services, and every agent runs this
+
         index = EndpointIndex(service, place)
         for piece in sorted(slices, key=lambda piece: str(piece["metadata"]["name"])):
             index.put(piece["metadata"]["name"], piece)

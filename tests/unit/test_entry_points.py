@@ -48,3 +48,9 @@ for backend in ("runtime cri", "network vxlan", "proxy nftables", "storage image
 print(*{"email", "zipfile", "html", "numpy", "cryptography"} & set(sys.modules))
 """
     assert subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=True).stdout == "\n"
+
+
+def test_an_agent_has_shutil_without_the_libraries_for_archives():
+    code = "import moorings_core.cli as c, sys; c.import_shutil_without_archives(); print('shutil' in sys.modules, 'lzma' in sys.modules)"
+    done = subprocess.run([sys.executable, "-c", f"{code}; import lzma"], capture_output=True, text=True, check=True)
+    assert done.stdout == "True False\n"

@@ -92,6 +92,20 @@ def error_message(error: OSError) -> str:
     return f"{where}{error.strerror or str(error) or 'timed out'}{following}"
 
 
+def import_shutil_without_archives() -> None:
+    """Keep the libraries for bzip2 and xz out of an agent's memory: shutil loads them for archives that no agent makes.
+
+    They can still be imported afterwards. Source: Lib/shutil.py, which goes on without them; a None in sys.modules is an ImportError.
+    """
+    absent = [name for name in ("bz2", "lzma") if name not in sys.modules]
+    sys.modules.update(dict.fromkeys(absent))  # type: ignore[arg-type]
+    try:
+        import_module("shutil")
+    finally:
+        for name in absent:
+            del sys.modules[name]
+
+
 def main() -> None:
     """Run the command line."""
     from subprocess import TimeoutExpired
@@ -100,6 +114,8 @@ def main() -> None:
 
     if sys.argv[1:2] in ([verb] for verb in (*DAEMONS, "up")):
         gc.set_threshold(START_THRESHOLD)
+    if sys.argv[1:2] == ["agent"]:
+        import_shutil_without_archives()
     try:
         try:
             group(standalone_mode=False)
