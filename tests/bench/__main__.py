@@ -19,6 +19,7 @@ from .report import FILE, PEERS
 ROOT = Path(__file__).parents[2]
 BEGIN, END = "<!-- figures: written by make bench -->", "<!-- end of figures -->"
 HEADLINES = (
+    "10,000 replicas on 5,000 nodes, apply to all Ready",
     "from nothing to a pod answering across nodes",
     "one pod, POST to Ready, p50",
     "API gets of 2 KB, 32 connections, TLS",
