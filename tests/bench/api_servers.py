@@ -82,10 +82,10 @@ def built() -> bool:
 
 
 @contextmanager
-def moorings(folder: Path, settings: str = "", lab: str = "{profile: fast}") -> Iterator[Server]:
+def moorings(folder: Path, settings: str = "", lab: str = "{profile: fast}", run: str = "api, controllers, scheduler") -> Iterator[Server]:
     """Run ours: one process with API, controllers and scheduler, on SQLite. settings: more lines of its cluster file."""
     server = _prepared("", folder)
-    (folder / "cluster.yaml").write_text(f"server: {{port: {server.port}}}\nlab: {lab}\n{settings}")
+    (folder / "cluster.yaml").write_text(f"server: {{port: {server.port}, run: [{run}]}}\nlab: {lab}\n{settings}")
     command = ["server", "--config", str(folder / "cluster.yaml"), "--data", str(folder), "--advertise", "127.0.0.1", "--bind", "127.0.0.1"]
     try:
         server.start(sys.executable, "-m", "moorings_core.cli", *command)

@@ -2,6 +2,7 @@
 
     simulated   our nodes, in the server            kwok      kwok's nodes under our control plane
     upstream    kwok's nodes under upstream's       held      150,000 pods: memory, a list in pages, a restart
+    scheduler-apart, api-apart: as `simulated`, in two processes
 
 Without a case: the first, and with MOORINGS_BENCH_PEERS set (`make bench-peers`) the next two. All programs share the machine's cores.
 """
@@ -11,6 +12,7 @@ from __future__ import annotations
 import argparse
 import os
 import statistics
+import sys
 import tempfile
 import time
 from collections.abc import Iterator
@@ -28,6 +30,8 @@ from .report import PEER, PEERS, figure
 
 STAGES = ("node/fast/node-initialize", "node/heartbeat-with-lease/node-heartbeat-with-lease", "pod/fast/pod-ready", "pod/fast/pod-delete")
 HELD = 150_000
+APART = {"simulated": (), "held": (), "scheduler-apart": ("scheduler",), "api-apart": ("controllers", "scheduler")}
+"""The cases with our nodes, and what runs in a second process"""
 
 
 def main() -> None:
@@ -49,8 +53,13 @@ def main() -> None:
 @contextmanager
 def control_plane(case: str, folder: Path, nodes: int) -> Iterator[Server]:
     """Run the control plane of a case, and kwok where it has the nodes. The timers are upstream's in all."""
-    if case in ("simulated", "held"):
-        with moorings(folder, lab=f"{{profile: default, nodes: [{{count: {nodes}, runtime: simulated, zones: [a, b, c]}}]}}") as server:
+    if case in APART:
+        lab = f"{{profile: default, nodes: [{{count: {nodes}, runtime: simulated, zones: [a, b, c]}}]}}"
+        with moorings(
+            folder, lab=lab, run=", ".join(each for each in ("api", "controllers", "scheduler") if each not in APART[case])
+        ) as server:
+            if APART[case]:
+                server.start(sys.executable, "-m", "tests.bench.apart", folder, *APART[case])
             yield server
         return
     with {"upstream": lambda: upstream(folder, qps=5000), "kwok": lambda: moorings(folder, lab="{profile: default}")}[case]() as server:
@@ -62,11 +71,10 @@ def control_plane(case: str, folder: Path, nodes: int) -> Iterator[Server]:
 
 async def measure(case: str, server: Server, user: User, nodes: int, replicas: int) -> None:
     """Print the figures of a case."""
-    is_ours = case in ("simulated", "held")
-    if not is_ours:
+    if case not in APART:
         await user.load.create("/api/v1/nodes", [kwok_node(number) for number in range(1, nodes + 1)])
     await user.wait_for_nodes(nodes)
-    title = f"{replicas:,} replicas on {nodes:,} nodes" + (" of kwok" if case == "kwok" else "")
+    title = f"{replicas:,} replicas on {nodes:,} nodes" + (" of kwok" if case == "kwok" else f", {case}" if APART.get(case) else "")
     marks = {"simulated": ("<= 10", "<= 50", "<= 1000", "<= apply"), "kwok": ("<= 20", "", "", "")}.get(case, ("",) * 4)
     async with user.reading() as reads:
         begun, spent = time.perf_counter(), server.cpu_seconds()
