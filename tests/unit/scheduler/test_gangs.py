@@ -113,9 +113,11 @@ async def test_of_two_gangs_of_300_with_room_for_500_one_runs(cluster):
     for number in range(300):
         await cluster.members("g", [number])
         await cluster.members("h", [number])
-    await cluster.runs("g", 300)
-    await cluster.says("h", "only 200 of the 300")
-    assert cluster.bound("h") == 0
+    await until(lambda: cluster.bound("g") or cluster.bound("h"))
+    winner, loser = "gh" if cluster.bound("g") else "hg"
+    await cluster.runs(winner, 300)
+    await cluster.says(loser, "only 200 of the 300")
+    assert cluster.bound(loser) == 0
 
 
 async def test_pods_wait_for_their_group_and_for_each_other_and_a_replacement_does_not(cluster):
