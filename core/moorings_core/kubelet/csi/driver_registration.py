@@ -1,6 +1,6 @@
 """The plugin watcher: registers CSI drivers by their sockets in plugins_registry/, and unregisters them.
 
-One whose socket is removed, or whose socket refuses connections, is taken out of CSINode again. Plugins of other types go to their handlers.
+One whose socket is removed or refuses connections is taken out of CSINode again. Plugins of other types go to their handlers.
 Source: kubelet plugin registration v1 and csi_plugin.go (DeRegisterPlugin); CSI NodeGetInfo.
 """
 
