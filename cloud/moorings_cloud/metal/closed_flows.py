@@ -6,14 +6,72 @@ that has the same client port, which then would not be passed on. Source: nf_con
 
 from __future__ import annotations
 
+import asyncio
 import socket
-from collections.abc import Callable, Collection
+import time
+from collections.abc import Callable, Collection, Iterable
 from contextlib import closing
 
 from moorings_core.kernel.conntrack import Conntrack
+from moorings_core.log import get_logger
 
+log = get_logger(__name__)
 FILTERED = 8
 """Up to so many addresses the kernel picks the flows: each time it walks through all of them"""
+REMEMBERED_SECONDS = 3600.0
+"""For how long after its loss an address is expected to have connections on this node"""
+LONGEST_WAIT = 1.0
+"""Seconds that an address without a holder waits for the deletion, at most"""
+
+
+class ClosedFlows:
+    """Deletes them when an address is lost, and again before it is taken back.
+
+    The first time takes away the bulk. More follow, as clients come until they learn of the next holder, and open connections end.
+    """
+
+    def __init__(self, is_held: Callable[[str], bool], netns: str | None) -> None:
+        self._is_held, self._netns = is_held, netns
+        self._lost_at: dict[str, float] = {}
+        self._cleaned_at: dict[str, float] = {}
+        self._due: set[str] = set()
+        self._woken = asyncio.Event()
+
+    async def run(self) -> None:
+        """Serve until cancelled."""
+        while True:
+            await self._woken.wait()
+            self._woken.clear()
+            due, self._due, started = self._due, set(), time.monotonic()
+            try:
+                await asyncio.to_thread(forget, due, self._is_held, self._netns)
+            except OSError as error:
+                log.warning("deleting closed flows failed", error=str(error))
+            self._cleaned_at |= dict.fromkeys(due & self._lost_at.keys(), started)
+
+    def lost(self, addresses: Iterable[str]) -> None:
+        """Note addresses that this node no longer answers for."""
+        for address in addresses:
+            self._lost_at[address] = time.monotonic()
+            self._clean(address)
+
+    def remembered(self, now: float) -> Collection[str]:
+        """Return the lost addresses that may still have flows here, and forget the others."""
+        for address in [each for each, since in self._lost_at.items() if now > since + REMEMBERED_SECONDS]:
+            del self._lost_at[address]
+            self._cleaned_at.pop(address, None)
+        return self._lost_at.keys()
+
+    def prepare(self, address: str, due: float) -> bool:
+        """Return whether an address that has been due since some moment can be taken; if not, the deletion is started."""
+        if address not in self._lost_at or self._cleaned_at.get(address, float("-inf")) >= due or time.monotonic() > due + LONGEST_WAIT:
+            return True
+        self._clean(address)
+        return False
+
+    def _clean(self, address: str) -> None:
+        self._due.add(address)
+        self._woken.set()
 
 
 def forget(addresses: Collection[str], is_back: Callable[[str], bool], netns: str | None) -> None:

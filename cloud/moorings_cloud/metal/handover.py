@@ -13,8 +13,9 @@ from moorings_core.kernel import nftables
 from moorings_core.kernel.nftables import BatchError, Connection, NftablesError
 from moorings_core.log import get_logger
 
-from . import closed_flows, handover_table
+from . import handover_table
 from .announcer import LinkAnnouncer
+from .closed_flows import ClosedFlows
 
 log = get_logger(__name__)
 ASK, QUESTIONS = 0.5, 4
@@ -29,8 +30,7 @@ class Handover:
         """own: the node's addresses."""
         self._own, self._netns = own, netns
         self._held: set[str] = set()
-        self._lost: set[str] = set()
-        self._woken = asyncio.Event()
+        self.closed_flows = ClosedFlows(lambda address: address in self._held, netns)
         self._predecessors: dict[str, list[str]] = {}
         self._unanswered: dict[str, int] = {}
         self._connection: Connection | None = None
@@ -45,23 +45,10 @@ class Handover:
         except (NftablesError, OSError) as error:
             log.warning("connections will be reset when a load balancer address moves to this node", error=str(error))
 
-    async def run(self) -> None:
-        """Clean up after the addresses that this node loses, until cancelled."""
-        while True:
-            await self._woken.wait()
-            self._woken.clear()
-            lost, self._lost = self._lost, set()
-            try:
-                await asyncio.to_thread(closed_flows.forget, lost, lambda address: address in self._held, self._netns)
-            except OSError as error:
-                log.warning("deleting closed flows failed", error=str(error))
-
     def holds(self, addresses: Collection[str]) -> None:
         """Note all addresses that this node answers for now."""
-        self._lost |= self._held.difference(addresses)
+        self.closed_flows.lost(self._held.difference(addresses))
         self._held, self._written = set(addresses), float("-inf")
-        if self._lost:
-            self._woken.set()
 
     def close(self) -> None:
         """Release the socket; the kernel goes on."""
@@ -85,8 +72,9 @@ class Handover:
             self._ask(announcer)
         if now >= self._written + REWRITE:
             self._written = now
+            held = self._held.union(self.closed_flows.remembered(now))
             try:
-                self._connection.commit(handover_table.replacement(handover_table.Contents(self._predecessors, self._held)))
+                self._connection.commit(handover_table.replacement(handover_table.Contents(self._predecessors, held)))
             except (BatchError, OSError) as error:
                 log.warning("passing connections on to other nodes failed", error=str(error))
 

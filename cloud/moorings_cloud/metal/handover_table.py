@@ -46,7 +46,7 @@ table {ip} {table} {{
 
 
 class Contents(NamedTuple):
-    """predecessors: nodes' addresses by address, the latest first. held: what this node answers for; only its next agent reads that."""
+    """predecessors: nodes' addresses by address, the latest first. held: what this node has or had lately, for its next agent."""
 
     predecessors: dict[str, list[str]]
     held: set[str]

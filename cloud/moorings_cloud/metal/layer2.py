@@ -15,7 +15,7 @@ from .announcer import LinkAnnouncer, find_link
 from .handover import Handover
 from .heartbeat import PORT, Listener, decode, encode
 from .heartbeat_socket import HeartbeatSocket
-from .ownership import BEAT, Ownership
+from .ownership import BEAT, SILENCE, Ownership
 
 log = get_logger(__name__)
 SETTLED = 2.0
@@ -94,6 +94,8 @@ class Layer2:
         self._answered, self._announcements, self._watch_again = set(), Announcements(), True
         for address, group in self._wanted.items():
             self.ownership.want(address, group, time.monotonic())
+            if self._predecessor(address, ""):  # the Lease names another node, which may be silent that long and still answer
+                self.stand_back(address, SILENCE)
         with contextlib.ExitStack() as opened:
             opened.callback(self._handover.close)
             announcer = LinkAnnouncer(link, self._netns, self._rival)
@@ -106,7 +108,7 @@ class Layer2:
             log.info("announcing load balancer addresses", link=link.name)
             async with asyncio.TaskGroup() as group_:
                 group_.create_task(announcer.failure())
-                group_.create_task(self._handover.run())
+                group_.create_task(self._handover.closed_flows.run())
                 while True:
                     self._turn(announcer, beats, time.monotonic())
                     with contextlib.suppress(TimeoutError):
@@ -117,7 +119,7 @@ class Layer2:
     def _turn(self, announcer: LinkAnnouncer, beats: HeartbeatSocket, now: float) -> None:
         """Do what is due: others hear first which addresses this node has, then it answers for them."""
         ownership = self.ownership
-        for address in ownership.tick(now, max(announcer.heard, self._heard)):
+        for address in ownership.tick(now, max(announcer.heard, self._heard), self._handover.closed_flows.prepare):
             self._handover.took(address, self._predecessor(address, ownership.predecessor(address)))
         self._handover.tick(announcer, now)
         if ownership.doubts and now >= self._asked + BEAT:

@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import hashlib
 from collections import deque
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
 
@@ -139,8 +139,11 @@ class Ownership:
         """Whether this node may be cut off: somebody on the link has to be asked something."""
         return self._doubted != float("inf")
 
-    def tick(self, now: float, heard: float) -> list[str]:
-        """Do what is due; return the addresses that this node has taken. heard: when the last frame of another host came."""
+    def tick(self, now: float, heard: float, is_ready: Callable[[str, float], bool] = lambda address, due: True) -> list[str]:
+        """Do what is due; return the addresses that this node has taken.
+
+        heard: when the last frame of another host came. is_ready(address, due since): whether the node can serve it now.
+        """
         if now - self._looked > FENCE - BEAT:
             self._wake(now)
         self._looked = now
@@ -160,7 +163,7 @@ class Ownership:
                 peer.relieved = False
         if heard > self._doubted:
             self._believe(now)
-        taken = [address for address, when in self._due.items() if when <= now and not self.doubts]
+        taken = [address for address, when in self._due.items() if when <= now and not self.doubts and is_ready(address, when)]
         for address in taken:
             del self._due[address]
             self._terms[address] = self.mine[address] = self._terms.get(address, 0) + 1

@@ -3,14 +3,17 @@
 import asyncio
 import socket
 import struct
+import time
 from contextlib import asynccontextmanager, closing
 from functools import partial
 
 import pytest
 from tests.bare_metal_cluster import Node, cluster
 
+from moorings_cloud.metal.lease_cleaner import NAMESPACE
+from moorings_cloud.metal.ownership import SILENCE
 from moorings_cloud.metal.pools import parse_pools
-from moorings_core.client.resources import NODES
+from moorings_core.client.resources import LEASES, NODES
 from moorings_core.kernel import nftables
 from moorings_core.kernel.conntrack import Conntrack
 from moorings_testing import until
@@ -112,3 +115,41 @@ async def test_closed_flows_are_forgotten_with_their_address_and_open_ones_stay(
             await until(lambda: not before & closed(), "its flow is gone", timeout=5)  # by itself it takes 10 s
             await moved(segment, FOUR, OTHER[first])
             assert await echoes(connection)
+
+
+def connect_from(segment, port):
+    """Return a connection from one port of the client, which is reset when it is closed: the port is free again at once."""
+    connection = segment.socket("client", FOUR, socket.SOCK_STREAM)
+    connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    connection.settimeout(5)
+    connection.bind(("", port))
+    connection.connect((FOUR, 80))
+    assert connection.recv(100)
+    return connection
+
+
+async def test_a_flow_that_closes_after_the_address_has_left_does_not_catch_a_later_connection_of_its_port(segment, client):
+    async with connected(segment, client, FOUR) as (_, _, first):
+        with await asyncio.to_thread(connect_from, segment, 20000) as earlier:
+            await client.patch(NODES, first, "", {"spec": {"unschedulable": True}})
+            await moved(segment, FOUR, OTHER[first])
+            assert await echoes(earlier)
+        with await asyncio.to_thread(connect_from, segment, 20000) as later:
+            await client.patch(NODES, first, "", {"spec": {"unschedulable": None}})
+            await client.patch(NODES, OTHER[first], "", {"spec": {"unschedulable": True}})
+            await moved(segment, FOUR, first)
+            assert await echoes(later)
+
+
+async def test_a_new_agent_gives_the_holder_of_the_lease_as_long_to_be_heard_as_the_others_do(segment, client):
+    async def is_recorded():
+        return [each["spec"]["holderIdentity"] for each in (await client.list(LEASES, NAMESPACE)).items] == [first]
+
+    async with connected(segment, client, FOUR) as (nodes, _, first):
+        second = OTHER[first]
+        await until(is_recorded, "the Lease names the holder")
+        await nodes[second].stop()
+        await nodes[first].power_off()
+        nodes[second], started = Node(segment, client, second, NUMBERS[second], six=True), time.monotonic()
+        await until(lambda: FOUR in nodes[second].speaker._layer2.ownership.mine, "the new agent answers")
+        assert time.monotonic() - started >= SILENCE
