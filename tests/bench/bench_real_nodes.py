@@ -19,9 +19,7 @@ from moorings_labs.layout import Layout, load
 from .bench_pods import MOORINGS
 from .report import figure
 
-LIMIT_SECONDS, READ_SECONDS = 600, 0.1
-AT_ONCE = 40
-"""Pods that start together. The nodes share the cores: if all start their pods at once, the runtime's calls time out"""
+LIMIT_SECONDS, READ_SECONDS = 900, 0.1
 
 
 def deployment(replicas: int) -> Object:
@@ -38,10 +36,10 @@ def available() -> float:
 
 
 async def run_pods(title: str, layout: Layout, replicas: int) -> None:
-    """Scale the pods up, and time a read every tenth of a second until all are Ready."""
+    """Create all pods at once, and time a read every tenth of a second until all are Ready."""
     client, reads, ready = HttpClient.from_kubeconfig(layout.kubeconfig), [], 0
     begun = time.perf_counter()
-    await client.create(DEPLOYMENTS, deployment(wanted := min(AT_ONCE, replicas)))
+    await client.create(DEPLOYMENTS, deployment(replicas))
     with suppress(TimeoutError):
         async with asyncio.timeout(LIMIT_SECONDS):
             while ready < replicas:
@@ -49,9 +47,6 @@ async def run_pods(title: str, layout: Layout, replicas: int) -> None:
                 asked = time.perf_counter()
                 ready = (await client.get(DEPLOYMENTS, "many", "default")).get("status", {}).get("readyReplicas", 0)
                 reads.append(time.perf_counter() - asked)
-                if wanted < replicas and wanted - ready <= AT_ONCE // 2:
-                    wanted = min(ready + AT_ONCE, replicas)
-                    await client.patch(DEPLOYMENTS, "many", "default", {"spec": {"replicas": wanted}})
     figure(f"{title}, {replicas:,} pods Ready", time.perf_counter() - begun, "s" if ready == replicas else f"s for {ready:,}")
     figure(f"{title}, reads meanwhile, p99", statistics.quantiles(reads, n=100, method="inclusive")[98], "s", "<= 1")
     conditions = [each for node in (await client.list(NODES)).items for each in node["status"]["conditions"]]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import gc
+import os
 from asyncio import sslproto
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -130,7 +131,8 @@ async def run_agent(options: AgentOptions) -> None:
 
 async def _run_with(client: HttpClient, options: AgentOptions) -> None:
     config = await read_config(client)
-    runtime = create("runtime", config.runtime.backend, RuntimeContext(options.runtime_socket), config.runtime.parameters)
+    cores = (os.cpu_count() or 1) / max(sum("node" in each.roles for each in config.lab.nodes), 1)  # a lab's nodes share one machine
+    runtime = create("runtime", config.runtime.backend, RuntimeContext(options.runtime_socket, cores), config.runtime.parameters)
     features = await _wait_for_runtime(runtime, config.kubelet.registry_mirrors)
     places = options.root, options.run, options.cgroup, features.cni, options.kubelet
     context = NodeContext(options.node_name, options.addresses, client, config, *places)

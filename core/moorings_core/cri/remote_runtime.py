@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import math
 from collections.abc import Mapping, Sequence
+from contextlib import nullcontext
 from pathlib import Path
 from typing import Any
 
@@ -50,6 +51,8 @@ from .messages import (
 log = get_logger(__name__)
 RUNTIME, IMAGES, CONTENT = "runtime.v1.RuntimeService", "runtime.v1.ImageService", "containerd.services.content.v1.Content"
 CALL_SECONDS, SANDBOX_SECONDS = 30.0, 120.0
+COSTLY, CALLS_PER_CORE = ("RunPodSandbox", "CreateContainer", "StartContainer", "StopPodSandbox", "RemovePodSandbox"), 16
+"""These take CPU time, so further calls wait before their deadline begins: too many at once would all miss it, and again when retried"""
 CONTAINERD_NAMESPACE = (("containerd-namespace", containerd_settings.NAMESPACE),)
 NANOSECONDS = 1e9
 STATES = {0: "created", 1: "running", 2: "exited", 3: "unknown"}
@@ -72,14 +75,16 @@ STARTING = "server is not initialized yet"
 
 def create(context: RuntimeContext, parameters: Mapping[str, Any]) -> CriRuntime:
     """Return the runtime at the node's socket; nothing is sent yet."""
-    return CriRuntime(context.socket)
+    return CriRuntime(context.socket, math.ceil(CALLS_PER_CORE * context.cores))
 
 
 class CriRuntime:
     """`ports.runtime.Runtime` over CRI."""
 
-    def __init__(self, socket: Path) -> None:
+    def __init__(self, socket: Path, at_once: int = CALLS_PER_CORE) -> None:
+        """at_once: how many calls of each costly method may be under way."""
         self._mirrors_problem = ""
+        self._turns = {method: asyncio.Semaphore(at_once) for method in COSTLY}
         options = [("grpc.max_receive_message_length", MAX_MESSAGE), ("grpc.enable_http_proxy", 0), *RECONNECT]
         self._socket, self._starting, self._suspects, self._name = socket, 0, set[str](), ""
         self._channel = grpc.aio.insecure_channel(f"unix://{socket}", options=options)
@@ -357,7 +362,8 @@ class CriRuntime:
         """Call a method; with gone, NOT_FOUND is success."""
         stub = self._channel.unary_unary(f"/{service}/{method}", lambda message: message.SerializeToString(), response.FromString)
         try:
-            return await stub(request, timeout=timeout, metadata=CONTAINERD_NAMESPACE if service == CONTENT else None)
+            async with self._turns.get(method) or nullcontext():
+                return await stub(request, timeout=timeout, metadata=CONTAINERD_NAMESPACE if service == CONTENT else None)
         except grpc.aio.AioRpcError as error:
             if gone and error.code() == grpc.StatusCode.NOT_FOUND:
                 return response()

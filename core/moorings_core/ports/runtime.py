@@ -32,9 +32,10 @@ class RuntimeUnreachable(RuntimeFailure):
 
 @dataclass(frozen=True, slots=True)
 class RuntimeContext:
-    """What a runtime backend is given. socket: where the node's container runtime listens."""
+    """What a runtime backend is given. socket: where the node's container runtime listens. cores: the node's share of its machine's."""
 
     socket: Path
+    cores: float = 1
 
 
 @dataclass(frozen=True, slots=True)
