@@ -45,7 +45,7 @@ from .load_balancer_pool import with_pools
 from .locks import locked, numbering
 from .node_files import NodePlan
 from .progress import say, step
-from .storage_readiness import wait_for_storage
+from .storage_readiness import poll_seconds, wait_for_storage
 
 POLL_SECONDS = 0.05
 MAX_SERVER_EXITS = 2
@@ -198,7 +198,7 @@ async def ready(lab: Lab, wanted: set[str], timeout: float) -> None:
         async with asyncio.timeout(timeout):
             while missing:
                 missing = wanted - await _ready_nodes(client)
-                await asyncio.sleep(POLL_SECONDS if missing else 0)
+                await asyncio.sleep(poll_seconds(len(missing)) if missing else 0)
         await wait_for_storage(client, wanted, [each.name for each in lab.config.storage])
     except TimeoutError:
         node = min(missing)

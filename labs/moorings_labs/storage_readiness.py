@@ -21,7 +21,7 @@ from moorings_core.scheme.selectors import from_label_selector
 
 from .progress import say
 
-POLL_SECONDS = 0.05
+POLL_SECONDS, POLL_SECONDS_PER_NODE = 0.05, 0.015
 STORAGE_SECONDS = 30.0
 """How long drivers are waited for: a lab whose driver does not work is usable all the same"""
 
@@ -37,6 +37,11 @@ class StorageState:
     capacities: Sequence[Object]
 
 
+def poll_seconds(missing: int) -> float:
+    """Return the pause between two lists while so many nodes are awaited: lists take the cores that the nodes need to start."""
+    return max(POLL_SECONDS, POLL_SECONDS_PER_NODE * missing)
+
+
 async def wait_for_storage(client: Client, nodes: Collection[str], classes: Collection[str]) -> None:
     """Wait until nodes can provision volumes of StorageClasses; print a warning for each node that can't."""
     missing: Mapping[str, str] = {}
@@ -49,7 +54,7 @@ async def wait_for_storage(client: Client, nodes: Collection[str], classes: Coll
                     missing = {**unready(state, nodes, classes), **failed}
                     if missing.keys() == failed.keys():
                         break
-                await asyncio.sleep(POLL_SECONDS)
+                await asyncio.sleep(poll_seconds(len(missing)))
     for node, problem in sorted(missing.items()):
         say(f"warning: the storage of {node} is not ready: {problem}. Next: moorings logs {node}")
 
