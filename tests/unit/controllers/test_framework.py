@@ -25,6 +25,7 @@ from moorings_core.client.resources import (
 )
 from moorings_core.controllers.controller_ref import own_key
 from moorings_core.controllers.framework import Cache, Intent, LiveRead, PendingEvent, Result, Watch, WorkQueue
+from moorings_core.controllers.framework.workqueue import BURST, PACE
 from moorings_core.controllers.manager import Manager
 from moorings_core.ports.client import Create, Patch, WatchEvent
 from moorings_core.ports.cluster import FAST, ClusterConfig
@@ -82,6 +83,26 @@ def test_queue_delays_double_and_are_forgotten_after_success():
     queue.done(one)
     clock.now = 100
     assert queue.take(1) == [], "the earliest time counts, the others are dropped"
+
+
+def test_a_key_that_is_charged_for_each_turn_is_slowed_down_after_a_burst_and_no_other():
+    clock, turns = Clock(), 0
+    queue = WorkQueue(clock)
+    hot, other = keys("hot", "other")
+    for tick in range(1000):
+        clock.now = tick / 1000
+        queue.add(hot)
+        queue.add(other)
+        taken = queue.take(2)
+        assert other in taken
+        if hot in taken:
+            turns += 1
+            queue.charge(hot)
+        for key in taken:
+            queue.done(key)
+    assert turns == pytest.approx(BURST + 1 / PACE, abs=1)
+    clock.now += PACE
+    assert queue.take(2) == [hot], "its last change is not lost"
 
 
 async def test_queue_wakes_for_new_and_for_ripe_keys():

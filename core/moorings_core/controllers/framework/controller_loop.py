@@ -247,6 +247,8 @@ class ControllerLoop:
             return
         self._errors.pop(key, None)
         self.queue.forget(key)
+        if result.intents and all(getattr(each.write, "subresource", "") == "status" for each in result.intents):
+            self.queue.charge(key)  # else the owner of thousands of pods would write its counts for each of them
         if result.requeue_after is not None:
             self.queue.add_after(key, max(result.requeue_after, 0.001))
 

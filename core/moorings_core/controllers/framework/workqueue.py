@@ -10,6 +10,8 @@ from collections.abc import Callable, Sequence
 from .intents import WorkKey
 
 BACKOFF_FIRST, BACKOFF_MOST = 0.005, 60.0
+PACE, BURST = 0.1, 20
+"""A key that is charged has so many turns at once, then one in so many seconds"""
 
 
 class WorkQueue:
@@ -23,6 +25,8 @@ class WorkQueue:
         self._failures: dict[WorkKey, int] = {}
         self._due: dict[WorkKey, float] = {}
         self._heap: list[tuple[float, WorkKey]] = []
+        self._paid: OrderedDict[WorkKey, float] = OrderedDict()
+        """When all turns of a key will be paid off; the key that was charged last is last"""
         self._wake = asyncio.Event()
 
     def __len__(self) -> int:
@@ -30,6 +34,9 @@ class WorkQueue:
 
     def add(self, key: WorkKey) -> None:
         """Ask for a key to be worked on now; one being worked on gets another turn afterwards."""
+        if key in self._paid and key not in self._working and (wait := self._paid[key] - PACE * BURST - self._clock()) > 0:
+            self.add_after(key, wait)
+            return
         self._due.pop(key, None)
         if key in self._working:
             self._again.add(key)
@@ -59,6 +66,13 @@ class WorkQueue:
     def forget(self, key: WorkKey) -> None:
         """A key was worked on with success: its next failure is its first."""
         self._failures.pop(key, None)
+
+    def charge(self, key: WorkKey) -> None:
+        """Count a turn against a key's rate limit."""
+        now = self._clock()
+        self._paid[key] = max(self._paid.pop(key, now), now) + PACE
+        while next(iter(self._paid.values())) <= now:
+            self._paid.popitem(last=False)
 
     def take(self, most: int) -> Sequence[WorkKey]:
         """Return up to `most` keys, one of each namespace in turn; they are ours until `done`."""
