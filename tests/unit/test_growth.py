@@ -15,7 +15,7 @@ from moorings_core.controllers.framework import Controller, Result, Watch
 from tests.bench.growth import controllers as controller_rows
 from tests.bench.growth import table
 from tests.bench.growth.cluster import Size
-from tests.bench.growth.meter import WorkMeter
+from tests.bench.growth.meter import LineMeter, WorkMeter
 
 pytestmark = pytest.mark.slow
 SIZES = (Size(25, 250), Size(100, 1000))
@@ -37,9 +37,9 @@ class Counting:
         return Result()
 
 
-def growing(rows):
+def growing(rows, meter=WorkMeter):
     """Return the worst change of each row that grows."""
-    measured = [asyncio.run(table.measure(size, rows, WorkMeter)) for size in SIZES]
+    measured = [asyncio.run(table.measure(size, rows, meter)) for size in SIZES]
     worst = (max(table.lines(row, measured), key=lambda line: line.growth(FLOOR)) for row in rows)
     return {line.row: line for line in worst if line.growth(FLOOR) > MOST}
 
@@ -51,6 +51,11 @@ def test_no_work_at_a_change_grows_with_the_cluster(monkeypatch):
     monkeypatch.setattr("moorings_proxy.endpoint_slots.PAGE", 16)
     rows = [row for row in table.rows() if row not in GROWING and not row.endswith(" pod")]  # a decision scores all nodes, in numpy
     assert growing(rows) == {}
+
+
+def test_a_pod_with_an_unbound_claim_is_not_compared_with_each_node_or_volume():
+    rows = table.rows("(local-volume|storage-capacity) pod")
+    assert len(rows) == 2 and growing(rows, LineMeter) == {}
 
 
 def test_a_new_controller_has_a_row_that_shows_a_copy_of_a_collection(monkeypatch):

@@ -18,7 +18,6 @@ from moorings_core.client.resources import (
     STORAGE_CLASSES,
     VOLUME_ATTACHMENTS,
 )
-from moorings_core.component_helpers.storage_class import class_of
 from moorings_core.ports.objects import Key, Object
 
 from .default_selector import CONTROLLERS
@@ -39,7 +38,6 @@ class SchedulerInformers:
         self.controllers = {resource: lister(resource) for resource in CONTROLLERS}
         self.attachments.add_index("node", lambda attachment: (attachment["spec"]["nodeName"],))
         self.volumes.add_index("claim", lambda volume: filter(None, (claim_reference(volume),)))
-        self.volumes.add_index("free", lambda volume: () if volume["spec"].get("claimRef") else (class_of(volume),))
 
     @property
     def of_volumes(self) -> Sequence[Lister]:

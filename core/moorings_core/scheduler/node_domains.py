@@ -40,8 +40,8 @@ class Domains:
         if self._seen != changes.last:
             for position in changes.recent(self._seen) if changes.last - self._seen <= LOGGED else changes.since(self._seen).tolist():
                 node, before = nodes[position], self.column.item(position)
-                self.column[position] = self._enter(self._value_of(node) if node else None)
-                self._leave(before)
+                self.column[position] = self.enter(self._value_of(node) if node else None)
+                self.leave(before)
             self._seen = changes.last
         return self
 
@@ -50,7 +50,8 @@ class Domains:
         sums = np.bincount(self.column + 1, weights=counts * counted, minlength=self.size + 2)[1:]
         return sums.astype(np.int64)
 
-    def _enter(self, value: str | None) -> int:
+    def enter(self, value: str | None) -> int:
+        """Add a member and return its domain's number, which stays until all members have left."""
         if value is None:
             return -1
         number = self.numbers.get(value)
@@ -61,7 +62,8 @@ class Domains:
         self._members += 1
         return number
 
-    def _leave(self, number: int) -> None:
+    def leave(self, number: int) -> None:
+        """Remove a member."""
         if number < 0:
             return
         self._sizes[number] -= 1

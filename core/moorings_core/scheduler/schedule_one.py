@@ -19,7 +19,7 @@ from .equivalence_cache import CachedFilterResults
 from .equivalence_class import EquivalenceClass
 from .framework import States
 from .inter_pod_affinity import InterPodAffinity
-from .node_array_types import Booleans, Integers
+from .node_array_types import Booleans, Integers, Rejections
 from .node_filters import filter_node
 from .node_info import NodeInfoTable
 from .node_volume_limits import TOO_MANY
@@ -32,7 +32,7 @@ PORTS_TAKEN = "node(s) didn't have free ports for the requested pod ports"
 NO_PREEMPTION_VICTIMS, PREEMPTION_NOT_HELPFUL = "No preemption victims found for incoming pod", "Preemption is not helpful for scheduling"
 OF_PODS = frozenset({IN_USE, TOO_MANY})
 """Volume-related reasons that preemption can resolve."""
-NOTHING: Mapping[int, str] = MappingProxyType({})
+NOTHING: Rejections = MappingProxyType({})
 
 
 class Scorer(Protocol):
@@ -126,7 +126,7 @@ def schedule_pod(
     columns: NodeInfoTable,
     row: CachedFilterResults,
     tie: Random,
-    against: Mapping[int, str] = NOTHING,
+    against: Rejections = NOTHING,
     *,
     nominated: str = "",
     also: Booleans | None = None,
@@ -134,7 +134,7 @@ def schedule_pod(
     states: States = (),
     scorers: Sequence[tuple[str, Scorer]] = (),
 ) -> ScheduleResult:
-    """Choose a node for one pod of the row's class; `against` holds further reasons by node position (volumes).
+    """Choose a node for one pod of the row's class; `against` holds the nodes that its volumes reject.
 
     nominated is the pod's nominated node, which is chosen if it is feasible. also: the nodes feasible without nominated pods, where that
     can make a difference: a node must be feasible both with and without them.
@@ -163,15 +163,15 @@ def schedule_pod(
 
 
 def filter_nodes(
-    columns: NodeInfoTable, row: CachedFilterResults, against: Mapping[int, str] = NOTHING, neighbours: InterPodAffinity | None = None
+    columns: NodeInfoTable, row: CachedFilterResults, against: Rejections = NOTHING, neighbours: InterPodAffinity | None = None
 ) -> FilterResults:
     """Return which nodes are feasible for one pod of the row's class, and why the others are not."""
     sieve, pods = FilterResults(columns, row), row.pods
     if pods.ports:
         sieve.drop(columns.port_conflicts(pods.ports), PORTS_TAKEN, resolvable=True)
     _enough(columns, pods, sieve)
-    for reason in sorted(set(against.values())):
-        sieve.drop(_at([p for p, r in against.items() if r == reason], columns.capacity), reason, resolvable=reason in OF_PODS)
+    for reason in sorted(against):
+        sieve.drop(against[reason], reason, resolvable=reason in OF_PODS)
     eligible = Eligibility(row.affine, row.tolerated)
     for reason, broken in violations(columns, pods.spread, eligible):
         sieve.drop(broken, reason, resolvable=reason == NOT_SPREAD)
@@ -229,12 +229,6 @@ def _enough(columns: NodeInfoTable, pods: EquivalenceClass, sieve: FilterResults
             hopeless |= lacking & (amount > columns.allocatable[row])
     sieve.resolvable |= short & ~hopeless
     sieve.feasible = before & ~short
-
-
-def _at(positions: Sequence[int], capacity: int) -> Booleans:
-    mask = np.zeros(capacity, bool)
-    mask[positions] = True
-    return mask
 
 
 def _normalised(raw: Integers, feasible: Booleans, *, reverse: bool) -> Integers:

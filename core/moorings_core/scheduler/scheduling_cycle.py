@@ -6,7 +6,7 @@ Source: schedulingCycle of kube-scheduler's pkg/scheduler/schedule_one.go. What 
 
 from __future__ import annotations
 
-from collections.abc import Container, Mapping, Sequence
+from collections.abc import Container, Sequence
 from dataclasses import dataclass, replace
 from random import Random
 
@@ -18,7 +18,7 @@ from .equivalence_cache import CachedFilterResults, EquivalenceCache
 from .equivalence_class import EquivalenceClass, RecentTemplates, equivalence_class
 from .framework import Outdated, Plugin, PostFilterResult, Rejected, States
 from .inter_pod_affinity import InterPodAffinity
-from .node_array_types import Booleans
+from .node_array_types import Booleans, Rejections
 from .node_filters import only_node
 from .node_ranking import Rankings
 from .pod_info import pod_labels
@@ -199,7 +199,7 @@ class SchedulingCycle:
         self,
         key: Key,
         row: CachedFilterResults,
-        against: Mapping[int, str],
+        against: Rejections,
         places: VolumeFilter | None,
         neighbours: InterPodAffinity | None,
         states: States,
@@ -207,21 +207,19 @@ class SchedulingCycle:
         """Select among the nodes that have matching volumes for the pod, else among all feasible ones."""
         nominated, scorers = self._nominations.node_of(key), [("VolumeBinding", places)] if places and places.has_scores else []
 
-        def choose(against: Mapping[int, str]) -> ScheduleResult:
+        def choose(against: Rejections) -> ScheduleResult:
             also = self._without_nominated(row, against, neighbours)
             return schedule_pod(
                 self._nodes, row, self._tie, against, nominated=nominated, also=also, neighbours=neighbours, states=states, scorers=scorers
             )
 
-        if places and (second := places.nodes_without_matching_volumes(against)):
-            decision = choose({**against, **second})
+        if places and (stricter := places.preferring_matching_volumes(against)):
+            decision = choose(stricter)
             if decision.node:
                 return decision
         return choose(against)
 
-    def _without_nominated(
-        self, row: CachedFilterResults, against: Mapping[int, str], neighbours: InterPodAffinity | None
-    ) -> Booleans | None:
+    def _without_nominated(self, row: CachedFilterResults, against: Rejections, neighbours: InterPodAffinity | None) -> Booleans | None:
         """Return the nodes feasible without nominated pods where that can differ: they can satisfy a hard spread or an affinity."""
         if not self._nominations or not _has_rules_across_nodes(row.pods, neighbours):
             return None

@@ -1,50 +1,67 @@
-"""The storage that CSI drivers have left, by StorageClass and topology segment: a node's is found without a look at all others.
+"""The storage that CSI drivers have left, by StorageClass and by the nodes that it is accessible from.
 
-Source: CSIStorageCapacity (storage.k8s.io/v1), whose nodeTopology is a selector of nodes; drivers write it as plain labels.
+Source: CSIStorageCapacity (storage.k8s.io/v1), whose nodeTopology is a label selector of nodes; without one it is accessible nowhere.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from array import array
 
-from moorings_core.ports.objects import Key, Object, key_of
+import numpy as np
 
-Labels = tuple[str, ...]
-Segments = dict[Labels, dict[Labels, dict[Key, Object]]]
-"""Label names to their values to the capacities there"""
+from moorings_core.ports.objects import Object, key_of
+
+from .accessible import Accessible
+from .available_volumes import KEPT_CLASSES, in_bytes
+from .node_array_types import Integers
+from .node_info import NodeInfoTable
+
+
+class ClassCapacities:
+    """The capacities of one class. A volume counts against the first, by name, that suffices; maximumVolumeSize takes precedence."""
+
+    def __init__(self) -> None:
+        self.all, self._limits, self._totals = Accessible(), array("q"), array("q")
+
+    def put(self, capacity: Object) -> None:
+        """Add or replace a capacity."""
+        row = self.all.put(str(key_of(capacity)), capacity, _terms(capacity.get("nodeTopology")))
+        self._limits[row : row + 1] = array("q", [in_bytes(capacity.get("maximumVolumeSize") or capacity.get("capacity"))])
+        self._totals[row : row + 1] = array("q", [in_bytes(capacity.get("capacity"))])
+
+    def suffices(self, size: int, node: Object) -> bool:
+        """Whether a volume of so many bytes can be provisioned for one node."""
+        return any(self.all.near(node, np.array(self._limits) >= size))
+
+    def totals(self, size: int, columns: NodeInfoTable) -> Integers:
+        """Return for each node the bytes of the capacity that such a volume would count against; -1 where none suffices."""
+        return np.append(self._totals, -1)[self.all.first(columns, np.array(self._limits) >= size)]
 
 
 class StorageCapacities:
     """All CSIStorageCapacity objects."""
 
     def __init__(self) -> None:
-        self._classes: dict[str, Segments] = {}
+        self._classes: dict[str, ClassCapacities] = {}
 
     def changed(self, old: Object | None, new: Object | None) -> None:
         """Handle a change of a capacity."""
         if old is not None:
-            self._remove(old)
+            self.of(old["storageClassName"]).all.remove(str(key_of(old)))
         if new is not None:
-            names, values = _segment(new)
-            self._classes.setdefault(new["storageClassName"], {}).setdefault(names, {}).setdefault(values, {})[key_of(new)] = new
+            self._classes[new["storageClassName"]] = own = self.of(new["storageClassName"])
+            own.put(new)
+        if old is not None and len(self._classes) > KEPT_CLASSES and not self.of(old["storageClassName"]).all:
+            self._classes.pop(old["storageClassName"], None)
 
-    def near(self, storage_class: str, labels: Mapping[str, str]) -> Iterator[Object]:
-        """Yield the capacities of a class whose nodeTopology may select a node with these labels: matchExpressions are not compared."""
-        for names, segments in self._classes.get(storage_class, {}).items():
-            yield from segments.get(tuple(labels.get(name, "") for name in names), {}).values()
-
-    def _remove(self, capacity: Object) -> None:
-        names, values = _segment(capacity)
-        segments = self._classes.get(capacity["storageClassName"], {})
-        there = segments.get(names, {}).get(values, {})
-        there.pop(key_of(capacity), None)
-        if not there and names in segments:
-            segments[names].pop(values, None)
-            if not segments[names]:
-                del segments[names]
+    def of(self, storage_class: str) -> ClassCapacities:
+        """Return the capacities of a class."""
+        return self._classes.get(storage_class) or ClassCapacities()
 
 
-def _segment(capacity: Object) -> tuple[Labels, Labels]:
-    """Return the names and the values of the labels that a node must have; both empty without any."""
-    wanted = sorted(((capacity.get("nodeTopology") or {}).get("matchLabels") or {}).items())
-    return tuple(name for name, _ in wanted), tuple(value for _, value in wanted)
+def _terms(topology: Object | None) -> list[Object] | None:
+    if topology is None:
+        return []
+    labels = [{"key": key, "operator": "In", "values": [value]} for key, value in sorted((topology.get("matchLabels") or {}).items())]
+    expressions = [*labels, *(topology.get("matchExpressions") or ())]
+    return [{"matchExpressions": expressions}] if expressions else None

@@ -9,7 +9,7 @@ Source: upstream's pkg/scheduler/framework/plugins/volumebinding.
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Collection, Container, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Container, Mapping, Sequence
 from dataclasses import dataclass
 
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES
@@ -18,10 +18,10 @@ from moorings_core.component_helpers.storage_class import allows_topology, class
 from moorings_core.component_helpers.volume_matching import reservation
 from moorings_core.ports.client import Patch, Write
 from moorings_core.ports.objects import Key, Object, key_of
-from moorings_core.scheme.selectors import from_label_selector
-from moorings_core.values.quantity import parse
 
-from .find_matching_volumes import NO_PROVISIONER, SELECTED_NODE, MatchingVolumes, StaticBindings
+from .available_volumes import MatchingVolumes, claim_size
+from .find_matching_volumes import NO_PROVISIONER, SELECTED_NODE, StaticBindings
+from .storage_capacities import ClassCapacities
 
 BOUND = "pv.kubernetes.io/bind-completed"
 NOT_AFFINE = "node(s) didn't match PersistentVolume's node affinity"
@@ -55,8 +55,7 @@ class VolumeView:
     """A claim to the existing volumes that match it"""
     storage_class: Callable[[str], Object | None]
     driver: Callable[[str], Object | None] = lambda name: None
-    capacities: Callable[[str, Mapping[str, str]], Iterable[Object]] = lambda storage_class, labels: ()
-    """(StorageClass, a node's labels) to the CSIStorageCapacity objects that may be about this node"""
+    capacities: Callable[[str], ClassCapacities] = lambda storage_class: ClassCapacities()
     users: Callable[[Key], Collection[Key]] = lambda claim: ()
     """A claim to the pods on nodes that use it"""
 
@@ -82,7 +81,7 @@ class PodClaims:
         return any(rival not in leaving for rival in self.rivals)
 
 
-NO_CLAIMS = PodClaims((), (), StaticBindings((), lambda _claim: MatchingVolumes(())))
+NO_CLAIMS = PodClaims((), (), StaticBindings((), MatchingVolumes))
 
 
 def claims_of(pod: Object, view: VolumeView) -> PodClaims:
@@ -131,7 +130,7 @@ def filter_node(claims: PodClaims, node: Object, view: VolumeView) -> str:
         if required and not matches_node_selector(required, node):
             return NOT_AFFINE
     for claim, _ in claims.waiting:
-        if _chosen(claim) not in ("", node["metadata"]["name"]):
+        if selected_node(claim) not in ("", node["metadata"]["name"]):
             return NOT_AFFINE
     given = claims.existing.on(node)
     if given is None:
@@ -154,62 +153,56 @@ def writes_before_binding(claims: PodClaims, node: str, given: Mapping[str, Obje
         volume = given.get(metadata["name"])
         if volume is not None:
             writes.append(Patch(PERSISTENT_VOLUMES, "", volume["metadata"]["name"], reservation(claim, volume)))
-        elif _chosen(claim) != node:
+        elif selected_node(claim) != node:
             patch = {"metadata": {"annotations": {SELECTED_NODE: node}, "resourceVersion": metadata["resourceVersion"]}}
             writes.append(Patch(PERSISTENT_VOLUME_CLAIMS, metadata["namespace"], metadata["name"], patch))
     return writes
 
 
-def _chosen(claim: Object) -> str:
+def selected_node(claim: Object) -> str:
+    """Return the node that a claim's volume is being provisioned for, or ""."""
     return str((claim["metadata"].get("annotations") or {}).get(SELECTED_NODE) or "")
 
 
+def can_be_provisioned(claim: Object, storage_class: Object) -> bool:
+    """Whether a driver would create a volume for the claim; it creates none with labels."""
+    return storage_class["provisioner"] != NO_PROVISIONER and not claim["spec"].get("selector")
+
+
+def source_topology(claim: Object) -> Mapping[str, str]:
+    """Return the labels of the nodes that can reach the claim's data source."""
+    labels: Mapping[str, str] = json.loads(claim["metadata"].get("annotations", {}).get(SOURCE_TOPOLOGY) or "{}")
+    return labels
+
+
+def publishes_capacity(storage_class: Object, view: VolumeView) -> bool:
+    """Whether volumes of the class are provisioned only where a CSIStorageCapacity suffices."""
+    declared = view.driver(storage_class["provisioner"])
+    return declared is not None and bool(declared["spec"].get("storageCapacity"))
+
+
 def _reason_against_making(claim: Object, storage_class: Object, node: Object, view: VolumeView) -> str:
-    if storage_class["provisioner"] == NO_PROVISIONER or claim["spec"].get("selector"):  # a driver makes no volume with labels
+    if not can_be_provisioned(claim, storage_class):
         return NO_VOLUME
     labels = node["metadata"].get("labels", {})
     if not allows_topology(storage_class.get("allowedTopologies") or (), labels):
         return NOT_TOPOLOGY
-    source = claim["metadata"].get("annotations", {}).get(SOURCE_TOPOLOGY)
-    if source and any(labels.get(k) != v for k, v in json.loads(source).items()):
+    if any(labels.get(key) != value for key, value in source_topology(claim).items()):
         return NOT_SOURCE
-    return "" if _has_room(claim, storage_class, labels, view) else NO_ROOM
+    capacities = view.capacities(storage_class["metadata"]["name"])
+    return "" if not publishes_capacity(storage_class, view) or capacities.suffices(claim_size(claim), node) else NO_ROOM
 
 
 def depends_on_node(claims: PodClaims, view: VolumeView) -> bool:
     """Whether anything but the node affinity of bound volumes can make `filter_node` reject a node."""
     return bool(claims.existing) or any(
-        _chosen(claim)
-        or _reason_against_making(claim, storage_class, {"metadata": {}}, view)
+        selected_node(claim)
+        or not can_be_provisioned(claim, storage_class)
+        or source_topology(claim)
         or storage_class.get("allowedTopologies")
-        or _publishes_capacity(storage_class, view)
+        or publishes_capacity(storage_class, view)
         for claim, storage_class in claims.waiting
     )
-
-
-def _publishes_capacity(storage_class: Object, view: VolumeView) -> bool:
-    declared = view.driver(storage_class["provisioner"])
-    return declared is not None and bool(declared["spec"].get("storageCapacity"))
-
-
-def _has_room(claim: Object, storage_class: Object, labels: Mapping[str, str], view: VolumeView) -> bool:
-    return not _publishes_capacity(storage_class, view) or capacity_for(claim, storage_class, labels, view) is not None
-
-
-def capacity_for(claim: Object, storage_class: Object, labels: Mapping[str, str], view: VolumeView) -> Object | None:
-    """Return a CSIStorageCapacity that suffices for a claim on a node with these labels; maximumVolumeSize takes precedence."""
-    wanted = parse(str(claim["spec"].get("resources", {}).get("requests", {}).get("storage", "0")))
-    for capacity in view.capacities(storage_class["metadata"]["name"], labels) if _publishes_capacity(storage_class, view) else ():
-        if _is_in(capacity.get("nodeTopology"), labels) and wanted <= parse(
-            str(capacity.get("maximumVolumeSize") or capacity.get("capacity") or "0")
-        ):
-            return capacity
-    return None
-
-
-def _is_in(topology: Object | None, labels: Mapping[str, str]) -> bool:
-    """Whether labels are in a topology; a capacity without nodeTopology is available nowhere."""
-    return topology is not None and from_label_selector(topology).matches(labels)
 
 
 def _volume_of(claim: Object, view: VolumeView) -> Object:

@@ -5,25 +5,26 @@ Source: kube-scheduler's VolumeRestrictions, NodeVolumeLimits, VolumeBinding and
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Iterator, Mapping
+from collections import defaultdict
+from collections.abc import Callable, Container, Iterator
 
 import numpy as np
 
 from moorings_core.ports.objects import Key, Object
 
 from . import node_volume_limits, volume_binding, volume_zone
-from .node_array_types import Booleans, Integers
+from .node_array_types import Booleans, Integers, Rejections
 from .node_info import NodeInfoTable
 from .node_selector_masks import selector_mask
 from .profile import DEFAULT_PROFILE, Profile
-from .volume_scores import capacity_score
+from .unbound_claims import UnboundClaims
 
 NearLimits = Callable[[node_volume_limits.Volumes], Booleans]
 """Wanted volumes to the nodes that may be unable to attach them"""
 
 
 class VolumeFilter:
-    """Filters nodes by the claims of one pod. Bound claims are evaluated for all nodes at once, unbound ones node by node."""
+    """Filters nodes by the claims of one pod. Only nodes near their attach limit are evaluated one by one."""
 
     def __init__(
         self,
@@ -40,46 +41,49 @@ class VolumeFilter:
         self._wanted = node_volume_limits.wanted_by(pod, view) if self and profile.runs("filter", "NodeVolumeLimits") else {}
         self._binds, self._exclusive = profile.runs("filter", "VolumeBinding"), profile.runs("filter", "VolumeRestrictions")
         self._zones = volume_zone.zones_of(claims.bound) if profile.runs("filter", "VolumeZone") else []
+        self._unbound = UnboundClaims(claims, columns, view) if volume_binding.depends_on_node(claims, view) else None
 
     def __bool__(self) -> bool:
         """Whether the pod has any claims: without them nodes need no check."""
         return bool(self._claims)
 
-    def rejected_nodes(self) -> Mapping[int, str]:
-        """Return the rejected nodes, by position, with their reasons."""
-        if not self:
-            return {}
-        found: dict[int, str] = {}
-        singly = self._singly()
+    def rejected_nodes(self) -> Rejections:
+        """Return the rejected nodes by reason; each has that of the first filter that rejects it."""
+        found, left = dict[str, Booleans](), self._columns.present
         for reason, nodes in self._masks():
-            found |= dict.fromkeys(np.flatnonzero(nodes & self._columns.present & ~singly).tolist(), reason)
-        return found | {position: reason for position in np.flatnonzero(singly).tolist() if (reason := self.reason(position))}
-
-    def _singly(self) -> Booleans:
-        """Return the nodes that have to be evaluated one by one."""
-        if self._claims.rivals or volume_binding.depends_on_node(self._claims, self._view):
-            return self._columns.present
-        return self._near_limits(self._wanted) if self._wanted else np.zeros(self._columns.capacity, bool)
+            if (hit := nodes & left).any():
+                found[reason], left = hit | found.get(reason, False), left & ~hit
+        return found
 
     def _masks(self) -> Iterator[tuple[str, Booleans]]:
-        """Yield (reason, rejected nodes), the last filter first."""
-        if self._zones:
-            yield volume_zone.OTHER_ZONE, volume_zone.rejected_nodes(self._columns, self._zones)
+        if self._exclusive and self._claims.rivals:
+            yield volume_binding.IN_USE, self._columns.present
+            return
+        yield from self._over_limits().items() if self._wanted else ()
         for volume in self._claims.bound if self._binds else ():
             if required := volume["spec"].get("nodeAffinity", {}).get("required"):
                 yield volume_binding.NOT_AFFINE, ~selector_mask(self._columns, required)
+        yield from self._unbound.rejected_nodes() if self._unbound and self._binds else ()
+        if self._zones:
+            yield volume_zone.OTHER_ZONE, volume_zone.rejected_nodes(self._columns, self._zones)
 
-    def nodes_without_matching_volumes(self, against: Mapping[int, str]) -> Mapping[int, str]:
-        """Return the nodes, by position, where volumes would have to be provisioned although other nodes have matching ones.
+    def _over_limits(self) -> Rejections:
+        found = defaultdict[str, Booleans](lambda: np.zeros(self._columns.capacity, bool))
+        for position in np.flatnonzero(self._near_limits(self._wanted)).tolist():
+            if reason := node_volume_limits.filter_node(self._wanted, self._columns.name_at(position), self._view, self._nodes):
+                found[reason][position] = True
+        return found
+
+    def preferring_matching_volumes(self, against: Rejections) -> Rejections | None:
+        """Return `against` and the nodes where volumes would be provisioned although others have matching ones; None without such nodes.
 
         Upstream leaves that to chance. A user who releases a volume in order to reuse its data would then get an empty one.
         """
-        if not self._claims.existing:
-            return {}
-        nodes = {position: self._columns.nodes[position] for position in self._columns.index.values() if position not in against}
-        counts = {position: len(self._claims.existing.on(node) or ()) for position, node in nodes.items() if node is not None}
-        most = max(counts.values(), default=0)
-        return {position: volume_binding.NO_VOLUME for position, count in counts.items() if count < most}
+        if self._unbound is None:
+            return None
+        left = np.logical_and.reduce([self._columns.present, *(~nodes for nodes in against.values())])
+        fewer = left & (self._unbound.matched < self._unbound.matched[left].max(initial=0))
+        return {**against, volume_binding.NO_VOLUME: fewer | against.get(volume_binding.NO_VOLUME, False)} if fewer.any() else None
 
     def reason(self, position: int, leaving: Container[Key] = ()) -> str:
         """Return why the node at `position` is rejected, or ""; pods in `leaving` (preemption victims) don't count."""
@@ -95,11 +99,8 @@ class VolumeFilter:
     @property
     def has_scores(self) -> bool:
         """Whether nodes may differ in the volumes or the capacity that they have for the unbound claims."""
-        return bool(self._profile.weight("VolumeBinding")) and volume_binding.depends_on_node(self._claims, self._view)
+        return bool(self._profile.weight("VolumeBinding")) and self._unbound is not None
 
-    def score(self, feasible: Booleans) -> Integers:
-        """Return 0..100 for each feasible node."""
-        scores = np.zeros(len(feasible), np.int64)
-        for position in np.flatnonzero(feasible).tolist():
-            scores[position] = capacity_score(self._claims, self._columns.nodes[position] or {}, self._view, self._profile.volume_shape)
-        return scores
+    def score(self, feasible: Booleans) -> Integers | None:
+        """Return 0..100 for each node, or None if all are equal."""
+        return self._unbound.score(self._profile.volume_shape) if self._unbound else None

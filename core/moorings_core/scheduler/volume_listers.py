@@ -22,7 +22,7 @@ class VolumeListers:
 
     def __init__(self, informers: SchedulerInformers, nodes: NodeInfoTable) -> None:
         volumes, attachments = informers.volumes, informers.attachments
-        self.available = AvailableVolumes(lambda claim: volumes.by_index("claim", claim), lambda name: volumes.by_index("free", name))
+        self.available = AvailableVolumes(lambda claim: volumes.by_index("claim", claim))
         self.capacities, self._nodes = StorageCapacities(), nodes
         self.view = VolumeView(
             informers.claims.get,
@@ -30,7 +30,7 @@ class VolumeListers:
             self.available.choice,
             informers.storage_classes.get,
             informers.csi_drivers.get,
-            self.capacities.near,
+            self.capacities.of,
             nodes.users_of,
         )
         self.node_view = NodeView(informers.csi_nodes.get, nodes.claims_on, lambda node: attachments.by_index("node", node))

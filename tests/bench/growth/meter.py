@@ -105,3 +105,10 @@ class WorkMeter(Meter):
         finally:
             sys.settrace(before)
             tracemalloc.stop()
+
+
+class LineMeter(WorkMeter):
+    """Counts lines of Python alone, for work that is a vector operation over all nodes."""
+
+    def _read(self) -> float:
+        return self._steps

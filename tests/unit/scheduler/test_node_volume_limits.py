@@ -7,8 +7,8 @@ from random import Random
 import pytest
 
 from moorings_core.ports.objects import Key
+from moorings_core.scheduler.available_volumes import MatchingVolumes
 from moorings_core.scheduler.equivalence_class import equivalence_class
-from moorings_core.scheduler.find_matching_volumes import MatchingVolumes
 from moorings_core.scheduler.node_info import NodeInfoTable
 from moorings_core.scheduler.node_volume_limits import TOO_MANY, NodeView, filter_node, volumes_of, wanted_by
 from moorings_core.scheduler.pod_info import PodInfo
@@ -49,7 +49,7 @@ class Storage:
         self.view = VolumeView(
             lambda name, namespace: self.claims.get(Key(namespace, name)),
             self.volumes.get,
-            lambda claim: MatchingVolumes(()),
+            MatchingVolumes,
             classes.get,
             lambda name: declared,
             users=self.columns.users_of,
@@ -128,7 +128,7 @@ def test_a_read_write_once_pod_claim_is_in_use_once_a_pod_is_assumed():
 def test_volume_conflicts_with_other_pods_are_reported_as_upstream_does(reason):
     world, wanting = World(node("a"), node("b")), pod("p")
     row = world.rows.of(equivalence_class(wanting, Key("d", "p")), world.columns)
-    decision = schedule_pod(world.columns, row, Random(0), dict.fromkeys(world.columns.index.values(), reason))
+    decision = schedule_pod(world.columns, row, Random(0), {reason: world.columns.present})
     assert decision.message() == (
         f"0/2 nodes are available: 2 {reason}. preemption: 0/2 nodes are available: 2 No preemption victims found for incoming pod."
     )

@@ -6,6 +6,7 @@ import pytest
 
 from moorings_core.scheduler.available_volumes import AvailableVolumes
 from moorings_core.scheduler.node_info import NodeInfoTable
+from moorings_core.scheduler.node_selector_masks import labels_mask
 from moorings_core.scheduler.node_volume_limits import NodeView
 from moorings_core.scheduler.volume_binding import (
     NO_VOLUME,
@@ -49,7 +50,10 @@ def free_volumes(volumes):
         references = [(v, v["spec"].get("claimRef") or {}) for v in volumes]
         return [v for v, reference in references if f"{reference.get('namespace')}/{reference.get('name')}" == claim]
 
-    return AvailableVolumes(of, lambda name: [v for v in volumes if "claimRef" not in v["spec"] and v["spec"]["storageClassName"] == name])
+    available = AvailableVolumes(of)
+    for each in volumes:
+        available.changed(None, each)
+    return available
 
 
 def looked_at(claims, volumes):
@@ -153,5 +157,5 @@ def test_nodes_with_matching_volumes_are_preferred_over_provisioning():
     for name in ("n1", "n2", "n3"):
         columns.set_node(node(name))
     places = VolumeFilter(pod("p"), wanted, columns, view, NodeView(lambda name: None, lambda name, leaving: (), lambda name: ()))
-    assert set(places.nodes_without_matching_volumes({})) == {columns.index["n1"], columns.index["n3"]}
-    assert places.nodes_without_matching_volumes({columns.index["n2"]: "cordoned"}) == {}
+    assert [columns.name_at(each) for each in places.preferring_matching_volumes({})[NO_VOLUME].nonzero()[0]] == ["n1", "n3"]
+    assert places.preferring_matching_volumes({"full": labels_mask(columns, {"kubernetes.io/hostname": "n2"})}) is None

@@ -44,7 +44,7 @@ def test_all_nodes_at_once_are_rejected_as_single_ones():
         )
         wish, volumes = pod(name, volumes=using(name)), scheduler._parts.volumes
         places = volumes.filter(wish, claims_of(wish, volumes.view), DEFAULT_PROFILE)
-        rejected = places.rejected_nodes()
+        rejected = {position: reason for reason, nodes in places.rejected_nodes().items() for position in nodes.nonzero()[0]}
         assert rejected == {position: reason for position in range(8) if (reason := places.reason(position))}
         seen |= set(rejected.values())
         if (decision := scheduler.schedule(wish)).result.node:
