@@ -67,10 +67,10 @@ def peak(pairs):
 
 
 class Reference:
-    """One decision. placed: (pod, name of its node); selector: the pod's default selector."""
+    """One decision. placed: (pod, name of its node); selector: the pod's default selector; parts: for volumes and devices."""
 
-    def __init__(self, pod, profile, strategy, nodes, placed, selector):
-        self.pod, self.profile, self.strategy, self.nodes = pod, profile, strategy, nodes
+    def __init__(self, pod, profile, strategy, nodes, placed, selector, parts=()):
+        self.pod, self.profile, self.strategy, self.nodes, self.parts, self.all_placed = pod, profile, strategy, nodes, parts, placed
         self.placed = [(other, nodes[where]) for other, where in placed if where in nodes]
         self.on = {where: [other for other, node in self.placed if name(node) == where] for where in nodes}
         self.tolerations, self.affinity = (
@@ -96,6 +96,7 @@ class Reference:
             "NodeResourcesFit": lambda: self._has_room(node),
             "PodTopologySpread": lambda: self._is_spread(node),
             "InterPodAffinity": lambda: self._is_welcome(node),
+            "volumes and devices": lambda: all(part.fits(self.pod, node, self.all_placed) for part in self.parts),
         }
         return all(check() for plugin, check in checks.items() if plugin != but and ("filter", plugin) not in self.profile.disabled)
 
@@ -115,6 +116,7 @@ class Reference:
             "PodTopologySpread": self._spread_scores(feasible),
             "InterPodAffinity": self._affinity_scores(feasible),
             "ImageLocality": [self._image(node) for node in feasible],
+            **{part.plugin: part.scores(self.pod, feasible) for part in self.parts},
         }
         totals = [sum(self.profile.weights.get(plugin, 0) * each[i] for plugin, each in scores.items()) for i in range(len(feasible))]
         return {name(node) for node, total in zip(feasible, totals, strict=True) if total == max(totals)}

@@ -23,6 +23,8 @@ from moorings_core.scheduler.scoring_strategies import least_allocated, most_all
 from . import reference
 from .objects import node, pod
 from .reference import HOSTNAME, PREFERRED, REQUIRED, ZONE, Reference, name, priority
+from .traced_devices import Devices
+from .traced_volumes import Volumes
 
 GPU, APPS, KEYS = "example.org/gpu", "abc", (HOSTNAME, ZONE, ZONE, "rack", "serial")
 STRATEGIES = {least_allocated: reference.least, most_allocated: reference.most}
@@ -141,14 +143,16 @@ class Draw(Random):
 
 
 class Trace:
-    """A cluster, as the scheduler has it and as plain objects."""
+    """A cluster, as the scheduler has it and as plain objects; parts: Volumes, Devices or both."""
 
-    def __init__(self, seed):
+    def __init__(self, seed, parts=()):
         self.draw, self.serial, self.seen = Draw(seed), 0, Counter()
         self.profiles = {called: self.draw.profile(called) for called in ("default-scheduler", "other")}
         self.scheduler = OfflineScheduler(list(self.profiles.values()), seed=seed)
         self.nodes, self.placed, self.nominated = {}, {}, {}
         self.templates = [self.draw.template() for _ in range(5)]
+        self.parts = [part(self.draw, self.scheduler, self.seen) for part in parts]
+        self.claims = {id(template): [part.template() for part in self.parts] for template in self.templates}
         self._is_crowded = seed % 2 == 1
         for number, template in enumerate(self.templates if self._is_crowded else ()):
             template["spec"]["priority"] = number // 2
@@ -162,6 +166,8 @@ class Trace:
         self.scheduler.add(NODES, [made])
 
     def change(self):
+        for part in self.parts:
+            part.change()
         draw, called = self.draw, f"n{self.draw.randrange(20)}"
         kind = draw.choice(("node", "node", "images", "no node", "no pod", "no pod", "labels", "terminating", "nominated"))
         if kind == "node":
@@ -179,12 +185,16 @@ class Trace:
             self.remove(key_of(one)) if kind == "no pod" else self.bind(one, where, metadata)
 
     def remove(self, key):
-        del self.placed[key]
+        one, _ = self.placed.pop(key)
         self.scheduler.remove_pod(key)
+        for part in self.parts:
+            part.removed(one)
 
     def bind(self, one, where, metadata):
         bound = {"metadata": one["metadata"] | metadata, "spec": one["spec"] | {"nodeName": where}}
         self.placed[key_of(one)] = bound, where
+        for part in self.parts:
+            part.bound(one)
         self.scheduler.add(PODS, [bound])
 
     def run(self, rounds):
@@ -195,6 +205,8 @@ class Trace:
                     self.change()
                 one, self.serial = copy.deepcopy(template), self.serial + 1
                 one["metadata"] |= {"name": f"p{self.serial}", "uid": str(self.serial)}
+                for part, claims in zip(self.parts, self.claims[id(template)], strict=True):
+                    part.equip(one, claims)
                 self.schedule(one)
 
     def reference(self, one, *, nominated, without=()):
@@ -203,7 +215,7 @@ class Trace:
         selector = {"matchLabels": labels} if one["metadata"]["namespace"] == "d" and labels["app"] in "ab" else None
         rivals = [each for key, each in self.nominated.items() if nominated and key != key_of(one) and priority(each[0]) >= priority(one)]
         placed = [each for key, each in self.placed.items() if key not in without]
-        return Reference(one, profile, STRATEGIES[profile.scoring_strategy], self.nodes, placed + rivals, selector)
+        return Reference(one, profile, STRATEGIES[profile.scoring_strategy], self.nodes, placed + rivals, selector, self.parts)
 
     def schedule(self, one):
         decision, key = self.scheduler.schedule(one), key_of(one)
@@ -215,9 +227,14 @@ class Trace:
             assert not decision.result.node
             self.preempt(one, decision)
             return
+        for part in (part for part in self.parts if isinstance(part, Volumes)):
+            preferred = part.preferred(one, self.nodes.values(), plain.all_placed)
+            feasible = [each for each in feasible if name(each) in preferred] or feasible
         assert decision.result.node in ({own} if own in map(name, feasible) else plain.best(feasible)), decision.message()
         self.nominated.pop(key, None)
         self.scheduler.assume(decision)
+        for part in self.parts:
+            part.assumed(one, self.nodes[decision.result.node], decision)
         self.placed[key] = one, decision.result.node
         if self.draw.random() < 0.5:
             self.bind(one, decision.result.node, {"labels": one["metadata"]["labels"] | {ZONE: "any"}})
@@ -263,6 +280,23 @@ def test_every_decision_is_one_of_the_reference(seed, monkeypatch):
     trace = Trace(seed)
     trace.run(14)
     assert trace.serial > 14
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(int(os.environ.get("MOORINGS_TRACES", "18"))))
+def test_so_is_every_decision_with_volumes_and_devices(seed):
+    trace = Trace(seed, ([Volumes], [Devices], [Volumes, Devices])[seed % 3])
+    trace.run(14)
+    assert trace.serial > 14
+
+
+@pytest.mark.slow
+def test_the_traces_reach_existing_volumes_and_allocations():
+    traces = [Trace(seed, [Volumes, Devices]) for seed in range(100, 104)]
+    for trace in traces:
+        trace.run(14)
+    seen = sum((trace.seen for trace in traces), Counter())
+    assert min(seen["existing volumes"], seen["pods with claims"], seen["allocations"]) > 10, seen
 
 
 @pytest.mark.slow
