@@ -4,8 +4,18 @@ from __future__ import annotations
 
 import time
 
+from moorings_core.apis.resource import devices
 from moorings_core.apis.strategy import ALL_METADATA, Strategy
 from moorings_core.ports.objects import Object
+from moorings_core.scheme.field_errors import FieldError, Path, too_many
+from moorings_core.scheme.printer_column import AGE, NAME, Column, field_column, since
+from moorings_core.scheme.validation import declarative
+from moorings_core.scheme.validation.conditions import conditions
+from moorings_core.scheme.validation.formats import driver_name, named
+from moorings_core.values import names
+
+SELECTOR, TAINT, CONDITIONS = Path("spec") / "deviceSelector", Path("spec") / "taint", Path("status") / "conditions"
+MAX_CONDITIONS = 8
 
 
 def set_defaults(rule: Object) -> None:
@@ -20,6 +30,25 @@ def prepare_for_update(new: Object, old: Object, subresource: str) -> None:
         taint["timeAdded"] = _now()
 
 
+def validate(rule: Object) -> list[FieldError]:
+    """Source: upstream's pkg/apis/resource/validation."""
+    selector = (rule.get("spec") or {}).get("deviceSelector") or {}
+    checks = {"driver": driver_name, "pool": devices.pool_name, "device": _device_name}
+    found = [
+        error for field, check in checks.items() if selector.get(field) is not None for error in check(selector[field], SELECTOR / field)
+    ]
+    return found + devices.taint(_taint(rule), TAINT) + declarative.mark_late(devices.declared_taint(_taint(rule), TAINT))
+
+
+def validate_status_update(new: Object, old: Object) -> list[FieldError]:
+    listed = (new.get("status") or {}).get("conditions") or ()
+    return conditions(listed, CONDITIONS) + ([too_many(CONDITIONS, len(listed), MAX_CONDITIONS)] if len(listed) > MAX_CONDITIONS else [])
+
+
+def _device_name(name: str, path: Path) -> list[FieldError]:
+    return named(name, path, names.label)
+
+
 def _taint(rule: Object) -> Object:
     return (rule.get("spec") or {}).get("taint") or {}
 
@@ -31,7 +60,15 @@ def _now() -> str:
 STRATEGY = Strategy(
     set_defaults=set_defaults,
     prepare_for_update=prepare_for_update,
+    validate=validate,
+    validate_status_update=validate_status_update,
+    columns=(
+        NAME,
+        *(field_column(field.title(), f"spec.taint.{field}", "") for field in ("key", "value", "effect")),
+        Column("TimeAdded", since("spec.taint.timeAdded")),
+        AGE,
+    ),
+    allows_unconditional_update=False,
     has_generation=True,
-    returns_deleted=True,
     kept_on_status_update=ALL_METADATA,
 )

@@ -5,9 +5,9 @@ Source: upstream's pkg/apis/resource/validation and types.
 
 from __future__ import annotations
 
+import math
 import re
 from collections.abc import Callable, Sequence
-from fractions import Fraction
 
 from moorings_core.apis.resource import devices
 from moorings_core.ports.objects import Object
@@ -19,6 +19,7 @@ from moorings_core.values import names
 from moorings_core.values.quantity import parse, render
 
 GROUP, SPEC = "resource.k8s.io", Path("spec")
+MAX_INT64 = (1 << 63) - 1
 MAX_DEVICES, MAX_ADVANCED_DEVICES = 128, 64
 MAX_ATTRIBUTE_VALUES, MAX_TAINTS = 48, 16
 MAX_COUNTER_SETS, MAX_COUNTERS, MAX_CONSUMED_COUNTERS, MAX_OPTIONS = 8, 32, 2, 10
@@ -216,11 +217,18 @@ def _range(bounds: dict[str, str], default: str, most: str, path: Path) -> list[
             (parse(default) > parse(highest), "default", default, f"default is more than max: {highest}"),
         ]
     found = [invalid(path / field, shown, text) for wrong, field, shown, text in checks if wrong]
-    step = bounds.get("step")
-    return found if step is None else found + _steps(step, least, (default, highest), most, path / "step")
+    amounts = {"default": default} | {field: bounds[field] for field in ("min", "max", "step") if field in bounds}
+    return found + (_steps(amounts, most, path) if "step" in bounds else [])
 
 
-def _steps(step: str, least: str, values: tuple[str | None, ...], most: str, path: Path) -> list[FieldError]:
+def _not_int64(amounts: dict[str, str], path: Path) -> list[FieldError]:
+    texts = {True: "must be greater than or equal to 0", False: f"must not be larger than {MAX_INT64}"}
+    return [invalid(path / field, text, texts[parse(text) < 0]) for field, text in amounts.items() if not 0 <= parse(text) <= MAX_INT64]
+
+
+def _steps(amounts: dict[str, str], most: str, parent: Path) -> list[FieldError]:
+    """Multiples are compared in whole numbers: DRAFractionalCapacityRange is on only with a minimum compatibility version of 1.37."""
+    step, least, values, path = amounts["step"], amounts["min"], (amounts["default"], amounts.get("max")), parent / "step"
     size, start = parse(step), parse(least)
     if size <= 0:
         return [invalid(path, step, "must be greater than zero")]
@@ -229,7 +237,8 @@ def _steps(step: str, least: str, values: tuple[str | None, ...], most: str, pat
         first = render(start + size, binary=least.endswith("i"))
         found.append(invalid(path, step, f"one step {first} is larger than capacity value: {most}"))
     text = f"value is not a multiple of a given step ({step}) from ({least})"
-    return found + [invalid(path, v, text) for v in values if v is not None and Fraction(parse(v) - start) % size != 0]
+    uneven = [v for v in values if v is not None and (math.ceil(parse(v)) - math.ceil(start)) % math.ceil(size)]
+    return found + (_not_int64(amounts, parent) or [invalid(path, v, text) for v in uneven])
 
 
 def _declared(listed: Sequence[Object], sets: Sequence[Object]) -> list[FieldError]:
