@@ -23,6 +23,7 @@ from .compare import differences
 from .costs import costs
 from .custom import custom
 from .delete_collection import delete_collection
+from .devices import devices
 from .discovery import discovery
 from .ended_containers import ended_containers
 from .gangs import PREFIX as GANGS
@@ -64,6 +65,7 @@ ALONE = {
     "custom:": custom,
     "definitions:": custom,
     "costs:": costs,
+    "devices:": devices,
     "wrong:": invalid_objects,
     MIXED: mixed,
     GANGS: gangs,
@@ -169,6 +171,7 @@ def _everything() -> Iterator[Case]:
         many_fields,
         custom,
         costs,
+        devices,
         admission,
         webhooks,
         policies,

@@ -22,6 +22,7 @@ from moorings_core.ports.objects import Object, Resource
 from .certificate_signing import BUNDLES, REQUESTS, CertificateSigningGuard
 from .certificate_signing import GROUP as CERTIFICATES
 from .node_restriction import NodeRestriction
+from .resource_claim_status import STATUS, ClaimStatusGuard
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,6 +51,8 @@ class WriteGuards:
             cluster_file_guard.NAMESPACE,
         ) and MASTERS not in user.groups:
             guards.append(cluster_file_guard.ClusterFileGuard(self.access, user))
+        if (target.group, target.plural, target.subresource) == STATUS and MASTERS not in user.groups:
+            guards.append(ClaimStatusGuard(self.access, asked))
         if asked.verb in ("update", "patch") and MASTERS not in user.groups:
             guards.append(functools.partial(self._create, asked))
         return _all(guards)
