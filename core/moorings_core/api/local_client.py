@@ -126,7 +126,7 @@ class LocalClient:
         later: builtins.list[int] = []
         waiting: builtins.list[int] = []
         precedent: Precedent | None = None
-        turns, concerns = TimeSlice(), functools.cache(self._core.admission.concerns)
+        turns, may_wait = TimeSlice(), functools.cache(self._core.admission.may_wait)
         for index, write in enumerate(writes):
             await turns.maybe_yield()
             place = (write.resource.plural, _key(write))
@@ -137,7 +137,7 @@ class LocalClient:
             if precedent is not None and (copy := self._copy(precedent, write)) is not None:
                 planned.append((index, copy))
                 continue
-            if _waits(write, place[1].namespace, concerns) or self._is_large(write, place[1]):
+            if _waits(write, place[1].namespace, may_wait) or self._is_large(write, place[1]):
                 waiting.append(index)
                 continue
             try:
@@ -201,7 +201,9 @@ class LocalClient:
     def _precedent(self, write: Write, decided: Pending) -> Precedent | None:
         if write.resource != PODS or not isinstance(write, Create | Update) or write.subresource == "binding" or self._guard is not None:
             return None
-        if self._core.admission.policies.concerns("CREATE" if isinstance(write, Create) else "UPDATE", PODS, write.subresource):
+        if self._core.admission.concerns(
+            "CREATE" if isinstance(write, Create) else "UPDATE", PODS, write.subresource, _key(write).namespace
+        ):
             return None
         return Precedent(write, decided, self._core.cache.collection("", "pods"))
 
@@ -277,13 +279,13 @@ def _unforeseen(write: Write) -> ApiError:
     return ApiError(f"internal error: {write.resource.plural} {str(_key(write))!r} can't be written")
 
 
-def _waits(write: Write, namespace: str, concerns: Callable[[Operation, Resource, str, str], bool]) -> bool:
+def _waits(write: Write, namespace: str, may_wait: Callable[[Operation, Resource, str, str], bool]) -> bool:
     """Whether a write can't be part of a batch, or needs an answer from outside (a webhook)."""
     if isinstance(write, Patch) and write.type == "apply":  # it may create the object
         return True
     operation: Operation = "CREATE" if isinstance(write, Create) else "DELETE" if isinstance(write, Delete) else "UPDATE"
     subresource = "" if isinstance(write, Delete) else write.subresource
-    return subresource in ("eviction", "scale") or concerns(operation, write.resource, subresource, namespace)
+    return subresource in ("eviction", "scale") or may_wait(operation, write.resource, subresource, namespace)
 
 
 def _key(write: Write) -> Key:

@@ -188,12 +188,7 @@ class WritePlanner:
 
     def _plan_renewal(self, resource: Resource, key: Key, new: Object, stored: Stored, context: Context) -> Pending | None:
         """Decide on an update that only renews a Lease; None for any other, and where a policy or a webhook has to see it."""
-        admission = self._admission
-        if (
-            context.duplicates
-            or admission.policies.concerns("UPDATE", resource, "")
-            or admission.concerns("UPDATE", resource, "", key.namespace)
-        ):
+        if context.duplicates or self._admission.concerns("UPDATE", resource, "", key.namespace):
             return None
         lease = renewed(new, stored.object, update_tracking.name_of(context)) if len(stored.value) <= LARGE_BYTES else None
         if lease is None:

@@ -6,6 +6,7 @@ node table, and plugins return their writes, which are stored in batches. No met
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from collections.abc import Callable, Container, Iterable, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
@@ -109,26 +110,26 @@ class CycleState:
         return True
 
 
-class Plugin:
+class Plugin(ABC):
     """A plugin, constructed once with a Handle for all profiles."""
 
     name = ""
     """Its name in a profile"""
 
+    @abstractmethod
     def concerns(self, pod: Object) -> bool:
         """Whether any other method is to be called for a pod. Called for every pod, so it must be cheap."""
-        raise NotImplementedError
 
     def pre_enqueue(self, pod: Object) -> bool:
         """Whether the pod may be scheduled; if not, it waits without an event until Handle.activate or its own change."""
         return True
 
-    async def prepare(self, pod: Object, profile: Profile) -> None:
+    async def prepare(self, pod: Object, profile: Profile) -> None:  # noqa: B027
         """Do ahead of `pre_filter` what would hold up the event loop; no other task runs between the two. Not called offline."""
 
+    @abstractmethod
     def pre_filter(self, pod: Object, profile: Profile) -> CycleState:
         """Begin an attempt. May raise Rejected."""
-        raise NotImplementedError
 
 
 States = Sequence[tuple[str, CycleState]]

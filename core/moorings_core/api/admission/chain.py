@@ -95,7 +95,11 @@ class Admission:
         self.policies.environment.asker = self.webhooks.asker = asker
 
     def concerns(self, operation: Operation, resource: Resource, subresource: str, namespace: str) -> bool:
-        """Whether such a write may have to wait for a policy, a webhook or a quota."""
+        """Whether a policy, a webhook or a quota has to see such a write."""
+        return self.policies.concerns(operation, resource, subresource) or self.may_wait(operation, resource, subresource, namespace)
+
+    def may_wait(self, operation: Operation, resource: Resource, subresource: str, namespace: str) -> bool:
+        """Whether such a write may have to wait for a webhook or a quota; policies are evaluated at once."""
         where = (operation, resource, subresource, namespace)
         return self.quotas.concerns(*where) or self.webhooks.concerns(*where)
 
