@@ -39,6 +39,13 @@ class AttachRoom:
             near |= (room < count) & (must_be_there(driver, self._view) | (room != NOT_INSTALLED))
         return near & self._columns.present
 
+    def limited(self, wanted: Volumes) -> Booleans:
+        """Return the nodes where any of the volumes would count against a limit."""
+        found = np.zeros(self._columns.capacity, bool)
+        for room in map(self._of, set(wanted.values())):
+            found |= (room != UNLIMITED) & (room != NOT_INSTALLED)
+        return found
+
     def _of(self, driver: str) -> Integers:
         columns = self._columns
         seen, room = self._room.pop(driver, (0, np.zeros(0, np.int64)))

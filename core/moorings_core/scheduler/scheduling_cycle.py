@@ -11,8 +11,10 @@ from dataclasses import dataclass, replace
 from random import Random
 
 from moorings_core.client.large_objects import is_large, run_in_worker_thread
+from moorings_core.component_helpers import reclaimed
 from moorings_core.ports.objects import Key, Object
 
+from . import reclaimed_pods
 from .default_selector import DefaultSelector
 from .equivalence_cache import CachedFilterResults, EquivalenceCache
 from .equivalence_class import EquivalenceClass, RecentTemplates, equivalence_class
@@ -135,6 +137,8 @@ class SchedulingCycle:
     def schedule(self, waiting: QueuedPodInfo, pods: EquivalenceClass, last: States = (), *, post_filter: bool = True) -> Decision:
         """Decide for a pod of the class `pods`; it must not count on a node any more. last: run after the plugins. Raises Outdated."""
         try:
+            if reclaimed.PODS in pods.resources.requests:
+                reclaimed_pods.check_claims(waiting.pod, self._volumes.view)
             claims = claims_of(waiting.pod, self._volumes.view)
             if claims.waiting and not pods.profile.runs("preBind", "VolumeBinding"):
                 claims = replace(claims, waiting=(), existing=NO_CLAIMS.existing)

@@ -6,21 +6,21 @@ Source: kube-scheduler's VolumeRestrictions, NodeVolumeLimits, VolumeBinding and
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Container, Iterator
+from collections.abc import Container, Iterator
 
 import numpy as np
 
+from moorings_core.component_helpers.reclaimed import is_reclaimed
 from moorings_core.ports.objects import Key, Object
 
 from . import node_volume_limits, volume_binding, volume_zone
+from .attach_room import AttachRoom
 from .node_array_types import Booleans, Integers, Rejections
 from .node_info import NodeInfoTable
 from .node_selector_masks import selector_mask
 from .profile import DEFAULT_PROFILE, Profile
+from .reclaimed_pods import ATTACH_LIMITED
 from .unbound_claims import UnboundClaims
-
-NearLimits = Callable[[node_volume_limits.Volumes], Booleans]
-"""Wanted volumes to the nodes that may be unable to attach them"""
 
 
 class VolumeFilter:
@@ -34,11 +34,12 @@ class VolumeFilter:
         view: volume_binding.VolumeView,
         nodes: node_volume_limits.NodeView,
         profile: Profile = DEFAULT_PROFILE,
-        near_limits: NearLimits | None = None,
+        room: AttachRoom | None = None,
     ) -> None:
         self._claims, self._columns, self._view, self._nodes = claims, columns, view, nodes
-        self._profile, self._near_limits = profile, near_limits or (lambda _wanted: columns.present)
+        self._profile, self._room = profile, room or AttachRoom(columns, view, nodes)
         self._wanted = node_volume_limits.wanted_by(pod, view) if self and profile.runs("filter", "NodeVolumeLimits") else {}
+        self._kept = self._room.limited(self._wanted) if self._wanted and is_reclaimed(pod) else None
         self._binds, self._exclusive = profile.runs("filter", "VolumeBinding"), profile.runs("filter", "VolumeRestrictions")
         self._zones = volume_zone.zones_of(claims.bound) if profile.runs("filter", "VolumeZone") else []
         self._unbound = UnboundClaims(claims, columns, view) if volume_binding.depends_on_node(claims, view) else None
@@ -59,6 +60,8 @@ class VolumeFilter:
         if self._exclusive and self._claims.rivals:
             yield volume_binding.IN_USE, self._columns.present
             return
+        if self._kept is not None:
+            yield ATTACH_LIMITED, self._kept
         yield from self._over_limits().items() if self._wanted else ()
         for volume in self._claims.bound if self._binds else ():
             if required := volume["spec"].get("nodeAffinity", {}).get("required"):
@@ -69,7 +72,7 @@ class VolumeFilter:
 
     def _over_limits(self) -> Rejections:
         found = defaultdict[str, Booleans](lambda: np.zeros(self._columns.capacity, bool))
-        for position in np.flatnonzero(self._near_limits(self._wanted)).tolist():
+        for position in np.flatnonzero(self._room.near_limits(self._wanted)).tolist():
             if reason := node_volume_limits.filter_node(self._wanted, self._columns.name_at(position), self._view, self._nodes):
                 found[reason][position] = True
         return found
@@ -92,6 +95,8 @@ class VolumeFilter:
             return ""
         if self._exclusive and self._claims.in_use(leaving):
             return volume_binding.IN_USE
+        if self._kept is not None and self._kept[position]:
+            return ATTACH_LIMITED
         reason = node_volume_limits.filter_node(self._wanted, node["metadata"]["name"], self._view, self._nodes, leaving)
         reason = reason or (volume_binding.filter_node(self._claims, node, self._view) if self._binds else "")
         return reason or volume_zone.filter_node(self._zones, node)

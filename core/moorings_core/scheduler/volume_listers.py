@@ -38,7 +38,7 @@ class VolumeListers:
 
     def filter(self, pod: Object, claims: PodClaims, profile: Profile) -> VolumeFilter:
         """Return the volume filters for a pod."""
-        return VolumeFilter(pod, claims, self._nodes, self.view, self.node_view, profile, self.attach_room.near_limits)
+        return VolumeFilter(pod, claims, self._nodes, self.view, self.node_view, profile, self.attach_room)
 
     def assume(self, claims: PodClaims, name: str) -> Mapping[str, Object]:
         """Take the existing volumes that unbound claims get on a node; return them by the names of the claims."""
