@@ -25,13 +25,16 @@ MUTATING = tuple(
     )
 )
 NOT_FINISHED = "status.phase!=Succeeded,status.phase!=Failed"
+CONNECTIONS = 4
+"""Most lists are short, and take less time than a TLS handshake"""
 
 
 async def take(client: Client, of_scheduler: Iterable[Resource]) -> Snapshot:
-    """List all at once; a resource that the cluster does not serve has no key. Raises ApiError."""
+    """List them; a resource that the cluster does not serve has no key. Raises ApiError."""
     resources = list(dict.fromkeys((*of_scheduler, *POLICIES, *MUTATING, r.RESOURCE_QUOTAS, r.DAEMON_SETS, r.POD_GROUPS)))
+    turns = asyncio.Semaphore(CONNECTIONS)
     async with asyncio.TaskGroup() as tasks:
-        lists = {resource: tasks.create_task(_listed(client, resource)) for resource in resources}
+        lists = {resource: tasks.create_task(_listed(client, resource, turns)) for resource in resources}
     return Snapshot(list, {resource: found for resource, task in lists.items() if (found := task.result()) is not None})
 
 
@@ -45,9 +48,10 @@ def without_collector() -> Iterator[None]:
         gc.enable()
 
 
-async def _listed(client: Client, resource: Resource) -> list[Object] | None:
+async def _listed(client: Client, resource: Resource, turns: asyncio.Semaphore) -> list[Object] | None:
     try:
-        return [_slim(each) async for each in pages_of(client, resource, fields=NOT_FINISHED if resource == r.PODS else "")]
+        async with turns:
+            return [_slim(each) async for each in pages_of(client, resource, fields=NOT_FINISHED if resource == r.PODS else "")]
     except NotFound:
         return None
     except Forbidden:

@@ -112,7 +112,7 @@ def main() -> None:
 
     from moorings_core.ports.errors import MooringsError, first_cause
 
-    if sys.argv[1:2] in ([verb] for verb in (*DAEMONS, "up")):
+    if sys.argv[1:2] in ([verb] for verb in (*DAEMONS, "up", "what-if")):
         gc.set_threshold(START_THRESHOLD)
     if sys.argv[1:2] == ["agent"]:
         import_shutil_without_archives()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import json
 import time
 from collections.abc import Sequence
@@ -77,4 +78,5 @@ async def _ask(client: HttpClient, scenario: Scenario, namespace: str | None, sc
         cluster = await snapshot.take(client, OfflineScheduler().resources)
         read = time.perf_counter() - begun
         found = await answer(replace(scenario, namespace=namespace or client.credentials.namespace), cluster, used)
+        gc.freeze()  # the process is about to end: else the next collection and the last one would walk through it all
     return replace(found, notes=notes + found.notes, seconds={"read": read, **found.seconds})

@@ -24,12 +24,12 @@ from .volume_listers import VolumeListers
 class Components:
     """Cache, queue and scheduling cycle, kept up to date by the handlers of listers."""
 
-    def __init__(self, lister: ListerOf, profiles: Sequence[Profile], queue: SchedulingQueue, seed: int) -> None:
+    def __init__(self, lister: ListerOf, profiles: Sequence[Profile], queue: SchedulingQueue, seed: int, *, is_live: bool = True) -> None:
         tie, services = Random(seed), ServiceSelectors()
         self.informers = informers = SchedulerInformers(lister)
         self.queue, self.wake = queue, asyncio.Event()
         self.requeuer = requeuer = Requeuer(queue, self.wake)
-        self.cache = cache = SchedulerCache(informers.namespace_labels)
+        self.cache = cache = SchedulerCache(informers.namespace_labels, is_live=is_live)
         self.volumes = VolumeListers(informers, cache.nodes)
         self.preemption = PreemptionEvaluator(cache.nodes, informers.pod, tie)
         EventHandlers({each.name for each in profiles}, cache, requeuer, self.preemption, self.volumes).add_all(informers, services)

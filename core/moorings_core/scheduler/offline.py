@@ -27,7 +27,7 @@ class OfflineScheduler:
     def __init__(self, profiles: Sequence[Profile] = BUILT_IN, *, seed: int = 0) -> None:
         """A pod whose schedulerName names none of the profiles gets the first."""
         self._listers = defaultdict[Resource, StaticLister](StaticLister)
-        self._parts = Components(self._listers.__getitem__, profiles, SchedulingQueue(), seed)
+        self._parts = Components(self._listers.__getitem__, profiles, SchedulingQueue(), seed, is_live=False)
 
     @property
     def resources(self) -> Sequence[Resource]:

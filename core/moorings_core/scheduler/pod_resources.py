@@ -21,6 +21,7 @@ MAX_AMOUNT = 1 << 53
 """The upper limit of any amount, 8 PiB: a thousand pods with so much each still add up in 64 bits"""
 ASSUMED_CPU, ASSUMED_MEMORY = 100, 200 << 20
 """The requests that scores assume for a container without any: 100m and 200Mi, as upstream."""
+MAX_CACHED_REQUESTS = 32
 
 Amounts = dict[str, int]
 
@@ -37,6 +38,21 @@ class PodResources:
 def pod_resources(pod: Object) -> PodResources:
     """Return what the pod consumes; during an in-place resize, the greater of the requested and the allocated resources."""
     spec, held = pod["spec"], allocated_resources(pod)
+    containers = spec.get("containers", ())
+    if held or spec.get("initContainers") or spec.get("resources") or spec.get("overhead"):
+        return _of_spec(spec, held, host_ports(spec))
+    requests = tuple([tuple(each.get("resources", {}).get("requests", {}).items()) for each in containers])
+    is_small = len(requests) + sum(map(len, requests)) <= MAX_CACHED_REQUESTS
+    return _of_requests(requests) if not (ports := host_ports(spec)) and is_small else _of_spec(spec, held, ports)
+
+
+@lru_cache(maxsize=1024)
+def _of_requests(requests: tuple[tuple[tuple[str, str], ...], ...]) -> PodResources:
+    """Replicas share one result."""
+    return _of_spec({"containers": [{"resources": {"requests": dict(each)}} for each in requests]}, {}, frozenset())
+
+
+def _of_spec(spec: Object, held: Mapping[str, Mapping[str, str]], ports: frozenset[HostPort]) -> PodResources:
     scored = _effective(spec, _scored_amounts)
 
     def read(container: Object) -> Amounts:
@@ -44,7 +60,7 @@ def pod_resources(pod: Object) -> PodResources:
 
     taken = _effective(spec, read if held else _amounts)
     slot = reclaimed.PODS if reclaimed.MILLICPU in taken else PODS  # no ordinary pod waits for a reclaimed one's place
-    return PodResources({**taken, slot: 1}, (scored.get(CPU, 0), scored.get(MEMORY, 0)), host_ports(spec))
+    return PodResources({**taken, slot: 1}, (scored.get(CPU, 0), scored.get(MEMORY, 0)), ports)
 
 
 def _bounded(total: Amounts) -> Amounts:

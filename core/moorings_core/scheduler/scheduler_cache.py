@@ -22,8 +22,9 @@ from .waiting_for_claims import PodsWaitingForBinding
 class SchedulerCache:
     """The node table, and which of its pods are assumed."""
 
-    def __init__(self, labels_of: LabelsOf) -> None:
-        self.nodes = NodeInfoTable()
+    def __init__(self, labels_of: LabelsOf, *, is_live: bool = True) -> None:
+        """is_live: decisions share an event loop with other work."""
+        self.nodes, self._is_live = NodeInfoTable(), is_live
         self.nodes.affinity_index.labels_of = labels_of
         self.waiting_for_binding = PodsWaitingForBinding()
         """Assumed pods whose claims are not bound yet"""
@@ -40,6 +41,8 @@ class SchedulerCache:
     def update_node(self, node: Object) -> None:
         """Add or update a node."""
         self.nodes.set_node(node)
+        if not self._is_live:
+            return
         if is_large(node):
             self._large_nodes.add(node["metadata"]["name"])
             self.large_node_changes += 1

@@ -255,6 +255,7 @@ def test_a_pod_of_a_run_is_scheduled_without_a_look_at_all_nodes(monkeypatch):
 def test_a_new_class_is_not_compared_with_each_node_nor_its_selector_with_each_pod():
     def cluster(size: int) -> OfflineScheduler:
         made = OfflineScheduler()
+        made._parts.cache._is_live = True
         made.add(NODES, [node(f"n{number}") for number in range(size)])
         made.add(PODS, [pod(f"p{number}", labels={"app": "other"}, nodeName=f"n{number}") for number in range(size)])
         return made
