@@ -2,7 +2,8 @@
 
 Each shape gets a new API server with a scheduler and no controllers; the client shares the machine. The pods are there before the
 scheduler begins, so that the figure is not that of their creation. Ours binds a batch at once, so on both sides
-the clock starts when that many are seen bound, and these don't count.
+the clock starts when that many are seen bound, and these don't count. Preemptions come long before their bindings, so for that
+shape the pods are created once the scheduler works, and the clock runs from the first creation to the last binding.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ from moorings_core.scheduler.scheduler import MAX_BATCH
 from . import scheduler_planes
 from .api_servers import Server, built
 from .report import PEER, PEERS, figure
-from .scheduler_shapes import HIGH, MEASURED, NAMESPACE, SHAPES, Shape, churn, create, node, pod
+from .scheduler_shapes import HIGH, MEASURED, NAMESPACE, SHAPES, Shape, churn, create, pod
 
 FIRST_SECONDS = 120.0
 """How long a scheduler may take to bind its first pod"""
@@ -73,41 +74,55 @@ async def bound_times(client: HttpClient, since: str, count: int, seconds: float
     return list(times.values())
 
 
+async def wait_until_it_schedules(client: HttpClient) -> None:
+    """Return when a pod that needs no cpu is bound."""
+    since = (await client.list(PODS, NAMESPACE, limit=1)).version
+    await write(client, [pod("first", MEASURED, cpu="0")])
+    if not await bound_times(client, since, 1, 0.1):
+        sys.exit(f"the scheduler has bound no pod in {FIRST_SECONDS:.0f} s")
+
+
 async def measure(server: Server, begin: Callable[[], None], shape: Shape, options: argparse.Namespace) -> tuple[list[float], int, float]:
-    """Return the times of the bindings, how many pods there were, and the control plane's CPU seconds since the scheduler's start."""
+    """Return the seconds to each binding, how many pods there were, and the control plane's CPU seconds meanwhile."""
     client, count = HttpClient.from_kubeconfig(server.folder / "kubeconfig", timeout=120), max(int(shape.share * options.nodes), 1)
     pods: list[Create] = [pod(f"p{index}", MEASURED, **shape.spec(index)) for index in range(count)]
     try:
         await write(client, [create(NAMESPACES, NAMESPACE), HIGH])
-        await write(client, [create(SERVICE_ACCOUNTS, "default"), *(node(index, shape.zones) for index in range(options.nodes))])
+        await write(client, [create(SERVICE_ACCOUNTS, "default"), *shape.nodes(options.nodes, count)])
         await write(client, shape.before(options.nodes, count))
-        await write(client, () if options.while_created else pods)
+        await write(client, () if (late := options.while_created or shape.preempts) else pods)
+        if shape.preempts:
+            begin()
+            await wait_until_it_schedules(client)
         since = (await client.list(PODS, NAMESPACE, limit=1)).version
         async with asyncio.TaskGroup() as tasks:
-            watching = tasks.create_task(bound_times(client, since, count, options.seconds))
+            watching = tasks.create_task(bound_times(client, since, count, FIRST_SECONDS if shape.preempts else options.seconds))
             others = [tasks.create_task(keep_churning(client))] if shape.churns else []
-            others.append(tasks.create_task(write(client, pods if options.while_created else ())))
-            spent = server.cpu_seconds()
-            begin()
+            others.append(tasks.create_task(write(client, pods if late else ())))
+            spent, begun = server.cpu_seconds(), time.perf_counter()
+            if not shape.preempts:
+                begin()
             await watching
             for task in others:
                 task.cancel()
-        return watching.result(), count, server.cpu_seconds() - spent
+        return [each - begun for each in watching.result()], count, server.cpu_seconds() - spent
     finally:
         await client.close()
 
 
-def report(name: str, times: list[float], count: int, cpu_seconds: float) -> float:
+def report(name: str, shape: Shape, times: list[float], count: int, cpu_seconds: float) -> float:
     """Print the rate of a run, and return it."""
     if len(times) < count:
         print(f"{name}: {len(times)} of {count} pods were bound in time")
-    if count < 3 * MAX_BATCH or len(times) < 2:
+        if shape.preempts:
+            return 0.0
+    if not shape.preempts and (count < 3 * MAX_BATCH or len(times) < 2):
         print(f"{name}: {len(times)} pods are too few for a figure; ours binds up to {MAX_BATCH} at once")
         return 0.0
     first = min(MAX_BATCH, len(times) // 2)
-    rate = (len(times) - first) / (times[-1] - times[first - 1])
+    rate = count / times[-1] if shape.preempts else (len(times) - first) / (times[-1] - times[first - 1])
     figure(name, rate, "/s", ">= 10 x upstream")
-    figure(f"{name}, CPU for one, with the start", cpu_seconds / len(times) * 1e6, "us")
+    figure(f"{name}, CPU for one, with {'its creation' if shape.preempts else 'the start'}", cpu_seconds / len(times) * 1e6, "us")
     return rate
 
 
@@ -130,7 +145,7 @@ def main() -> None:
             with tempfile.TemporaryDirectory() as folder, plane(Path(folder)) as (server, begin):
                 os.environ[PEER] = server.peer
                 result = uvloop.run(measure(server, begin, SHAPES[shape], options))
-                rates.append(report(f"pods seen bound, {options.nodes} nodes, {shape}", *result))
+                rates.append(report(f"pods seen bound, {options.nodes} nodes, {shape}", SHAPES[shape], *result))
         if len(rates) == 2 and rates[1]:
             print(f"  {rates[0] / rates[1]:.1f} x upstream's")
 

@@ -33,9 +33,9 @@ def create(resource: Resource, name: str, labels: Object | None = None, annotati
     return Create(resource, {"apiVersion": resource.api_version, "kind": resource.kind, "metadata": metadata, **fields})
 
 
-def node(index: int, zones: int = 3) -> Create:
-    """A node of 4 cores."""
-    room = {"cpu": "4", "memory": "32Gi", "pods": "110"}
+def node(index: int, zones: int = 3, cpu: str = "4") -> Create:
+    """A node in one of the zones."""
+    room = {"cpu": cpu, "memory": "32Gi", "pods": "110"}
     return create(NODES, f"n{index}", {HOSTNAME: f"n{index}", ZONE: f"z{index % zones}"}, status={"capacity": room, "allocatable": room})
 
 
@@ -57,8 +57,8 @@ def _service(nodes: int, pods: int) -> Iterator[Create]:
     yield from _few_pods(nodes, pods)
 
 
-def _full_nodes(nodes: int, _pods: int) -> Iterator[Create]:
-    return (pod(f"low{index}", cpu="900m", nodeName=f"n{index // 4}") for index in range(4 * nodes))
+def _full_nodes(_nodes: int, pods: int) -> Iterator[Create]:
+    return (pod(f"low{index}", cpu="900m", nodeName=f"n{index // 4}") for index in range(4 * pods))
 
 
 def _gated(_nodes: int, pods: int) -> Iterator[Create]:
@@ -93,6 +93,12 @@ class Shape(NamedTuple):
     before: Callable[[int, int], Iterator[Create]] = _few_pods
     zones: int = 3
     churns: bool = False
+    preempts: bool = False
+    """There is one full node for each measured pod; the others are too small, which spares upstream minutes of creating victims"""
+
+    def nodes(self, nodes: int, pods: int) -> Iterator[Create]:
+        """Yield the nodes."""
+        return (node(index, self.zones, "2" if self.preempts and index >= pods else "4") for index in range(nodes))
 
 
 HIGH = create(PRIORITY_CLASSES, "high", value=10)
@@ -106,7 +112,7 @@ SHAPES = {
         1, lambda _: {"topologySpreadConstraints": [{"maxSkew": 5, "topologyKey": ZONE, "whenUnsatisfiable": "DoNotSchedule", **OWN}]}
     ),
     "default-spreading": Shape(2, before=_service),
-    "preemption": Shape(1, lambda _: {"cpu": "3", "priorityClassName": "high"}, _full_nodes),
+    "preemption": Shape(0.05, lambda _: {"cpu": "3", "priorityClassName": "high"}, _full_nodes, preempts=True),
     "churn": Shape(2, churns=True),
     "gated": Shape(2, before=_gated),
     "volumes": Shape(1, lambda index: {"volumes": [{"name": "v", "persistentVolumeClaim": {"claimName": f"v{index}"}}]}, _volumes),
