@@ -117,7 +117,7 @@ async def _leave(lab: Lab, node: str) -> None:
     layout, root = lab.layout, lab.layout.node_root(node)
     await node_processes.power_off(layout, node)
     await network.remove_port(layout, dict(lab.state.nodes)[node])
-    await network.remove_namespace(layout.namespace(node))
+    await network.remove_namespaces(layout.namespace(node))
     await asyncio.to_thread(volume_loops.release, root)
     for directory in (root, layout.node_run(node), layout.pki / node):
         if directory.exists():

@@ -120,10 +120,18 @@ def _clear(group: Path) -> None:
     """Remove a tree of groups; gives up once nothing has gone for a while: hundreds of them can take long together."""
     end = time.monotonic() + LEAVE_SECONDS
     while group.exists() and time.monotonic() < end:
-        if sum(_remove(directory) for directory, _, _ in os.walk(group, topdown=False)):
+        if _remove_tree(str(group)):
             end = time.monotonic() + LEAVE_SECONDS
         else:
             time.sleep(POLL_SECONDS)
+
+
+def _remove_tree(group: str) -> int:
+    """Remove the groups that can be, and return how many. Most are leaves, whose dozens of files need not be listed."""
+    if _remove(group):
+        return 1
+    below = next(os.walk(group), ("", [], []))[1]
+    return sum(_remove_tree(f"{group}/{name}") for name in below) + _remove(group)
 
 
 def _hierarchies() -> list[Path]:

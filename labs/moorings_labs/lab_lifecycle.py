@@ -149,8 +149,7 @@ async def down(name: str) -> None:
             say(f"the context {kubeconfig_contexts.name_of(name)} stays in {path}: {problem}")
         await asyncio.gather(*(node_processes.power_off(layout, node) for node in (*dict(state.nodes), port_publishing.FORWARDER)))
         await network.remove(layout, state)
-        for node_root in layout.root.glob("nodes/*"):
-            await asyncio.to_thread(volume_loops.release, node_root)
+        await asyncio.gather(*(asyncio.to_thread(volume_loops.release, node_root) for node_root in layout.root.glob("nodes/*")))
         await asyncio.to_thread(removal.remove, layout)
 
 
@@ -160,7 +159,7 @@ async def power_off(lab: Lab, node: str) -> None:
     with locked(lab.state.name):
         await node_processes.power_off(lab.layout, plan.node.name)
         await network.remove_port(lab.layout, plan.address)  # connections that can't be closed keep the namespace for minutes
-        await network.remove_namespace(lab.layout.namespace(plan.node.name))
+        await network.remove_namespaces(lab.layout.namespace(plan.node.name))
 
 
 async def shut_down(lab: Lab, node: str, timeout: float) -> None:

@@ -52,8 +52,10 @@ class Batch:
 async def make(layout: Layout, state: State, nodes: Collection[str], *, six: bool = False) -> None:
     """Create what is missing of the switch and of these nodes' links; six: with IPv6 addresses in addition. Raises NetworkError."""
     actual = await asyncio.to_thread(read, layout, state)
-    for batch in plan(layout, state, nodes, actual, six=six):
+    batches = plan(layout, state, nodes, actual, six=six)
+    for batch in (each for each in batches if each.namespace in (MACHINE, layout.switch)):
         await _apply(batch)
+    await asyncio.gather(*(_apply(each) for each in batches if each.namespace not in (MACHINE, layout.switch)))
     new = {node: address for node, address in state.nodes if node in nodes and layout.namespace(node) not in actual}
     await asyncio.to_thread(_announce, layout, new)
 
@@ -74,8 +76,7 @@ async def remove(layout: Layout, state: State) -> None:
     """Remove the lab's namespaces; links go with them."""
     if (Path("/sys/class/net") / layout.access_link).exists():
         await _apply(Batch(MACHINE, (f"link delete {layout.access_link}",)))
-    for name in (layout.switch, *(layout.namespace(node) for node, _ in state.nodes)):
-        await remove_namespace(name)
+    await remove_namespaces(layout.switch, *(layout.namespace(node) for node, _ in state.nodes))
 
 
 async def remove_port(layout: Layout, address: str) -> None:
@@ -85,10 +86,10 @@ async def remove_port(layout: Layout, address: str) -> None:
         await _apply(Batch(layout.switch, (f"link delete {port}",)))
 
 
-async def remove_namespace(name: str) -> None:
-    """Remove a network namespace if it is there."""
-    if (NETNS / name).exists():
-        await _apply(Batch(MACHINE, (f"netns delete {name}",)))
+async def remove_namespaces(*names: str) -> None:
+    """Remove those of some network namespaces that are there."""
+    if lines := tuple(f"netns delete {name}" for name in names if (NETNS / name).exists()):
+        await _apply(Batch(MACHINE, lines))
 
 
 def used() -> list[IPv4Network]:

@@ -6,6 +6,7 @@ The state goes last: a removal that was interrupted is one that `down` finishes.
 from __future__ import annotations
 
 import shutil
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from moorings_core.kernel.mounts import mount_table
@@ -15,6 +16,8 @@ from .layout import Layout, has_own_directory
 
 FILES = ("cluster.yaml", "cluster.before.yaml", "kubeconfig", "contexts.json", "members.json", "ports.json", "pki", "nodes", "shared")
 """Content of a lab's directory besides its state"""
+THREADS = 32
+"""Nodes' disks that are deleted at once: with the mount option `discard` each file waits for the device"""
 
 
 class NotRemoved(MooringsError):
@@ -38,14 +41,21 @@ def remove(layout: Layout) -> None:
     shutil.rmtree(layout.run, ignore_errors=True)
     state = layout.root / "state.json"
     own = has_own_directory(layout.name)
+    if not (layout.root / "nodes").is_symlink() and (own or layout.root / "nodes" in _own(layout)):
+        with ThreadPoolExecutor(THREADS) as threads:
+            list(threads.map(_delete, layout.root.glob("nodes/*")))
     for path in [p for p in layout.root.iterdir() if p != state] if own else _own(layout):
-        if path.is_dir() and not path.is_symlink():
-            shutil.rmtree(path)
-        else:
-            path.unlink()
+        _delete(path)
     state.unlink()
     if own:
         layout.root.rmdir()
+
+
+def _delete(path: Path) -> None:
+    if path.is_dir() and not path.is_symlink():
+        shutil.rmtree(path)
+    else:
+        path.unlink()
 
 
 def _own(layout: Layout) -> list[Path]:
