@@ -9,13 +9,12 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from ipaddress import ip_network
 from pathlib import Path
 from typing import Any
 
-from moorings_core.agent.network_swap_plan import view_of
-from moorings_core.agent.peer_cache import PeerCache
-from moorings_core.agent.peers import read, spec_ranges
+from moorings_core.agent.peers import facts, read, spec_ranges
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NAMESPACES, NODES
 from moorings_core.client.shared_informer import SharedInformer
@@ -23,19 +22,21 @@ from moorings_core.config import backends
 from moorings_core.kernel import nftables
 from moorings_core.kernel.namespaces import identity, own
 from moorings_core.kernel.rtnetlink import Monitor, RtnetlinkError
+from moorings_core.kernel.rtnetlink.monitor import is_of_peer
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import ApiError, MooringsError
-from moorings_core.ports.network import Attachment, NetworkBackend, NetworkError, NotReady, Transport, TunnelTransport
+from moorings_core.ports.network import Attachment, NetworkBackend, NetworkError, NotReady, Transport
 from moorings_core.ports.node import NodeContext
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, key_of
 from moorings_core.ports.simulation import REAL_NODES
 
-from . import egress_addresses, install, uplink
+from . import egress_addresses, install, routes, uplink
 from .ipam import Ipam
 from .journal import Journal
 from .masquerade import Masquerade
 from .nat_rules import METADATA, TABLE, Zones, zones_of
 from .network_policy.nftables_enforcer import PolicyEnforcer
+from .peer_addresses import PeerAddresses
 from .pod_cidr_blocks import BlockPool, NodeBlocks, needs_block
 from .pod_network import PodNetwork
 from .server import Server
@@ -63,9 +64,9 @@ class CniComponent:
         self._socket, self._spool = context.run / "cni.sock", context.root / "cni/spool"
         self._nodes = SharedInformer(context.client, NODES, labels=REAL_NODES)
         self._namespaces = Informer(context.client, NAMESPACES, transform=_trimmed)
-        self._agreed = PeerCache(context.name, context.addresses)
         self._wake = asyncio.Event()
         self._masquerade = Masquerade()
+        self._peers = PeerAddresses(context, self._nodes, self._masquerade, self._transport)
         self.policies = PolicyEnforcer(context.client, self._attachments)
         self.network: PodNetwork | None = None
         self._pool: BlockPool | None = None
@@ -84,13 +85,14 @@ class CniComponent:
         self.network = network = PodNetwork(ipam, self._masquerade, self.policies)
         network.on_reserve = self._wake_if_low
         server = Server(network, self._socket, self._spool)
-        monitor, rules = Monitor(), nftables.Monitor(elements=False)
+        monitor, rules = Monitor(ignore=partial(is_of_peer, routes.PROTOCOL)), nftables.Monitor(elements=False)
         try:
             await network.recover()
             async with asyncio.TaskGroup() as tasks:
                 tasks.create_task(self._nodes.run())
                 tasks.create_task(self._namespaces.run())
                 tasks.create_task(self.policies.run())
+                tasks.create_task(self._peers.run())
                 tasks.create_task(self._listen(monitor))
                 tasks.create_task(self._listen_to_rules(rules))
                 with suppress(TimeoutError):  # what the kernel has is right until more is known
@@ -191,24 +193,15 @@ class CniComponent:
         cidrs = network.ipam.cidrs
         if cidrs:
             addresses = read(mine, self._context.addresses).peer.addresses if mine else self._context.addresses
-            zones = await self._zones(mine, cidrs, await self._sources())
+            await self._peers.update()
+            zones = self._zones(cidrs, addresses, await self._sources())
             network.mtu = await asyncio.to_thread(self._prepare_node, network, zones, addresses)
         await network.repair()
 
-    async def _zones(self, mine: Object | None, cidrs: Sequence[str], sources: egress_addresses.Sources) -> Zones:
-        """Return the address ranges for the rules; a node's addresses count only where it can route back to pods."""
-        cluster = self._context.config.network.pod_cidrs
-        nodes, tunnelled = set(self._context.addresses), frozenset[str]()
-        if mine:
-            found = await self._agreed.get(mine, self._nodes.items.values(), cluster)
-            sending = view_of(mine).sends or {self._context.config.network.backend}
-            wrapping = [t for t in map(self._transport, sorted(sending)) if isinstance(t, TunnelTransport)]
-            tunnelled = frozenset().union(*(t.tunnelled(found.own, found.peers) for t in wrapping))
-            nodes |= tunnelled if wrapping else {address for peer in found.peers for address in peer.addresses}
-            nodes |= set(found.own.addresses)
+    def _zones(self, cidrs: Sequence[str], addresses: Sequence[str], sources: egress_addresses.Sources) -> Zones:
         barred = () if self._parameters.get("cloudMetadata") else METADATA
-        inside = [*nodes, *self._parameters.get("noMasquerade", ())]
-        return zones_of(cidrs, cluster, inside, sources, barred=barred, tunnelled=sorted(tunnelled))
+        inside = [*self._context.addresses, *addresses, *self._parameters.get("noMasquerade", ())]
+        return zones_of(cidrs, self._context.config.network.pod_cidrs, inside, sources, barred=barred)
 
     def _prepare_node(self, network: PodNetwork, zones: Zones, addresses: tuple[str, ...]) -> int:
         """Enable forwarding and write the rules; return the MTU for pods. Raises NetworkError, OSError."""
@@ -221,7 +214,7 @@ class CniComponent:
         return egress_addresses.sources(asking, await asyncio.to_thread(egress_addresses.own_addresses)) if asking else {}
 
     def _on_node(self, old: Object | None, new: Object | None) -> None:
-        if self._agreed.notes(old, new):
+        if key_of(new or old or {}).name == self._context.name and facts(old) != facts(new):
             self._wake.set()
 
     def _on_namespace(self, old: Object | None, new: Object | None) -> None:

@@ -11,6 +11,7 @@ from __future__ import annotations
 import socket
 import threading
 from collections.abc import Iterable, Mapping, Sequence
+from ipaddress import ip_address
 
 from moorings_core.kernel import nftables
 from moorings_core.kernel.conntrack import Conntrack
@@ -36,6 +37,7 @@ class Masquerade:
         self._seen = -1
         self._wanted: State | None = None
         self._wired: dict[AttachmentKey, Attachment] | None = None
+        self._peers: dict[str, set[str]] = {}
 
     def ensure(self, zones: Zones, attachments: Iterable[Attachment]) -> bool:
         """Reconcile the table; return whether it had to be written. Raises NetworkError.
@@ -57,6 +59,37 @@ class Masquerade:
                 self._zones = zones
             self._seen = connection.generation()
             return whole or zones != before
+
+    def change_peers(self, before: Contents | None, after: Contents) -> None:
+        """Take in the addresses of some other nodes (see `nat_rules.peer_contents`); before None: after has all.
+
+        Raises NetworkError: then the next `ensure` writes them.
+        """
+        with self._lock:
+            old = self._peers if before is None else before
+            changes = {name: (old.get(name, frozenset()) - new, new.difference(old.get(name, ()))) for name, new in after.items()}
+            for name, (gone, come) in changes.items():
+                self._peers.setdefault(name, set()).difference_update(gone)
+                self._peers[name] |= come
+            if self._zones is not None and self._wanted is not None:
+                self._write_peers(self._wanted[1], changes)
+
+    def _write_peers(self, sets: dict[str, dict[bytes, bytes]], changes: Mapping[str, tuple[Iterable[str], Iterable[str]]]) -> None:
+        """Write by netlink, and note it without reading the table again."""
+        batch = Batch()
+        for name, addresses in changes.items():
+            gone, come = ({ip_address(text).packed: b"" for text in some} for some in addresses)
+            batch.delete_elements(nat_rules.address_set(name), gone)
+            batch.add_elements(nat_rules.address_set(name), come.items())
+            sets.setdefault(name, {}).update(come)
+            for key in gone:
+                sets[name].pop(key, None)
+        try:
+            self._connect().commit(batch)
+        except (BatchError, OSError) as error:
+            self._wanted, self._seen = None, -1
+            raise NetworkError(f"nftables refused the addresses of nodes: {error}") from error
+        self._seen += bool(batch)  # a transaction raises the generation by one
 
     def intact(self) -> bool:
         """Whether the table is in the kernel as it was written."""
@@ -84,7 +117,8 @@ class Masquerade:
     def _write(self, connection: Connection, before: Contents | None, now: Contents) -> None:
         """Write the differences; where they are unknown or refused, the whole table; an incompatible table is recreated."""
         self._zones = None  # until it is known what the table holds
-        ways = [nat_rules.text(now), f"add table inet {TABLE}\ndelete table inet {TABLE}\n{nat_rules.text(now)}"]
+        whole = nat_rules.text({**now, **{name: frozenset(addresses) for name, addresses in self._peers.items()}})
+        ways = [whole, f"add table inet {TABLE}\ndelete table inet {TABLE}\n{whole}"]
         if before is not None:
             ways.insert(0, nat_rules.changes(before, now))
         while ways:

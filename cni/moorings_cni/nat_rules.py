@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import socket
 import struct
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from ipaddress import IPv4Address, IPv6Address, ip_address
 
@@ -31,8 +31,10 @@ table inet TABLE {
     set own6 { type ipv6_addr; flags interval; }
     set inside4 { type ipv4_addr; flags interval; }
     set inside6 { type ipv6_addr; flags interval; }
-    set tunnelled4 { type ipv4_addr; flags interval; }
-    set tunnelled6 { type ipv6_addr; flags interval; }
+    set peers4 { type ipv4_addr; }
+    set peers6 { type ipv6_addr; }
+    set tunnel_ends4 { type ipv4_addr; }
+    set tunnel_ends6 { type ipv6_addr; }
     set hairpin4 { type ipv4_addr . ipv4_addr; }
     set hairpin6 { type ipv6_addr . ipv6_addr; }
     set other4 { type iface_index . ipv4_addr; }
@@ -88,8 +90,10 @@ table inet TABLE {
         ip saddr 127.0.0.0/8 oif >= POD_LINKS masquerade fully-random
         ip saddr . ip daddr @hairpin4 masquerade fully-random
         ip6 saddr . ip6 daddr @hairpin6 masquerade fully-random
-        ip saddr @own4 ip daddr @tunnelled4 jump untunnelled
-        ip6 saddr @own6 ip6 daddr @tunnelled6 jump untunnelled
+        ip saddr @own4 ip daddr @tunnel_ends4 jump untunnelled
+        ip6 saddr @own6 ip6 daddr @tunnel_ends6 jump untunnelled
+        ip daddr @peers4 return
+        ip6 daddr @peers6 return
         ip daddr != @inside4 ip daddr != 224.0.0.0/4 snat ip to ip saddr map @source4 fully-random
         ip6 daddr != @inside6 ip6 daddr != { ff00::/8, fe80::/10 } snat ip6 to ip6 saddr map @source6 fully-random
         ip saddr @own4 ip daddr != @inside4 ip daddr != 224.0.0.0/4 masquerade fully-random
@@ -106,25 +110,22 @@ Source: Amazon EC2 user guide, Retrieve instance metadata.
 
 @dataclass(frozen=True, slots=True)
 class Zones:
-    """own: the node's pod ranges; inside: what pods reach under their own address (all pod ranges, all nodes' addresses).
+    """own: the node's pod ranges; inside: what pods reach under their own address besides other nodes (all pod ranges, this node).
 
     sources: namespaces and the addresses that their pods have outside, where these are not the node's.
     barred: what pods do not reach by TCP, but for DNS.
-    tunnelled: nodes' addresses that pods reach by a tunnel; what goes another way (IP virtual servers ask no rule that goes by the
-    source) leaves under the node's address.
     """
 
     own: tuple[str, ...] = ()
     inside: tuple[str, ...] = ()
     sources: tuple[tuple[str, tuple[str, ...]], ...] = ()
     barred: tuple[str, ...] = ()
-    tunnelled: tuple[str, ...] = ()
 
 
 Element = tuple[SetSpec, bytes, bytes]
 FIELDS = {"other": ("ia", ""), "hairpin": ("aa", ""), "source": ("a", "a"), "port": ("ps", "as"), "address": ("aps", "as")}
 """Of keys and data: i(nterface), a(ddress), p(rotocol), s(ervice: a port)."""
-NAMES = tuple(f"{name}{version}" for name in ("own", "inside", "barred", "tunnelled", *FIELDS) for version in (4, 6))
+NAMES = tuple(f"{name}{version}" for name in ("own", "inside", "barred", "peers", "tunnel_ends", *FIELDS) for version in (4, 6))
 READ: Mapping[str, Callable[[bytes], str]] = {
     "i": lambda part: str(struct.unpack("=I", part)[0]),
     "a": lambda part: str(ip_address(part)),
@@ -162,8 +163,23 @@ def contents(zones: Zones, attachments: Iterable[Attachment] = ()) -> Contents:
     return found
 
 
+def peer_contents(reached: Collection[str], tunnelled: Collection[str] = ()) -> Contents:
+    """Return what the sets of other nodes' addresses have to hold. Pure.
+
+    reached: pods reach them under their own address. tunnelled: those of them that pods reach by a tunnel; what goes another way (IP
+    virtual servers ask no rule that goes by the source) leaves under the node's address.
+    """
+    kinds = ("peers", reached), ("tunnel_ends", tunnelled)
+    return {f"{name}{version}": frozenset(a for a in some if (":" in a) == (version == 6)) for name, some in kinds for version in (4, 6)}
+
+
+def address_set(name: str) -> SetSpec:
+    """Return one of the sets of `peer_contents`."""
+    return _spec(name, 4 if name.endswith("4") else 16)
+
+
 def _zone_sets(zones: Zones) -> tuple[tuple[str, tuple[str, ...]], ...]:
-    return ("own", zones.own), ("inside", zones.inside), ("barred", zones.barred), ("tunnelled", zones.tunnelled)
+    return ("own", zones.own), ("inside", zones.inside), ("barred", zones.barred)
 
 
 def _outermost(members: Iterable[str], version: int) -> frozenset[str]:
@@ -269,8 +285,7 @@ def zones_of(
     sources: Mapping[str, tuple[str, ...]] | None = None,
     *,
     barred: Sequence[str] = (),
-    tunnelled: Sequence[str] = (),
 ) -> Zones:
     """Return the zones of a node: its ranges, the cluster's ranges, nodes' addresses, namespaces' addresses; the rest see `Zones`. Pure."""
     inside = tuple(sorted({*cluster, *own, *nodes}))
-    return Zones(tuple(own), inside, tuple(sorted((sources or {}).items())), tuple(barred), tuple(tunnelled))
+    return Zones(tuple(own), inside, tuple(sorted((sources or {}).items())), tuple(barred))

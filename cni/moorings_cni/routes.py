@@ -1,4 +1,4 @@
-"""Routes, neighbours and forwarding entries to other nodes: the plan from the actual to the desired state. Pure.
+"""Routes, neighbours and forwarding entries to other nodes: the plan from the actual to the desired state, which is pure.
 
 Only routes with our own protocol number are ever touched.
 """
@@ -12,8 +12,10 @@ from ipaddress import ip_address, ip_network
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.rtnetlink import Forwarding, Neighbour, Request, Route, Rule
 from moorings_core.kernel.rtnetlink.objects import MAIN
+from moorings_core.log import get_logger
 from moorings_core.ports.network import Peer
 
+log = get_logger(__name__)
 PROTOCOL = 77
 """Of routes to other nodes' pod ranges (rtm_protocol)."""
 NODES, PRIORITY = 77, 20077
@@ -36,8 +38,9 @@ def plan(desired: State, actual: State) -> list[Request]:
     First the entries that new routes need, then routes (each replaced in one step), then what no route needs any more.
     """
     requests: list[Request] = []
-    requests += [rtnetlink.put_forwarding(f) for f in desired.forwarding if f not in actual.forwarding]
-    requests += [rtnetlink.put_neighbour(n) for n in desired.neighbours if n not in actual.neighbours]
+    entries = {*actual.forwarding, *actual.neighbours}
+    requests += [rtnetlink.put_forwarding(f) for f in desired.forwarding if f not in entries]
+    requests += [rtnetlink.put_neighbour(n) for n in desired.neighbours if n not in entries]
     have = {identity(route) for route in actual.routes}
     requests += [rtnetlink.put_route(r) for r in desired.routes if identity(r) not in have]
     requests += [rtnetlink.put_rule(r) for r in desired.rules if r not in actual.rules]
@@ -69,6 +72,14 @@ def actual(connection: rtnetlink.Connection, link: int = 0) -> State:
     neighbours = tuple(n for family in (2, 10) for n in connection.neighbours(family, link) if n.permanent)
     # The device has a default entry (all zeros) only when it was made with a group; this one is not.
     return State(routes, neighbours, tuple(connection.forwarding(link)), rules)
+
+
+def change(before: State, after: State) -> None:
+    """Lead the kernel from one state of some peers to another, without reading it. Blocks. Raises RtnetlinkError, OSError."""
+    if requests := plan(after, before):
+        with rtnetlink.connect() as connection:
+            connection.apply(requests)
+        log.info("routes to peers changed", requests=len(requests))
 
 
 def to_range(cidr: str, link: int, gateway: str, source: str, *, onlink: bool) -> Route:

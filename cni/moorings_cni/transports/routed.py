@@ -6,7 +6,8 @@ With parameter `bgp` pod ranges are advertised to routers, and nodes on other li
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
+from functools import partial
 from ipaddress import IPv4Network, IPv6Network, ip_network
 from pathlib import Path
 from typing import Any
@@ -20,7 +21,7 @@ from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.rtnetlink import Route
 from moorings_core.kernel.rtnetlink.objects import UNICAST
 from moorings_core.log import get_logger
-from moorings_core.ports.network import Peer, Unreachable
+from moorings_core.ports.network import Peer, PeerChange, Unreachable
 from moorings_core.ports.node import NodeContext
 
 log = get_logger(__name__)
@@ -34,6 +35,7 @@ class Routed:
     def __init__(self, parameters: Mapping[str, Any], directory: Path, cluster: Sequence[str]) -> None:
         """directory: where bird's files are; cluster: the ranges of all pods."""
         self._parameters, self._cluster, self._bird = parameters, cluster, Bird(directory)
+        self._under: Uplink | None = None
 
     def overhead(self, addresses: Sequence[str]) -> int:
         """Nothing is added to a packet."""
@@ -47,12 +49,16 @@ class Routed:
         """Route the peers' ranges to their addresses."""
         await asyncio.to_thread(self._carry, own, peers)
 
+    async def change_peers(self, change: PeerChange, *, carries: bool) -> bool:
+        """Change the routes of some peers, if all of them are on the link."""
+        return self._under is not None and await asyncio.to_thread(change_on_link, partial(desired_state, self._under), change, carries)
+
     async def withdraw(self) -> None:
         """End BGP; routes of ours are taken over by the next transport, and there is no device."""
         await asyncio.to_thread(self._bird.withdraw, PODS)
 
     def _accept(self, own: Peer, peers: Sequence[Peer]) -> None:
-        under = uplink.find(own.addresses)
+        self._under = under = uplink.find(own.addresses)
         uplink.loosen_reverse_path_filter(under.link.name)
         speaks = self._speak(own, under)
         with rtnetlink.connect() as connection:
@@ -69,7 +75,7 @@ class Routed:
         return True
 
     def _carry(self, own: Peer, peers: Sequence[Peer]) -> None:
-        under = uplink.find(own.addresses)
+        self._under = under = uplink.find(own.addresses)
         speaks = self._speak(own, under)
         with rtnetlink.connect() as connection:
             desired, problems = desired_state(under, peers, learned(connection) if speaks else None)
@@ -83,6 +89,16 @@ class Routed:
             log.info("routes to peers changed", peers=len(peers), requests=len(requests))
         if problems:  # the peers that can be reached are served first
             raise Unreachable("; ".join(problems))
+
+
+def change_on_link(state_of: Callable[[Sequence[Peer]], tuple[State, list[str]]], change: PeerChange, carries: bool) -> bool:
+    """Apply a change of peers; return False, with nothing done, where state_of has problems with one. Raises as `routes.change`."""
+    (before, old_problems), (after, problems) = map(state_of, change)
+    if old_problems or problems:
+        return False
+    if carries:
+        routes.change(before, after)
+    return True
 
 
 def learned(connection: rtnetlink.Connection) -> set[IPv4Network | IPv6Network]:

@@ -13,6 +13,7 @@ import socket
 import struct
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from ipaddress import IPv4Address, IPv4Network, ip_network
 from typing import Any
 
@@ -25,7 +26,7 @@ from moorings_core.kernel import rtnetlink, sysctl
 from moorings_core.kernel.rtnetlink import Connection, Link, Request
 from moorings_core.kernel.rtnetlink.objects import SCOPE_LINK
 from moorings_core.log import get_logger
-from moorings_core.ports.network import NetworkError, Peer, Unreachable
+from moorings_core.ports.network import NetworkError, Peer, PeerChange, Unreachable
 from moorings_core.ports.node import NodeContext
 
 log = get_logger(__name__)
@@ -41,7 +42,7 @@ class Underlay:
 
     def __init__(self, parameters: Mapping[str, Any]) -> None:
         self._outside = bool(parameters.get("outside"))
-        self._link = 0
+        self._under: Uplink | None = None
         self._announced: tuple[str, frozenset[IPv4Address]] = "", frozenset()
         """The MAC and the pods' addresses of the last gratuitous ARP."""
 
@@ -56,6 +57,12 @@ class Underlay:
     async def carry(self, own: Peer, peers: Sequence[Peer]) -> None:
         """Send to the peers' ranges on the link itself, or leave them to the outside."""
         await asyncio.to_thread(self._carry, own, peers)
+
+    async def change_peers(self, change: PeerChange, *, carries: bool) -> bool:
+        """Change the routes of some peers, if all of them are on the segment."""
+        if self._under is None:
+            return self._outside
+        return await asyncio.to_thread(routed.change_on_link, partial(desired_state, self._under), change, carries)
 
     async def withdraw(self) -> None:
         """Stop answering ARP for pods."""
@@ -74,7 +81,7 @@ class Underlay:
         with rtnetlink.connect() as connection:
             requests = self._answers(connection, under, own)
             connection.apply(requests)
-        self._link = under.link.index
+        self._under = under
         if requests:
             log.info("answering ARP for pods", link=under.link.name, addresses=len(requests))
         now = under.link.mac, frozenset(_answered(own))
@@ -108,7 +115,7 @@ class Underlay:
     def _withdraw(self) -> None:
         with rtnetlink.connect() as connection:
             for link in connection.links():
-                if self._link in (0, link.index):
+                if self._under is None or self._under.link.index == link.index:
                     mine = connection.proxies(2, link.index)
                     connection.apply([rtnetlink.delete_proxy(link.index, address) for address in mine])
 

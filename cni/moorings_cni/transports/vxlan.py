@@ -26,7 +26,7 @@ from moorings_core.kernel.namespaces import call_in_new
 from moorings_core.kernel.rtnetlink import Connection, Forwarding, Link, Neighbour, Request, Route, RtnetlinkError, Rule
 from moorings_core.kernel.rtnetlink.objects import SCOPE_LINK
 from moorings_core.log import get_logger
-from moorings_core.ports.network import VTEP_MAC, NetworkError, Peer
+from moorings_core.ports.network import VTEP_MAC, NetworkError, Peer, PeerChange
 from moorings_core.ports.node import NodeContext
 
 log = get_logger(__name__)
@@ -47,6 +47,9 @@ class Vxlan:
         self._port = int(parameters.get("port", PORT))
         self._device = str(parameters.get("device", DEVICE))
         self._offload = bool(parameters.get("checksumOffload", True))
+        self._carried: _Carried | None = None
+        self._annotated = False
+        """Whether this node asks for a MAC: then any peer may be the one that it is derived for"""
 
     def overhead(self, addresses: Sequence[str]) -> int:
         """Outer Ethernet-less IP, UDP and VXLAN headers and the inner Ethernet header."""
@@ -58,11 +61,18 @@ class Vxlan:
 
     async def accept(self, own: Peer, peers: Sequence[Peer]) -> None:
         """Create the device, which accepts frames for this node's MAC from any sender."""
-        await asyncio.to_thread(self._accept, *_split(own, peers))
+        self._annotated = VTEP_MAC in own.annotations
+        await asyncio.to_thread(lambda: self._accept(_split(own, peers)[0]))
 
     async def carry(self, own: Peer, peers: Sequence[Peer]) -> None:
         """Route the peers' ranges into the device."""
-        await asyncio.to_thread(self._carry, *_split(own, peers))
+        await asyncio.to_thread(self._carry, own, peers)
+
+    async def change_peers(self, change: PeerChange, *, carries: bool) -> bool:
+        """Change the routes and entries of some peers, unless one Node names the MAC that is derived for another."""
+        if not carries:
+            return not self._annotated
+        return self._carried is not None and await asyncio.to_thread(self._carried.change, change)
 
     def probe(self) -> None:
         """Make the device with a loopback address, in the calling thread's namespace. Raises what the kernel refuses."""
@@ -75,7 +85,7 @@ class Vxlan:
         """Delete the rules and the device; its routes and entries go with it."""
         await asyncio.to_thread(self._withdraw)
 
-    def _accept(self, own: Peer, _: Sequence[Peer] = ()) -> Link:
+    def _accept(self, own: Peer) -> Link:
         under = uplink.find(own.addresses)
         local = under.local[0]
         mtu = under.link.mtu - self.overhead([local])
@@ -113,13 +123,15 @@ class Vxlan:
         return None
 
     def _carry(self, own: Peer, peers: Sequence[Peer]) -> None:
-        under = uplink.find(own.addresses)
+        under, named = uplink.find(own.addresses), [own, *peers]
+        own, peers = _split(own, peers)
         with rtnetlink.connect() as connection:
             link = connection.link(self._device) or self._accept(own)
             outside = [entry.address for entry in connection.addresses() if entry.link != link.index]
             desired = replace(desired_state(link.index, under.local, peers), rules=self._rules(own, outside))
             requests = routes.plan(desired, routes.actual(connection, link.index))
             connection.apply(requests)
+        self._carried = _Carried(link.index, under.local, named)
         if requests:
             log.info("vxlan peers changed", peers=len(peers), requests=len(requests))
 
@@ -137,6 +149,37 @@ class Vxlan:
         with rtnetlink.connect() as connection:
             rules = [rule for family in (2, 10) for rule in connection.rules(family, routes.PROTOCOL)]
             connection.apply([*map(rtnetlink.delete_rule, rules), rtnetlink.delete_link(name=self._device)])
+
+
+class _Carried:
+    """What a change of peers has to know of the last `carry`: the device, and the MACs that nodes have or ask for."""
+
+    def __init__(self, link: int, local: Sequence[str], nodes: Sequence[Peer]) -> None:
+        self._link, self._local = link, local
+        self._derived, self._asked = _macs(nodes)
+
+    def change(self, change: PeerChange) -> bool:
+        """Apply a change; return False where it concerns a MAC that two nodes claim. Blocks."""
+        if self._contested(change.before):
+            return False
+        (old_derived, old_asked), (derived, asked) = map(_macs, change)
+        self._derived -= old_derived
+        self._derived |= derived
+        self._asked -= old_asked
+        self._asked |= asked
+        if self._contested(change.after):
+            return False
+        routes.change(*(desired_state(self._link, self._local, peers) for peers in change))
+        return True
+
+    def _contested(self, peers: Sequence[Peer]) -> bool:
+        derived, asked = _macs(peers)
+        return bool(derived & self._asked or asked & self._derived)
+
+
+def _macs(nodes: Sequence[Peer]) -> tuple[set[str], set[str]]:
+    """Return the derived MACs of nodes, and the others that they ask for."""
+    return {_derived(node.name) for node in nodes}, {mac for node in nodes if (mac := vtep_mac(node)) != _derived(node.name)}
 
 
 def _addresses(connection: Connection, link: Link, own: Peer) -> list[Request]:

@@ -7,6 +7,7 @@ the kernel. See agent/network_swap_plan.py for the rules.
 from __future__ import annotations
 
 import asyncio
+import time
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
 from functools import lru_cache
@@ -19,10 +20,21 @@ from moorings_core.client.resources import NODES
 from moorings_core.client.shared_informer import SharedInformer
 from moorings_core.config import backends
 from moorings_core.config.cloud_choice import FILE, NAME, NAMESPACE
-from moorings_core.kernel.rtnetlink import Monitor
+from moorings_core.kernel.rtnetlink.monitor import Monitor, is_of_pod
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import ApiError, reason_of
-from moorings_core.ports.network import ACCEPTS, ERROR, SENDS, NetworkBackend, NetworkError, Peer, Transport, Unreachable
+from moorings_core.ports.network import (
+    ACCEPTS,
+    ERROR,
+    SENDS,
+    IncrementalTransport,
+    NetworkBackend,
+    NetworkError,
+    Peer,
+    PeerChange,
+    Transport,
+    Unreachable,
+)
 from moorings_core.ports.node import NodeComponent, NodeContext
 from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import REAL_NODES
@@ -49,6 +61,8 @@ class NetworkSwap:
         self._transports: dict[str, Transport] = {}
         self._actual = TransportState()
         self._announced_at = 0
+        self._due = 0.0
+        """When everything is to be compared with the kernel next, by the monotonic clock"""
         self._errors: dict[str, str] = {}
         self._started = self._swept = False
         self._events = EventRecorder(context.client, "moorings-network", context.name)
@@ -70,7 +84,7 @@ class NetworkSwap:
                 tasks.create_task(self._follow())
 
     async def _follow(self) -> None:
-        monitor = Monitor()
+        monitor = Monitor(ignore=is_of_pod)
         try:
             async with asyncio.TaskGroup() as tasks:
                 tasks.create_task(self._nodes.run())
@@ -80,7 +94,7 @@ class NetworkSwap:
                 await self._nodes.synced()
                 await self._configs.synced()
                 while True:
-                    await self._cycle()
+                    await self._cycle(monitor)
                     await self._next()
         finally:
             monitor.close()
@@ -88,12 +102,13 @@ class NetworkSwap:
     async def _listen(self, monitor: Monitor) -> None:
         while True:
             await monitor.changed()
+            self._due = 0.0
             self._wake.set()
             await asyncio.sleep(CALM)
 
     async def _next(self) -> None:
         with suppress(TimeoutError):
-            async with asyncio.timeout(RETRY if self._errors else PERIOD):
+            async with asyncio.timeout(RETRY if self._errors else self._due - time.monotonic()):
                 await self._wake.wait()
         self._wake.clear()
 
@@ -107,27 +122,34 @@ class NetworkSwap:
         config = self._configs.get(NAME, NAMESPACE)
         return network_of(((config or {}).get("data") or {}).get(FILE, ""))
 
-    async def _cycle(self) -> None:
+    async def _cycle(self, monitor: Monitor) -> None:
         """Keep what is done already, then do the next safe step if the view has all that was announced."""
         mine = self._nodes.get(self._context.name)
         if mine is None:
+            self._due = 0.0
+            await self._wake.wait()
             return
-        own, peers = await self._peers(mine)
+        change = await self._update_peers(mine)
         if not self._started:
             self._actual.accepts = set(view_of(mine).accepts & backends.installed("network").keys())
             self._started = True
-        await self._keep(own, peers)
+        if change is None or not await self._change(change, monitor):
+            await self._keep()
         if int(mine["metadata"]["resourceVersion"]) < self._announced_at:
             return
         views = self._announcements.views(self._nodes.get(self._context.name))
         step = next_step(self.desired, views, self._context.name, self._actual)
-        await self._announce(mine, await self._do(step, own, peers))
+        await self._announce(mine, await self._do(step))
 
-    async def _peers(self, mine: Object) -> tuple[Peer, Sequence[Peer]]:
+    async def _update_peers(self, mine: Object) -> PeerChange | None:
         added = self._configured.get("podCIDRs")  # the cluster's ranges may have grown since this agent was started
         cluster = (*self._context.config.network.pod_cidrs, *(map(str, added) if isinstance(added, list) else ()))
-        found = await self._agreed.get(mine, self._nodes.items.values(), cluster)
-        self._report(found)
+        change = await self._agreed.update(mine, self._nodes.items.values(), cluster)
+        self._report(self._agreed.view(peers=False))
+        return change
+
+    def _peers(self) -> tuple[Peer, Sequence[Peer]]:
+        found = self._agreed.view()
         return found.own, found.peers
 
     def _report(self, found: PeerView) -> None:
@@ -144,25 +166,42 @@ class NetworkSwap:
                 about = {"kind": "Node", "apiVersion": "v1", "metadata": nodes[name]["metadata"]}
                 self._events.event(about, "Warning", "InvalidNodeNetwork", f"left out of the pod network: {'; '.join(words)}")
 
-    async def _keep(self, own: Peer, peers: Sequence[Peer]) -> None:
+    async def _change(self, change: PeerChange, monitor: Monitor) -> bool:
+        """Apply a change of peers alone; return whether that was enough."""
+        if self._errors or time.monotonic() >= self._due:
+            return False
+        with monitor.muted() as disturbed:
+            return not disturbed and all([await self._change_one(name, change) for name in sorted(self._actual.accepts)])
+
+    async def _change_one(self, name: str, change: PeerChange) -> bool:
+        transport = self._transports.get(name)
+        try:
+            return isinstance(transport, IncrementalTransport) and await transport.change_peers(change, carries=name == self._actual.sends)
+        except Exception as error:  # as in `_try`, which comes next and reports what lasts
+            log.info("changing peers failed, comparing all", transport=name, error=reason_of(error))
+            return False
+
+    async def _keep(self) -> None:
         """Level-triggered: apply the current state again, so that foreign changes are reverted."""
+        self._due = time.monotonic() + PERIOD
+        own, peers = self._peers()
         for name in sorted(self._actual.accepts):
             await self._try(name, lambda transport: transport.accept(own, peers))
         if self._actual.sends:
             await self._try(self._actual.sends, lambda transport: transport.carry(own, peers))
 
-    async def _do(self, step: SwapStep, own: Peer, peers: Sequence[Peer]) -> SwapStep:
+    async def _do(self, step: SwapStep) -> SwapStep:
         """Do a step; return it with what failed taken out of what is announced."""
         failed = set()
         for name in sorted(step.accept):
-            if await self._try(name, lambda transport: transport.accept(own, peers)):
+            if await self._try(name, lambda transport: transport.accept(*self._peers())):
                 self._actual.accepts.add(name)
                 log.info("transport accepted", transport=name)
             else:
                 failed.add(name)
         sends = step.announce_sends
         if step.send:
-            if await self._try(step.send, lambda transport: transport.carry(own, peers)):
+            if await self._try(step.send, lambda transport: transport.carry(*self._peers())):
                 log.info("transport switched", transport=step.send, before=self._actual.sends)
                 self._actual.sends = step.send
             else:

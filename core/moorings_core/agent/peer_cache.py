@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import asyncio
 from bisect import bisect_left
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 
-from moorings_core.ports.network import Peer
+from moorings_core.ports.network import Peer, PeerChange
 from moorings_core.ports.objects import Object
 
 from .network_swap_plan import view_of
 from .peer_claims import Claims
 from .peers import PeerView, facts, read, resolve_peers, seniority
+
+Rank = tuple[bool, bool, str, str]
 
 
 class PeerCache:
@@ -30,18 +32,27 @@ class PeerCache:
         self._changed[node["metadata"]["name"]] = new
         return True
 
-    async def get(self, own: Object, nodes: Collection[Object], cluster: Sequence[str]) -> PeerView:
-        """Return what holds now. nodes: all, own among them. Calls come one at a time."""
+    async def update(self, own: Object, nodes: Collection[Object], cluster: Sequence[str]) -> PeerChange | None:
+        """Return how the peers have changed since the last call; None: any may have, or the own node has.
+
+        nodes: all, own among them. Calls come one at a time.
+        """
         table, self._table = self._table, None  # a cancelled call leaves its table to the thread
         changed, self._changed = self._changed, {}
         mine = read(own, self._addresses).peer
         basis = mine.addresses, mine.pod_cidrs, tuple(cluster)
+        before = table.own if table else None
         if table is None or table.basis != basis or table.count_after(changed) != len(nodes):
             table, changed = _PeerTable(mine, self._addresses, cluster), {node["metadata"]["name"]: node for node in nodes}
-        if changed:
-            await asyncio.to_thread(table.update, own, changed)
+            before = None
+        change = await asyncio.to_thread(table.update, own, changed) if changed else PeerChange()
         self._table = table
-        return table.view
+        return change if table.own == before else None
+
+    def view(self, *, peers: bool = True) -> PeerView:
+        """Return what held when the last `update` returned. peers False: without the copy of all peers."""
+        assert self._table is not None
+        return PeerView(self._table.own, tuple(self._table.peers) if peers else (), self._table.wrong)
 
 
 class _PeerTable:
@@ -49,28 +60,31 @@ class _PeerTable:
 
     def __init__(self, own: Peer, addresses: Sequence[str], cluster: Sequence[str]) -> None:
         self.basis = own.addresses, own.pod_cidrs, tuple(cluster)
-        self.view = PeerView(own, (), {})
+        self.own = own
+        self.peers: list[Peer] = []
+        self.wrong: dict[str, tuple[str, ...]] = {}
         self._addresses, self._cluster = addresses, cluster
         self._nodes: dict[str, Object] = {}
         self._claims = Claims()
-        self._ranks: list[tuple[bool, bool, str, str]] = []
-        self._peers: list[Peer] = []
+        self._ranks: list[Rank] = []
 
     def count_after(self, changed: Mapping[str, Object | None]) -> int:
         """Return the number of Nodes after a change: if the informer has another, a change was missed."""
         return len(self._nodes) + sum((node is not None) - (name in self._nodes) for name, node in changed.items())
 
-    def update(self, own: Object, changed: Mapping[str, Object | None]) -> None:
+    def update(self, own: Object, changed: Mapping[str, Object | None]) -> PeerChange:
         """Take in Nodes; None: deleted."""
-        before = self._claims.connected(changed)
+        connected = self._claims.connected(changed)
+        before = self._unlist(changed)
         for name, node in changed.items():
             self._replace(name, node)
-        names = self._claims.connected(before)
-        nodes = [self._nodes[name] for name in names if name in self._nodes]
-        self._merge(names, resolve_peers(own, nodes, self._addresses, self._cluster))
+        names = self._claims.connected(connected)
+        before |= self._unlist(names)
+        part = resolve_peers(own, [self._nodes[name] for name in names if name in self._nodes], self._addresses, self._cluster)
+        self._merge(names, part)
+        return PeerChange([before[rank] for rank in sorted(before)], part.peers)
 
     def _replace(self, name: str, node: Object | None) -> None:
-        self._unlist(name)
         self._claims.remove(name)
         self._nodes.pop(name, None)
         if node is not None:
@@ -78,28 +92,27 @@ class _PeerTable:
             self._claims.add(read(node).peer)
 
     def _merge(self, names: set[str], part: PeerView) -> None:
-        for name in names:
-            self._unlist(name)
         for peer in part.peers:
             rank = _rank(self._nodes[peer.name])
             place = bisect_left(self._ranks, rank)
             self._ranks.insert(place, rank)
-            self._peers.insert(place, peer)
-        wrong = dict(self.view.wrong)
-        for name in names:
-            wrong.pop(name, None)
-        wrong |= {name: words for name, words in part.wrong.items() if name in names}
-        self.view = PeerView(part.own if part.own.name in names else self.view.own, tuple(self._peers), wrong)
+            self.peers.insert(place, peer)
+        self.wrong = {name: words for name, words in self.wrong.items() if name not in names}
+        self.wrong |= {name: words for name, words in part.wrong.items() if name in names}
+        if part.own.name in names:
+            self.own = part.own
 
-    def _unlist(self, name: str) -> None:
-        if name in self._nodes:
-            rank = _rank(self._nodes[name])
+    def _unlist(self, names: Iterable[str]) -> dict[Rank, Peer]:
+        """Take Nodes out of the peers; return those that were among them."""
+        found = {}
+        for rank in (_rank(self._nodes[name]) for name in names if name in self._nodes):
             place = bisect_left(self._ranks, rank)
             if self._ranks[place : place + 1] == [rank]:
-                del self._ranks[place], self._peers[place]
+                found[self._ranks.pop(place)] = self.peers.pop(place)
+        return found
 
 
-def _rank(node: Object) -> tuple[bool, bool, str, str]:
+def _rank(node: Object) -> Rank:
     return not view_of(node).live, *seniority(node)
 
 

@@ -157,6 +157,13 @@ class Peer:
     annotations: Mapping[str, str] = field(default_factory=dict)
 
 
+class PeerChange(NamedTuple):
+    """Some peers before and after a change, each in the order of all peers. No other peer shares an address, range or MAC with them."""
+
+    before: Sequence[Peer] = ()
+    after: Sequence[Peer] = ()
+
+
 class Transport(Protocol):
     """A way to the pods of other nodes. All methods are level-triggered: called again with the same input they change nothing.
 
@@ -189,11 +196,25 @@ class Transport(Protocol):
 
 
 @runtime_checkable
+class IncrementalTransport(Transport, Protocol):
+    """A transport that can follow a few peers without a look at the others. Any other gets `accept` and `carry` at each change."""
+
+    async def change_peers(self, change: PeerChange, *, carries: bool) -> bool:
+        """Do what `accept` and, if it carries, `carry` would do about a change of peers; return False where it needs these calls.
+
+        It comes only after they went well, with the same own node. They still come periodically, and after this has raised.
+        """
+
+
+@runtime_checkable
 class TunnelTransport(Transport, Protocol):
     """A transport that wraps packets."""
 
     def tunnelled(self, own: Peer, peers: Sequence[Peer]) -> frozenset[str]:
-        """Return the nodes' own addresses to which it leads pods' packets; to all others they leave under this node's address."""
+        """Return the nodes' own addresses to which it leads pods' packets; to all others they leave under this node's address.
+
+        peers: all, or one side of a `PeerChange`.
+        """
 
 
 @runtime_checkable

@@ -68,14 +68,16 @@ def test_rewritten_rules_never_lack_their_elements(fabric):
 
     def written(address):
         assert ask_tcp(net.outside, node.address, 8080) == "192.168.77.200", "the host port leads to the pod"
-        return address in node.sh("nft", "list", "set", "inet", "moorings_net", "inside4")
+        return address in node.sh("nft", "list", "set", "inet", "moorings_net", "peers4")
 
     try:
-        for number in range(11, 17):
+        for number in range(11, 13):
             address = f"192.168.77.{number}"
             metadata = {"name": "passing", "annotations": {ACCEPTS: "vxlan"}}
             status = {"addresses": [{"type": "InternalIP", "address": address}]}
             net.client.put(NODES, {"metadata": metadata, "spec": {"podCIDRs": ["10.64.9.0/24"]}, "status": status})
             until(lambda address=address: written(address), what="the rules know the new node")
+            node.sh("nft", "flush", "set", "inet", "moorings_net", "peers4")
+            until(lambda address=address: written(address), what="the table is rewritten")
     finally:
         server.close()

@@ -76,7 +76,8 @@ class World:
 
     def _lay(self):
         uplink.enable_forwarding({4, 6})
-        self.masquerade.ensure(nat_rules.zones_of(OWN, PODS, (*NODE, *FAR), tunnelled=FAR), ())
+        self.masquerade.change_peers(None, nat_rules.peer_contents(FAR, FAR))
+        self.masquerade.ensure(nat_rules.zones_of(OWN, PODS, NODE), ())
         for number, (name, addresses) in enumerate(ADDRESSES.items(), 1):
             key, metadata = Key(name, name), {"name": name, "namespace": name, "uid": name}
             self.compiler.set_namespace(name, {"ns": name})

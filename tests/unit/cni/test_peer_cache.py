@@ -40,6 +40,11 @@ NODES = st.builds(
 STEP = st.tuples(st.lists(NODES | NAMES.filter(OWN.__ne__), min_size=1, max_size=3), st.sampled_from([CLUSTER] * 9 + [()]))
 
 
+async def view(cache, *arguments):
+    await cache.update(*arguments)
+    return cache.view()
+
+
 def first_nodes():
     return {name: node(name, [f"192.0.2.{n + 10}"], [CIDRS[n]]) for n, name in enumerate("abcd")}
 
@@ -56,7 +61,7 @@ def test_kept_peers_are_those_of_all_nodes(steps):
                 name, new = (change, None) if isinstance(change, str) else (change["metadata"]["name"], change)
                 cache.notes(nodes.pop(name, None), new)
                 nodes |= {name: new} if new else {}
-            yield await cache.get(nodes[OWN], nodes.values(), cluster), resolve_peers(nodes[OWN], [*nodes.values()], ADDRESSES, cluster)
+            yield await view(cache, nodes[OWN], nodes.values(), cluster), resolve_peers(nodes[OWN], [*nodes.values()], ADDRESSES, cluster)
 
     async def collect():
         return [pair async for pair in views()]
@@ -67,20 +72,20 @@ def test_kept_peers_are_those_of_all_nodes(steps):
 
 async def test_a_change_is_not_lost_with_a_cancelled_call():
     cache, nodes = PeerCache(OWN, ADDRESSES), first_nodes()
-    await cache.get(nodes[OWN], nodes.values(), CLUSTER)
+    await view(cache, nodes[OWN], nodes.values(), CLUSTER)
     cache.notes(nodes.pop("a"), None)
-    call = asyncio.create_task(cache.get(nodes[OWN], nodes.values(), CLUSTER))
+    call = asyncio.create_task(view(cache, nodes[OWN], nodes.values(), CLUSTER))
     await asyncio.sleep(0)
     call.cancel()
     await asyncio.wait([call])
-    assert [peer.name for peer in (await cache.get(nodes[OWN], nodes.values(), CLUSTER)).peers] == ["c", "d"]
+    assert [peer.name for peer in (await view(cache, nodes[OWN], nodes.values(), CLUSTER)).peers] == ["c", "d"]
 
 
 async def test_a_node_that_went_without_notice_is_no_peer():
     cache, nodes = PeerCache(OWN, ADDRESSES), first_nodes()
-    await cache.get(nodes[OWN], nodes.values(), CLUSTER)
+    await view(cache, nodes[OWN], nodes.values(), CLUSTER)
     del nodes["c"]
-    assert [peer.name for peer in (await cache.get(nodes[OWN], nodes.values(), CLUSTER)).peers] == ["a", "d"]
+    assert [peer.name for peer in (await view(cache, nodes[OWN], nodes.values(), CLUSTER)).peers] == ["a", "d"]
 
 
 TRANSPORTS = st.frozensets(st.sampled_from(["vxlan", "routed"]))

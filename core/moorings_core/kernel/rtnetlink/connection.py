@@ -125,11 +125,11 @@ class Connection:
         found = self._dump(wire.GETRULE, wire.NEWRULE, wire.RULE.pack(family, 0, 0, 0, 0, 0, 0, 0, 0), objects.rule)
         return [rule for rule in found if rule and rule.protocol == protocol]
 
-    def neighbours(self, family: int, link: int = 0) -> list[Neighbour]:
-        """Return the neighbour entries of a family; with a link's index only its."""
+    def neighbours(self, family: int, link: int = 0, *, first: int = 0) -> list[Neighbour]:
+        """Return the neighbour entries of a family; with a link's index only its. first: the lowest index of a link that counts."""
         body = wire.NEIGH.pack(family, 0, 0, 0, 0) + (wire.u32(8, link) if link else b"")
-        found = self._dump(wire.GETNEIGH, wire.NEWNEIGH, body, objects.neighbour)
-        return [n for n in found if n and link in (0, n.link)]
+        found = (part for part in self._dump(wire.GETNEIGH, wire.NEWNEIGH, body, bytes) if wire.NEIGH.unpack_from(part)[1] >= first)
+        return [n for n in map(objects.neighbour, found) if n and link in (0, n.link)]
 
     def proxies(self, family: int, link: int) -> set[wire.Ip]:
         """Return the addresses that are answered for on a link."""

@@ -10,6 +10,8 @@ import asyncio
 import errno
 import socket
 import sys
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 
 from moorings_core.kernel.namespaces import call_in
 
@@ -34,14 +36,16 @@ ALL_FLAGS = 0xFFFFFFFF
 class Monitor:
     """A subscription to the changes of one network namespace."""
 
-    def __init__(self, netns: str | None = None) -> None:
+    def __init__(self, netns: str | None = None, ignore: Callable[[wire.Message], bool] = lambda message: False) -> None:
+        """ignore: says which notifications do not concern the listener."""
+
         def open_socket() -> socket.socket:
             kind = socket.SOCK_RAW | socket.SOCK_CLOEXEC | socket.SOCK_NONBLOCK
             sock = socket.socket(socket.AF_NETLINK, kind, socket.NETLINK_ROUTE)
             sock.bind((0, 0))
             return sock
 
-        self._socket = call_in(netns, open_socket)
+        self._socket, self._ignore, self._muted = call_in(netns, open_socket), ignore, False
         for group in (LINK, NEIGH, IPV4_ADDRESS, IPV4_ROUTE, IPV6_ADDRESS, IPV6_ROUTE):
             self._socket.setsockopt(SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, group)
 
@@ -53,15 +57,30 @@ class Monitor:
         """Wait until something has changed since the last call; an overflow of the buffer counts as a change."""
         while True:
             await _readable(self._socket)
-            if self._drained():
+            if self._drained() and not self._muted:
                 return
+
+    @contextmanager
+    def muted(self) -> Iterator[bool]:
+        """Drop the notifications of a block that changes things itself; yield whether a change was waiting before it.
+
+        The kernel queues them within the request, and those of forwarding entries do not name its sender. Another program's change in
+        the same moment is dropped too. Source: Linux drivers/net/vxlan/vxlan_core.c, __vxlan_fdb_notify.
+        """
+        waiting, self._muted = self._drained(), True
+        try:
+            yield waiting
+        finally:
+            self._drained()
+            self._muted = False
 
     def _drained(self) -> bool:
         """Read all that is there; return whether any of it is a change."""
         found = False
         while True:
             try:
-                found = any(map(is_change, wire.messages(self._socket.recv(BUFFER, socket.MSG_DONTWAIT)))) or found
+                messages = wire.messages(self._socket.recv(BUFFER, socket.MSG_DONTWAIT))
+                found = found or any(is_change(message) and not self._ignore(message) for message in messages)
             except BlockingIOError:
                 return found
             except OSError as error:
@@ -81,9 +100,25 @@ def is_change(message: wire.Message) -> bool:
     return message.type not in (wire.NEWADDR, wire.NEWROUTE) or _link_of(message) < POD_LINKS
 
 
+def is_of_pod(message: wire.Message) -> bool:
+    """Whether a notification is about a pod's link, or what is on it. Pure."""
+    return _link_of(message) >= POD_LINKS
+
+
+def is_of_peer(protocol: int, message: wire.Message) -> bool:
+    """Whether a notification is about a route of a protocol, or a neighbour that is no pod. Pure."""
+    if message.type in (wire.NEWROUTE, wire.DELROUTE):
+        return bool(wire.ROUTE.unpack_from(message.body)[5] == protocol)
+    return message.type in (wire.NEWNEIGH, wire.DELNEIGH) and not is_of_pod(message)
+
+
 def _link_of(message: wire.Message) -> int:
-    """Return the index of the link of an address or a route, 0 for a route without one."""
-    if message.type == wire.NEWADDR:
+    """Return the index of the link that a notification is about, 0 for a route without one."""
+    if message.type in (wire.NEWLINK, wire.DELLINK):
+        return int(wire.IFINFO.unpack_from(message.body)[2])
+    if message.type in (wire.NEWNEIGH, wire.DELNEIGH):
+        return int(wire.NEIGH.unpack_from(message.body)[1])
+    if message.type in (wire.NEWADDR, wire.DELADDR):
         return int(wire.IFADDR.unpack_from(message.body)[4])
     return int.from_bytes(wire.attributes(message.body, wire.ROUTE.size).get(OUT_INTERFACE, b""), sys.byteorder)
 

@@ -1,0 +1,69 @@
+"""Keeps the addresses of other nodes in the sets that exempt them from masquerading: a Node's change writes only its own."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Sequence
+
+from moorings_core.agent.network_swap_plan import view_of
+from moorings_core.agent.peer_cache import PeerCache
+from moorings_core.client.informer import Informer
+from moorings_core.log import get_logger
+from moorings_core.ports.network import NetworkError, Peer, PeerChange, Transport, TunnelTransport
+from moorings_core.ports.node import NodeContext
+from moorings_core.ports.objects import Object
+
+from .masquerade import Masquerade
+from .nat_rules import Contents, peer_contents
+
+log = get_logger(__name__)
+
+
+class PeerAddresses:
+    """Follows the Nodes. transport_of: returns the transport of a name, None where there is none."""
+
+    def __init__(
+        self, context: NodeContext, nodes: Informer, masquerade: Masquerade, transport_of: Callable[[str], Transport | None]
+    ) -> None:
+        self._context, self._nodes, self._masquerade, self._transport_of = context, nodes, masquerade, transport_of
+        self._agreed = PeerCache(context.name, context.addresses)
+        self._tunnels: list[TunnelTransport] = []
+        self._changed, self._turn = asyncio.Event(), asyncio.Lock()
+        nodes.on_change(lambda old, new: self._changed.set() if self._agreed.notes(old, new) else None)
+
+    async def run(self) -> None:
+        """Follow until cancelled."""
+        while await self._changed.wait():
+            self._changed.clear()
+            await self.update()
+
+    async def update(self) -> None:
+        """Pass on what has changed. What the kernel refuses is left to the next `Masquerade.ensure`."""
+        async with self._turn:
+            mine = self._nodes.get(self._context.name)
+            if mine is None:
+                return
+            change = await self._agreed.update(mine, self._nodes.items.values(), self._context.config.network.pod_cidrs)
+            if change is None:
+                self._tunnels = self._tunnels_of(mine)
+            if change is None or any(change):
+                await asyncio.to_thread(self._write, change)
+
+    def _tunnels_of(self, mine: Object) -> list[TunnelTransport]:
+        sending = view_of(mine).sends or {self._context.config.network.backend}
+        return [each for each in map(self._transport_of, sorted(sending)) if isinstance(each, TunnelTransport)]
+
+    def _write(self, change: PeerChange | None) -> None:
+        found = self._agreed.view(peers=change is None)
+        before = None if change is None else self._contents(found.own, change.before)
+        try:
+            self._masquerade.change_peers(before, self._contents(found.own, found.peers if change is None else change.after))
+        except NetworkError as error:
+            log.warning("updating the addresses of nodes failed", error=error)
+
+    def _contents(self, own: Peer, peers: Sequence[Peer]) -> Contents:
+        """A node's addresses count only where it can route back to pods."""
+        if not self._tunnels:
+            return peer_contents([address for peer in peers for address in peer.addresses])
+        ends = frozenset[str]().union(*(tunnel.tunnelled(own, peers) for tunnel in self._tunnels))
+        return peer_contents(ends, ends)

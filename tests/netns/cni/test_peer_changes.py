@@ -1,0 +1,191 @@
+"""A change of some peers leaves the kernel as a comparison of all would, and causes none."""
+
+import asyncio
+import random
+from concurrent.futures import ThreadPoolExecutor
+from types import SimpleNamespace
+
+import pytest
+from cni_support import until
+
+from moorings_cni import routes
+from moorings_cni.masquerade import Masquerade
+from moorings_cni.nat_rules import zones_of
+from moorings_cni.peer_addresses import PeerAddresses
+from moorings_cni.transports import vxlan
+from moorings_core.agent import network_swap
+from moorings_core.agent.peer_cache import PeerCache
+from moorings_core.client.resources import NODES
+from moorings_core.config import backends
+from moorings_core.kernel import rtnetlink
+from moorings_core.kernel.namespaces import enter
+from moorings_core.ports.network import ACCEPTS, VTEP_MAC, Unreachable
+
+pytestmark = pytest.mark.netns
+TRANSPORTS = ["vxlan", "routed", "underlay"]
+STEPS = 150
+MACS = ["02:00:00:00:00:01", vxlan._derived("b"), vxlan._derived("node1"), *[""] * 20]
+
+
+def peer(name, host, block, *, mac="", ready="True", accepts="vxlan"):
+    addresses = [{"type": "InternalIP", "address": each} for each in (f"192.168.77.{host}", f"fd77::{host}")]
+    return {
+        "metadata": {"name": name, "annotations": {ACCEPTS: accepts, VTEP_MAC: mac}},
+        "spec": {"podCIDRs": [f"10.64.{block}.0/24", f"fd00:64:0:{block}::/64"]},
+        "status": {"addresses": addresses, "conditions": [{"type": "Ready", "status": ready}]},
+    }
+
+
+class Nodes:
+    """An informer of Nodes that come, change and go by lot, among few addresses, ranges and MACs."""
+
+    def __init__(self):
+        self.items, self._handlers, self._lot = {"node1": peer("node1", 1, 1)}, [], random.Random(1)
+        self.get, self.on_change = self.items.get, self._handlers.append
+
+    def change(self):
+        lot = self._lot
+        for name in lot.sample("abcdef", lot.choice([1, 1, 2])):
+            old = self.items.pop(name, None)
+            if lot.random() < 0.7:
+                ready = lot.choice(["True", "Unknown"])
+                self.items[name] = peer(name, lot.randint(2, 8), lot.randint(2, 9), mac=lot.choice(MACS), ready=ready)
+            for handler in self._handlers:
+                handler(old, self.items.get(name))
+
+
+def run_in(node, work):
+    async def main():
+        asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(1, initializer=enter, initargs=(node.path,)))
+        return await work
+
+    return asyncio.run(main())
+
+
+def kernel_state():
+    with rtnetlink.connect() as connection:
+        link = connection.link(vxlan.DEVICE)
+        state = routes.actual(connection, link.index if link else 0)
+    return {*state.routes, *state.neighbours, *state.forwarding}
+
+
+@pytest.mark.parametrize("backend", TRANSPORTS)
+def test_a_transport_has_nothing_to_repair_after_a_change_of_peers(fabric, backend):
+    node = fabric(nodes=1, backend=backend, six=True, start=False).nodes[0]
+    transport = backends.load("network", backend).transport(node.context(), {})
+    nodes, cache, written = Nodes(), PeerCache("node1", ()), []
+    nodes.on_change(cache.notes)
+
+    async def follow():
+        before = set()
+        for step in range(STEPS):
+            change = await cache.update(nodes.get("node1"), nodes.items.values(), ())
+            done = change is not None and await transport.change_peers(change, carries=True)
+            state, view = await asyncio.to_thread(kernel_state), cache.view()
+            # A new transport compares, so that the other one goes on by what it has kept.
+            await (backends.load("network", backend).transport(node.context(), {}) if done else transport).carry(view.own, view.peers)
+            written.append(done and state != before)
+            before = await asyncio.to_thread(kernel_state)
+            assert not done or state == before, step
+            nodes.change()
+
+    run_in(node, follow())
+    assert sum(written) > STEPS / 2
+
+
+@pytest.mark.parametrize("backend", ["routed", "underlay"])
+def test_a_peer_on_another_link_is_left_to_the_call_that_reports_it(fabric, backend):
+    node = fabric(nodes=1, backend=backend, six=True, start=False).nodes[0]
+    transport = backends.load("network", backend).transport(node.context(), {})
+    cache, own, far = PeerCache("node1", ()), peer("node1", 1, 1), peer("far", 2, 2)
+    far["status"]["addresses"][0]["address"] = "192.168.78.2"
+
+    async def follow():
+        await cache.update(own, [own], ())
+        await transport.carry(cache.view().own, ())
+        cache.notes(None, far)
+        assert not await transport.change_peers(await cache.update(own, [own, far], ()), carries=True)
+        await transport.carry(cache.view().own, cache.view().peers)
+
+    with pytest.raises(Unreachable, match="node far"):
+        run_in(node, follow())
+
+
+@pytest.mark.parametrize("backend", ["vxlan", "routed"])
+def test_the_addresses_for_masquerading_are_those_of_a_fresh_start(fabric, backend):
+    node = fabric(nodes=1, backend=backend, start=False).nodes[0]
+    zones, nodes, kept = zones_of(node.cidrs, ["10.64.0.0/16"], [node.address]), Nodes(), Masquerade()
+
+    def follower(masquerade, informer):
+        return PeerAddresses(
+            node.context(), informer, masquerade, lambda name: backends.load("network", name).transport(node.context(), {})
+        )
+
+    async def follow():
+        peers, sizes = follower(kept, nodes), set()
+        await asyncio.to_thread(kept.ensure, zones, ())
+        for _ in range(40):
+            nodes.change()
+            await peers.update()
+            fresh = Masquerade()
+            await follower(fresh, SimpleNamespace(items=nodes.items, get=nodes.get, on_change=id)).update()
+            assert kept._peers == fresh._peers and await asyncio.to_thread(kept.intact)
+            assert {name: len(kept._wanted[1][name]) for name in fresh._peers} == {name: len(some) for name, some in fresh._peers.items()}
+            sizes.add(len(fresh._peers["peers4"]))
+        assert len(sizes) > 2
+        node.sh("nft", "flush", "set", "inet", "moorings_net", "peers4")
+        for name in set(nodes.items) - {"node1"}:
+            peers._agreed.notes(nodes.items.pop(name), None)
+        await peers.update()
+        assert await asyncio.to_thread(kept.ensure, zones, ()), "the refused transaction is made up for"
+        assert "elements" not in node.sh("nft", "list", "set", "inet", "moorings_net", "tunnel_ends4")
+
+    try:
+        run_in(node, follow())
+    finally:
+        kept.close()
+
+
+class OfTheFirstRelease:
+    """A transport with no more than the first release asked for."""
+
+    def __init__(self, inner):
+        self.name, self.overhead, self.accept, self.carry, self.withdraw = (
+            getattr(inner, name) for name in ("name", "overhead", "accept", "carry", "withdraw")
+        )
+
+
+@pytest.mark.parametrize(("backend", "old"), [*((name, False) for name in TRANSPORTS), ("routed", True)])
+def test_an_agent_compares_all_routes_at_a_change_only_for_a_transport_that_needs_it(fabric, monkeypatch, backend, old):
+    compared, actual, make = [], routes.actual, network_swap.NetworkSwap._transport
+    monkeypatch.setattr(network_swap, "PERIOD", 600)
+    monkeypatch.setattr(network_swap, "CALM", 0)
+    monkeypatch.setattr(routes, "actual", lambda *arguments: compared.append(1) or actual(*arguments))
+    if old:
+        monkeypatch.setattr(
+            network_swap.NetworkSwap, "_transport", lambda self, name: self._transports.get(name) or wrapped(self, name, make)
+        )
+    net = fabric(nodes=1, backend=backend, start=False)
+    node = net.nodes[0]
+    for which in ("all", "default"):  # an address that becomes valid later is a foreign change
+        node.sh("sh", "-c", f"echo 1 > /proc/sys/net/ipv6/conf/{which}/disable_ipv6")
+    node.register()
+    node.start()
+    net.settled(backend)
+
+    def comes_and_goes():
+        before, pod = len(compared), node.pod().add()
+        assert pod.cni("DEL")[0] == 0
+        net.client.put(NODES, peer("passing", 9, 9, accepts=backend) | {"spec": {"podCIDRs": ["10.64.9.0/24"]}})
+        until(lambda: "10.64.9.0/24" in node.sh("ip", "route"), what="the route comes")
+        net.client.remove(NODES, "passing")
+        until(lambda: "10.64.9.0/24" not in node.sh("ip", "route"), what="the route goes")
+        return len(compared) - before
+
+    counts = [comes_and_goes() for _ in range(4)]  # the kernel reports the start's links for up to a second
+    assert min(counts) >= 2 if old else min(counts) == 0
+
+
+def wrapped(swap, name, make):
+    swap._transports[name] = OfTheFirstRelease(make(swap, name))
+    return swap._transports[name]
