@@ -6,6 +6,7 @@ depends on what is known alone, not on the order in which it came.
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 
@@ -49,6 +50,8 @@ class Compiler:
         self._piece_classes: list[Class] = []
         self._elements = _Elements()
         self._stale_rules, self._stale_pods = False, set[Key]()
+        self._expanded: dict[Class, int] | None = None
+        """The classes by which the present rules were expanded"""
 
     @property
     def has_policies(self) -> bool:
@@ -133,16 +136,21 @@ class Compiler:
         self._update()
         return self._elements.take()
 
-    def _update(self) -> None:
-        before = dict(self._classes.numbers)
-        expand = self._stale_rules
+    def advance(self, most: int) -> bool:
+        """Do a part of the work of `changes`, on at most so many pods; return whether some are left."""
         if self._stale_rules:
             self._read_rules()
-        for key in self._stale_pods:
-            self._classify(key)
-        self._stale_rules, self._stale_pods = False, set()
-        if expand or before != self._classes.numbers:
+            self._stale_rules, self._expanded = False, None
+        for _ in range(min(most, len(self._stale_pods))):
+            self._classify(self._stale_pods.pop())
+        self._stale_pods = self._stale_pods or set()  # an emptied set keeps its size
+        return bool(self._stale_pods)
+
+    def _update(self) -> None:
+        self.advance(sys.maxsize)
+        if self._expanded != self._classes.numbers:
             self._expand()
+            self._expanded = dict(self._classes.numbers)
 
     def _read_rules(self) -> None:
         """Find out what each pod of this node may, and what has to be known about peers for that."""

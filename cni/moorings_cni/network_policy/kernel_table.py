@@ -26,7 +26,7 @@ class Table:
         self._sets = static_rules.sets()
         self._open: Connection | None = None
         self._rules: dict[str, tuple[bytes, ...]] = {}
-        self._generation = -1
+        self._foreign: int | None = None
 
     def close(self) -> None:
         """Close the connection; the table stays, so that policies are enforced while the agent is down."""
@@ -63,13 +63,14 @@ class Table:
                 if not self._rules or self._rules != self._connection.rules(INET, TABLE):
                     count += 1
                     self._lay()
+                foreign = self._count_foreign()
                 actual = {name: self._connection.dump(spec) for name, spec in self._sets.items()}
                 changes = difference(desired, actual)
                 for name in {name for name in (*changes.add, *changes.delete) if static_rules.is_whole(name)}:
                     static_rules.rewrite(changes, name, desired.get(name, {}), actual.get(name, {}))
                 count += changes.count
                 self._commit(changes)
-                self._generation = self._connection.generation()
+                self._foreign = foreign
                 return count
             except (BatchError, OSError) as error:
                 if isinstance(error, OSError) and error.errno not in (errno.ENOENT, errno.EINTR):
@@ -83,9 +84,12 @@ class Table:
             self._commit(changes)
 
     def changed(self) -> bool:
-        """Whether anybody has changed any table since the last time that this was asked or `sync` was done."""
-        before, self._generation = self._generation, self._connection.generation()
-        return self._generation != before
+        """Whether another connection has changed any table since the last `sync`."""
+        return self._count_foreign() != self._foreign
+
+    def _count_foreign(self) -> int:
+        """Return how many transactions of others the ruleset has seen: each raises its generation by one."""
+        return self._connection.generation() - self._connection.transactions
 
     def counters(self) -> dict[str, dict[bytes, tuple[int, int]]]:
         """Return set -> key -> (packets, bytes) of all that counts; nothing while there is no table."""

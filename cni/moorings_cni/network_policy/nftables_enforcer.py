@@ -65,6 +65,8 @@ class PolicyEnforcer:
         self._news: list[Callable[[], None]] = []
         self._taken: dict[tuple[str, Key], _Taken] = {}
         self._unsure = False
+        self._due = 0.0
+        """When the table is to be checked next, by the monotonic clock"""
         self._policies.on_change(lambda old, new: self._note(lambda: self._policy_news(old, new)))
         self._pods.on_change(lambda old, new: self._note(lambda: self._pod_news(old, new)))
         self._namespaces.on_change(lambda old, new: self._note(lambda: self._namespace_news(old, new)))
@@ -134,6 +136,7 @@ class PolicyEnforcer:
         try:
             while True:
                 if any(change.table in ("", TABLE) for change in await monitor.changes()):
+                    self._due = 0.0
                     self._wake.set()
                 await asyncio.sleep(CALM)
         finally:
@@ -151,7 +154,7 @@ class PolicyEnforcer:
 
     async def _next(self) -> None:
         with suppress(TimeoutError):
-            async with asyncio.timeout(PERIOD if self.table.laid else None):
+            async with asyncio.timeout(self._due - time.monotonic() if self.table.laid else None):
                 await self._wake.wait()
                 await asyncio.sleep(COALESCE)
         self._wake.clear()
@@ -167,6 +170,7 @@ class PolicyEnforcer:
         except (NetworkError, BatchError, OSError) as error:
             log.error("enforcing network policies failed", error=str(error), retry=RETRY)
             await asyncio.sleep(RETRY)
+            self._due = 0.0
             self._wake.set()
 
     async def _begin(self) -> None:
@@ -182,8 +186,11 @@ class PolicyEnforcer:
         log.info("network policies are enforced", policies=len(self._policies.items))
 
     async def _heal(self) -> None:
+        if time.monotonic() < self._due:
+            return
+        self._due = time.monotonic() + PERIOD
         if self.table.laid and await asyncio.to_thread(self.table.changed):
-            count = await asyncio.to_thread(self.table.sync, self._compiler.elements())
+            count = await asyncio.to_thread(lambda: self.table.sync(self._compiler.elements()))
             if count:
                 log.warning("network policy rules were changed by another program, repaired", differences=count)
 
@@ -195,6 +202,8 @@ class PolicyEnforcer:
             await self._pods.synced()
             await self._namespaces.synced()
             await self._take_news()
+        while self._compiler.advance(INLINE):
+            await asyncio.sleep(0)
         if not self._unsure:
             changes = self._compiler.changes()
             try:

@@ -115,6 +115,8 @@ def test_any_sequence_of_changes_ends_where_a_fresh_start_ends_and_changes_lead_
     for number, some in enumerate([BEGINNING, *rounds]):
         for step in some:
             do(slow, step)
+            if number % 3:
+                slow.advance(number % 2)
             last[step[0] in ("pod", "gone", "renewed"), step[0] in ("policy", "no policy"), step[0] == "namespace",
                  step[1] if step[0] != "namespace" else step[1].namespace] = (number, step)  # fmt: skip
         changes = slow.changes()
