@@ -9,12 +9,15 @@ Source: upstream pkg/proxy/conntrack/cleanup.go.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Container, Iterable, Mapping
+from dataclasses import dataclass
 from typing import NamedTuple
 
 from moorings_core.kernel.conntrack import Flow
 from moorings_core.ports.objects import Key
 from moorings_core.ports.proxy import ServiceEntry, ServicePort
+
+from .endpoint_slots import EndpointSlots, serving
 
 UDP, SCTP = 17, 132
 PROTOCOLS = {"UDP": UDP, "SCTP": SCTP}
@@ -29,8 +32,20 @@ class Frontend(NamedTuple):
 
 
 ANY_LOCAL = ""
-Wanted = dict[Frontend, frozenset[tuple[str, int]]]
+NO_PORT = ServicePort("", 0)
+Target = tuple[str, int]
+Wanted = dict[Frontend, Container[Target]]
 """Frontend -> the endpoints that may answer for it."""
+
+
+@dataclass(frozen=True, slots=True)
+class AllBut:
+    """Any endpoint but those that have just gone: a large Service's are not listed."""
+
+    gone: frozenset[Target]
+
+    def __contains__(self, target: object) -> bool:
+        return target not in self.gone
 
 
 def suspects(before: Mapping[Key, ServiceEntry | None], after: Mapping[Key, ServiceEntry | None]) -> Wanted:
@@ -39,10 +54,19 @@ def suspects(before: Mapping[Key, ServiceEntry | None], after: Mapping[Key, Serv
     for name, entry in after.items():
         old, new = _frontends(before.get(name)), _frontends(entry)
         for frontend in old.keys() | new.keys():
-            was, now = old.get(frontend, frozenset()), new.get(frontend, frozenset())
-            if not was or was - now:  # nothing to do while endpoints are only added
-                found[frontend] = now
+            if (allowed := _allowed(old.get(frontend, NO_PORT), new.get(frontend, NO_PORT))) is not None:
+                found[frontend] = allowed
     return found
+
+
+def _allowed(old: ServicePort, new: ServicePort) -> Container[Target] | None:
+    """Return what may answer for a port that has changed; None while endpoints are only added."""
+    served = bool(old.endpoints or old.local_endpoints or old.draining_endpoints)
+    if served and isinstance(old.endpoints, EndpointSlots) and isinstance(new.endpoints, EndpointSlots) and new.endpoints:
+        gone = _targets(old, new) - _targets(new, old)
+        return AllBut(gone) if gone else None
+    now = _targets(new)
+    return now if not served or _targets(old) - now else None
 
 
 def has_node_ports(wanted: Wanted) -> bool:
@@ -63,19 +87,18 @@ def stale(flows: Iterable[Flow], wanted: Wanted, node_addresses: Collection[str]
     return found
 
 
-def _frontends(entry: ServiceEntry | None) -> Wanted:
-    found: Wanted = {}
+def _frontends(entry: ServiceEntry | None) -> dict[Frontend, ServicePort]:
+    found = {}
     for port in entry.ports if entry else ():
         protocol = PROTOCOLS.get(port.protocol)
         if protocol is None:
             continue
-        endpoints = _endpoints(port)
         for address in (*entry.cluster_ips, *entry.external_ips, *entry.load_balancer_ips) if entry else ():
-            found[Frontend(address, port.port, protocol)] = endpoints
+            found[Frontend(address, port.port, protocol)] = port
         if port.node_port:
-            found[Frontend(ANY_LOCAL, port.node_port, protocol)] = endpoints
+            found[Frontend(ANY_LOCAL, port.node_port, protocol)] = port
     return found
 
 
-def _endpoints(port: ServicePort) -> frozenset[tuple[str, int]]:
-    return frozenset((e.address, e.port) for e in (*port.endpoints, *port.local_endpoints, *port.draining_endpoints))
+def _targets(port: ServicePort, other: ServicePort | None = None) -> frozenset[Target]:
+    return frozenset((each.address, each.port) for each in serving(port, other))

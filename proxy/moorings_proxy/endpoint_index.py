@@ -66,7 +66,8 @@ class _PortIndex:
         for family in self._families:
             family.settle(frozenset(here), drains=port.protocol != "TCP")
         chosen = EndpointSlots(four.chosen.pages(), six.chosen.pages())
-        draining = EndpointSlots(four.draining.pages(), six.draining.pages())
+        near = sorted(each.endpoint for family in self._families for each in family.local.values() if each.endpoint in family.draining)
+        draining = EndpointSlots(four.draining.pages(), six.draining.pages(), tuple(near))
         return replace(port, endpoints=chosen, local_endpoints=here, draining_endpoints=draining)
 
 

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import chain, zip_longest
 
-from moorings_core.ports.proxy import Endpoint
+from moorings_core.ports.proxy import Endpoint, ServicePort
 
 PAGE = 256
 Pages = tuple[tuple[Endpoint, ...], ...]
@@ -16,11 +16,13 @@ Pages = tuple[tuple[Endpoint, ...], ...]
 class EndpointSlots:
     """A collection of endpoints, numbered from 0 in each family. Versions share the pages in which they do not differ.
 
-    As the `endpoints` of a ServicePort, those that are local are among its `local_endpoints`, too.
+    As the `endpoints` of a ServicePort, those that are local are among its `local_endpoints`, too. As its `draining_endpoints`, it lists
+    them in `local`.
     """
 
     four: Pages = ()
     six: Pages = ()
+    local: tuple[Endpoint, ...] = ()
 
     def __len__(self) -> int:
         return self.count(six=False) + self.count(six=True)
@@ -52,6 +54,9 @@ class SlotTable:
         self._pages: list[tuple[Endpoint, ...]] = []
         self._stale: set[int] = set()
 
+    def __contains__(self, endpoint: object) -> bool:
+        return endpoint in self._slots
+
     def put(self, endpoint: Endpoint, *, present: bool) -> None:
         """Add or remove an endpoint; idempotent."""
         if present and endpoint not in self._slots:
@@ -71,6 +76,20 @@ class SlotTable:
         del self._pages[-(-len(self._endpoints) // PAGE) :]
         self._stale = set()
         return tuple(self._pages)
+
+
+def serving(port: ServicePort, other: ServicePort | None = None) -> Iterator[Endpoint]:
+    """Yield the endpoints that keep their flows. With another version of a large Service's port, less those in the same slot there.
+
+    So what this yields for one version and not for the other is exactly what serves in the one alone.
+    """
+    yield from port.local_endpoints
+    for mine, theirs in ((port.endpoints, other and other.endpoints), (port.draining_endpoints, other and other.draining_endpoints)):
+        if isinstance(mine, EndpointSlots) and isinstance(theirs, EndpointSlots):
+            yield from mine.local
+            yield from (endpoint for six in (False, True) for _, endpoint in mine.differences(theirs, six=six))
+        else:
+            yield from mine
 
 
 def _count(pages: Sequence[Sequence[Endpoint]]) -> int:

@@ -1,23 +1,27 @@
 """BPF maps from Service addresses (frontends) to endpoints (backends). Pure, except for `ServiceMaps`, which writes them.
 
 A frontend (address, port, protocol) has a number under which its endpoints are. A change gives it a new number, whose endpoints
-are written before: so a program sees those before or those after, never a mixture.
+are written before: so a program sees those before or those after, never a mixture. Only where a large Service's endpoints
+alone change, the slots that differ are written in place: a program reads one slot, and finds an endpoint of before or after.
 """
 
 from __future__ import annotations
 
 import errno
 import struct
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
+from itertools import chain
 from socket import AF_INET, AF_INET6, inet_pton
 
 from moorings_core.kernel.bpf import Map
 from moorings_core.log import get_logger
 from moorings_core.ports.objects import Key
-from moorings_core.ports.proxy import Endpoint, ServiceEntry, ServicePort
+from moorings_core.ports.proxy import Endpoint, ServiceEntry
+from moorings_proxy.endpoint_slots import EndpointSlots
 from moorings_proxy.nftables.element_ownership import ElementOwnership
 from moorings_proxy.nftables.ruleset import PROTOCOLS
 from moorings_proxy.nftables.service_elements import MapElements
+from moorings_proxy.nftables.slot_changes import differ_in_slots
 from moorings_proxy.packed_table import PackedTable
 
 log = get_logger(__name__)
@@ -52,22 +56,25 @@ def render(entry: ServiceEntry) -> MapElements:
     Left are NodePorts, ports with affinity (whose memory is there), load balancers' addresses with source ranges, and what has no
     endpoint: programs lead where any client of the node may go.
     """
-    items: MapElements = {}
-    for port in entry.ports:
-        if port.protocol in LED:
-            inside = port.local_endpoints if entry.internal_local else port.endpoints
-            _lead(items, entry.cluster_ips, port, () if entry.affinity else inside)
-            # Clients on the node use all endpoints of a Service whose external policy is Local.
-            _lead(items, entry.external_ips, port, () if entry.affinity else port.endpoints)
-            _lead(items, entry.load_balancer_ips, port, () if entry.affinity or entry.source_ranges else port.endpoints)
-    return items
+    return {("", key): {WHICH: {key: _backends(key, endpoints)}} for key, endpoints in _views(entry).items()}
 
 
-def _lead(items: MapElements, addresses: Iterable[str], port: ServicePort, endpoints: Iterable[Endpoint]) -> None:
-    for address in addresses:
-        family = (backend(e.address, e.port) for e in endpoints if (":" in e.address) == (":" in address))
-        key = frontend(address, port.port, port.protocol)
-        items["", key] = {WHICH: {key: b"".join(family)}}
+def _views(entry: ServiceEntry) -> dict[bytes, Collection[Endpoint]]:
+    """Return the endpoints, of both families, by frontend."""
+    found: dict[bytes, Collection[Endpoint]] = {}
+    for port in (port for port in entry.ports if port.protocol in LED):
+        inside = port.local_endpoints if entry.internal_local else port.endpoints
+        balanced = () if entry.source_ranges else port.endpoints
+        # Clients on the node use all endpoints of a Service whose external policy is Local.
+        for addresses, view in ((entry.cluster_ips, inside), (entry.external_ips, port.endpoints), (entry.load_balancer_ips, balanced)):
+            found |= {frontend(address, port.port, port.protocol): () if entry.affinity else view for address in addresses}
+    return found
+
+
+def _backends(key: bytes, endpoints: Collection[Endpoint]) -> bytes:
+    six = not key.startswith(MAPPED)
+    some = chain(*(endpoints.six if six else endpoints.four)) if isinstance(endpoints, EndpointSlots) else endpoints
+    return b"".join(backend(e.address, e.port) for e in some if (":" in e.address) == six)
 
 
 class ServiceMaps:
@@ -98,16 +105,26 @@ class ServiceMaps:
 
     def change(self, delta: Mapping[Key, ServiceEntry | None], frontends: Map, backends: Map) -> None:
         """Take in changes. Raises OSError, after which `repair` is due."""
+        slotted: dict[Key, tuple[ServiceEntry, ServiceEntry]] = {}
         for name, entry in delta.items():
-            old = render(self._entries[name]) if name in self._entries else {}
-            self._shadow.replace(name, old, render(entry) if entry else {})
+            old = self._entries.get(name)
+            if old and entry and differ_in_slots(old, entry):
+                slotted[name] = old, entry
+                continue
+            self._shadow.replace(name, render(old) if old else {}, render(entry) if entry else {})
             if entry is not None:
                 self._entries[name] = entry
             else:
                 self._entries.pop(name, None)
         changes = self._shadow.take()
+        self._entries.update({name: new for name, (_, new) in slotted.items()})
         added = {key: data for key, data in changes.add.get(WHICH, {}).items() if data}
         self._write(added, [key for key in changes.delete.get(WHICH, ()) if key not in added], frontends, backends)
+        for name, (old, new) in slotted.items():
+            for (key, before), after in zip(_views(old).items(), _views(new).values(), strict=True):
+                if self._shadow.owner(("", key)) == name and before != after and not _patch(key, before, after, frontends, backends):
+                    data = _backends(key, after)
+                    self._write({key: data} if data else {}, () if data else (key,), frontends, backends)
 
     def _write(self, wanted: Mapping[bytes, bytes], gone: Sequence[bytes], frontends: Map, backends: Map) -> None:
         before = [choice for key in (*wanted, *gone) if (choice := frontends.get(key))]
@@ -137,6 +154,27 @@ class ServiceMaps:
                 slots[_PAIR.pack(self._next, number)] = data[number * BACKEND_BYTES : (number + 1) * BACKEND_BYTES]
             self._next += 1
         return choices, slots
+
+
+def _patch(key: bytes, old: Collection[Endpoint], new: Collection[Endpoint], frontends: Map, backends: Map) -> bool:
+    """Write the slots of a frontend that differ, then their count, then delete those beyond it; return False where that can't be done."""
+    choice, six = frontends.get(key), not key.startswith(MAPPED)
+    if not (choice and isinstance(old, EndpointSlots) and isinstance(new, EndpointSlots)):
+        return False
+    (number, before), after = _PAIR.unpack(choice), new.count(six=six)
+    if before != old.count(six=six) or not after:
+        return False
+    slots = {_PAIR.pack(number, slot): backend(each.address, each.port) for slot, each in new.differences(old, six=six)}
+    try:
+        backends.update(slots)
+        frontends.update({key: _PAIR.pack(number, after)})
+    except OSError as error:
+        if error.errno != errno.E2BIG:
+            raise
+        backends.delete([_PAIR.pack(number, slot) for slot in range(before, after)])
+        return False
+    backends.delete([_PAIR.pack(number, slot) for slot in range(after, before)])
+    return True
 
 
 def read(choices: Mapping[bytes, bytes], slots: Mapping[bytes, bytes]) -> tuple[dict[bytes, bytes], list[bytes]]:

@@ -61,6 +61,10 @@ class ArpFilter:
         """Be silent about no others than these. Raises BatchError, OSError."""
         self._change(set(), self._silent - _keys(addresses))
 
+    def discard(self, addresses: Collection[str]) -> None:
+        """Be silent about these no longer. Raises BatchError, OSError."""
+        self._change(set(), _keys(addresses) & self._silent)
+
     def remove(self) -> None:
         """Delete the table."""
         if TABLE in self._connection.tables(wire.ARP):
@@ -76,7 +80,8 @@ class ArpFilter:
         batch.add_elements(ROUTED, [(key, b"") for key in new])
         batch.delete_elements(ROUTED, gone)
         self._connection.commit(batch)
-        self._silent = (self._silent | new) - gone
+        self._silent |= new
+        self._silent -= gone
 
 
 def _keys(addresses: Collection[str]) -> set[bytes]:

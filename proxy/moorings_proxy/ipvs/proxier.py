@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Collection, Mapping, Sequence
+from collections import Counter
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 
 from moorings_core.kernel.ipvs import Ipvs, IpvsMissing
@@ -29,15 +30,13 @@ DRAIN_EVERY = 30.0
 class IpvsFamilyTable(FamilyTable):
     """One family: what Family does for nftables, with virtual servers made before what leads to them and removed after."""
 
-    by_slots = False
-
     def __init__(self, layout: IpvsRuleset, settings: ProxySettings, connection: Connection, commands: Commands, ipvs: Ipvs) -> None:
         super().__init__(layout, settings, connection, commands)
         self.servers = VirtualServers(ipvs, layout, lambda mark: mark & MASK == MARKED)
         self._marks = Marks()
 
-    def _render(self, name: Key, entry: ServiceEntry) -> Rendered:
-        return IpvsRenderer(self.layout, name, entry, self._marks, self._settings).run()
+    def _render(self, name: Key, entry: ServiceEntry, other: ServiceEntry | None = None) -> Rendered:
+        return IpvsRenderer(self.layout, name, entry, other, self._marks, self._settings).run()
 
     def _changed(self, old: Mapping[int, VirtualServer], new: Mapping[int, VirtualServer]) -> None:
         self.servers.want(old, new)
@@ -48,8 +47,7 @@ class IpvsFamilyTable(FamilyTable):
 
     def _settle(self) -> None:
         super()._settle()
-        self.servers.go()
-        self._marks.keep(self.servers.marks)
+        self._marks.forget(self.servers.go())
 
     def _compare(self, refused: Collection[Element], *, only_if_different: bool) -> int:
         self.servers.begin()
@@ -70,6 +68,10 @@ class IpvsProxy(NftablesProxy):
         super().__init__(settings)
         self._sockets.callback(self._ipvs.close)
         self._arp = ArpFilter(self._connection, self._commands)
+        self._routed: Counter[str] | None = None
+        """How many Services have each address that is routed here; None before the first sync"""
+        self._unused: set[str] = set()
+        """Addresses that are still routed here, as connections may need them"""
 
     def _make_families(self) -> Sequence[FamilyTable]:
         self._ipvs_families = [
@@ -81,7 +83,7 @@ class IpvsProxy(NftablesProxy):
         """Take in other ranges: they are routed here, too."""
         await super().configure(settings)
         await self._lay_filter()
-        await self._route(self._entries)
+        await self._route(self._entries, whole=self._routed is not None)
 
     async def sync(self, table: Table) -> None:
         """Serve exactly this table."""
@@ -92,29 +94,57 @@ class IpvsProxy(NftablesProxy):
 
     async def change(self, delta: Delta) -> None:
         """Take in changes."""
-        await self._route({name: entry for name, entry in delta.items() if entry})
         async with self._turn:
             await run_to_completion(self._change, delta)
-        await self._route(self._entries, whole=True)
 
     def _change(self, delta: Delta) -> None:
+        self._count(self._addresses(map(self._entries.get, delta)), self._addresses(delta.values()))
         for name, entry in delta.items():
             self._before.setdefault(name, self._entries.pop(name, None))
             if entry is not None:
                 self._entries[name] = entry
         for family in self._families:
             family.change(delta)
+        self._release()
+
+    def _addresses(self, entries: Iterable[ServiceEntry | None]) -> Counter[str]:
+        return Counter(address for entry in entries if entry for address in routed(entry, self._settings))
+
+    def _count(self, old: Counter[str], new: Counter[str]) -> None:
+        """Route the new addresses of changed Services here, and note those that have lost their last Service."""
+        counts = self._routed = Counter() if self._routed is None else self._routed
+        come = [address for address in new if address not in counts]
+        self._arp.add(come)  # before the route that would make the kernel answer for them
+        routes.change(come, (), self._settings)
+        self._unused.difference_update(come)
+        counts.update(new)
+        counts.subtract(old)
+        for address in (address for address in old if counts[address] <= 0):
+            del counts[address]
+            self._unused.add(address)
+
+    def _release(self) -> None:
+        if self._unused and not self._drains:
+            routes.change((), self._unused, self._settings)
+            self._arp.discard(self._unused)
+            self._unused = set()
 
     async def verify(self) -> int:
         """Repair changes by other programs, and remove drained real servers."""
         await self._lay_filter()
-        return await self._route(self._entries, whole=True) + await super().verify()
+        count = await self._route(self._entries, whole=True) + await super().verify()
+        async with self._turn:
+            await run_to_completion(self._release)
+        return count
 
     async def watch(self) -> None:
         """Return when another program changed the tables, or it is time to check for drained real servers."""
-        with suppress(TimeoutError):
-            async with asyncio.timeout(DRAIN_EVERY if self._drains else None):
-                await super().watch()
+        while True:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(DRAIN_EVERY):
+                    return await super().watch()
+            if self._drains:
+                return
 
     async def handover(self) -> bool:
         """Take no new flows; those that are there go on until they end."""
@@ -139,13 +169,16 @@ class IpvsProxy(NftablesProxy):
 
         Return how many routes had to be changed.
         """
-        addresses = {address for entry in table.values() for address in routed(entry, self._settings)}
         async with self._turn:
-            return await run_to_completion(self._bring, addresses, only_add=not whole or self._drains)
+            return await run_to_completion(self._bring, table, whole=whole)
 
-    def _bring(self, addresses: Collection[str], *, only_add: bool) -> int:
+    def _bring(self, table: Mapping[Key, ServiceEntry], *, whole: bool) -> int:
+        addresses, only_add = self._addresses(table.values()), not whole or self._drains
         self._arp.add(addresses)  # before the route that would make the kernel answer for them
         count = routes.apply(routes.wanted(addresses, self._settings), self._settings.netns, only_add=only_add)
         if not only_add:
             self._arp.keep(addresses)
+        if whole:
+            self._unused = {*self._unused, *(self._routed or ())} - addresses.keys() if only_add else set()
+            self._routed = addresses
         return count

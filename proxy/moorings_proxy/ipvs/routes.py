@@ -22,13 +22,20 @@ METRIC = 1024
 
 def wanted(addresses: Collection[str], settings: ProxySettings) -> set[Route]:
     """Return the routes for the service ranges and for single addresses. Pure."""
+    return _routes((*settings.service_cidrs, *addresses), settings)
+
+
+def change(come: Collection[str], gone: Collection[str], settings: ProxySettings) -> None:
+    """Add and delete the routes of single addresses, without reading the others. Raises as `apply`."""
+    if come or gone:
+        with rtnetlink.connect(settings.netns) as connection:
+            connection.apply([*map(rtnetlink.put_route, _routes(come, settings)), *map(rtnetlink.delete_route, _routes(gone, settings))])
+
+
+def _routes(destinations: Collection[str], settings: ProxySettings) -> set[Route]:
     own = [ip_address(text) for text in settings.node_addresses]
-    found = set()
-    for text in (*settings.service_cidrs, *addresses):
-        network = ip_network(text, strict=False)
-        source = next((a for a in own if a.version == network.version), None)
-        found.add(_route(network, source))
-    return found
+    networks = (ip_network(text, strict=False) for text in destinations)
+    return {_route(network, next((a for a in own if a.version == network.version), None)) for network in networks}
 
 
 def apply(routes: Collection[Route], netns: str | None, *, only_add: bool = False) -> int:

@@ -18,8 +18,10 @@ from ipaddress import ip_address, ip_network
 from moorings_core.kernel.nftables import SetSpec
 from moorings_core.ports.objects import Key
 from moorings_core.ports.proxy import ProxySettings, ServiceEntry, ServicePort
+from moorings_proxy.endpoint_slots import serving
 from moorings_proxy.nftables.ruleset import CHAINS, IS_MARKED, MARKED, MASK, TEXT, Ruleset
-from moorings_proxy.nftables.service_elements import Rendered, Renderer, VirtualServer
+from moorings_proxy.nftables.service_elements import Rendered, VirtualServer
+from moorings_proxy.nftables.slot_changes import SlotRenderer, SomeSlots
 
 TABLE = "moorings_ipvs"
 PROTOCOL_SHIFT, NUMBERS = 22, (1 << 22) - 1
@@ -115,17 +117,20 @@ class Marks:
             self._marks[identity], self._holders[mark] = mark, identity
         return self._marks[identity]
 
-    def keep(self, marks: Collection[int]) -> None:
-        """Forget all but these."""
-        for mark in self._holders.keys() - set(marks):
-            del self._marks[self._holders.pop(mark)]
+    def forget(self, marks: Collection[int]) -> None:
+        """Free marks that stand for nothing any more."""
+        for mark in marks:
+            if mark in self._holders:
+                del self._marks[self._holders.pop(mark)]
 
 
-class IpvsRenderer(Renderer):
+class IpvsRenderer(SlotRenderer):
     """Makes one Service's elements and virtual servers."""
 
-    def __init__(self, layout: Ruleset, name: Key, entry: ServiceEntry, marks: Marks, settings: ProxySettings) -> None:
-        super().__init__(layout, name, entry)
+    def __init__(
+        self, layout: Ruleset, name: Key, entry: ServiceEntry, other: ServiceEntry | None, marks: Marks, settings: ProxySettings
+    ) -> None:
+        super().__init__(layout, name, entry, other)
         self._marks, self._settings = marks, settings
 
     def run(self) -> Rendered:
@@ -152,8 +157,8 @@ class IpvsRenderer(Renderer):
     def _mark(self, prefix: str, name: str, key: bytes, port: ServicePort, view: Collection[bytes], local: bool) -> None:
         mark = self._marks.of(self.identity(port, local), port.protocol)
         self.put(prefix, prefix + name, key, mark.to_bytes(4, "little"))
-        serving = () if port.protocol == "TCP" else (*port.endpoints, *port.local_endpoints, *port.draining_endpoints)
-        self.out.servers[mark] = VirtualServer(port.protocol, frozenset(view), frozenset(self._data(serving)))
+        keeping = () if port.protocol == "TCP" else tuple(serving(port, self.others.get((port.protocol, port.port))))
+        self.out.servers[mark] = VirtualServer(port.protocol, frozenset(view), frozenset(self._data(keeping)), isinstance(view, SomeSlots))
 
 
 def routed(entry: ServiceEntry, settings: ProxySettings) -> set[str]:

@@ -47,12 +47,18 @@ class ElementOwnership:
     def replace(self, name: Key, old: MapElements, new: MapElements) -> None:
         """Let a service that had the old elements have the new ones."""
         for place in old.keys() | new.keys():
+            if place in old and place in new and self.owner(place) not in (None, name):
+                continue
             gone = self._at(place, name, old)
             self._claim(place, name, wanted=place in new)
             come = self._at(place, name, new)
             for element in gone.keys() | come.keys():
                 first, _ = self._touched.get(element, (gone.get(element), None))
                 self._touched[element] = first, come.get(element)
+
+    def owner(self, place: ElementKey) -> Key | None:
+        """Return the service that has a place."""
+        return self._owners[place[0]].get(place[1])
 
     def take(self) -> Changes:
         """Return what changed since the last take."""

@@ -16,8 +16,8 @@ from moorings_core.ports.proxy import ProxyError, ProxySettings, ServiceEntry
 from moorings_proxy.packed_table import PackedTable
 
 from .element_ownership import ElementOwnership
-from .ruleset import RAW_CHAINS, Ruleset
-from .service_elements import MapElements, Rendered, VirtualServer, render
+from .ruleset import RAW_CHAINS, Ruleset, affinity_chain, record_affinity_chain
+from .service_elements import MapElements, Rendered, VirtualServer
 from .slot_changes import SlotRenderer, differ_in_slots
 
 log = get_logger(__name__)
@@ -26,6 +26,8 @@ CHUNK = 16_000
 PIECE = 400
 """Services whose elements are made together when all are: the kernel takes them while the next are made, and they are few in memory."""
 TRIES = 5
+ONE_BY_ONE = 32
+"""Up to so many chains are read back singly; beyond, one dump of all rules is cheaper."""
 
 
 @contextmanager
@@ -43,21 +45,24 @@ def _without_collector() -> Iterator[None]:
 class FamilyTable:
     """The state of one family; calls come one at a time."""
 
-    by_slots = True
-    """Whether endpoints are chosen by the slots of maps"""
-
     def __init__(self, layout: Ruleset, settings: ProxySettings, connection: Connection, commands: Commands) -> None:
         self.layout, self._settings, self._connection, self._commands = layout, settings, connection, commands
         self._entries = PackedTable()
         """The services that have anything in this family."""
         self._shadow = ElementOwnership(lambda name: self._render(name, self._entries[name]).items)
-        self._chains: set[str] = set()
-        self._affinity: dict[str, tuple[int, frozenset[bytes]]] = {}
         self._made: set[str] = set()
+        self._missing: set[str] = set()
+        """Chains that elements lead to, and that are not made yet"""
+        self._affinity: dict[str, tuple[int, set[bytes]]] = {}
         self._made_affinity: dict[str, int] = {}
+        self._begun: set[str] = set()
+        self._ended: set[str] = set()
+        """Ports whose affinity may have begun or changed, and ended, since the kernel was last written"""
         self._forgetful: set[str] = set()
         """Ports with affinity whose clients may remember endpoints that are gone: until a look has shown that none does."""
         self._rules: dict[str, tuple[bytes, ...]] = {}
+        self._unread: set[str] = set()
+        """Chains that were written since their rules were read"""
 
     def configure(self, settings: ProxySettings) -> None:
         """Take in other settings; before the first sync there is nothing to be done for it."""
@@ -103,31 +108,41 @@ class FamilyTable:
         """Note what a service is now; return the affinity identities that lost an endpoint."""
         old, new = self._render_change(name, self._entries.get(name), entry)
         self._shadow.replace(name, old.items, new.items)
-        self._changed(old.servers, new.servers)
-        self._chains |= new.chains
-        dropped = set()
-        for identity, (_, endpoints) in old.affinity.items():
-            if identity not in new.affinity:
-                self._affinity.pop(identity, None)
-            if endpoints - new.affinity.get(identity, (0, frozenset()))[1]:
-                dropped.add(identity)
-        self._affinity |= new.affinity
+        dropped = self._note(old, new)
         if entry and new.items:
             self._entries[name] = entry
         else:
             self._entries.pop(name, None)
         return dropped
 
+    def _note(self, old: Rendered, new: Rendered) -> set[str]:
+        """Note what a service needs besides elements; return the affinity identities that lost an endpoint."""
+        self._changed(old.servers, new.servers)
+        self._missing |= new.chains - self._made
+        for identity in old.affinity.keys() - new.affinity.keys():
+            self._affinity.pop(identity, None)
+            self._ended.add(identity)
+        dropped = set()
+        for identity, (seconds, come) in new.affinity.items():
+            endpoints = self._affinity[identity][1] if identity in self._affinity else set()
+            if identity in old.affinity and (gone := old.affinity[identity][1] - come):
+                endpoints -= gone
+                dropped.add(identity)
+            endpoints |= come
+            self._affinity[identity] = seconds, endpoints
+            self._begun.add(identity)
+        return dropped
+
     def _render_change(self, name: Key, old: ServiceEntry | None, new: ServiceEntry | None) -> tuple[Rendered, Rendered]:
         """Return a service before and after a change; slots that are the same in both may be left out."""
-        if self.by_slots and old and new and differ_in_slots(old, new):
-            return SlotRenderer(self.layout, name, old, new).run(), SlotRenderer(self.layout, name, new, old).run()
+        if old and new and differ_in_slots(old, new):
+            return self._render(name, old, new), self._render(name, new, old)
         return self._render(name, old) if old else Rendered(), self._render(name, new) if new else Rendered()
 
     def _desired(self) -> Iterator[dict[str, dict[bytes, bytes]]]:
         """Render everything again; yield the elements by map, for some Services at a time."""
         self._shadow.clear()
-        self._affinity = {}
+        self._affinity, self._ended = {}, set(self._made_affinity)
         names = iter(sorted(self._entries))
         while piece := list(islice(names, PIECE)):
             yield self._shadow.load(self._render_all(piece))
@@ -138,16 +153,14 @@ class FamilyTable:
             if not rendered.items:
                 del self._entries[name]
                 continue
-            self._affinity |= rendered.affinity
-            self._chains |= rendered.chains
-            self._changed({}, rendered.servers)
+            self._note(Rendered(), rendered)
             yield name, rendered.items
 
     def _changed(self, old: Mapping[int, VirtualServer], new: Mapping[int, VirtualServer]) -> None:
         """Servers of a service have become others: for what is not in tables."""
 
-    def _render(self, name: Key, entry: ServiceEntry) -> Rendered:
-        return render(self.layout, name, entry)
+    def _render(self, name: Key, entry: ServiceEntry, other: ServiceEntry | None = None) -> Rendered:
+        return SlotRenderer(self.layout, name, entry, other).run()
 
     def _commit(self, changes: Changes) -> None:
         for batch in self._batches(changes, self._ground()):
@@ -157,22 +170,27 @@ class FamilyTable:
     def _ground(self) -> Batch:
         """Return a transaction with what elements are going to lead to, as far as it is not there yet."""
         batch = Batch()
-        for name in sorted(self._chains - self._made):
+        for name in sorted(self._missing):
             self.layout.fill_chain(batch, name, self.layout.rules(name))
-        for identity, (seconds, _) in self._affinity.items():
-            if self._made_affinity.get(identity) != seconds:
+        for identity in sorted(self._begun):
+            if identity in self._affinity and self._made_affinity.get(identity) != (seconds := self._affinity[identity][0]):
                 self.layout.add_affinity(batch, identity, seconds)
                 self._made_affinity[identity] = seconds
-        self._made |= self._chains
-        if batch:
-            self._rules = {}
+                self._unread |= {affinity_chain(identity), record_affinity_chain(identity)}
+        self._made |= self._missing
+        self._unread |= self._missing
+        self._missing, self._begun = set(), set()
         return batch
 
     def _settle(self) -> None:
         """Remove what no element leads to any more, and know the rules again."""
         self._collect_affinity()
-        if not self._rules:
-            self._rules = self._connection.rules(self.layout.family, self.layout.table)
+        if not self._rules or len(self._unread) > ONE_BY_ONE:
+            self._rules, self._unread = self._connection.rules(self.layout.family, self.layout.table), set()
+        for chain in self._unread:
+            self._rules.pop(chain, None)
+            self._rules |= self._connection.rules(self.layout.family, self.layout.table, chain)
+        self._unread = set()
 
     def _batches(self, changes: Changes, batch: Batch) -> Iterator[Batch]:
         """Yield transactions: slots before the verdicts that lead to them, and the other way round for what goes.
@@ -209,20 +227,22 @@ class FamilyTable:
 
     def _collect_affinity(self) -> None:
         """Delete the chains and maps of ports whose affinity ended: after the transaction, as older kernels count late."""
-        for identity in self._made_affinity.keys() - self._affinity.keys():
+        ended, self._ended = self._ended, set()
+        for identity in (each for each in ended if each in self._made_affinity and each not in self._affinity):
             batch = Batch()
             self.layout.delete_affinity(batch, identity)
-            self._rules = {}
+            self._unread |= {affinity_chain(identity), record_affinity_chain(identity)}
             try:
                 self._connection.commit(batch)
             except BatchError as error:
                 if error.has(errno.EBUSY):
+                    self._ended.add(identity)
                     continue
             del self._made_affinity[identity]
 
     def _prune(self) -> None:
         """Make clients forget endpoints that no longer serve. What raises here is done again by the next change or repair."""
-        self._forgetful &= self._affinity.keys()
+        self._forgetful = {identity for identity in self._forgetful if identity in self._affinity}
         for identity in sorted(self._forgetful):
             for _ in range(TRIES):
                 if not self._forget(identity):
@@ -301,6 +321,6 @@ class FamilyTable:
         for name in RAW_CHAINS:
             self.layout.fill_chain(batch, name, self.layout.rules(name))
         self._connection.commit(batch)
-        self._made, self._rules = set(), {}
+        self._missing, self._made, self._rules = self._missing | self._made, set(), {}
         chains = self._connection.chains(self.layout.family, self.layout.table)  # an earlier process may have left some
         self._made_affinity = {name.removeprefix("sticky-"): 0 for name in chains if name.startswith("sticky-")}

@@ -37,11 +37,13 @@ class VirtualServer(NamedTuple):
     """A virtual server outside nftables: its protocol, and its endpoints as data (address . port).
 
     serving: endpoints that keep their datagram flows, also where new ones go elsewhere.
+    partial: both lack what another version of the Service has in the same slot.
     """
 
     protocol: str
     endpoints: frozenset[bytes]
     serving: frozenset[bytes] = frozenset()
+    partial: bool = False
 
 
 @dataclass(slots=True)

@@ -15,9 +15,9 @@ from .service_elements import Renderer, View
 
 
 def differ_in_slots(old: ServiceEntry, new: ServiceEntry) -> bool:
-    """Whether `SlotRenderer` can render two versions: only endpoints differ, and there is no affinity, which needs all of them."""
+    """Whether `SlotRenderer` can render two versions: only endpoints differ."""
     slotted = all(isinstance(port.endpoints, EndpointSlots) for port in (*old.ports, *new.ports))
-    return slotted and not new.affinity and _bare(old) == _bare(new)
+    return slotted and _bare(old) == _bare(new)
 
 
 def _bare(entry: ServiceEntry) -> ServiceEntry:
@@ -25,7 +25,7 @@ def _bare(entry: ServiceEntry) -> ServiceEntry:
 
 
 @dataclass(frozen=True, slots=True)
-class _SomeSlots:
+class SomeSlots:
     """A view of count endpoints, of which only some are known, by slot."""
 
     count: int
@@ -42,21 +42,23 @@ class _SomeSlots:
 
 
 class SlotRenderer(Renderer):
-    """Makes the elements of entry, less the slots that are the same in other."""
+    """Makes the elements of entry, less the slots that are the same in other, if there is one."""
 
-    def __init__(self, layout: Ruleset, name: Key, entry: ServiceEntry, other: ServiceEntry) -> None:
+    def __init__(self, layout: Ruleset, name: Key, entry: ServiceEntry, other: ServiceEntry | None) -> None:
         super().__init__(layout, name, entry)
-        self._others = {(port.protocol, port.port): port.endpoints for port in other.ports}
+        self.others = {(port.protocol, port.port): port for port in other.ports} if other else {}
 
     def _every(self, port: ServicePort) -> View:
-        mine, theirs, six = port.endpoints, self._others[port.protocol, port.port], self.layout.length == 16
+        if not self.others:
+            return super()._every(port)
+        mine, theirs, six = port.endpoints, self.others[port.protocol, port.port].endpoints, self.layout.length == 16
         assert isinstance(mine, EndpointSlots)
         assert isinstance(theirs, EndpointSlots)
         differing = dict(mine.differences(theirs, six=six))
-        return _SomeSlots(mine.count(six=six), dict(zip(differing, self._data(differing.values()), strict=True)))
+        return SomeSlots(mine.count(six=six), dict(zip(differing, self._data(differing.values()), strict=True)))
 
     def _slots(self, prefix: str, key: bytes, view: View, local: bool) -> None:
-        if not isinstance(view, _SomeSlots):
+        if not isinstance(view, SomeSlots):
             super()._slots(prefix, key, view, local)
             return
         found = self.items.setdefault((prefix, key), {}).setdefault(prefix + "ep", {})

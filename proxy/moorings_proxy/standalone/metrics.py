@@ -11,9 +11,10 @@ from itertools import product
 from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram, generate_latest
 
 from moorings_core.ports.objects import Key, Object
-from moorings_core.ports.proxy import Delta, ServiceEntry
+from moorings_core.ports.proxy import Delta, Endpoint, ServiceEntry
 from moorings_proxy import node_health
 from moorings_proxy.endpoint_selection import TRIGGERED
+from moorings_proxy.endpoint_slots import EndpointSlots
 from moorings_proxy.healthcheck import ProxyHealth
 from moorings_proxy.node_health import FAMILIES
 
@@ -120,12 +121,19 @@ def _without_local(entry: ServiceEntry) -> Counts[tuple[str, str]]:
     """Count, by policy and family, the ports that have endpoints and none of them here."""
     counts: Counts[tuple[str, str]] = Counts()
     for family, port in product(FAMILIES, entry.ports):
-        here, anywhere = (_has(family, [e.address for e in some]) for some in (port.local_endpoints, port.endpoints))
+        here, anywhere = (_has(family, _samples(some)) for some in (port.local_endpoints, port.endpoints))
         if anywhere and not here and _has(family, entry.cluster_ips):
             outside = bool(port.node_port or entry.external_ips or entry.load_balancer_ips)
             counts["internal", family] += entry.internal_local
             counts["external", family] += entry.external_local and outside
     return +counts
+
+
+def _samples(endpoints: Collection[Endpoint]) -> list[str]:
+    """Return addresses among which each family of the endpoints occurs."""
+    if isinstance(endpoints, EndpointSlots):
+        return [pages[0][0].address for pages in (endpoints.four, endpoints.six) if pages]
+    return [each.address for each in endpoints]
 
 
 def _has(family: str, addresses: Collection[str]) -> bool:

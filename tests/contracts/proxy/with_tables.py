@@ -3,15 +3,66 @@
 import asyncio
 import dataclasses
 import errno
+import random
+import socket
 
 import pytest
+from tests.unit.proxy.large_services import CONDITIONS, PLACE, piece, service
 
+from moorings_core.ports.objects import Key
+from moorings_proxy import endpoint_slots
+from moorings_proxy.endpoint_index import EndpointIndex
+from moorings_proxy.endpoint_selection import trim_slice
 from moorings_proxy.nftables.family_table import FamilyTable
 from moorings_testing.contracts.proxy import ProxyContract
-from moorings_testing.contracts.proxy_world import VIP, WEB, entry, off
+from moorings_testing.contracts.proxy_world import VIP, VIP6, WEB, entry, off
+
+
+def large(**spec):
+    """Return a function from the endpoints of a Service that has an index to its delta."""
+    ports = [{"name": "a", "port": 80, "protocol": "TCP"}, {"name": "b", "port": 80, "protocol": "UDP"}]
+    chosen = service(clusterIPs=[VIP, VIP6], ports=ports, **spec)
+    index = EndpointIndex(chosen, PLACE)
+
+    def delta(endpoints):
+        index.put("s", trim_slice(piece("s", endpoints, (("a", "TCP", 8080), ("b", "UDP", 8080))), PLACE.node))
+        return {WEB: index.entry(chosen)}
+
+    return delta
 
 
 class ProxyWithTables(ProxyContract):
+    @pytest.mark.parametrize("affinity", ["None", "ClientIP"])
+    async def test_changes_slot_by_slot_leave_nothing_to_repair(self, proxy, monkeypatch, affinity):
+        """Another Service comes and goes with an address of its own, and one that it shares."""
+        monkeypatch.setattr(endpoint_slots, "PAGE", 2)
+        lot, delta = random.Random(1), large(sessionAffinity=affinity)
+        addresses = [*(f"10.64.0.{n}" for n in range(10, 18)), "fd64::10", "fd64::11"]
+        other = dataclasses.replace(entry("10.64.0.9"), cluster_ips=("10.96.0.99",), external_ips=("192.0.2.1", "198.51.100.7"))
+        await proxy.sync({})
+        for step in range(12 if self.thorough else 6):
+            some = [{"addresses": [a], "conditions": lot.choice(CONDITIONS), "nodeName": lot.choice(["here", "x"])} for a in addresses]
+            await proxy.change(
+                delta(lot.sample(some, lot.randint(4, 10))) | ({Key("a", "a"): other if step % 4 else None} if step % 2 == 0 else {})
+            )
+            assert await proxy.verify() == 0, step
+
+    @pytest.mark.parametrize("affinity", ["None", "ClientIP"])
+    async def test_clients_leave_the_endpoint_that_goes_from_its_slot(self, lab, pods, proxy, affinity):
+        endpoints, delta = {name: {"addresses": [address]} for name, address, _ in pods[:2]}, large(sessionAffinity=affinity)
+        await proxy.sync(delta(list(endpoints.values())))
+        with lab.socket("p3", VIP, socket.SOCK_DGRAM) as client:
+
+            def ask():
+                client.sendto(b"?", (VIP, 80))
+                return client.recv(100).split()[0].decode()
+
+            client.settimeout(5)
+            del endpoints[await off(ask)]
+            await proxy.change(left := delta(list(endpoints.values())))
+            await proxy.flush_conntrack(left)
+            assert {await off(ask), *[(await off(lab.tcp, "p3", VIP, 80)).split()[0] for _ in range(6)]} == endpoints.keys()
+
     async def test_a_client_is_freed_by_the_retry_when_the_look_for_it_failed(self, lab, pods, proxy, monkeypatch):
         (_, a, _), (_, b, _), _ = pods
         await proxy.sync({WEB: entry(a, b, affinity=60)})

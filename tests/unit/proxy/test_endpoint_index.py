@@ -71,8 +71,8 @@ def test_the_slots_that_differ_give_the_writes_of_whole_services(chosen, changes
         for change in changes:
             index.put(*change)
             old, new = new, index.entry(chosen)
-            assert differ_in_slots(old, new) is not bool(new.affinity)
-            for layout in (Ruleset(wire.IPV4), Ruleset(wire.IPV6)) if not new.affinity else ():
+            assert differ_in_slots(old, new)
+            for layout in (Ruleset(wire.IPV4), Ruleset(wire.IPV6)):
                 some = SlotRenderer(layout, NAME, old, new).run(), SlotRenderer(layout, NAME, new, old).run()
                 assert writes(*some) == writes(render(layout, NAME, old), render(layout, NAME, new))
 

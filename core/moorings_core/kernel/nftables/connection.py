@@ -167,10 +167,10 @@ class Connection:
         except FileNotFoundError:
             return set()
 
-    def rules(self, family: int, table: str) -> dict[str, tuple[bytes, ...]]:
-        """Return chain -> encoded expressions of each of its rules, in order; to compare, not to read."""
+    def rules(self, family: int, table: str, chain: str = "") -> dict[str, tuple[bytes, ...]]:
+        """Return chain -> encoded expressions of each of its rules, in order; to compare, not to read. chain: only of that one."""
         found: dict[str, list[bytes]] = {}
-        for answer in self._ask(wire.GETRULE, wire.F_DUMP, family, text(1, table)):
+        for answer in self._ask(wire.GETRULE, wire.F_DUMP, family, text(1, table) + (text(2, chain) if chain else b"")):
             parts = attribute_map(answer.body)
             if string(parts[1]) == table:
                 found.setdefault(string(parts[2]), []).append(parts.get(4, b""))
