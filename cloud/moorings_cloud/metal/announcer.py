@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import socket
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.namespaces import call_in
@@ -37,15 +37,18 @@ class LinkAnnouncer:
         self._arp.start()
         self._ndp.start()
 
-    def watch(self, addresses: Collection[str]) -> None:
-        """Note all addresses that this node may have to answer for: it remembers who asks for them."""
-        self._arp.watched = {self._arp.packed(address) for address in addresses if ":" not in address}
+    def watch(self, addresses: Mapping[str, bool]) -> None:
+        """Note of some addresses whether this node may have to answer for them: it remembers who asks for these."""
+        for address, wanted in addresses.items():
+            if ":" not in address:
+                (self._arp.watched.add if wanted else self._arp.watched.discard)(self._arp.packed(address))
 
-    def answer_for(self, addresses: Collection[str]) -> None:
-        """Answer for exactly these addresses."""
-        self._arp.answer_for(address for address in addresses if ":" not in address)
+    def answer_for(self, addresses: Mapping[str, bool]) -> None:
+        """Note of some addresses whether this node answers for them."""
+        for address, answer in addresses.items():
+            self._responder(address).answer_for(address, answer=answer)
         try:
-            self._ndp.answer_for(address for address in addresses if ":" in address)
+            self._ndp.join()
         except OSError as error:
             log.error("announcing IPv6 addresses of load balancers failed", link=self._link.name, error=str(error))
 

@@ -8,12 +8,13 @@ clusters on one link do not mix; run and count tell a repeated datagram. A recei
 
 from __future__ import annotations
 
+import heapq
 import hmac
 import socket
 import struct
-from collections.abc import Iterator, Mapping
+from collections import UserDict
+from collections.abc import Iterable, Iterator, KeysView, Mapping
 from dataclasses import dataclass, field
-from itertools import islice
 
 PORT = 7948
 VERSION = 1
@@ -38,13 +39,83 @@ class Heartbeat:
     entries: bytes
 
 
-def encode(node: str, run: int, count: int, seen: int, claims: Mapping[str, int], key: bytes) -> Iterator[bytes]:
-    """Yield the datagrams of one heartbeat. claims: terms by address."""
-    parts = max(1, -(-len(claims) // ENTRIES))
-    rest, name = iter(claims.items()), node.encode()
-    for part in range(parts):
-        entries = b"".join(ENTRY.pack(_packed(address), term) for address, term in islice(rest, ENTRIES))
-        body = HEAD.pack(VERSION, run, count, seen, part, parts, len(name)) + name + entries
+class Claims(UserDict[str, int]):
+    """A node's terms by address, and the parts of its heartbeat. An address stays in its part, so a change packs one part again."""
+
+    def __init__(self, claims: Mapping[str, int] | None = None) -> None:
+        self._parts: list[dict[str, bytes]] = [{}]
+        self._packed: dict[int, bytes] = {}
+        self._places: dict[str, int] = {}
+        self._room = [0]
+        """A heap of the parts that are not full"""
+        self._used = 1
+        self._touched: dict[str, None] = {}
+        self._stale: set[int] = set()
+        super().__init__(claims)
+
+    def __setitem__(self, address: str, term: int) -> None:
+        if address not in self._places:
+            self._places[address] = self._place()
+        self.data[address] = term
+        self._touch(address, self._places[address])[address] = ENTRY.pack(_packed(address), term)
+
+    def __delitem__(self, address: str) -> None:
+        del self.data[address]
+        part = self._places.pop(address)
+        if len(self._parts[part]) == ENTRIES:
+            heapq.heappush(self._room, part)
+        del self._touch(address, part)[address]
+        while self._used > 1 and not self._parts[self._used - 1]:
+            self._used -= 1
+
+    def clear(self) -> None:
+        """Give up all addresses."""
+        for address in tuple(self.data):
+            del self[address]
+
+    def keys(self) -> KeysView[str]:
+        """Return the view of a plain dict, which intersects in C."""
+        return self.data.keys()
+
+    @property
+    def parts(self) -> int:
+        """The number of datagrams of a whole heartbeat."""
+        return self._used
+
+    def entries(self, part: int) -> bytes:
+        """Return the claims in one part."""
+        if part not in self._packed:
+            self._packed[part] = b"".join(self._parts[part].values())
+        return self._packed[part]
+
+    def take_changes(self) -> tuple[list[str], list[int]]:
+        """Return the addresses that were set or deleted since the last call, and the parts that a listener needs to learn of it."""
+        touched, self._touched = self._touched, {}
+        stale, self._stale = self._stale, set()
+        return list(touched), sorted({part for part in stale if part < self._used} | {self._used - 1})
+
+    def _place(self) -> int:
+        if not self._room:
+            self._room.append(len(self._parts))
+            self._parts.append({})
+        part = self._room[0]
+        if len(self._parts[part]) == ENTRIES - 1:
+            heapq.heappop(self._room)
+        self._used = max(self._used, part + 1)
+        return part
+
+    def _touch(self, address: str, part: int) -> dict[str, bytes]:
+        self._touched[address] = None
+        self._stale.add(part)
+        self._packed.pop(part, None)
+        return self._parts[part]
+
+
+def encode(node: str, run: int, count: int, seen: int, claims: Claims, key: bytes, parts: Iterable[int] | None = None) -> Iterator[bytes]:
+    """Yield the datagrams of one heartbeat. parts: only these, which end with the last one; a listener keeps the others."""
+    name = node.encode()
+    for part in range(claims.parts) if parts is None else parts:
+        body = HEAD.pack(VERSION, run, count, seen, part, claims.parts, len(name)) + name + claims.entries(part)
         yield _digest(key, body) + body
 
 

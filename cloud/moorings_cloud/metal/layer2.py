@@ -54,21 +54,22 @@ class Layer2:
         """Hosts that announce what is ours: (when, hardware address)"""
         self._contested: dict[str, float] = {}
         """When another node's heartbeat last claimed what is ours"""
-        self._watch_again = True
+        self._to_watch: dict[str, bool] = {}
+        """Addresses that are wanted, or no longer, of which the announcer does not know yet"""
 
     def want(self, address: str, group: str) -> None:
         """Compete for an address. group: addresses of one group tend to be on one node."""
         if address not in self._wanted:
             self._wanted[address] = group
             self.ownership.want(address, group, time.monotonic())
-            self._watch_again = True
+            self._to_watch[address] = True
             self._woken.set()
 
     def unwant(self, address: str) -> None:
         """No longer compete for an address, and leave it at once."""
         if self._wanted.pop(address, None) is not None:
             self.ownership.unwant(address)
-            self._watch_again = True
+            self._to_watch[address] = False
             self._woken.set()
 
     def saw(self, version: int) -> None:
@@ -91,7 +92,7 @@ class Layer2:
         await self._handover.open(link.index)
         seen, self.ownership = self.ownership.seen, Ownership(self._node, time.monotonic())
         self.ownership.saw(seen)
-        self._answered, self._announcements, self._watch_again = set(), Announcements(), True
+        self._answered, self._announcements, self._to_watch = set(), Announcements(), dict.fromkeys(self._wanted, True)
         for address, group in self._wanted.items():
             self.ownership.want(address, group, time.monotonic())
         with contextlib.ExitStack() as opened:
@@ -123,14 +124,16 @@ class Layer2:
         if ownership.doubts and now >= self._asked + BEAT:
             self._asked = now
             announcer.ask(self._addresses, [*self._known_routers(announcer, now), *self._neighbours()])
-        changed = ownership.mine.keys() ^ self._answered
-        if changed or self._urgent or (ownership.mine and now >= ownership.sent + BEAT):
+        touched, parts = ownership.mine.take_changes()
+        changed = [address for address in touched if (address in ownership.mine) != (address in self._answered)]
+        if self._urgent or (ownership.mine and now >= ownership.sent + BEAT):
             self._urgent = False
             if self._beat(beats):
                 ownership.sent = now
-        if self._watch_again:
-            self._watch_again = False
-            announcer.watch(self._wanted)
+        elif touched:
+            self._beat(beats, parts)
+        announcer.watch(self._to_watch)
+        self._to_watch = {}
         if changed:
             self._answer(announcer, changed, now)
         announcer.answer_until(ownership.answers_until())
@@ -139,9 +142,9 @@ class Layer2:
             announcer.announce(address, self._known_routers(announcer, now))
 
     def _answer(self, announcer: LinkAnnouncer, changed: Collection[str], now: float) -> None:
-        announcer.answer_for(self.ownership.mine)
-        self._handover.holds(self.ownership.mine)
-        self._answered = set(self.ownership.mine)
+        announcer.answer_for({address: address in self.ownership.mine for address in changed})
+        self._handover.holds(self.ownership.mine.keys())
+        self._answered.symmetric_difference_update(changed)
         for address in changed:
             if address in self._answered:
                 log.info("started announcing a load balancer address", address=address, term=self.ownership.mine[address])
@@ -151,9 +154,9 @@ class Layer2:
                 log.info("stopped announcing a load balancer address", address=address)
                 self._announcements.stop(address)
 
-    def _beat(self, beats: HeartbeatSocket) -> bool:
+    def _beat(self, beats: HeartbeatSocket, parts: Sequence[int] | None = None) -> bool:
         self._count += 1
-        return beats.send(encode(self._node, self._run, self._count, self.ownership.seen, self.ownership.mine, self._key))
+        return beats.send(encode(self._node, self._run, self._count, self.ownership.seen, self.ownership.mine, self._key, parts))
 
     def _leave(self, beats: HeartbeatSocket) -> None:
         """Tell the others that this node has no address any more, so that they need not find out."""

@@ -48,22 +48,34 @@ class NdpResponder(Responder):
         """link: its index; sock: a packet socket bound to ETH_P_IPV6 on it; groups: any IPv6 socket, which holds the memberships."""
         super().__init__(sock, rival)
         self._mac, self._link, self._groups = mac, link, groups
-        self._joined: set[bytes] = set()
+        self._joined: dict[bytes, set[str]] = {}
+        """The addresses in each group"""
+        self._unjoined: set[bytes] = set()
 
     def packed(self, address: str) -> bytes:
         """Return the address' sixteen bytes."""
         return socket.inet_pton(socket.AF_INET6, address)
 
-    def answer_for(self, addresses: Iterable[str]) -> None:
-        """Answer for exactly these addresses. Raises OSError where the link has no IPv6."""
-        super().answer_for(addresses)
-        wanted = {solicited_node(address) for address in self._mine}
-        for group in wanted - self._joined:
-            self._member(socket.IPV6_JOIN_GROUP, group)
-        for group in self._joined - wanted:
+    def answer_for(self, address: str, *, answer: bool) -> None:
+        """Begin or cease to answer for an address; `join` has to follow."""
+        super().answer_for(address, answer=answer)
+        group = solicited_node(self.packed(address))
+        if answer:
+            self._joined.setdefault(group, set()).add(address)
+            self._unjoined.add(group)
+            return
+        self._joined.get(group, set()).discard(address)
+        if group in self._joined and not self._joined[group]:
+            del self._joined[group]
+            self._unjoined.discard(group)
             with contextlib.suppress(OSError):  # the link has gone, and its memberships with it
                 self._member(socket.IPV6_LEAVE_GROUP, group)
-        self._joined = wanted
+
+    def join(self) -> None:
+        """Join the groups of new addresses, and those that were refused before. Raises OSError where the link has no IPv6."""
+        for group in tuple(self._unjoined):
+            self._member(socket.IPV6_JOIN_GROUP, group)
+            self._unjoined.remove(group)
 
     def _member(self, option: int, group: bytes) -> None:
         try:

@@ -19,6 +19,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
 
+from .heartbeat import Claims
+
 BEAT, SILENCE, FENCE, LISTEN = 0.15, 0.9, 0.75, 0.4
 DOUBT = 0.5
 """Seconds in which it is looked often whether the link is alive"""
@@ -43,7 +45,7 @@ class Ownership:
 
     def __init__(self, node: str, now: float) -> None:
         self.node = node
-        self.mine: dict[str, int] = {}
+        self.mine = Claims()
         self.sent = now
         """When it has sent its last heartbeat"""
         self.seen = 0

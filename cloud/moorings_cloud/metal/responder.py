@@ -58,9 +58,12 @@ class Responder(ABC):
     def speaker(self, frame: bytes) -> bytes:
         """Return the address whose hardware address a frame tells; anything for other frames."""
 
-    def answer_for(self, addresses: Iterable[str]) -> None:
-        """Answer for exactly these addresses."""
-        self._mine = {self.packed(address): address for address in addresses}
+    def answer_for(self, address: str, *, answer: bool) -> None:
+        """Begin or cease to answer for an address."""
+        if answer:
+            self._mine[self.packed(address)] = address
+        else:
+            self._mine.pop(self.packed(address), None)
 
     def answer_until(self, moment: float) -> None:
         """Answer until a moment of the monotonic clock: a process that was stopped may have questions from before in its socket."""

@@ -1,6 +1,7 @@
 """Which node answers for an address: nodes in virtual time that freeze, lose their link or the API server; and what they say."""
 
 import asyncio
+from unittest.mock import patch
 
 import pytest
 from hypothesis import given, settings
@@ -8,7 +9,7 @@ from hypothesis import strategies as st
 
 from moorings_cloud.metal.announcements import EVERY, GAPS, Announcements
 from moorings_cloud.metal.eligibility import SERVICE_NAME, Nodes, slim
-from moorings_cloud.metal.heartbeat import ENTRIES, Listener, decode, encode
+from moorings_cloud.metal.heartbeat import ENTRIES, ENTRY, Claims, Listener, decode, encode
 from moorings_cloud.metal.lease_cleaner import lease_name
 from moorings_cloud.metal.lease_records import LeaseRecords
 from moorings_cloud.metal.ownership import BEAT, FENCE, SILENCE, SPREAD, Ownership
@@ -175,7 +176,7 @@ def test_a_frozen_node_is_silent_by_its_own_clock_before_another_takes_over() ->
 
 def test_heartbeats_carry_long_lists_and_are_read_once() -> None:
     claims = {f"10.0.{n // 250}.{n % 250}": n for n in range(1, 3 * ENTRIES)} | {"2001:db8::1": 7}
-    datagrams = list(encode("node-1", 5, 1, 99, claims, b"key"))
+    datagrams = list(encode("node-1", 5, 1, 99, Claims(claims), b"key"))
     assert len(datagrams) == 3 and max(map(len, datagrams)) <= 1280 - 48
     assert decode(datagrams[0], b"other") is None and decode(b"", b"key") is None and decode(datagrams[0][:-1], b"key") is None
     listener = Listener()
@@ -184,12 +185,30 @@ def test_heartbeats_carry_long_lists_and_are_read_once() -> None:
     heard = [listener.take(beat) for beat in beats][-1]
     assert heard == claims
     assert listener.take(beats[0]) is None, "a repeated datagram"
-    again = [listener.take(decode(datagram, b"key")) for datagram in encode("node-1", 5, 2, 99, claims, b"key")]
+    again = [listener.take(decode(datagram, b"key")) for datagram in encode("node-1", 5, 2, 99, Claims(claims), b"key")]
     assert all(each is heard for each in again), "nothing is read anew"
-    (short,) = (decode(datagram, b"key") for datagram in encode("node-1", 5, 3, 99, {"10.0.0.1": 1}, b"key"))
+    (short,) = (decode(datagram, b"key") for datagram in encode("node-1", 5, 3, 99, Claims({"10.0.0.1": 1}), b"key"))
     assert listener.take(short) == {"10.0.0.1": 1}
-    (fresh,) = (decode(datagram, b"key") for datagram in encode("node-1", 6, 1, 99, {}, b"key"))
+    (fresh,) = (decode(datagram, b"key") for datagram in encode("node-1", 6, 1, 99, Claims(), b"key"))
     assert listener.take(fresh) == {}, "the node has started again"
+
+
+@given(st.lists(st.lists(st.tuples(st.integers(0, 11), st.integers(0, 2)), max_size=9), max_size=8))
+def test_the_changed_parts_tell_a_listener_what_whole_heartbeats_do(steps) -> None:
+    listener = Listener()
+    with patch("moorings_cloud.metal.heartbeat.ENTRIES", 2):
+        claims = Claims()
+        for count, step in enumerate(steps):
+            before = dict(claims)
+            for number, term in step:
+                claims.pop(f"10.0.0.{number}", None) if term == 0 else claims.update({f"10.0.0.{number}": term})
+            touched, parts = claims.take_changes()
+            assert {address for address, _ in before.items() ^ dict(claims).items()} <= set(touched)
+            assert len(parts) <= len(step) + 1 and all(len(claims.entries(part)) <= 2 * ENTRY.size for part in range(claims.parts))
+            some = [listener.take(decode(datagram, b"")) for datagram in encode("n", 1, count, 0, claims, b"", parts)]
+            new = Listener()
+            every = [new.take(decode(datagram, b"")) for datagram in encode("n", 1, count, 0, claims, b"")]
+            assert some[-1] == every[-1] == dict(claims)
 
 
 def test_announcements_come_often_then_now_and_then() -> None:
