@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import chain, zip_longest
 
@@ -76,6 +76,13 @@ class SlotTable:
         del self._pages[-(-len(self._endpoints) // PAGE) :]
         self._stale = set()
         return tuple(self._pages)
+
+
+def of_family(endpoints: Iterable[Endpoint], *, six: bool) -> list[Endpoint]:
+    """Return the endpoints of one family, in their order; a large Service's others are not read."""
+    if isinstance(endpoints, EndpointSlots):
+        return list(chain(*(endpoints.six if six else endpoints.four)))
+    return [each for each in endpoints if (":" in each[0]) == six]
 
 
 def serving(port: ServicePort, other: ServicePort | None = None) -> Iterator[Endpoint]:

@@ -10,14 +10,13 @@ from __future__ import annotations
 import errno
 import struct
 from collections.abc import Collection, Mapping, Sequence
-from itertools import chain
 from socket import AF_INET, AF_INET6, inet_pton
 
 from moorings_core.kernel.bpf import Map
 from moorings_core.log import get_logger
 from moorings_core.ports.objects import Key
 from moorings_core.ports.proxy import Endpoint, ServiceEntry
-from moorings_proxy.endpoint_slots import EndpointSlots
+from moorings_proxy.endpoint_slots import EndpointSlots, of_family
 from moorings_proxy.nftables.element_ownership import ElementOwnership
 from moorings_proxy.nftables.ruleset import PROTOCOLS
 from moorings_proxy.nftables.service_elements import MapElements
@@ -72,9 +71,7 @@ def _views(entry: ServiceEntry) -> dict[bytes, Collection[Endpoint]]:
 
 
 def _backends(key: bytes, endpoints: Collection[Endpoint]) -> bytes:
-    six = not key.startswith(MAPPED)
-    some = chain(*(endpoints.six if six else endpoints.four)) if isinstance(endpoints, EndpointSlots) else endpoints
-    return b"".join(backend(e.address, e.port) for e in some if (":" in e.address) == six)
+    return b"".join(backend(e.address, e.port) for e in of_family(endpoints, six=not key.startswith(MAPPED)))
 
 
 class ServiceMaps:

@@ -13,6 +13,7 @@ from typing import NamedTuple
 from moorings_core.kernel.nftables import goto
 from moorings_core.ports.objects import Key
 from moorings_core.ports.proxy import Endpoint, ServiceEntry, ServicePort
+from moorings_proxy.endpoint_slots import of_family
 
 from .ruleset import DROP, LOCAL_VIEW, REJECT, Ruleset, affinity_chain, chain_name, port_key, record_affinity_chain
 
@@ -106,8 +107,7 @@ class Renderer:
 
     def _data(self, endpoints: Collection[Endpoint]) -> View:
         """Return the endpoints of this family as map data, and note the local ones: they may come back to themselves."""
-        pack, six = self.layout.address, self.layout.length == 16
-        mine = [each for each in endpoints if (":" in each[0]) == six]
+        pack, mine = self.layout.address, of_family(endpoints, six=self.layout.length == 16)
         for address in (pack(address) for address, _, local in mine if local):
             self.member("hairpin", address + address)
         return [pack(address) + _port(port) for address, port, _ in mine]

@@ -92,6 +92,12 @@ def test_the_first_of_many_endpoints_leaves_its_slot_to_the_last():
     assert [data[:4] for data in added["ep"].values()] == [bytes([10, 64, 5, 99])] and len(deleted["ep"]) == 2
 
 
+def test_the_table_of_ipv6_does_not_read_the_endpoints_of_ipv4():
+    entry = service_entry(service(ports=PORTS[:1], clusterIPs=["10.96.0.1"]), (), PLACE)
+    unreadable = replace(entry.ports[0], endpoints=endpoint_slots.EndpointSlots(four=((None,),)))
+    assert render(Ruleset(wire.IPV6), NAME, replace(entry, ports=(unreadable,))).items == {}
+
+
 class Objects(dict):
     """What ServiceEntries reads of an informer."""
 
