@@ -49,6 +49,7 @@ def test_no_work_at_a_change_grows_with_the_cluster(monkeypatch):
     monkeypatch.setattr("moorings_core.controllers.endpointslice_plan.MAX_ENDPOINTS", 10)
     monkeypatch.setattr("moorings_proxy.service_entries.LARGE", 2)
     monkeypatch.setattr("moorings_proxy.endpoint_slots.PAGE", 16)
+    monkeypatch.setattr("tests.bench.growth.proxies.PODS_A_SERVICE", 2)
     rows = [row for row in table.rows() if row not in GROWING and not row.endswith(" pod")]  # a decision scores all nodes, in numpy
     assert growing(rows) == {}
 

@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
+import asyncio
+import time
+from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
 from socket import inet_aton
 from types import SimpleNamespace
 from unittest.mock import patch
 
-from moorings_cloud.metal import speaker
+from moorings_cloud.metal import announcer, layer2, speaker
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import ENDPOINT_SLICES, SERVICES
 from moorings_core.csi_sidecars import driver_assignment
+from moorings_core.kernel.rtnetlink import Link
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object, key_of
@@ -63,6 +67,37 @@ async def _speaker(api: FakeApi, measure: Measure) -> None:
             await measure(changes.OF_NODES | OF_SERVICES)
 
 
+class _Socket(_Silent):
+    """Takes frames and heartbeats."""
+
+    def send(self, datagrams: object) -> bool:
+        return bool([*datagrams])
+
+    setsockopt = took = tick = holds = _Silent.__init__
+
+
+async def _layer2(api: FakeApi, measure: Measure) -> None:
+    """One node holds an address for every ten pods. The table of its handover is left out."""
+    with patch.multiple(announcer, _packet_socket=_Socket, attach_filter=_Silent, call_in=_Socket):
+        link = announcer.LinkAnnouncer(Link(2, "eth0", mac="02:00:00:00:00:01"))
+    part = layer2.Layer2("n0", (), _Silent)
+    part._handover, part._routers, part.ownership._looked = _Socket(), (float("inf"), ()), time.monotonic() + 3600
+    turn = partial(part._turn, link, _Socket(), part.ownership._looked)  # time stands still: no heartbeat is due
+
+    def comes_and_goes(api: FakeApi, number: int) -> Iterator[None]:
+        address = cluster.address(192, number)
+        for change in (partial(part.want, address, ""), partial(part.unwant, address)):
+            asyncio.get_running_loop().call_soon(lambda change=change: (change(), turn()))
+            yield
+            assert (address in part._answered) == (change.func == part.want)
+
+    for number in range(api.size.pods // 10):
+        part.want(cluster.address(172, number), "")
+    with patch.object(layer2, "log", SimpleNamespace(info=lambda *_, **__: None)):
+        turn()
+        await measure({"address comes and goes": comes_and_goes})
+
+
 async def _gateway(api: FakeApi, measure: Measure) -> None:
     add_slices(api)
     slices, endpoints = Informer(api, ENDPOINT_SLICES, transform=gateway.trim_slice), gateway.Endpoints(["IPv4"])
@@ -92,7 +127,8 @@ async def _leader(api: FakeApi, measure: Measure) -> None:
             await measure(changes.OF_NODES)
 
 
-ROWS = {"agent: metal speaker": _speaker, "agent: endpoints of the gateway": _gateway, "agent: leader of CSI sidecars": _leader}
+ROWS = {"agent: metal speaker": _speaker, "agent: ARP and heartbeats of metal": _layer2}
+ROWS |= {"agent: endpoints of the gateway": _gateway, "agent: leader of CSI sidecars": _leader}
 
 
 def rows() -> list[str]:

@@ -9,11 +9,11 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
 from unittest.mock import patch
 
-from . import agents, api, controllers, node_components, scheduler
+from . import agents, api, controllers, node_components, pod_network, proxies, scheduler
 from .cluster import Size
 from .meter import Costs, Meter
 
-GROUPS = (controllers, api, scheduler, agents, node_components)
+GROUPS = (controllers, api, scheduler, agents, pod_network, proxies, node_components)
 """Modules with `rows()` and `measure(size, chosen, meter)`"""
 
 

@@ -133,3 +133,19 @@ def test_only_removals_on_pod_links_are_reported_as_changes():
     assert is_change(wire.DELLINK, wire.IFINFO.pack(0, 0, pod, 0, new))
     assert is_change(wire.DELROUTE, wire.ROUTE.pack(2, 32, 0, 0, 254, 78, 0, 1, 0) + wire.u32(4, pod))
     assert is_change(wire.NEWROUTE, wire.ROUTE.pack(2, 32, 0, 0, 254, 78, 0, 7, 0)), "a route into nowhere has no link"
+
+
+def test_notifications_of_pods_and_of_peers_are_told_apart():
+    def concerns(kind, body):
+        message = next(wire.messages(wire.message(kind, 0, 1, body)))
+        return monitor.is_of_pod(message), monitor.is_of_peer(routes.PROTOCOL, message)
+
+    pod, other = monitor.POD_LINKS + 7, 7
+    for kind, body, of_peer in (
+        (wire.DELLINK, lambda link: wire.IFINFO.pack(0, 0, link, 0, 0), False),
+        (wire.DELADDR, lambda link: wire.IFADDR.pack(2, 32, 0, 0, link), False),
+        (wire.DELROUTE, lambda link: wire.ROUTE.pack(2, 32, 0, 0, 254, 78, 0, 1, 0) + wire.u32(4, link), False),
+        (wire.DELNEIGH, lambda link: wire.NEIGH.pack(2, link, 0x80, 0, 1), True),
+    ):
+        assert (concerns(kind, body(pod)), concerns(kind, body(other))) == ((True, False), (False, of_peer))
+    assert concerns(wire.NEWROUTE, wire.ROUTE.pack(2, 24, 0, 0, 254, 77, 0, 1, 0) + wire.u32(4, other)) == (False, True)

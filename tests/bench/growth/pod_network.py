@@ -1,0 +1,118 @@
+"""Rows of the pod network, up to the finished requests for the kernel: transports, masquerading, network policies."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack
+from functools import partial
+from ipaddress import ip_interface
+from pathlib import Path
+from types import SimpleNamespace
+from unittest.mock import patch
+
+from moorings_cni import component, uplink
+from moorings_cni.nat_rules import Zones
+from moorings_cni.network_policy import nftables_enforcer
+from moorings_cni.transports import underlay, vxlan
+from moorings_core.agent import network_swap
+from moorings_core.client.informer import Informer
+from moorings_core.client.resources import NETWORK_POLICIES, PODS
+from moorings_core.kernel import nftables, rtnetlink
+from moorings_core.ports.cluster import ClusterConfig, NetworkConfig
+from moorings_core.ports.network import ACCEPTS, SENDS
+from moorings_core.ports.node import NodeContext
+from moorings_core.ports.objects import Object
+
+from . import changes, cluster, no_kernel
+from .agents import Measure, measure_rows
+from .fake_api import FakeApi
+from .meter import Meter
+from .running import rest, running
+
+NEVER = 1e6
+"""Seconds between the periodic comparisons, which are no cost of a change"""
+LINK = rtnetlink.Link(2, "eth0")
+UPLINK = uplink.Uplink(LINK, (ip_interface("172.0.0.2/8"),), ("172.0.0.2",))
+
+
+def _as_peer(transport: str, node: Object) -> Object:
+    """Return a node with a pod range and an address that others can route to: one on loopback is no peer."""
+    number = int(node["metadata"]["name"][1:])
+    status = node["status"] | {"addresses": [{"type": "InternalIP", "address": cluster.address(172, number + 2)}]}
+    metadata = node["metadata"] | {"annotations": {ACCEPTS: transport, SENDS: transport}}
+    return {"metadata": metadata, "spec": cluster.node(number)["spec"], "status": status}
+
+
+def _context(api: FakeApi, transport: str) -> NodeContext:
+    return NodeContext("n0", (), api, ClusterConfig(network=NetworkConfig(backend=transport, pod_cidrs=("10.0.0.0/9",))), Path(), Path())
+
+
+async def _measure_writes(measure: Measure, chosen: dict[str, changes.Change], writes: Callable[[], int]) -> None:
+    before = writes()
+    await measure(chosen)
+    assert writes() > before, "the changes did not reach the kernel"
+
+
+async def _transport(name: str, api: FakeApi, measure: Measure) -> None:
+    kernel, nodes = no_kernel.Rtnetlink(), partial(Informer, transform=partial(_as_peer, name))
+    with ExitStack() as stack:
+        stack.enter_context(patch.multiple(network_swap, SharedInformer=nodes, Monitor=no_kernel.Silent, PERIOD=NEVER))
+        stack.enter_context(patch.multiple(uplink, find=lambda _: UPLINK, loosen_reverse_path_filter=no_kernel.Silent))
+        stack.enter_context(patch.multiple(underlay, sysctl=SimpleNamespace(ensure=no_kernel.Silent), send_gratuitous_arp=no_kernel.Silent))
+        stack.enter_context(patch.multiple(vxlan.Vxlan, _accept=lambda *_: LINK, _withdraw=no_kernel.Silent))
+        stack.enter_context(patch.object(network_swap.NetworkSwap, "_leftovers", lambda *_: frozenset()))
+        stack.enter_context(patch.object(rtnetlink, "connect", kernel))
+        swap = network_swap.NetworkSwap(_context(api, name))
+        async with running(swap._follow()):
+            await rest(lambda: swap._actual.sends)
+            await _measure_writes(measure, changes.OF_NODES, lambda: kernel.writes)
+
+
+async def _masquerade(api: FakeApi, measure: Measure) -> None:
+    kernel, nodes = no_kernel.Nftables(), partial(Informer, transform=partial(_as_peer, "vxlan"))
+    with patch.multiple(nftables, connect=kernel, run_sync=no_kernel.Silent), patch.object(component, "SharedInformer", nodes):
+        part = component.CniComponent(_context(api, "vxlan"), {})
+        part._masquerade.ensure(Zones(), ())
+        async with running(part._nodes.run(), part._peers.run()):
+            await rest(lambda: kernel.transactions)
+            await _measure_writes(measure, changes.OF_NODES, lambda: kernel.transactions)
+
+
+def _relabelled(api: FakeApi, number: int) -> Iterator[None]:
+    for app in ("other", "web"):
+        api.change(PODS, f"web-{number + Meter.repeats}", {"metadata": {"labels": {"app": app}}})
+        yield
+
+
+async def _policies(api: FakeApi, measure: Measure) -> None:
+    """The pods of this node take packets from a quarter of all pods."""
+    spec = {"podSelector": {}, "policyTypes": ["Ingress"], "ingress": [{"from": [{"podSelector": {"matchLabels": {"app": "web"}}}]}]}
+    api.put(NETWORK_POLICIES, cluster.made(NETWORK_POLICIES, "web", spec=spec))
+    for pod in api.objects[PODS].values():
+        pod["status"]["podIPs"] = [{"ip": pod["status"]["podIP"]}]
+    local = [api.read(PODS, f"logs-{number}") for number in range(10)]
+    attached = [SimpleNamespace(pod=f"d/{pod['metadata']['name']}", pod_uid="", addresses=(pod["status"]["podIP"],)) for pod in local]
+    kernel = no_kernel.Nftables()
+    with (
+        patch.multiple(nftables, connect=kernel, run_sync=no_kernel.Silent),
+        patch.multiple(nftables_enforcer, Monitor=no_kernel.Silent, COALESCE=0, PERIOD=NEVER),
+    ):
+        enforcer = nftables_enforcer.PolicyEnforcer(api, lambda: attached)
+        async with running(enforcer.run()):
+            await rest(lambda: not enforcer.busy)
+            await _measure_writes(measure, changes.OF_PODS, lambda: kernel.transactions)
+            await _measure_writes(measure, {"pod's label": _relabelled}, lambda: kernel.transactions)
+
+
+ROWS = {f"agent: transport {name}": partial(_transport, name) for name in ("vxlan", "routed", "underlay")}
+ROWS |= {"agent: masquerading": _masquerade, "agent: network policies": _policies}
+
+
+def rows() -> list[str]:
+    """Return the names of the rows."""
+    return list(ROWS)
+
+
+async def measure(size: cluster.Size, chosen: list[str], meter: Meter) -> None:
+    """Measure the chosen rows."""
+    await measure_rows(size, {row: ROWS[row] for row in chosen}, meter)
