@@ -71,8 +71,8 @@ def test_the_slots_that_differ_give_the_writes_of_whole_services(chosen, changes
         for change in changes:
             index.put(*change)
             old, new = new, index.entry(chosen)
-            assert differ_in_slots(old, new) is not bool(new.affinity)
-            for layout in (Ruleset(wire.IPV4), Ruleset(wire.IPV6)) if not new.affinity else ():
+            assert differ_in_slots(old, new)
+            for layout in (Ruleset(wire.IPV4), Ruleset(wire.IPV6)):
                 some = SlotRenderer(layout, NAME, old, new).run(), SlotRenderer(layout, NAME, new, old).run()
                 assert writes(*some) == writes(render(layout, NAME, old), render(layout, NAME, new))
 
@@ -90,6 +90,12 @@ def test_the_first_of_many_endpoints_leaves_its_slot_to_the_last():
     index.put("s0", hundred(0, 1))
     added, deleted = writes(render(layout, NAME, old), render(layout, NAME, index.entry(chosen)))
     assert [data[:4] for data in added["ep"].values()] == [bytes([10, 64, 5, 99])] and len(deleted["ep"]) == 2
+
+
+def test_the_table_of_ipv6_does_not_read_the_endpoints_of_ipv4():
+    entry = service_entry(service(ports=PORTS[:1], clusterIPs=["10.96.0.1"]), (), PLACE)
+    unreadable = replace(entry.ports[0], endpoints=endpoint_slots.EndpointSlots(four=((None,),)))
+    assert render(Ruleset(wire.IPV6), NAME, replace(entry, ports=(unreadable,))).items == {}
 
 
 class Objects(dict):
