@@ -132,6 +132,16 @@ MAX_CLIENT_SHARE = 0.5
 """What one user may hold of the connections that the server's file descriptors allow; past it the next is refused with 429. Users are
 identified by certificate or token, never by address: hundreds of nodes may be behind one"""
 
+MAX_HTTP2_STREAMS = 100
+"""Requests at once on one HTTP/2 connection; each counts as a connection in its user's share. Source: k8s.io/apiserver
+pkg/server/secure_serving.go, MaxConcurrentStreams"""
+
+MAX_HTTP2_HEADER_BYTES, MAX_HTTP2_CONTINUATIONS = 8 * 1024, 16
+"""The headers of one HTTP/2 message, compressed or not, and its frames after the first: to decode as many takes some 3 ms"""
+
+MAX_HTTP2_CONTROL_FRAMES, HTTP2_CONTROL_SECONDS = 1000, 10.0
+"""Frames of one connection in this time that advance no request: resets, pings, settings, refused requests, unearned window updates"""
+
 RESERVED_DESCRIPTORS = 64
 """File descriptors that clients' connections leave free for the server's own files and connections"""
 
