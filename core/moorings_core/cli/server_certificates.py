@@ -72,7 +72,8 @@ class ServerCertificates(Collector):
     def reload(self) -> None:
         """Read the CA again and make new contexts: OpenSSL can't take a CA out of one."""
         pki, self.authority = self._pki, signing_authority(self._pki)
-        self.serving, self.to_agents = serving_context(pki / AUTHORITY), ssl.create_default_context(cafile=str(pki / AUTHORITY))
+        self.serving = serving_context(pki / AUTHORITY, http2=True)
+        self.to_agents = ssl.create_default_context(cafile=str(pki / AUTHORITY))
         self._renew_due()
         self._load()
 

@@ -2,5 +2,5 @@
 for upgrades. Knows nothing of Kubernetes; a request handler comes in, connections are served.
 
 `listener` accepts connections, `connection` speaks HTTP on one, `response_writer` writes its responses, `connection_limits` bounds the
-number and memory of all.
+number and memory of all. `http2` serves GET and HEAD to clients that offer only HTTP/2.
 """

@@ -22,7 +22,7 @@ import httptools
 from moorings_core.limits import MAX_BODY_BYTES, MAX_HEADER_BYTES, MAX_UNAUTHENTICATED_SECONDS
 from moorings_core.log import get_logger
 
-from .connection_limits import ConnectionLimits
+from .connection_limits import ConnectionLimits, OpenConnection
 from .message import FastPath, Handler, Peer, Request, Response, head, refusal, subject_of
 from .response_writer import ResponseWriter
 
@@ -50,12 +50,13 @@ class Connection(asyncio.Protocol):
         handler: Handler,
         fast_path: FastPath,
         takes_body: TakesBody,
-        connections: set[Connection],
+        connections: set[OpenConnection],
         clients: ConnectionLimits,
+        serve_http2: Callable[[asyncio.Transport], OpenConnection],
     ) -> None:
         self._socket: socket.socket | None = sock
         self._handler, self._fast_path, self._takes_body = handler, fast_path, takes_body
-        self._connections, self._clients = connections, clients
+        self._connections, self._clients, self._serve_http2 = connections, clients, serve_http2
         self._parser: Any = httptools.HttpRequestParser(self)
         self._transport: asyncio.Transport | None = None
         self._peer: Peer = {}
@@ -79,6 +80,9 @@ class Connection(asyncio.Protocol):
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         """Set the transport; read the client's certificate once."""
         self._transport, self._socket = cast("asyncio.Transport", transport), None
+        if (tls := transport.get_extra_info("ssl_object")) is not None and tls.selected_alpn_protocol() == "h2":
+            self._switch_to_http2(self._transport)
+            return
         self._writer = ResponseWriter(self._transport)
         self._peer = subject_of(transport.get_extra_info("peercert"))
         self._remote = str((transport.get_extra_info("peername") or ("",))[0])
@@ -90,6 +94,11 @@ class Connection(asyncio.Protocol):
             limit(high=2 * TLS_RECORD, low=TLS_RECORD)
         self._arm(self._idle_seconds)
         self._drop_if_distrusted()
+
+    def _switch_to_http2(self, transport: asyncio.Transport) -> None:
+        self._transport = self._parser = None
+        self._clients.gone(self)
+        self._serve_http2(transport).distrust(self._distrusted)
 
     def connection_lost(self, error: Exception | None) -> None:
         """The client has disconnected: cancel the request in progress."""
@@ -237,7 +246,7 @@ class Connection(asyncio.Protocol):
 
     async def _answer(self, request: Request, keep: bool) -> None:
         assert self._transport is not None
-        response = await self._handle(request)
+        response = await response_to(request, self._handler)
         if self._gone:
             return
         if not self._user and request.user:
@@ -265,15 +274,6 @@ class Connection(asyncio.Protocol):
             self._transport.close()
         else:
             self._next()
-
-    async def _handle(self, request: Request) -> Response:
-        try:
-            return await self._handler(request)
-        except asyncio.CancelledError:
-            raise
-        except Exception:
-            log.exception("handler failed", method=request.method, target=request.target.partition("?")[0])
-            return Response(500, b'{"kind":"Status","apiVersion":"v1","status":"Failure","reason":"InternalError","code":500}')
 
     async def _hand_over(self, response: Response) -> None:
         assert self._transport is not None
@@ -463,6 +463,15 @@ class Connection(asyncio.Protocol):
 
     def _disarm(self) -> None:
         self._deadline = math.inf
+
+
+async def response_to(request: Request, handler: Handler) -> Response:
+    """Return the handler's response, or 500 if it fails."""
+    try:
+        return await handler(request)
+    except Exception:
+        log.exception("handler failed", method=request.method, target=request.target.partition("?")[0])
+        return Response(500, b'{"kind":"Status","apiVersion":"v1","status":"Failure","reason":"InternalError","code":500}')
 
 
 @functools.lru_cache(1024)

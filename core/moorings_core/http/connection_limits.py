@@ -8,7 +8,7 @@ from __future__ import annotations
 import resource
 import time
 from collections import Counter
-from typing import Protocol
+from typing import Any, Protocol
 
 from moorings_core.limits import (
     MAX_CLIENT_SHARE,
@@ -43,13 +43,26 @@ class TrackedConnection(Protocol):
         """Refuse the request whose body is under way."""
 
 
+class OpenConnection(Protocol):
+    """What a server does with its connections, of either version of HTTP."""
+
+    def distrust(self, issuers: frozenset[Any]) -> None:
+        """Close it if the client's certificate is of one of these CAs."""
+
+    def close_if_late(self, now: float) -> None:
+        """Close it if a deadline has passed."""
+
+    def close(self) -> None:
+        """Hang up."""
+
+
 class ConnectionLimits:
     """The connections of one server."""
 
     def __init__(self) -> None:
         self._opening: dict[TrackedConnection, float] = {}
         self._unauthenticated: dict[TrackedConnection, float] = {}
-        self._users: dict[TrackedConnection, str] = {}
+        self._users: dict[object, str] = {}
         self._counts: Counter[str] = Counter()
         self._refused: dict[TrackedConnection, None] = {}
         self._bodies: dict[TrackedConnection, int] = {}
@@ -68,6 +81,10 @@ class ConnectionLimits:
     def authenticated(self, client: TrackedConnection, user: str) -> bool:
         """Record the user of a connection; return whether the user may have one more."""
         self._unauthenticated.pop(client, None)
+        return self.take_share(client, user)
+
+    def take_share(self, client: object, user: str) -> bool:
+        """Count a connection or an HTTP/2 stream for a user; return whether the user may have one more."""
         self._users[client] = user
         self._counts[user] += 1
         most = int(MAX_CLIENT_SHARE * descriptor_limit())
@@ -82,6 +99,10 @@ class ConnectionLimits:
         self._unauthenticated.pop(client, None)
         self._refused.pop(client, None)
         self.body_ended(client)
+        self.release_share(client)
+
+    def release_share(self, client: object) -> None:
+        """Stop counting a connection or a stream for its user."""
         user = self._users.pop(client, None)
         if user is not None:
             self._counts[user] -= 1

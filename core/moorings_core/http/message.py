@@ -129,7 +129,7 @@ def head(response: Response, *, close: bool) -> bytes:
     lines = [f"HTTP/1.1 {response.status} {REASONS.get(response.status, 'Unknown')}"]
     lines += [f"{name}: {value}" for name, value in response.headers.items()]
     lines += [f"{name}: {value}" for name, value in response.repeated]
-    lines += [f'Warning: 299 - "{_quoted(text)}"' for text in response.warnings]
+    lines += [f"Warning: {warning_value(text)}" for text in response.warnings]
     if response.stream is not None:
         lines.append("Transfer-Encoding: chunked")
     elif response.takeover is None and response.status != 204 and "content-length" not in response.headers:
@@ -146,6 +146,11 @@ def limit_warnings(warnings: Sequence[str]) -> tuple[str, ...]:
         return once
     short = [text[:MIN_WARNING_LENGTH] for text in once]
     return tuple(text for text, before in zip(short, accumulate(map(len, short), initial=0), strict=False) if before < MAX_WARNINGS_LENGTH)
+
+
+def warning_value(text: str) -> str:
+    """Return the value of a Warning header. Source: RFC 7234 section 5.5."""
+    return f'299 - "{_quoted(text)}"'
 
 
 def _quoted(text: str) -> str:

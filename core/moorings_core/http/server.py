@@ -7,7 +7,7 @@ import socket
 import ssl
 
 from .connection import Connection, TakesBody
-from .connection_limits import ConnectionLimits
+from .connection_limits import ConnectionLimits, OpenConnection
 from .listener import Listener, bind
 from .message import FastPath, Handler
 
@@ -19,7 +19,7 @@ class HttpServer:
 
     def __init__(self, handler: Handler, fast_path: FastPath = lambda request: None, takes_body: TakesBody = lambda request: True) -> None:
         self._handler, self._fast_path, self._takes_body = handler, fast_path, takes_body
-        self._connections: set[Connection] = set()
+        self._connections: set[OpenConnection] = set()
         self._clients = ConnectionLimits()
         self._listeners: list[Listener] = []
         self._sweeping: asyncio.TimerHandle | None = None
@@ -42,7 +42,14 @@ class HttpServer:
                 connection.distrust(retired)
 
     def _connection(self, sock: socket.socket) -> Connection:
-        return Connection(sock, self._handler, self._fast_path, self._takes_body, self._connections, self._clients)
+        return Connection(sock, self._handler, self._fast_path, self._takes_body, self._connections, self._clients, self._serve_http2)
+
+    def _serve_http2(self, transport: asyncio.Transport) -> OpenConnection:
+        from .http2.server_connection import ServerConnection  # an agent's own port never needs it
+
+        connection = ServerConnection(transport, self._handler, self._connections, self._clients)
+        connection.start()
+        return connection
 
     def _sweep(self) -> None:
         """Check the deadlines of all connections: a timer for each request costs more than reading it."""

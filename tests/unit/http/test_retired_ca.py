@@ -7,13 +7,19 @@ from contextlib import suppress
 import pytest
 import uvloop
 
+from moorings_core.http.http2.frames import PREFACE
 from moorings_core.http.message import Response
 from moorings_core.http.server import HttpServer
 from moorings_core.http.tls import serving_context
 from moorings_core.pki.authority import Authority
 
+REQUESTS = {
+    "http/1.1": b"GET /late HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n",
+    "h2": PREFACE + b"\0\0\0\4\0\0\0\0\0" + b"\0\0\x09\1\5\0\0\0\1\x82\x87\4\5/late",
+}
 
-async def request_across_retirement(directory, issuer):
+
+async def request_across_retirement(directory, issuer, protocol):
     """Return the paths that were served to a client that finishes its handshake after the CA "old" is retired."""
     authorities, served = {name: Authority.create(name) for name in ("old", "new")}, []
     authorities["new"].issue("server", hosts=["127.0.0.1"]).write(directory, "server")
@@ -21,18 +27,22 @@ async def request_across_retirement(directory, issuer):
 
     def trusting(*names):
         (directory / "ca.crt").write_bytes(b"".join(authorities[name].cert_pem for name in names))
-        context = serving_context(directory / "ca.crt")
+        context = serving_context(directory / "ca.crt", http2=True)
         context.load_cert_chain(directory / "server.crt", directory / "server.key")
         return context
 
-    def answer(request):
+    def answer_now(request):
         served.append(request.path)
         return Response(200, b"{}")
 
-    server = HttpServer(None, fast_path=answer)
+    async def answer(request):
+        return answer_now(request)
+
+    server = HttpServer(answer, fast_path=answer_now)
     reader, writer = await asyncio.open_connection("127.0.0.1", await server.start("127.0.0.1", 0, trusting("old", "new")))
     context = ssl.create_default_context(cadata=authorities["new"].cert_pem.decode())
     context.load_cert_chain(directory / "client.crt", directory / "client.key")
+    context.set_alpn_protocols([protocol])
     incoming, outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
     client = context.wrap_bio(incoming, outgoing, server_hostname="127.0.0.1")
     async with asyncio.timeout(10):
@@ -40,10 +50,11 @@ async def request_across_retirement(directory, issuer):
             writer.write(outgoing.read())
             incoming.write(await reader.read(65536))
         server.use_tls(trusting("new"))  # the client's certificate is in the last flight of TLS 1.3, which is still in `outgoing`
-        client.write(b"GET /late HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n")
+        client.write(REQUESTS[protocol])
         writer.write(outgoing.read())
         with suppress(ConnectionResetError):
-            await reader.read(1)
+            while not served and await reader.read(65536):
+                pass
     writer.close()
     await server.close()
     return served
@@ -59,5 +70,6 @@ def has_shaken_hands(client):
 @pytest.mark.security(14)
 @pytest.mark.parametrize("run", [asyncio.run, uvloop.run], ids=["asyncio", "uvloop"])
 @pytest.mark.parametrize(("issuer", "served"), [("old", []), ("new", ["/late"])])
-def test_a_handshake_under_way_is_held_to_the_new_trust(tmp_path, run, issuer, served):
-    assert run(request_across_retirement(tmp_path, issuer)) == served
+@pytest.mark.parametrize("protocol", REQUESTS)
+def test_a_handshake_under_way_is_held_to_the_new_trust(tmp_path, run, issuer, served, protocol):
+    assert run(request_across_retirement(tmp_path, issuer, protocol)) == served
