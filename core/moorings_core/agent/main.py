@@ -73,7 +73,7 @@ if TYPE_CHECKING:
 
 log = get_logger(__name__)
 TLS_BUFFER = 16 * 1024
-"""Bytes of a TLS connection's read buffer: asyncio's own is 256 KiB, and an agent has some twenty connections."""
+"""Bytes of a TLS connection's read buffer: asyncio's own is 256 KiB, and without HTTP/2 an agent has some twenty connections."""
 RELEASE_FIRST, RELEASE_SECONDS = 0.5, 10.0
 """Until free memory is first given back, and, twice as long each time, most between two times"""
 GC_THRESHOLD = 700
@@ -120,6 +120,7 @@ async def run_agent(options: AgentOptions) -> None:
     file_set.finish(options.credentials.directory)
     _report_expiry(options)
     client = HttpClient.from_kubeconfig(options.credentials.kubeconfig, user_agent=USER_AGENT)
+    client.use_http2()
     failover = asyncio.create_task(supervise("server failover", ServerFailover(client, options.root / "servers.json").run))
     try:
         await _run_with(client, options)

@@ -26,7 +26,7 @@ PERIOD, PROBE_SECONDS = 1.0, 2.0
 LONGEST_PAUSE = 10.0
 """While no server is ready: each look at the others is a TLS handshake with each"""
 DISCOVERY_SECONDS = 10.0
-"""The endpoints are read and not watched: a watch is a connection"""
+"""The endpoints are read and not watched: without HTTP/2 a watch is a connection"""
 MAX_SERVERS = 16
 SERVER_NAME = "kubernetes.default.svc"
 """Only servers have it in their certificates; the address that one had may be a node's by now"""

@@ -9,11 +9,12 @@ from __future__ import annotations
 import asyncio
 import random
 import ssl
-from collections.abc import AsyncGenerator, AsyncIterator, Mapping, Sequence
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 from urllib.parse import quote, urlencode, urlsplit
 
 import orjson
@@ -36,7 +37,10 @@ from moorings_core.ports.objects import Object, Resource
 
 from . import kubeconfig
 from .kubeconfig import Credentials
-from .transport import ConnectionBroken, Endpoint, InvalidRequest, Pool, Response, Upgraded
+from .transport import BaseResponse, ConnectionBroken, Endpoint, InvalidRequest, Pool, Upgraded
+
+if TYPE_CHECKING:
+    from .http2_pool import Http2Pool
 
 PATCH_TYPES: Mapping[PatchType, str] = {
     "json": "application/json-patch+json",
@@ -69,7 +73,8 @@ class HttpClient:
         self.credentials, self._timeout = credentials, timeout
         self._options = options or ClientOptions()
         self._pool = Pool(self._endpoint(), connections)
-        self._context: ssl.SSLContext | None = None
+        self._http2: Http2Pool | None = None
+        self._contexts: dict[str, ssl.SSLContext] = {}
         self._context_stamp: object = None
         self._token, self._token_stamp = credentials.token, (0, 0)
 
@@ -78,24 +83,33 @@ class HttpClient:
         """Return a client for a kubeconfig's context. Raises kubeconfig.KubeconfigError."""
         return cls(kubeconfig.load(path, context), options=ClientOptions(user_agent), timeout=timeout)
 
-    def _endpoint(self) -> Endpoint:
+    def _endpoint(self, protocol: str = "http/1.1") -> Endpoint:
         url = urlsplit(self.credentials.server)
         secure = url.scheme != "http"
         self._host, self._prefix = url.netloc, url.path.rstrip("/")
-        return Endpoint(
-            url.hostname or "", url.port or (443 if secure else 80), self._tls if secure else None, self.credentials.server_name
-        )
+        tls = partial(self._tls, protocol) if secure else None
+        return Endpoint(url.hostname or "", url.port or (443 if secure else 80), tls, self.credentials.server_name)
+
+    def use_http2(self) -> None:
+        """Let lists and watches share one HTTP/2 connection where the server has that: for clients that run on every node."""
+        from .http2_pool import Http2Pool  # commands start sooner without it
+
+        self._http2 = self._http2 or Http2Pool(self._endpoint("h2"))
 
     def use_certificates(self, renewed: Credentials) -> None:
         """Use the CA and the client certificate of other credentials from the next request on; those under way go on."""
         self.credentials = replace(self.credentials, ca=renewed.ca, certificate=renewed.certificate, key=renewed.key)
-        self._context = None
+        self._contexts.clear()
         self._pool.retire()
+        if self._http2 is not None:
+            self._http2.retire()
 
     def move_to(self, other: Credentials) -> None:
         """Use the server of other credentials; requests and watches under way end with ServiceUnavailable."""
         self.credentials = replace(self.credentials, server=other.server, server_name=other.server_name)
         self._pool.move_to(self._endpoint())
+        if self._http2 is not None:
+            self._http2.move_to(self._endpoint("h2"))
 
     async def get(self, resource: Resource, name: str, namespace: str = "", *, subresource: str = "") -> Object:
         """Return one object. Raises NotFound."""
@@ -113,7 +127,7 @@ class HttpClient:
     ) -> ObjectList:
         """Return one page of a collection; items carry their kind as if read one by one."""
         query = {"labelSelector": labels, "fieldSelector": fields, "limit": str(limit or ""), "continue": continue_}
-        page = await self._call("GET", resource.path(namespace), query)
+        page = await self._call("GET", resource.path(namespace), query, multiplexed=True)
         items = page.get("items") or []
         for item in items:
             item.setdefault("apiVersion", resource.api_version)
@@ -129,7 +143,7 @@ class HttpClient:
         query = {"watch": "true", "resourceVersion": since, "allowWatchBookmarks": "true", "timeoutSeconds": str(seconds)}
         query |= {"labelSelector": labels, "fieldSelector": fields}
         path = resource.path(namespace)
-        async with self.stream("GET", path, query) as response:
+        async with self.stream("GET", path, query, multiplexed=True) as response:
             with _as_api_errors("GET", path):
                 async for line in _lines(response):
                     event = orjson.loads(line)
@@ -197,6 +211,8 @@ class HttpClient:
     async def close(self) -> None:
         """Close every connection; watches and streams end with ServiceUnavailable."""
         await self._pool.close()
+        if self._http2 is not None:
+            await self._http2.close()
 
     async def raw(
         self,
@@ -206,35 +222,45 @@ class HttpClient:
         *,
         headers: Mapping[str, str] | None = None,
         body: bytes = b"",
+        multiplexed: bool = False,
     ) -> RawResponse:
-        """Send any request and return the answer whatever its status. Raises ServiceUnavailable, ServerTimeout."""
+        """Send any request and return the answer whatever its status. Raises ServiceUnavailable, ServerTimeout.
+
+        multiplexed: a GET may take the connection of `use_http2`.
+        """
         target, sent = self._target(path, query), self._headers(headers)
         with _as_api_errors(method, path):
             async with asyncio.timeout(self._timeout), self._pool.slots:
-                response = await self._pool.send(method, target, sent, body)
+                response, release = await self._send(method, target, sent, body, multiplexed)
                 try:
                     return RawResponse(response.status, response.headers, await response.read())
                 finally:
-                    self._pool.give(response)
+                    release()
 
     @asynccontextmanager
     async def stream(
-        self, method: str, path: str, query: Mapping[str, str] | None = None, *, headers: Mapping[str, str] | None = None
-    ) -> AsyncGenerator[Response]:
+        self,
+        method: str,
+        path: str,
+        query: Mapping[str, str] | None = None,
+        *,
+        headers: Mapping[str, str] | None = None,
+        multiplexed: bool = False,
+    ) -> AsyncGenerator[BaseResponse]:
         """Open a response whose body may never end (watch, followed log). Raises ApiError if it is not a success.
 
         Reading its chunks raises transport.ConnectionBroken when the connection ends before the body.
         """
         with _as_api_errors(method, path):
             async with asyncio.timeout(self._timeout):
-                response = await self._pool.send(method, self._target(path, query), self._headers(headers), b"")
+                response, release = await self._send(method, self._target(path, query), self._headers(headers), b"", multiplexed)
         try:
             if response.status >= 300:
                 async with asyncio.timeout(self._timeout):
                     raise _error(response.status, await response.read())
             yield response
         finally:
-            self._pool.give(response)
+            release()
 
     async def upgrade(
         self, path: str, headers: Mapping[str, str], *, method: str = "POST", query: Mapping[str, str] | None = None
@@ -256,6 +282,15 @@ class HttpClient:
         self._pool.release(connection)
         return Upgraded(connection.reader, connection.writer, response.headers)
 
+    async def _send(
+        self, method: str, target: str, headers: Mapping[str, str], body: bytes, multiplexed: bool
+    ) -> tuple[BaseResponse, Callable[[], None]]:
+        """Return the response, and what to call when it is no longer read."""
+        if multiplexed and method == "GET" and self._http2 is not None and (stream := await self._http2.get(target, headers)):
+            return stream, stream.close
+        response = await self._pool.send(method, target, headers, body)
+        return response, partial(self._pool.give, response)
+
     async def _call(
         self,
         method: str,
@@ -263,9 +298,12 @@ class HttpClient:
         query: Mapping[str, str] | None = None,
         body: Object | Sequence[Object] | None = None,
         media: str = "application/json",
+        *,
+        multiplexed: bool = False,
     ) -> Object:
         headers = {"Content-Type": media} if body is not None else {}
-        answer = await self.raw(method, path, query, headers=headers, body=b"" if body is None else orjson.dumps(body))
+        encoded = b"" if body is None else orjson.dumps(body)
+        answer = await self.raw(method, path, query, headers=headers, body=encoded, multiplexed=multiplexed)
         if answer.status >= 300:
             raise _error(answer.status, answer.body)
         try:
@@ -315,15 +353,17 @@ class HttpClient:
                     raise ServiceUnavailable(f"token file: {error}") from error
         return self._token
 
-    def _tls(self) -> ssl.SSLContext:
+    def _tls(self, protocol: str) -> ssl.SSLContext:
         parts = (self.credentials.ca, self.credentials.certificate, self.credentials.key)
         stamp = [part.stamp() for part in parts]
-        if self._context is None or stamp != self._context_stamp:
-            self._context, self._context_stamp = kubeconfig.tls_context(self.credentials), stamp
-        return self._context
+        if stamp != self._context_stamp:
+            self._contexts, self._context_stamp = {}, stamp
+        if protocol not in self._contexts:
+            self._contexts[protocol] = kubeconfig.tls_context(self.credentials, protocol)
+        return self._contexts[protocol]
 
 
-async def _lines(response: Response) -> AsyncIterator[bytes]:
+async def _lines(response: BaseResponse) -> AsyncIterator[bytes]:
     """Yield the body's lines; one that the end of the stream cuts short is dropped, as its writer did not finish it."""
     rest, size = list[bytes](), 0
     async for chunk in response.chunks():

@@ -106,11 +106,11 @@ def in_pod(mount: Path = IN_POD) -> Credentials:
     return Credentials(f"https://{host}:{port}", Pem(str(mount / "ca.crt")), token_file=str(mount / "token"), namespace=namespace)
 
 
-def tls_context(credentials: Credentials) -> ssl.SSLContext:
-    """Return a context that trusts only the credentials' CA and shows our certificate. Raises OSError, ssl.SSLError."""
+def tls_context(credentials: Credentials, protocol: str = "http/1.1") -> ssl.SSLContext:
+    """Return a context that trusts only the credentials' CA and shows our certificate. protocol: for ALPN. Raises OSError, ssl.SSLError."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.minimum_version = ssl.TLSVersion.TLSv1_2
-    context.set_alpn_protocols(["http/1.1"])
+    context.set_alpn_protocols([protocol])
     if credentials.insecure:
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     elif credentials.ca:

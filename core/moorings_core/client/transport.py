@@ -10,6 +10,7 @@ import asyncio
 import re
 import socket
 import ssl
+from abc import ABC, abstractmethod
 from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from typing import NamedTuple, Protocol
@@ -121,7 +122,7 @@ class Connection:
                 return cls(*await asyncio.open_connection(sock=sock, limit=MAX_HEAD_BYTES, ssl=context, server_hostname=name))
             host, port = endpoint.host, endpoint.port
             reader, writer = await asyncio.open_connection(host, port, limit=MAX_HEAD_BYTES, ssl=context, server_hostname=name)
-        _detect_dead_peers(writer.get_extra_info("socket"))
+        detect_dead_peers(writer.get_extra_info("socket"))
         return cls(reader, writer)
 
     @property
@@ -169,7 +170,28 @@ class Connection:
                 return response  # 1xx but 101 are interim answers
 
 
-class Response:
+class BaseResponse(ABC):
+    """A response of either version of HTTP. headers are in lower case."""
+
+    status: int
+    headers: dict[str, str]
+
+    @abstractmethod
+    def chunks(self) -> AsyncIterator[bytes]:
+        """Yield the body as it comes. Raises ConnectionBroken."""
+
+    async def read(self, most: int = MAX_RESPONSE_BYTES) -> bytes:
+        """Return the whole body. Raises ConnectionBroken, also where it is longer than most."""
+        parts, size = [], 0
+        async for chunk in self.chunks():
+            parts.append(chunk)
+            size += len(chunk)
+            if size > most:
+                raise ConnectionBroken(f"the response is longer than {most} bytes")
+        return b"".join(parts)
+
+
+class Response(BaseResponse):
     """A response whose body is read on demand. Close it, or read it to its end: then the connection can be used again."""
 
     def __init__(self, connection: Connection, method: str) -> None:
@@ -236,16 +258,6 @@ class Response:
                 self._parser.feed_data(data)
             except httptools.HttpParserError as error:
                 raise ConnectionBroken(f"not HTTP: {error}") from error
-
-    async def read(self, most: int = MAX_RESPONSE_BYTES) -> bytes:
-        """Return the whole body. Raises ConnectionBroken, also where it is longer than most."""
-        parts, size = [], 0
-        async for chunk in self.chunks():
-            parts.append(chunk)
-            size += len(chunk)
-            if size > most:
-                raise ConnectionBroken(f"the response is longer than {most} bytes")
-        return b"".join(parts)
 
 
 class Pool:
@@ -366,7 +378,7 @@ class Pool:
             await asyncio.gather(*waits, return_exceptions=True)
 
 
-def _detect_dead_peers(sock: socket.socket | None) -> None:
+def detect_dead_peers(sock: socket.socket | None) -> None:
     """Have the kernel notice within half a minute that the peer lost power; a watch may be silent for longer (tcp(7))."""
     if sock is None or sock.family not in (socket.AF_INET, socket.AF_INET6):
         return
