@@ -1,7 +1,7 @@
-"""The watches of 500 agents on one server, by HTTP/1.1 and by a prototype of HTTP/2: memory, descriptors, time until all watch again.
+"""The watches of 500 agents on one server, by HTTP/1.1 and by HTTP/2: memory, descriptors, time until all watch again.
 
 The cluster has a Node and an EndpointSlice of DNS for each agent, which all of them list. The agents are one Go program beside it.
-`python -m tests.bench.bench_watches HTTP/1.1` measures one protocol.
+`python -m tests.bench.bench_watches HTTP/2` measures one protocol.
 """
 
 from __future__ import annotations
@@ -27,7 +27,8 @@ from tests.e2e.access.server_process import Server
 from .report import figure
 
 AGENTS, SECONDS = 500, 180
-SERVERS = {"HTTP/1.1": "moorings_core.cli", "HTTP/2": "tests.bench.http2_server"}
+PROTOCOLS = ("HTTP/2", "HTTP/1.1")
+"""What agents use, and what they fall back to"""
 WATCHES = [
     "/api/v1/namespaces/kube-system/configmaps?fieldSelector=metadata.name%3Dmoorings",
     "/api/v1/nodes?fieldSelector=metadata.name%3DNODE",
@@ -46,16 +47,21 @@ def main() -> None:
     open_file_limit.raise_limit()
     with tempfile.TemporaryDirectory() as directory:
         server, agents = Server(Path(directory)), Path(directory, "agents")
-        subprocess.run(["go", "build", "-o", agents, Path(__file__).with_name("agents") / "main.go"], check=True)
+        build_agents(agents)
         try:
             server.start()
             asyncio.run(_populate(server))
             server.stop()
-            for protocol in sys.argv[1:] or SERVERS:
-                server.command = [sys.executable, "-m", SERVERS[protocol]]
+            for protocol in sys.argv[1:] or PROTOCOLS:
                 _measure(server, [str(agents), server.url, str(server.data / "pki"), str(AGENTS), protocol, *WATCHES], protocol)
         finally:
             server.stop(signal.SIGKILL)
+
+
+def build_agents(program: Path) -> None:
+    """Build the Go program, without cgo as scripts/upstream.sh does: the two share Go's cache."""
+    source = Path(__file__).with_name("agents") / "main.go"
+    subprocess.run(["go", "build", "-o", program, source], check=True, env={**os.environ, "CGO_ENABLED": "0"})
 
 
 async def _populate(server: Server) -> None:

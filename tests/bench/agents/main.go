@@ -1,6 +1,6 @@
 // The lists and watches of many agents, by HTTP/1.1 or HTTP/2: agents URL DIRECTORY COUNT PROTOCOL PATH...
 // It prints a line whenever all watches are open. Watches resume and retry as in moorings_core.client.informer;
-// a PATH that ends in PROBE stands for an informer with `probe`.
+// a PATH that ends in PROBE stands for an informer with `probe`. Either way each agent keeps an HTTP/1.1 connection, as for its Lease.
 package main
 
 import (
@@ -23,8 +23,8 @@ import (
 const settle = 250 * time.Millisecond
 
 var (
-	version     = regexp.MustCompile(`"resourceVersion":"(\d+)"`)
-	open, total atomic.Int64
+	version             = regexp.MustCompile(`"resourceVersion":"(\d+)"`)
+	open, total, rounds atomic.Int64
 )
 
 func main() {
@@ -39,16 +39,27 @@ func main() {
 		transport := &http.Transport{
 			TLSClientConfig:     &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{pair}, CurvePreferences: []tls.CurveID{tls.X25519}},
 			TLSHandshakeTimeout: 10 * time.Second, MaxIdleConnsPerHost: len(paths), DisableCompression: true,
-			MaxConnsPerHost: len(paths) + 2, // an agent keeps two for its other requests
+			MaxConnsPerHost: len(paths) + 1,
 		}
+		go heartbeat(&http.Client{Transport: &http.Transport{TLSClientConfig: transport.TLSClientConfig.Clone()}}, url+"/api/v1/nodes/"+node)
 		if os.Args[4] == "HTTP/2" {
-			transport.ForceAttemptHTTP2, transport.MaxConnsPerHost = true, 1
+			transport.Protocols, transport.MaxConnsPerHost = new(http.Protocols), 1
+			transport.Protocols.SetHTTP2(true)
 		}
 		for _, path := range paths {
 			go follow(&http.Client{Transport: transport}, url+strings.ReplaceAll(path, "NODE", node))
 		}
 	}
 	select {}
+}
+
+// heartbeat asks once for each start of the server, while the watches come back, so that its handshake is measured too.
+func heartbeat(client *http.Client, url string) {
+	for asked := int64(-1); ; time.Sleep(250 * time.Millisecond) {
+		if round := rounds.Load(); round != asked && open.Load() < total.Load() && list(client, url) != "" {
+			asked = round
+		}
+	}
 }
 
 func follow(client *http.Client, url string) {
@@ -100,6 +111,7 @@ func watch(client *http.Client, url, since string) string {
 	counted := make(chan bool)
 	timer := time.AfterFunc(settle, func() {
 		if open.Add(1) == total.Load() {
+			rounds.Add(1)
 			fmt.Println(answer.Proto)
 		}
 		close(counted)
