@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 import pickle
+import sys
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -57,3 +59,18 @@ def is_large(obj: Object) -> bool:
 async def run_in_worker_thread(function: Callable[P, T], *args: P.args, **options: P.kwargs) -> T:
     """Run a function in the worker thread and return its result; it must not change what the event loop uses meanwhile."""
     return await asyncio.get_running_loop().run_in_executor(_worker, lambda: function(*args, **options))
+
+
+def free_gradually(garbage: list[object]) -> None:
+    """Drop the only references to large structures, in the worker thread; the list is emptied.
+
+    CPython frees a structure with all its parts in one step, during which no other thread runs.
+    """
+    _worker.submit(_free, garbage)
+
+
+def _free(garbage: list[object]) -> None:
+    while garbage:
+        last = garbage.pop()
+        if sys.getrefcount(last) == 2:  # `last` and the argument: its parts outlive it in the list, and go one by one
+            garbage += gc.get_referents(last)

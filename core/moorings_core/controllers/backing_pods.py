@@ -28,22 +28,27 @@ class BackingPods:
         self._service, self._pods, self._nodes = service, Follower(), Cursor()
         self._with_simulated = (service["metadata"].get("annotations") or {}).get(WITH_ENDPOINTS) == "true"
         self._on_node: dict[str, set[Key]] = {}
+        self._stale: set[Key] = set()
 
     def changes(self, view: View) -> Iterator[tuple[Key, Object | None, str]]:
         """Yield (key, pod or None if it does not back the Service, zone) of what may have changed.
 
         A pod on a simulated node would swallow its share of the connections, and every real node would have to program it.
         """
-        nodes, keys = view.summary(NODES, "namespace", "", _NodeChanges), set(self._changed_pods(view))
+        nodes, keys = view.summary(NODES, "namespace", "", _NodeChanges), self._stale
+        keys.update(self._changed_pods(view))
+        view.expect_work(min(self._nodes.behind(nodes), len(self._pods.objects)))
         changed = self._nodes.advance(nodes, most=len(self._pods.objects))
         keys.update(self._pods.objects if changed is None else (key for node in changed for key in self._on_node.get(node.name, ())))
+        view.expect_work(len(keys))
+        self._stale = set()
         for key in keys:
             pod = self._pods.objects.get(key)
             node = None if pod is None else nodes.objects.get(Key("", pods.node_of(pod)))
             yield key, None if node and is_simulated(node) and not self._with_simulated else pod, zone_of(node)
 
     def _changed_pods(self, view: View) -> Iterator[Key]:
-        for old, new in self._pods.changes(model.pod_changes(self._service, view)):
+        for old, new in self._pods.changes(model.pod_changes(self._service, view), view):
             yield (key := key_of(new or old or {}))
             if old is not None:
                 self._on_node[pods.node_of(old)].remove(key)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from datetime import datetime
+from itertools import chain
 
 from moorings_core.client.resources import NODES
 from moorings_core.ports.objects import Object
@@ -37,13 +38,17 @@ class DaemonNodes:
         self._nodes = Follower()
         self._places: dict[str, tuple[bool, bool]] = {}
         self._pods: dict[str, dict[str, Object]] = {}
+        self._stale: set[str] = set()
 
     def update(self, view: View, now: datetime) -> None:
         """Take in what has changed, and the time that has passed."""
-        for name in {*self._changed_nodes(view), *self._changed_pods(view), *self.tally.due(now)}:
+        self._stale.update(chain(self._changed_nodes(view), self._changed_pods(view), self.tally.due(now)))
+        view.expect_work(len(self._stale))
+        for name in self._stale:
             node = self.node(name, now)
             self.tally.put(name, node.tags())
             self.tally.remind(name, now, min(node.waits, default=None))
+        self._stale = set()
 
     def node(self, name: str, now: datetime) -> DaemonNode:
         """Look at one node."""
@@ -51,7 +56,7 @@ class DaemonNodes:
         return DaemonNode(self.owner, self.digest, self._places.get(name), found, now)
 
     def _changed_nodes(self, view: View) -> Iterator[str]:
-        for old, new in self._nodes.changes(view.summary(NODES, "namespace", "", NodeTraits)):
+        for old, new in self._nodes.changes(view.summary(NODES, "namespace", "", NodeTraits), view):
             name = (new or old or {})["metadata"]["name"]
             self._places.pop(name, None)
             if new is not None:

@@ -47,11 +47,11 @@ class EndpointsController:
 
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
         """Say what to write for a Service."""
-        # MAX_ADDRESSES make a large object. It is only compared with as many here, while a worker thread would count all pods again.
-        service, stored = view.get(SERVICES, key[1], key[0]), view.caches[ENDPOINTS].get(key[1], key[0])
+        service, stored = view.get(SERVICES, key[1], key[0]), view.get(ENDPOINTS, key[1], key[0])
         if service is None or not model.is_selecting(service) or service["metadata"].get("deletionTimestamp"):
-            if self._ledgers.drop(key):
+            if key in self._ledgers:
                 model.forget(key, view)
+                self._ledgers.drop(key)
             ours = service is None and stored is not None and (stored["metadata"].get("labels") or {}).get(MANAGER) == OURS
             return Result([writes.delete(ENDPOINTS, stored)] if stored is not None and ours else [])
         with self._ledgers.use(key, (service["spec"], service["metadata"].get("annotations")), lambda: _Addresses(service)) as addresses:

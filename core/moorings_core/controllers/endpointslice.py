@@ -15,7 +15,7 @@ from . import endpoints_model as model
 from . import timestamps, topology_hints, writes
 from .backing_pods import zone_of
 from .controller_ref import own_key, reference_to
-from .endpointslice_ledger import Group, SliceLedger
+from .endpointslice_ledger import SLICE_WEIGHT, Group, SliceLedger
 from .endpointslice_plan import Slice, SlicePlan
 from .framework import Intent, PendingEvent, Result, View, Watch, WorkKey
 from .framework.ledgers import Ledgers
@@ -48,12 +48,14 @@ class EndpointSliceController:
         """Return the writes of a Service's slices."""
         service = view.get(SERVICES, key[1], key[0])
         if service is None or service["metadata"].get("deletionTimestamp") or not model.is_selecting(service):
-            if self._ledgers.drop(key):
+            if key in self._ledgers:
                 model.forget(key, view)
+                self._ledgers.drop(key)
             return Result()
         basis = (service["spec"], *(service["metadata"].get(name) for name in ("uid", "labels", "annotations")))
         with self._ledgers.use(key, basis, lambda: SliceLedger(service)) as ledger:
             ledger.update(view)
+        view.expect_work(SLICE_WEIGHT * len(ledger.suspects) + sum(map(len, ledger.unplaced.values())))
         plan = SlicePlan(ledger)
         notes = [note for family in ledger.families if (note := _give_hints(service, family, ledger, plan, view))]
         intents: list[Intent] = []

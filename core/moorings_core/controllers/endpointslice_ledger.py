@@ -17,6 +17,8 @@ from .tally import Tally
 
 Group = tuple[str, tuple[model.Port, ...]]
 """Slices are of one address family and one set of ports."""
+SLICE_WEIGHT = 20
+"""A full slice takes as long as so many pods"""
 
 
 class SliceLedger:
@@ -42,7 +44,8 @@ class SliceLedger:
 
     def update(self, view: View) -> None:
         """Take in what has changed."""
-        for old, new in self._slices.changes(view.summary(ENDPOINT_SLICES, "service", "/".join(key_of(self._service)), ChangeLog)):
+        log = view.summary(ENDPOINT_SLICES, "service", "/".join(key_of(self._service)), ChangeLog)
+        for old, new in self._slices.changes(log, view, SLICE_WEIGHT):
             self._slice_changed(*(each if each and not pods.is_terminating(each) else None for each in (old, new)))
         for key, pod, zone in self._pods.changes(view):
             self._pod_changed(key, [] if pod is None else list(self._endpoints(pod, zone)))

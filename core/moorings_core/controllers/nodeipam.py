@@ -50,7 +50,7 @@ class NodeIpamController:
         """Give every node that lacks one the first free range, in order of age."""
         log = view.summary(NODES, "namespace", "", _NodeRanges)
         with self._ledgers.use(key, None, lambda: _Allocations(self._services)) as allocations:
-            allocations.update(log)
+            allocations.update(log, view)
         free = [self._free(version, allocations) for version in dict.fromkeys(r.version for r in self._ranges)]
         intents: list[Intent] = []
         for (_, name), *given in zip(allocations.nodes.members("waiting"), *free, strict=False) if free else ():
@@ -86,8 +86,8 @@ class _Allocations:
         for cidr in services:
             self._take(cidr)
 
-    def update(self, log: ChangeLog) -> None:
-        for old, new in self._follower.changes(log):
+    def update(self, log: ChangeLog, view: View) -> None:
+        for old, new in self._follower.changes(log, view):
             if old is not None:
                 self._count(old, self._release, is_waiting=False)
             if new is not None:

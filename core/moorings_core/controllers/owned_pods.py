@@ -30,7 +30,7 @@ class OwnedPods:
 
     def changes(self, view: View) -> Iterator[tuple[Object | None, Object | None]]:
         """Yield (old, new) of the selected pods that have changed."""
-        for old, new in self._follower.changes(view.summary(PODS, "controller", self._owner["metadata"]["uid"], ChangeLog)):
+        for old, new in self._follower.changes(view.summary(PODS, "controller", self._owner["metadata"]["uid"], ChangeLog), view):
             before = old
             if old is not None and key_of(old) in self.unselected:
                 before = None

@@ -36,13 +36,15 @@ class _Selections:
         for name in self._selectors.selecting(obj["metadata"].get("labels") or {}):
             self._entries[name]["summary"].remove(obj)
 
-    def selected(self, selector: LabelSelector) -> list[Object]:
-        return [*self._by_label.selected(selector), *(self._unlabelled.values() if selector.matches({}) else ())]
+    def selected(self, selector: LabelSelector, view: View) -> list[Object]:
+        unlabelled = self._unlabelled if selector.matches({}) else {}
+        view.expect_work(self._by_label.candidates(selector) + len(unlabelled))
+        return [*self._by_label.selected(selector), *unlabelled.values()]
 
-    def summary(self, name: Key, selector: LabelSelector, kind: Callable[[], Any]) -> Any:
+    def summary(self, name: Key, selector: LabelSelector, kind: Callable[[], Any], view: View) -> Any:
         if name not in self._entries or self._entries[name]["selector"] != selector:
             self.forget(name)
-            summary = summarize(self.selected(selector), kind)
+            summary = summarize(self.selected(selector, view), kind)
             self._entries[name] = {"metadata": name._asdict(), "selector": selector, "summary": summary}
             self._selectors.add(self._entries[name])
         return self._entries[name]["summary"]
@@ -54,12 +56,12 @@ class _Selections:
 
 def selected(view: View, namespace: str, selector: LabelSelector) -> list[Object]:
     """Return the pods of a namespace that a selector matches."""
-    return view.summary(PODS, "namespace", namespace, _Selections).selected(selector)
+    return view.summary(PODS, "namespace", namespace, _Selections).selected(selector, view)
 
 
 def summary(view: View, resource: Resource, key: Key, selector: LabelSelector, kind: Callable[[], S]) -> S:
     """Return a summary of the pods that an object selects. It is kept up to date until `forget`; an object has one kind of summary."""
-    found: S = view.summary(PODS, "namespace", key.namespace, _Selections).summary(Key(resource.plural, key.name), selector, kind)
+    found: S = view.summary(PODS, "namespace", key.namespace, _Selections).summary(Key(resource.plural, key.name), selector, kind, view)
     return found
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator
 from datetime import datetime
-from itertools import takewhile
+from itertools import chain, takewhile
 
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS
 from moorings_core.ports.objects import Object
@@ -34,14 +34,19 @@ class StatefulReplicas:
         """The wanted ordinals"""
         self._taken, self._holders = Intervals(), Counter[int]()
         self._claims = Cursor()
+        self._stale: set[Member] = set()
 
     def update(self, owner: Object, view: View, now: datetime) -> None:
         """Take in what has changed, and the time that has passed."""
         claims, min_ready = StatefulSetClaims(owner, view), owner["spec"].get("minReadySeconds", 0)
-        for member in {*self._changed_pods(view), *self._rescaled(owner), *self._changed_claims(owner, view), *self.tally.due(now)}:
+        self._stale.update(chain(self._changed_pods(view), self._rescaled(owner, view), self.tally.due(now)))
+        self._stale.update(self._changed_claims(owner, view))
+        view.expect_work(len(self._stale))
+        for member in self._stale:
             pod = self.pods.get(member)
             self.tally.put(member, () if pod is None else self._tags(member[0], pod, claims, pods.is_available(pod, min_ready, now)))
             self.tally.remind(member, now, None if pod is None else pods.until_available([pod], min_ready, now))
+        self._stale = set()
 
     def vacant(self) -> Iterator[Member]:
         """Iterate over the wanted ordinals that have no pod."""
@@ -61,10 +66,12 @@ class StatefulReplicas:
                 del self._holders[member[0]]
                 self._taken.discard(member[0])
 
-    def _rescaled(self, owner: Object) -> Iterator[Member]:
+    def _rescaled(self, owner: Object, view: View) -> Iterator[Member]:
         before, start = self.numbers, start_of(owner)
-        self.numbers = range(start, start + int(owner["spec"].get("replicas", 1)))
-        for edges in ((before.start, self.numbers.start), (before.stop, self.numbers.stop)):
+        after = range(start, start + int(owner["spec"].get("replicas", 1)))
+        view.expect_work(min(abs(after.start - before.start) + abs(after.stop - before.stop), len(self.pods)))
+        self.numbers = after
+        for edges in ((before.start, after.start), (before.stop, after.stop)):
             yield from self._between(*sorted(edges))
 
     def _between(self, start: int, stop: int) -> Iterable[Member]:
@@ -75,6 +82,7 @@ class StatefulReplicas:
         if not owner["spec"].get("volumeClaimTemplates"):
             return ()
         log = view.summary(PERSISTENT_VOLUME_CLAIMS, "namespace", owner["metadata"]["namespace"], ChangeLog)
+        view.expect_work(min(self._claims.behind(log), len(self.pods)))
         changed = self._claims.advance(log, most=len(self.pods))
         if changed is None:
             return self.pods

@@ -28,9 +28,15 @@ class ByLabel:
 
     def selected(self, selector: LabelSelector) -> list[Object]:
         """Return the objects that match; only those that meet the selector's rarest requirement are looked at."""
+        return [obj for bucket in self._rarest(selector) for obj in bucket.values() if selector.matches(obj["metadata"]["labels"])]
+
+    def candidates(self, selector: LabelSelector) -> int:
+        """Return how many objects `selected` looks at."""
+        return sum(map(len, self._rarest(selector)))
+
+    def _rarest(self, selector: LabelSelector) -> list[dict[Key, Object]]:
         choices = [[self._buckets.get(label, {}) for label in labels] for labels in _required(selector)]
-        rarest = min(choices, key=lambda buckets: sum(map(len, buckets)))
-        return [obj for bucket in rarest for obj in bucket.values() if selector.matches(obj["metadata"]["labels"])]
+        return min(choices, key=lambda buckets: sum(map(len, buckets)))
 
 
 class BySelector:

@@ -74,5 +74,6 @@ OF_PODS: dict[str, Change] = {
     for what, change in (("unready, ready", _readiness), ("replaced", _replaced))
     for kind, name in cluster.WORKLOADS.items()
 }
+REPLACED = {name: change for name, change in OF_PODS.items() if name.endswith("replaced")}
 OF_NODES: dict[str, Change] = {"node's heartbeat": _heartbeat, "node's label": _label, "node arrives": _arrival, "node is lost": _loss}
 ALL = OF_PODS | OF_NODES

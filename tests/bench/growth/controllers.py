@@ -27,6 +27,7 @@ from . import changes
 from .cluster import Size
 from .fake_api import FakeApi
 from .meter import Meter
+from .shapes import SHAPES
 
 CACHES = "controllers: caches and indexes"
 MOST_ROUNDS = 10_000
@@ -48,14 +49,14 @@ def row_of(controller: Controller) -> str:
 
 def rows() -> list[str]:
     """Return the names of the rows."""
-    return [*map(row_of, of_a_server()), CACHES]
+    return [*map(row_of, of_a_server()), CACHES, *SHAPES]
 
 
 class _Metered:
     """A controller whose work is charged to its row."""
 
-    def __init__(self, inner: Controller, meter: Meter) -> None:
-        self.name, self._inner, self._meter, self._row = inner.name, inner, meter, row_of(inner)
+    def __init__(self, inner: Controller, meter: Meter, row: str) -> None:
+        self.name, self._inner, self._meter, self._row = inner.name, inner, meter, row
         self.is_metered = False
 
     def __getattr__(self, name: str) -> object:
@@ -79,22 +80,24 @@ class _Metered:
 
 
 class _World:
-    """Controllers on a FakeApi. Time passes only for short retries."""
+    """Controllers on a FakeApi. Time passes only for short retries. row: the one for all work, if there is one."""
 
-    def __init__(self, api: FakeApi, controllers: Sequence[Controller], meter: Meter) -> None:
-        self.api, self._meter, self._seconds = api, meter, 0.0
-        self._metered = [_Metered(controller, meter) for controller in controllers]
+    def __init__(self, api: FakeApi, controllers: Sequence[Controller], meter: Meter, row: str = "") -> None:
+        self.api, self._meter, self._seconds, self._row = api, meter, 0.0, row or CACHES
+        self._metered = [_Metered(controller, meter, row or row_of(controller)) for controller in controllers]
         clock, now = lambda: self._seconds, lambda: START + timedelta(seconds=self._seconds)
         self._caches = {watch.resource: Cache(watch.resource, clock) for each in controllers for watch in each.watches()}
         self._loops = [ControllerLoop(each, self._caches, api, Silent(), clock=clock, now=now) for each in self._metered]
 
     async def start(self) -> None:
         """Fill the caches, and let controllers look at everything but single pods and nodes, which are at rest."""
+        self.api.changes.clear()
         for resource, cache in self._caches.items():
             for obj in self.api.objects[resource].values():
                 cache.observe(None, obj)
         for loop in self._loops:
             loop.subscribe()
+            await asyncio.sleep(0)
             self._forget_single(loop)
         await self.settle()
         for each in self._metered:
@@ -123,7 +126,7 @@ class _World:
         while self.api.changes:
             resource, old, new = self.api.changes.popleft()
             if resource in self._caches:
-                with self._meter.section(CACHES):
+                with self._meter.section(self._row):
                     self._caches[resource].observe(old, new)
 
     def _wait(self) -> bool:
@@ -139,6 +142,22 @@ class _World:
 
 async def measure(size: Size, chosen: list[str], meter: Meter) -> None:
     """Measure the chosen rows; only their controllers run."""
+    if usual := [row for row in chosen if row not in SHAPES]:
+        await _measure_usual(size, usual, meter)
+    for row in (row for row in chosen if row in SHAPES):
+        await _measure_shape(size, row, meter)
+
+
+async def _measure_shape(size: Size, row: str, meter: Meter) -> None:
+    api, shape = FakeApi(size), SHAPES[row]
+    shape.prepare(api)
+    world = _World(api, [each for each in of_a_server() if each.name.removesuffix("-controller") in shape.controllers], meter, row)
+    await world.start()
+    for name, change in shape.changes.items():
+        await meter.measure(name, [row], partial(world.make, change))
+
+
+async def _measure_usual(size: Size, chosen: list[str], meter: Meter) -> None:
     world = _World(FakeApi(size), [each for each in of_a_server() if row_of(each) in chosen or chosen == [CACHES]], meter)
     await world.start()
     for name, change in changes.ALL.items():

@@ -9,6 +9,8 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
 from unittest.mock import patch
 
+from tests.unit.controllers.simulator import at_once
+
 from . import agents, api, controllers, node_components, scheduler
 from .cluster import Size
 from .meter import Costs, Meter
@@ -41,19 +43,12 @@ async def measure(size: Size, chosen: Sequence[str], make_meter: Callable[[], Me
         if own := [row for row in group.rows() if row in chosen]:
             gc.disable()
             try:
-                with patch.object(asyncio.get_running_loop(), "run_in_executor", _at_once):
+                with patch.object(asyncio.get_running_loop(), "run_in_executor", at_once):  # where the meter sees it
                     await group.measure(size, own, meter)
             finally:
                 gc.enable()
                 gc.collect()
     return meter.costs
-
-
-def _at_once(executor: object, function: Callable, *arguments: object) -> asyncio.Future:
-    """Do the work of a thread on the event loop, where the meter sees it."""
-    future = asyncio.get_running_loop().create_future()
-    future.set_result(function(*arguments))
-    return future
 
 
 def lines(row: str, measured: Sequence[Costs]) -> Iterator[Line]:

@@ -6,6 +6,7 @@ nodes, propagation, generateName, status and finalize apart from the rest. Watch
 
 from __future__ import annotations
 
+import asyncio
 import copy
 import itertools
 import random
@@ -238,6 +239,7 @@ class World:
         """Run everything until nothing moves; time stands still but for backoffs."""
         for _ in range(most):
             moved = [self.deliver(resource, 10**6) for resource in self.caches]
+            await asyncio.sleep(0)  # some changes are mapped by tasks
             worked = [await self.step(loop) for loop in self.loops]
             if not any(moved) and not any(worked) and not self._soon():
                 return
@@ -286,6 +288,13 @@ class World:
                     except ApiError:
                         pass
         self.restart()
+
+
+def at_once(executor: object, function: Callable, *arguments: object) -> asyncio.Future:
+    """In place of `run_in_executor`: do the work of a thread on the event loop."""
+    future = asyncio.get_running_loop().create_future()
+    future.set_result(function(*arguments))
+    return future
 
 
 def unavailable(write: object) -> ApiError:

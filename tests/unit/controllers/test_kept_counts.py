@@ -12,6 +12,7 @@ from moorings_core.client.resources import PODS, REPLICA_SETS
 from moorings_core.controllers import pods
 from moorings_core.controllers.controller_ref import by_controller, selector_of
 from moorings_core.controllers.framework import Cache, View
+from moorings_core.controllers.framework.offload import Locks
 from moorings_core.controllers.node_heartbeats import Heartbeats
 from moorings_core.controllers.replica_counts import DeletionOrder, ReplicaCounts
 from moorings_core.ports.objects import key_of
@@ -51,7 +52,8 @@ def changes(rng, resource, make):
         new = make(rng)
         new["metadata"] |= {"name": name, "namespace": "d", "uid": name, "resourceVersion": str(version)}
         cache.observe(cache.get(name, "d"), new if rng.random() < 0.8 else None)
-        yield View({resource: cache}, on_loop=True)
+        with Locks() as locks:
+            yield View({resource: cache}, on_loop=True, locks=locks)
 
 
 @pytest.mark.parametrize("seed", SEEDS)

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
 import dataclasses
 import ipaddress
 import random
 from collections import Counter
 from datetime import timedelta
+from unittest import mock
 
 import orjson
 import pytest
@@ -19,7 +21,7 @@ from moorings_core.controllers.daemonset import DaemonSetController
 from moorings_core.controllers.disruption import DisruptionController
 from moorings_core.controllers.endpoints import EndpointsController
 from moorings_core.controllers.endpointslice import EndpointSliceController
-from moorings_core.controllers.framework import ledgers
+from moorings_core.controllers.framework import ledgers, offload
 from moorings_core.controllers.intervals import Intervals
 from moorings_core.controllers.job import JobController
 from moorings_core.controllers.nodeipam import NodeIpamController
@@ -28,7 +30,7 @@ from moorings_core.ports.cluster import NetworkConfig
 from moorings_core.scheme.kinds import built_in
 from tests.examples import examples
 
-from .simulator import Api, Kubelet, World, merge, unavailable
+from .simulator import Api, Kubelet, World, at_once, merge, unavailable
 from .test_daemonset import Nodes, daemon
 from .test_job import job
 from .test_statefulset import stateful
@@ -46,10 +48,12 @@ class Checked:
         self.name, self.watches = self._kept.name, self._kept.watches
 
     def reconcile(self, key, view, now):
-        self.differences.append(f"the reconcile of {key} has failed")
-        kept = self._kept.reconcile(key, view, now)
-        counted = self._make().reconcile(key, dataclasses.replace(view, on_loop=False), now)
-        self.differences.pop()
+        try:
+            kept = self._kept.reconcile(key, view, now)
+            counted = self._make().reconcile(key, dataclasses.replace(view, on_loop=False, locks=None), now)
+        except Exception as error:
+            self.differences.append(error)
+            raise
         if essence(kept) != essence(counted):
             self.differences.append((essence(kept), essence(counted)))
         return kept
@@ -105,7 +109,18 @@ def pod_deeds(api, rng, kubelet, labels):
 
 
 async def storm(api, rng, make, deeds):
-    """Return the controllers' world at rest, after random changes, late watches, refused writes and a few restarts."""
+    """Return the first difference, after random changes, late watches, refused writes and a few restarts.
+
+    In half of the storms reconciles leave for the worker thread at any step.
+    """
+    with (
+        mock.patch.object(offload, "MAX_OBJECTS_ON_LOOP", rng.choice([1, 3, 200, 200])),
+        mock.patch.object(asyncio.get_running_loop(), "run_in_executor", at_once),  # so that a seed repeats
+    ):
+        return await _storm(api, rng, make, deeds)
+
+
+async def _storm(api, rng, make, deeds):
     checked = Checked(make)
     world = World(api, [checked])
     for _ in range(STEPS):

@@ -12,7 +12,7 @@ from moorings_core.client.resources import DEVICE_TAINT_RULES, RESOURCE_CLAIMS, 
 from moorings_core.component_helpers.pod_claims import allocated_devices
 from moorings_core.controllers import conditions, timestamps, writes
 from moorings_core.controllers.framework import Intent, View
-from moorings_core.controllers.framework.cache import ReadsLargeObject
+from moorings_core.controllers.framework.offload import ReadsLargeObject
 from moorings_core.ports.objects import Key, Object, key_of
 
 from .taints import BY_SELECTOR, NO_EXECUTE, is_current, selector_of, selectors_matching, tolerated_for, users_of

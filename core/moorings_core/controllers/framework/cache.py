@@ -8,6 +8,7 @@ resourceVersions are compared as numbers (one counter for the whole API; KEP-550
 
 from __future__ import annotations
 
+import threading
 from collections import OrderedDict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -20,6 +21,7 @@ from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Key, Object, Resource, key_of
 
 from .index import Index
+from .offload import Locks, ReadsLargeObject, expect_work
 from .reads import Read
 from .summaries import S, summarize
 
@@ -39,6 +41,8 @@ class Cache:
         self._condemned: dict[Key, tuple[str, str]] = {}
         self._graves: OrderedDict[str, None] = OrderedDict()
         self._indexes: dict[str, Index] = {}
+        self._mutex = threading.Lock()
+        """Keeps the worker thread from seeing half a change of the indexes"""
         self._handlers: list[Handler] = []
         self.large: set[Key] = set()
         """The keys of the objects on which work may hold up an event loop"""
@@ -71,9 +75,9 @@ class Cache:
         """Return the values under which an index holds objects."""
         return list(self._indexes[index].buckets)
 
-    def summary(self, index: str, value: str, kind: Callable[..., S], parameters: tuple[object, ...]) -> S:
-        """Return a summary of the objects under value, which is kept up to date from now on."""
-        return self._indexes[index].summary(value, kind, parameters)
+    def index(self, name: str) -> Index:
+        """Return an index."""
+        return self._indexes[name]
 
     def has_index(self, name: str) -> bool:
         """Whether an index was added."""
@@ -85,7 +89,7 @@ class Cache:
 
     def any_large(self, index: str = "", value: str = "") -> bool:
         """Whether there are large objects in the cache, or among those that an index holds under value."""
-        return bool(self.large) and (not index or not self._indexes[index].objects(value).keys().isdisjoint(self.large))
+        return bool(self.large) and (not index or value in self._indexes[index].large)
 
     def add_index(self, name: str, function: IndexFunction) -> None:
         """Keep objects findable under every value that function returns; adding the same index again is no change.
@@ -96,9 +100,10 @@ class Cache:
             if self._indexes[name].function is not function:
                 raise ValueError(f"two functions for the index {name!r} of {self.resource.plural}")
             return
-        index = self._indexes[name] = Index(function, f"{self.resource.plural} by {name}")
-        for key, obj in self._items.items():
-            index.replace(key, None, obj)
+        index = self._indexes[name] = Index(function, f"{self.resource.plural} by {name}", self._mutex)
+        with self._mutex:
+            for key, obj in self._items.items():
+                index.replace(key, None, obj, key in self.large)
 
     def on_change(self, handler: Handler) -> None:
         """Call handler(old, new) at every change from now on, and at once for what is there."""
@@ -187,7 +192,7 @@ class Cache:
             return
         if old and new and _is_copy(old["metadata"], new["metadata"]):
             self._items[key] = new
-            self._reindex(key, None, new)  # one version has the same index values
+            self._reindex(key, None, new, large=key in self.large)  # one version has the same index values
             return
         large = new is not None and not small and is_large(new)
         if new is None:
@@ -196,19 +201,15 @@ class Cache:
             self._items[key] = new
         if large:
             self.large.add(key)
-        self._reindex(key, old, new)
+        self._reindex(key, old, new, large=large)
         notify(self._handlers, old, new, self.resource)
         if not large:
             self.large.discard(key)  # after the handlers, who are given the old object
 
-    def _reindex(self, key: Key, old: Object | None, new: Object | None) -> None:
-        large = key in self.large
-        for index in self._indexes.values():
-            index.replace(key, old, new, large)
-
-
-class ReadsLargeObject(BaseException):
-    """A pure function on the event loop reads a large object. No Exception: controllers that handle errors must let it pass."""
+    def _reindex(self, key: Key, old: Object | None, new: Object | None, *, large: bool) -> None:
+        with self._mutex:
+            for index in self._indexes.values():
+                index.replace(key, old, new, large)
 
 
 @dataclass(frozen=True, slots=True)
@@ -220,6 +221,8 @@ class View:
     errors: Sequence[ApiError] = ()
     on_loop: bool = False
     """Whether to raise ReadsLargeObject instead of returning large objects"""
+    locks: Locks | None = None
+    """For the kept summaries; without them each read of a summary is a full count"""
 
     def get(self, resource: Resource, name: str, namespace: str = "") -> Object | None:
         """Return one object, or None."""
@@ -250,7 +253,7 @@ class View:
     def values(self, resource: Resource, index: str, value: str) -> Iterator[Object]:
         """Iterate over the objects under value, oldest entry first; to take the first few costs nothing for the others."""
         if not self.on_loop:  # the event loop changes the cache while a worker thread reads
-            return iter(self.by_index(resource, index, value))
+            return self.caches[resource].index(index).copies(value)
         self._pass(self.caches[resource].any_large(index, value))
         return self.caches[resource].values(index, value)
 
@@ -260,10 +263,14 @@ class View:
 
     def summary(self, resource: Resource, index: str, value: str, kind: Callable[..., S], *parameters: object) -> S:
         """Return `kind(*parameters)` with the objects under value added; see `summaries`. Never change it, and don't keep it."""
-        if not self.on_loop:
+        if self.locks is None:
             return summarize(self.by_index(resource, index, value), kind, *parameters)
         self._pass(self.caches[resource].any_large(index, value))
-        return self.caches[resource].summary(index, value, kind, parameters)
+        return self.caches[resource].index(index).summary(value, kind, parameters, self.locks, on_loop=self.on_loop)
+
+    def expect_work(self, objects: float) -> None:
+        """Announce work on so many objects; with too many the reconcile starts again in the worker thread."""
+        expect_work(objects, on_loop=self.on_loop)
 
     def _pass(self, large: bool) -> None:
         if large and self.on_loop:

@@ -1,8 +1,8 @@
 """The control loop of one controller: takes keys, reconciles them, and commits the intents of many keys at once.
 
-A reconcile begins on the event loop, and most end there. When it reads a large object, its `View` raises `ReadsLargeObject`, and it is run
-again from its start in a worker thread: it is pure. Caches may change meanwhile, as upstream's listers do under a reconcile; the change
-brings the key back into the queue.
+A reconcile begins on the event loop, and most end there. When it reads a large object or many, its `View` raises `ReadsLargeObject`, and
+it is run again from its start in a worker thread: it is pure. Caches may change meanwhile, as upstream's listers do under a reconcile;
+the change brings the key back into the queue.
 """
 
 from __future__ import annotations
@@ -21,8 +21,10 @@ from moorings_core.ports.client import Client, Create, Delete, Write
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Key, Object, Resource
 
-from .cache import Answer, Cache, ReadsLargeObject, View
+from .cache import Answer, Cache, View
 from .intents import Controller, PendingEvent, Result, Watch, WorkKey
+from .key_mapper import KeyMapper
+from .offload import Locks, ReadsLargeObject
 from .reads import RawRead, Read
 from .workqueue import WorkQueue
 
@@ -74,7 +76,6 @@ class ControllerLoop:
         for watch in controller.watches():
             self._index(watch)
         self._subscribed = False
-        self._mapping: set[asyncio.Task[None]] = set()
 
     def subscribe(self) -> None:
         """Begin to turn changes into keys; call when the caches are filled, so that mappings see all of them."""
@@ -94,30 +95,7 @@ class ControllerLoop:
             self._caches[watch.resource].add_index(name, function)
 
     def _subscribe(self, watch: Watch) -> None:
-        view, cache = View(self._caches, on_loop=True), self._caches[watch.resource]
-
-        def handler(old: Object | None, new: Object | None) -> None:
-            try:
-                if cache.large and cache.is_large(new if new is not None else old):
-                    raise ReadsLargeObject
-                for key in watch.keys(view, old, new):
-                    self.queue.add(key)
-            except ReadsLargeObject:
-                task = asyncio.get_running_loop().create_task(self._map_large(watch, old, new))
-                self._mapping.add(task)
-                task.add_done_callback(self._mapping.discard)
-            except Exception:
-                log.exception("event handler failed", controller=self.controller.name)
-
-        cache.on_change(handler)
-
-    async def _map_large(self, watch: Watch, old: Object | None, new: Object | None) -> None:
-        """Turn a change into keys where that reads large objects."""
-        try:
-            for key in await run_in_worker_thread(lambda: list(dict.fromkeys(watch.keys(View(self._caches), old, new)))):
-                self.queue.add(key)
-        except Exception:
-            log.exception("event handler failed", controller=self.controller.name)
+        self._caches[watch.resource].on_change(KeyMapper(watch, self._caches, self.queue, self.controller.name).changed)
 
     async def run(self) -> None:
         """Work until cancelled. A key that fails, however it fails, is tried again later and stops no other."""
@@ -183,8 +161,9 @@ class ControllerLoop:
                 self._failed(key)
 
     def _result(self, batch: Batch, key: WorkKey, *, on_loop: bool) -> Result:
-        view = View(self._caches, batch.answers.get(key, {}), self._errors.get(key, ()), on_loop)
-        return self.controller.reconcile(key, view, self._now())
+        with Locks() as locks:
+            view = View(self._caches, batch.answers.get(key, {}), self._errors.get(key, ()), on_loop, locks)
+            return self.controller.reconcile(key, view, self._now())
 
     def _failed(self, key: WorkKey) -> None:
         delay = self.queue.retry(key)

@@ -2,16 +2,22 @@
 
 A summary sees one collection and no clock. A ledger joins collections, such as pods and nodes: at each reconcile it takes from a
 `ChangeLog` of each what is new to it. It is only a memo: one that is dropped, or whose log is, is built again from the caches.
+
+Each read of the view may end a reconcile on the event loop, to start again in the worker thread with the same ledger. So a ledger notes
+what it still has to look at before it reads on.
 """
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager
 from typing import Generic, TypeVar
 
+from moorings_core.client.large_objects import free_gradually
 from moorings_core.ports.objects import Key, Object, key_of
 
+from .cache import View
 from .intents import WorkKey
 
 MIN_LOG = 256
@@ -82,7 +88,14 @@ class Cursor:
         self._position = 0
         self._saw_objects = False
 
-    def advance(self, log: ChangeLog, most: float = float("inf")) -> Collection[Key] | None:
+    def behind(self, log: ChangeLog) -> float:
+        """Return how many changes `advance` has to tell; infinite if they are not known."""
+        log.flush()
+        if log is self._log and self._position >= log.dropped:
+            return log.dropped + len(log.keys) - self._position
+        return math.inf if self._saw_objects else len(log.objects)
+
+    def advance(self, log: ChangeLog, most: float = math.inf) -> Collection[Key] | None:
         """Return the keys that have changed since the last call; None if any may have, or more than `most`."""
         log.flush()
         start, is_same, saw_objects = self._position - log.dropped, log is self._log, self._saw_objects
@@ -99,8 +112,9 @@ class Follower:
         self.objects: dict[Key, Object] = {}
         self._cursor = Cursor()
 
-    def changes(self, log: ChangeLog) -> Iterator[tuple[Object | None, Object | None]]:
-        """Yield (old, new) of what has changed."""
+    def changes(self, log: ChangeLog, view: View, weight: int = 1) -> Iterator[tuple[Object | None, Object | None]]:
+        """Yield (old, new) of what has changed. weight: as how many objects the work on one counts."""
+        view.expect_work(weight * min(self._cursor.behind(log), len(self.objects) + len(log.objects)))
         keys = self._cursor.advance(log)
         for key in self.objects | log.objects if keys is None else keys:
             old, new = self.objects.pop(key, None), log.objects.get(key)
@@ -119,11 +133,19 @@ class Ledgers(Generic[L]):
     @contextmanager
     def use(self, key: WorkKey, basis: object, make: Callable[[], L]) -> Iterator[L]:
         """Lend a key's ledger: a new one if `basis`, all else that it is derived from, has changed. An error in the block drops it."""
-        kept = self._kept.pop(key, None)
-        ledger = kept[1] if kept is not None and kept[0] == basis else make()
-        yield ledger
-        self._kept[key] = basis, ledger
+        if key not in self._kept or self._kept[key][0] != basis:
+            self.drop(key)
+            self._kept[key] = basis, make()
+        try:
+            yield self._kept[key][1]
+        except Exception:
+            self.drop(key)
+            raise
 
-    def drop(self, key: WorkKey) -> bool:
-        """Forget the ledger of an object that is gone; return whether there was one."""
-        return self._kept.pop(key, None) is not None
+    def __contains__(self, key: WorkKey) -> bool:
+        return key in self._kept
+
+    def drop(self, key: WorkKey) -> None:
+        """Forget the ledger of an object that is gone."""
+        if key in self._kept:
+            free_gradually([self._kept.pop(key)])

@@ -1,0 +1,42 @@
+"""Clusters of other shapes than the usual one, each a row of its own: all work of some controllers and of their caches."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import NamedTuple
+
+from moorings_core.client import resources as r
+from moorings_core.limits import LARGE_CACHED_BYTES
+
+from . import changes, cluster
+from .fake_api import FakeApi
+
+PADDING = {"metadata": {"annotations": {"padding": "x" * LARGE_CACHED_BYTES}}}
+OF_WORKLOADS = ("replicaset", "statefulset", "daemonset", "job")
+OF_SELECTORS = ("endpoint-slice", "endpoint", "controllermanager", "resourcequota")
+
+
+class Shape(NamedTuple):
+    """controllers: their names. prepare: changes the usual cluster before they start."""
+
+    controllers: tuple[str, ...]
+    prepare: Callable[[FakeApi], None]
+    changes: Mapping[str, changes.Change]
+
+
+def _large_pods(api: FakeApi) -> None:
+    for name in cluster.WORKLOADS.values():
+        api.change(r.PODS, f"{name}-1", PADDING)
+
+
+def _large_owners(api: FakeApi) -> None:
+    for resource, name in ((r.REPLICA_SETS, "web"), (r.JOBS, "batch")):
+        api.change(resource, name, {"spec": {"template": PADDING}})
+    for resource, name in ((r.STATEFUL_SETS, "db"), (r.DAEMON_SETS, "logs"), (r.SERVICES, "all"), (r.POD_DISRUPTION_BUDGETS, "all")):
+        api.change(resource, name, PADDING)
+
+
+SHAPES = {
+    "controllers: a large pod among many": Shape((*OF_WORKLOADS, *OF_SELECTORS), _large_pods, changes.REPLACED),
+    "controllers: large templates and owners": Shape((*OF_WORKLOADS, *OF_SELECTORS), _large_owners, changes.REPLACED),
+}
