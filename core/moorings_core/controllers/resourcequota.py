@@ -1,8 +1,8 @@
 """ResourceQuota status: status.hard follows the spec, and status.used the existing objects.
 
 Admission charges a quota in the same commit as the new object, so only released usage has to be found. A count is written only if the
-quota is unchanged, and must have every object that was charged to it. The caches' count has, when the quota has grown by exactly what
-they have seen charged. Otherwise, and every RESYNC seconds, everything is listed at the quota's revision or later and counted again.
+quota is unchanged, and must have every object that was charged to it: it is the caches' count, plus the charges that they have not seen
+yet. A kind is listed, at the quota's revision or later, every RESYNC seconds and when its cache is stuck at a difference.
 Source: upstream's resourcequota controller.
 """
 
@@ -10,27 +10,27 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import datetime
+from fractions import Fraction
 
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PODS, RESOURCE_QUOTAS
 from moorings_core.component_helpers import quota_evaluators
 from moorings_core.component_helpers.quota_evaluators import volume_attributes_classes
-from moorings_core.component_helpers.resource_lists import ResourceList, format_resources, parse_resources
+from moorings_core.component_helpers.resource_lists import ZERO, ResourceList, add_resources, format_resources, parse_resources
 from moorings_core.ports.client import ObjectList
 from moorings_core.ports.errors import ApiError, MethodNotAllowed, NotFound
 from moorings_core.ports.objects import Object, Resource, key_of
 
 from . import pods, writes
-from .framework import Answer, LiveRead, Read, Result, View, Watch, WorkKey
-from .resourcequota_books import Books, CachedUsage, less, used_of, values_of
-from .resourcequota_usage import pod_facts
+from .framework import Answer, LiveRead, Result, View, Watch, WorkKey
+from .resourcequota_books import PATIENCE, Account, Books, cached_usages, scopes_in_namespace, used_of
+from .resourcequota_listing import Listing
+from .resourcequota_usage import Usage, pod_facts, scopes_of
 
-Lists = dict[quota_evaluators.Kind, Sequence[Object]]
 RESYNC = 300.0
 SOON = 1.0
 OVERDUE = 30.0
 UNKNOWN = 5.0
-PATIENCE = 0.1
-"""Seconds for which a quota and the caches may disagree before everything is listed"""
+"""Seconds until a quota that counts a kind which is not there yet is looked at again"""
 
 
 class QuotaController:
@@ -63,85 +63,98 @@ class QuotaController:
             self._books.pop(key, None)
             return Result()
         kinds = {kind: self._resources[kind] for kind in quota_evaluators.kinds_of_quota(stored["spec"].get("hard") or {}, self._resources)}
-        cached, books = CachedUsage(stored, kinds, view), self._books.get(key)
         basis = (stored["metadata"]["uid"], stored["spec"], kinds)
-        if books is None or books.basis != basis:
-            books = self._books[key] = Books(basis)
-        books.confirm(failed=bool(view.errors))
-        if books.offset is not None and books.source == cached.source and now.timestamp() < books.recount_at:
-            itself = LiveRead(RESOURCE_QUOTAS, key[0], key[1])  # the cached quota may lack the charge of what was just released
-            if (live := view.answers.get(itself)) is None:
-                return Result(reads=[itself])
-            same = live if isinstance(live, dict) and live["spec"] == stored["spec"] else None
-            if result := same and _from_caches(same, cached, books, now.timestamp()):
-                return result
-        books.recount_at = 0
-        return self._recount(key, kinds, cached, view, now.timestamp())
+        if key not in self._books or self._books[key].basis != basis:
+            self._books[key] = Books(basis)
+        return _Step(stored, kinds, self._books[key], view, now.timestamp()).result()
 
-    def _recount(
-        self, key: WorkKey, kinds: Mapping[quota_evaluators.Kind, Resource], cached: CachedUsage, view: View, now: float
-    ) -> Result:
-        itself, books = LiveRead(RESOURCE_QUOTAS, key[0], key[1]), self._books[key]
-        questions = {kind: LiveRead(resource, key[0]) for kind, resource in kinds.items()}
-        if itself not in view.answers or any(q not in view.answers for q in questions.values()):
-            return Result(reads=[itself, *questions.values()])
-        live = view.answers[itself]
-        if not isinstance(live, dict):
-            return Result()
-        lists = _lists(view.answers, questions, int(live["metadata"]["resourceVersion"]))
-        if lists is None:
+
+class _Step:
+    """One look at a quota."""
+
+    def __init__(self, stored: Object, kinds: Mapping[quota_evaluators.Kind, Resource], books: Books, view: View, now: float) -> None:
+        self._stored, self._kinds, self._books, self._view, self._now = stored, kinds, books, view, now
+        self._namespace, name = key_of(stored)
+        self._itself = LiveRead(RESOURCE_QUOTAS, self._namespace, name)  # the cached quota may lack the charge of what was just released
+        self._scopes = scopes_in_namespace(stored, view)
+        self._usages = cached_usages(self._namespace, kinds, self._scopes, view)
+
+    def result(self) -> Result:
+        self._books.confirm(self._view.errors)
+        self._books.follow(self._usages)
+        self._pass_time()
+        live = self._view.answers.get(self._itself)
+        if live is not None and not _is_same(live, self._stored):
             return Result(requeue_after=SOON)
-        counted = quota_evaluators.recalculate_usage(live["spec"], lists)
-        cached.count_terminating()
-        is_current = all(_is_cached(items, kinds[kind], key[0], view) for kind, items in lists.items())
-        if is_current and values_of(counted) == values_of(cached.used()):
-            books.offset, books.source = cached.offset(live), cached.source
-            cached.note_list(max((int(each.version) for each in view.answers.values() if isinstance(each, ObjectList)), default=0))
-        elif books.offset != cached.offset(live):
-            books.offset = None
-        books.recount_at, books.overdue_at = now + _next_recount(live["spec"].get("hard") or {}, lists), now + OVERDUE
-        return _write(live, counted, cached, books, now)
+        if isinstance(live, dict):
+            self._drop_stuck(live)
+        questions = {kind: LiveRead(each, self._namespace) for kind, each in self._kinds.items() if kind not in self._books.accounts}
+        if not isinstance(live, dict) or any(question not in self._view.answers for question in questions.values()):
+            return Result(reads=[self._itself, *questions.values()])
+        lists = {kind: found for kind, question in questions.items() if (found := _listed(self._view.answers[question])) is not None}
+        if any(int(each.version) < int(live["metadata"]["resourceVersion"]) for each in lists.values()):
+            return Result(requeue_after=SOON)
+        self._open_accounts(live, lists)
+        return self._write(live)
+
+    def _pass_time(self) -> None:
+        """A pod that hangs in its deletion gives back what it has when its time is over, without any event."""
+        books = self._books
+        if self._now >= books.recount_at:
+            books.accounts.clear()
+            books.recount_at, books.overdue_at = self._now + RESYNC, 0
+        if self._now >= books.overdue_at:
+            self._view.expect_work(sum(len(usage.terminating) for usage in self._usages.values()))
+            books.overdue_at = self._now + OVERDUE
+            for usage in self._usages.values():
+                usage.count_terminating()
+
+    def _drop_stuck(self, live: Object) -> None:
+        for kind, account in list(self._books.accounts.items()):
+            if LiveRead(self._kinds[kind], self._namespace) not in self._view.answers and account.is_stuck(live, self._now):
+                del self._books.accounts[kind]
+
+    def _open_accounts(self, live: Object, lists: Mapping[quota_evaluators.Kind, ObjectList]) -> None:
+        for kind, listed in lists.items():
+            usage, cache = self._usages.get(kind) or Usage(kind, self._scopes), self._view.caches.get(self._kinds[kind])
+            self._view.expect_work(len(listed.items) + len(usage.objects))
+            usage.count_terminating()
+            listing = Listing(usage, scopes_of(live), listed, (lambda uid: False) if cache is None else cache.has_seen_removal)
+            self._books.accounts[kind] = Account(live, kind, listing)
+
+    def _write(self, live: Object) -> Result:
+        accounts, before = self._books.accounts.values(), used_of(live)
+        self._view.expect_work(sum(len(account.listing.pending) for account in accounts))
+        counted: ResourceList = {}
+        for account in accounts:
+            counted = add_resources(counted, account.used(live))
+        self._books.released = {name: before.get(name, ZERO).minus(amount) for name, amount in counted.items()}
+        return Result(writes.status(RESOURCE_QUOTAS, live, _status(live, counted)), requeue_after=self._next_look(live, counted))
+
+    def _next_look(self, live: Object, counted: ResourceList) -> float:
+        books, waits = self._books, [self._books.recount_at - self._now]
+        if any(usage.terminating for usage in self._usages.values()):
+            waits.append(books.overdue_at - self._now)
+        if any(name.startswith("count/") and name not in counted for name in live["spec"].get("hard") or {}):
+            waits.append(UNKNOWN)
+        if not all(account.is_level(live) for kind, account in books.accounts.items() if kind in self._usages):
+            waits.append(PATIENCE / 2)
+        return min(waits)
 
 
-def _from_caches(quota: Object, cached: CachedUsage, books: Books, now: float) -> Result | None:
-    """Return the next step by the caches' count, or None if everything has to be listed."""
-    if now >= books.overdue_at:
-        books.overdue_at = now + OVERDUE
-        cached.count_terminating()
-    if cached.offset(quota) == books.offset:
-        return _write(quota, cached.used(), cached, books, now)
-    books.disagreed_at = books.disagreed_at or now
-    return Result(requeue_after=PATIENCE / 4) if now < books.disagreed_at + PATIENCE else None
+def _is_same(live: Answer, stored: Object) -> bool:
+    return isinstance(live, dict) and live["metadata"]["uid"] == stored["metadata"]["uid"] and live["spec"] == stored["spec"]
 
 
-def _write(quota: Object, counted: ResourceList, cached: CachedUsage, books: Books, now: float) -> Result:
-    """A pod that hangs in its deletion gives back what it has when its time is over, without any event."""
-    books.disagreed_at, books.written = None, {name: -value for name, value in less(counted, used_of(quota)).items()}
-    again = min(books.recount_at, books.overdue_at) if cached.has_terminating else books.recount_at
-    return Result(writes.status(RESOURCE_QUOTAS, quota, _status(quota, counted)), requeue_after=again - now)
+def _listed(answer: Answer) -> ObjectList | None:
+    """Return a list, None for a kind that is not served. Raises what else was answered."""
+    if isinstance(answer, ApiError) and not isinstance(answer, NotFound | MethodNotAllowed):
+        raise answer
+    return answer if isinstance(answer, ObjectList) else None
 
 
-def _is_cached(items: Sequence[Object], resource: Resource, namespace: str, view: View) -> bool:
-    """Whether a cache has just the listed objects."""
-    if resource not in view.caches or view.count(resource, "namespace", namespace) != len(items):
-        return False
-    return all(view.count(resource, "uid", obj["metadata"]["uid"]) for obj in items)
-
-
-def _lists(answers: Mapping[Read, Answer], questions: Mapping[quota_evaluators.Kind, LiveRead], since: int) -> Lists | None:
-    """Return what was listed, or None where some of it is older than the quota. Raises what a kind that is served answers."""
-    lists: Lists = {}
-    for kind, question in questions.items():
-        answer = answers[question]
-        if isinstance(answer, ApiError):
-            if isinstance(answer, NotFound | MethodNotAllowed):
-                continue
-            raise answer
-        assert isinstance(answer, ObjectList)
-        if int(answer.version) < since:
-            return None
-        lists[kind] = answer.items
-    return lists
+def _values(resources: ResourceList) -> dict[str, Fraction]:
+    return {name: amount.value for name, amount in resources.items()}
 
 
 def _status(stored: Object, counted: ResourceList) -> Object:
@@ -149,15 +162,9 @@ def _status(stored: Object, counted: ResourceList) -> Object:
     before = (stored.get("status") or {}).get("used") or {}
     known = {name: value for name, value in parse_resources(before).items() if name in hard}
     used = known | {name: value for name, value in counted.items() if name in hard}
-    if values_of(used) == values_of(parse_resources(before)):
+    if _values(used) == _values(parse_resources(before)):
         return {"hard": hard, "used": before} if hard else {}
     return {"hard": hard, "used": format_resources(used)}
-
-
-def _next_recount(hard: Object, lists: Lists) -> float:
-    """Return the seconds until everything is listed again; a kind that is not there yet may come."""
-    counted = {name for kind in lists for name in quota_evaluators.matching_resources(kind, hard)}
-    return UNKNOWN if any(name.startswith("count/") and name not in counted for name in hard) else RESYNC
 
 
 def _quotas(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:

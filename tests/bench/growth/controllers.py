@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import dataclasses
+from collections import deque
 from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta
 from functools import partial
@@ -82,7 +83,8 @@ class _Metered:
 class _World:
     """Controllers on a FakeApi. Time passes only for short retries. row: the one for all work, if there is one."""
 
-    def __init__(self, api: FakeApi, controllers: Sequence[Controller], meter: Meter, row: str = "") -> None:
+    def __init__(self, api: FakeApi, controllers: Sequence[Controller], meter: Meter, row: str = "", lag: int = 0) -> None:
+        self._lag, self._late = lag, deque()
         self.api, self._meter, self._seconds, self._row = api, meter, 0.0, row or CACHES
         self._metered = [_Metered(controller, meter, row or row_of(controller)) for controller in controllers]
         clock, now = lambda: self._seconds, lambda: START + timedelta(seconds=self._seconds)
@@ -125,6 +127,11 @@ class _World:
     def _deliver(self) -> None:
         while self.api.changes:
             resource, old, new = self.api.changes.popleft()
+            if resource == PODS:
+                self._late.append((old, new))
+                if len(self._late) <= self._lag:
+                    continue
+                old, new = self._late.popleft()
             if resource in self._caches:
                 with self._meter.section(self._row):
                     self._caches[resource].observe(old, new)
@@ -151,7 +158,9 @@ async def measure(size: Size, chosen: list[str], meter: Meter) -> None:
 async def _measure_shape(size: Size, row: str, meter: Meter) -> None:
     api, shape = FakeApi(size), SHAPES[row]
     shape.prepare(api)
-    world = _World(api, [each for each in of_a_server() if each.name.removesuffix("-controller") in shape.controllers], meter, row)
+    world = _World(
+        api, [each for each in of_a_server() if each.name.removesuffix("-controller") in shape.controllers], meter, row, shape.lag
+    )
     await world.start()
     for name, change in shape.changes.items():
         await meter.measure(name, [row], partial(world.make, change))

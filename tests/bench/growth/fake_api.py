@@ -117,6 +117,11 @@ class FakeApi:
             self._charge()
         return stored
 
+    def admit(self, pod: Object) -> None:
+        """Store a pod as it is, and charge it."""
+        self.put(PODS, pod)
+        self._charge()
+
     def _charge(self) -> None:
         """Admission charges a quota in the commit of the pod."""
         used = self.read(RESOURCE_QUOTAS, "all")["status"]["used"]

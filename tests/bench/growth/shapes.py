@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import NamedTuple
 
 from moorings_core.client import resources as r
@@ -17,11 +17,12 @@ OF_SELECTORS = ("endpoint-slice", "endpoint", "controllermanager", "resourcequot
 
 
 class Shape(NamedTuple):
-    """controllers: their names. prepare: changes the usual cluster before they start."""
+    """controllers: their names. prepare: changes the usual cluster before they start. lag: changes of pods that no cache has seen."""
 
     controllers: tuple[str, ...]
     prepare: Callable[[FakeApi], None]
     changes: Mapping[str, changes.Change]
+    lag: int = 0
 
 
 def _large_pods(api: FakeApi) -> None:
@@ -36,7 +37,15 @@ def _large_owners(api: FakeApi) -> None:
         api.change(resource, name, PADDING)
 
 
+def _stream(api: FakeApi, number: int) -> Iterator[None]:
+    for step in range(4):
+        api.admit(cluster.made(r.PODS, f"new-{number}-{step}", spec={"containers": cluster.CONTAINERS}))
+        api.remove(r.PODS, f"web-{4 * number + step}")
+        yield
+
+
 SHAPES = {
     "controllers: a large pod among many": Shape((*OF_WORKLOADS, *OF_SELECTORS), _large_pods, changes.REPLACED),
     "controllers: large templates and owners": Shape((*OF_WORKLOADS, *OF_SELECTORS), _large_owners, changes.REPLACED),
+    "controllers: a quota ahead of the caches": Shape(("resourcequota",), lambda api: None, {"4 pods come and go": _stream}, lag=2),
 }

@@ -1,8 +1,9 @@
-"""Quotas counted from caches that lag: never below what exists, exact at rest, and without a list while the caches keep up."""
+"""Quotas counted from caches that lag: never below what exists, exact at rest, and without a list while the caches move on."""
 
 from __future__ import annotations
 
 import random
+from datetime import timedelta
 
 import pytest
 from hypothesis import example, given
@@ -11,7 +12,7 @@ from hypothesis import strategies as st
 from moorings_core.client.resources import PODS, RESOURCE_QUOTAS
 from moorings_core.component_helpers import quota_evaluators
 from moorings_core.component_helpers.resource_lists import add_resources, format_resources, parse_resources
-from moorings_core.controllers.resourcequota import OVERDUE, QuotaController
+from moorings_core.controllers.resourcequota import OVERDUE, RESYNC, QuotaController
 from tests.examples import examples
 
 from .simulator import Api, World, merge, unavailable
@@ -94,6 +95,59 @@ async def test_released_usage_is_found_without_a_list():
         await world.settle()
         assert api.excess() == {0}
     assert api.lists == listed
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(4))
+async def test_a_steady_stream_that_the_cache_never_catches_up_with_is_listed_only_by_the_clock(seed):
+    (api, world), rng = await started(), random.Random(seed)
+    await world.pass_time(RESYNC)
+    await world.pass_time(RESYNC - 10)
+    listed, unseen = api.lists, [len(api.log)] * 4
+    for _ in range(80):
+        api.admit(activeDeadlineSeconds=5)
+        some_deed(api, rng)
+        unseen.append(len(api.log))
+        while world.seen[PODS] < unseen[-4]:
+            world.deliver(PODS, 1)
+        api.now += timedelta(seconds=0.3)
+        await world.step(world.loops[0])
+        everything = next(quota for quota in api.all(RESOURCE_QUOTAS) if not quota["spec"]["scopes"])
+        running = sum(pod.get("status", {}).get("phase") != "Succeeded" for pod in api.all(PODS))
+        assert min(api.excess()) >= 0 and int(everything["status"]["used"]["pods"]) <= running + 4
+    assert 1 <= api.lists - listed <= len(api.all(RESOURCE_QUOTAS))
+    await world.pass_time(5)
+    assert api.excess() == {0}
+
+
+async def test_a_list_that_the_cache_is_ahead_of_counts_no_charge_twice():
+    api, world = await started()
+    doomed = api.admit()
+    await world.pass_time(RESYNC)
+    plain = api.list
+
+    async def slow_list(*arguments, **options):
+        answer = await plain(*arguments, **options)
+        api.list = plain
+        api.admit()
+        api.delete(PODS, doomed["metadata"]["name"], "d")
+        world.deliver(PODS, 9)
+        return answer
+
+    api.list, listed = slow_list, api.lists
+    await world.pass_time(RESYNC)
+    assert api.excess() == {0} and api.lists == listed + 1
+
+
+@pytest.mark.parametrize("used", ["0", "7"])
+async def test_a_usage_that_admission_has_not_charged_is_corrected(used):
+    api, world = await started()
+    doomed = api.admit()
+    await world.pass_time(RESYNC)
+    api.update(RESOURCE_QUOTAS, merge(api.read(RESOURCE_QUOTAS, "all", "d"), {"status": {"used": {"pods": used}}}), "status")
+    api.delete(PODS, doomed["metadata"]["name"], "d")
+    await world.settle()
+    assert api.excess() == {0}
 
 
 async def test_a_pod_that_hangs_in_its_deletion_is_released_when_its_time_is_over(monkeypatch):

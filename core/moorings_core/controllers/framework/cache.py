@@ -79,6 +79,10 @@ class Cache:
         """Return an index."""
         return self._indexes[name]
 
+    def has_seen_removal(self, uid: str) -> bool:
+        """Whether an object is among the last MAX_TOMBSTONES that were removed."""
+        return uid in self._graves
+
     def has_index(self, name: str) -> bool:
         """Whether an index was added."""
         return name in self._indexes

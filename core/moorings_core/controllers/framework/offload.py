@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import threading
 from types import TracebackType
+from typing import Self
 
 MAX_OBJECTS_ON_LOOP = 200
 """A summary or a ledger takes 2 to 20 µs for an object"""
@@ -42,7 +43,7 @@ class Locks:
         while self.held:
             self.held.pop().release()
 
-    def __enter__(self) -> Locks:
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
