@@ -6,33 +6,23 @@ import math
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 
-from moorings_core.client.resources import (
-    DEPLOYMENTS,
-    POD_DISRUPTION_BUDGETS,
-    PODS,
-    REPLICA_SETS,
-    REPLICATION_CONTROLLERS,
-    STATEFUL_SETS,
-)
+from moorings_core.client.resources import POD_DISRUPTION_BUDGETS, PODS
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Key, Object, key_of
 from moorings_core.scheme.kinds import Scheme
 from moorings_core.scheme.selectors import LabelSelector, from_label_selector
 
 from . import conditions, pods, selected_pods, timestamps, writes
+from .budget_owners import SCALED, BudgetPods, OwnerScales, is_healthy
 from .controller_ref import controller_of, own_key
 from .framework import LiveRead, PendingEvent, Result, View, Watch, WorkKey
+from .framework.ledgers import Ledgers
 from .scale_targets import DEFINITIONS, scale_targets
 
 DELETION_SECONDS = 120.0
 """How long it may take until an evicted pod is seen terminating"""
 ALLOWED = "DisruptionAllowed"
 STALE_SECONDS = 120.0
-_OWNERS = {
-    ("", "ReplicationController"): REPLICATION_CONTROLLERS,
-    ("apps", "ReplicaSet"): REPLICA_SETS,
-    ("apps", "StatefulSet"): STATEFUL_SETS,
-}
 
 
 class _NotKnown(Exception):
@@ -46,31 +36,6 @@ UNMANAGED = (
 )
 
 
-class _BudgetPods:
-    """The summary of the pods that a budget selects."""
-
-    def __init__(self) -> None:
-        self.by_name: dict[str, Object] = {}
-        self.by_owner: dict[str, dict[str, Object]] = {}
-        """By the uid of their controller, "" for none"""
-        self.healthy = 0
-
-    def add(self, obj: Object) -> None:
-        name = obj["metadata"]["name"]
-        self.by_name[name] = self.by_owner.setdefault((controller_of(obj) or {}).get("uid", ""), {})[name] = obj
-        self.healthy += _is_healthy(obj)
-
-    def remove(self, obj: Object) -> None:
-        name, owner = obj["metadata"]["name"], (controller_of(obj) or {}).get("uid", "")
-        del self.by_name[name], self.by_owner[owner][name]
-        if not self.by_owner[owner]:
-            del self.by_owner[owner]
-        self.healthy -= _is_healthy(obj)
-
-    def one_of_each_owner(self) -> list[Object]:
-        return [next(reversed(found.values())) for found in self.by_owner.values()]
-
-
 class DisruptionController:
     """Keeps the status of budgets. `scheme` has the built-in kinds."""
 
@@ -78,14 +43,14 @@ class DisruptionController:
 
     def __init__(self, scheme: Scheme) -> None:
         self._scheme = scheme
+        self._ledgers: Ledgers[OwnerScales] = Ledgers()
 
     def watches(self) -> Sequence[Watch]:
         """Reads budgets, pods and what owns them."""
-        owners = (*_OWNERS.values(), DEPLOYMENTS)
         return (
             Watch(POD_DISRUPTION_BUDGETS, own_key),
             Watch(PODS, _budgets_of_pod),
-            *(Watch(owner, _budgets_of_owner) for owner in owners),
+            *(Watch(owner, _budgets_of_owner) for owner in SCALED),
             DEFINITIONS,
         )
 
@@ -94,50 +59,53 @@ class DisruptionController:
         budget = view.get(POD_DISRUPTION_BUDGETS, key[1], key[0])
         if budget is None:
             selected_pods.forget(view, POD_DISRUPTION_BUDGETS, Key(*key))
+            self._ledgers.drop(key)
             return Result()
         try:
             selector = from_label_selector(budget["spec"].get("selector"))
-            selection = selected_pods.summary(view, POD_DISRUPTION_BUDGETS, Key(*key), selector, _BudgetPods)
+            selection = selected_pods.summary(view, POD_DISRUPTION_BUDGETS, Key(*key), selector, BudgetPods)
             found = selection.by_name
-            scales = self._scales(selection.one_of_each_owner(), view) if _counts_owners(budget) else {}
-            if isinstance(scales, list):
-                return Result(reads=scales)
-            expected, desired = _expectation(budget, len(found), sum(scales.values()))
+            wanted = self._wanted(key, selection, view) if _counts_owners(budget) else 0
+            if isinstance(wanted, list):
+                return Result(reads=wanted)
+            expected, desired = _expectation(budget, len(found), wanted)
         except (_NotKnown, ValueError) as error:
             note = PendingEvent(
                 budget, "Warning", "CalculateExpectedPodCountFailed", f"Failed to calculate the number of expected pods: {error}"
             )
             return Result(writes.status(POD_DISRUPTION_BUDGETS, budget, _failed(budget, str(error), now)), [note])
         disrupted, recheck = _disrupted(budget, found, now)
-        healthy = selection.healthy - sum(_is_healthy(found[name]) for name in disrupted)
+        healthy = selection.healthy - sum(is_healthy(found[name]) for name in disrupted)
         status = _status(budget, healthy, desired, expected, disrupted, now)
         notes = [] if found else [PendingEvent(budget, "Normal", "NoPods", "No matching pods found")]
         if _counts_owners(budget) and "" in selection.by_owner:
             notes.append(PendingEvent(budget, "Warning", "UnmanagedPods", UNMANAGED))
         return Result(writes.status(POD_DISRUPTION_BUDGETS, budget, status), notes, requeue_after=recheck)
 
-    def _scales(self, found: Sequence[Object], view: View) -> dict[str, int] | list[LiveRead]:
-        """Return spec.replicas of each owner of the pods, or the reads needed first. Raises _NotKnown."""
-        scales: dict[str, int] = {}
-        questions: list[LiveRead] = []
+    def _wanted(self, key: WorkKey, selected: BudgetPods, view: View) -> int | list[LiveRead]:
+        """Return the sum of spec.replicas of the pods' owners, or the reads needed first. Raises _NotKnown."""
+        with self._ledgers.use(key, None, lambda: OwnerScales(key[0])) as scales:
+            scales.update(selected, view)
+        if missing := next(scales.others.members("missing"), None):
+            raise _no_controller(selected.pod_of(missing))
+        view.expect_work(scales.others.count("custom"))
+        custom = self._custom_replicas(map(selected.pod_of, scales.others.members("custom")), view)
+        return custom if isinstance(custom, list) else scales.replicas + custom
+
+    def _custom_replicas(self, found: Iterable[Object], view: View) -> int | list[LiveRead]:
+        """Owners of other kinds are not watched: each is read at every reconcile, as upstream does."""
+        replicas, questions = 0, []
         for pod in found:
-            reference = controller_of(pod)
-            if reference is None or reference["uid"] in scales:
-                continue
-            group = reference["apiVersion"].rpartition("/")[0]
-            if (group, reference["kind"]) in _OWNERS:
-                uid, replicas = _replicas(reference, pod, group, view)
-                scales[uid] = replicas
-                continue
+            reference = controller_of(pod) or {}
             question = self._scale_question(reference, pod, view)
             answer = view.answers.get(question)
             if answer is None:
                 questions.append(question)
             elif isinstance(answer, dict) and answer["metadata"]["uid"] == reference["uid"]:
-                scales[reference["uid"]] = int((answer.get("spec") or {}).get("replicas", 1))
+                replicas += int((answer.get("spec") or {}).get("replicas", 1))
             elif isinstance(answer, ApiError):
-                raise _NotKnown(f'found no controllers for pod "{pod["metadata"]["name"]}"')
-        return questions or scales
+                raise _no_controller(pod)
+        return questions or replicas
 
     def _scale_question(self, reference: Object, pod: Object, view: View) -> LiveRead:
         group, _, version = reference["apiVersion"].rpartition("/")
@@ -152,19 +120,8 @@ class DisruptionController:
         return LiveRead(resource, pod["metadata"]["namespace"], reference["name"])
 
 
-def _replicas(reference: Object, pod: Object, group: str, view: View) -> tuple[str, int]:
-    """Return (uid, replicas) of a pod's owner, or of the Deployment above it. Raises _NotKnown."""
-    owner = _same(view.get(_OWNERS[group, reference["kind"]], reference["name"], pod["metadata"]["namespace"]), reference)
-    above = controller_of(owner) if owner is not None and reference["kind"] == "ReplicaSet" else None
-    if above is not None and above["kind"] == "Deployment":
-        owner = _same(view.get(DEPLOYMENTS, above["name"], pod["metadata"]["namespace"]), above)
-    if owner is None:
-        raise _NotKnown(f'found no controllers for pod "{pod["metadata"]["name"]}"')
-    return owner["metadata"]["uid"], owner["spec"].get("replicas", 1)
-
-
-def _same(found: Object | None, reference: Object) -> Object | None:
-    return found if found is not None and found["metadata"]["uid"] == reference["uid"] else None
+def _no_controller(pod: Object) -> _NotKnown:
+    return _NotKnown(f'found no controllers for pod "{pod["metadata"]["name"]}"')
 
 
 def _counts_owners(budget: Object) -> bool:
@@ -190,10 +147,6 @@ def _scaled(value: int | str, total: int) -> int:
     if not value.endswith("%") or not value[:-1].isdigit():
         raise ValueError(f'invalid value for IntOrString: invalid type: string is not a percentage: "{value}"')
     return math.ceil(int(value[:-1]) * total / 100)
-
-
-def _is_healthy(pod: Object) -> bool:
-    return not pods.is_terminating(pod) and pods.is_ready(pod)
 
 
 def _disrupted(budget: Object, found: Mapping[str, Object], now: datetime) -> tuple[dict[str, str], float | None]:

@@ -6,7 +6,9 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import NamedTuple
 
 from moorings_core.client import resources as r
+from moorings_core.controllers.controller_ref import reference_to
 from moorings_core.limits import LARGE_CACHED_BYTES
+from moorings_core.ports.objects import Object
 
 from . import changes, cluster
 from .fake_api import FakeApi
@@ -44,8 +46,19 @@ def _stream(api: FakeApi, number: int) -> Iterator[None]:
         yield
 
 
+def _budget_in_per_cent(api: FakeApi) -> None:
+    """Each pod of the small ReplicaSets gets an owner of its own."""
+    api.change(r.POD_DISRUPTION_BUDGETS, "all", {"spec": {"minAvailable": "50%", "selector": {"matchLabels": {"owners": "many"}}}})
+    for key in [key for key in api.objects[r.PODS] if key.name.startswith(("small", "web"))]:
+        metadata: Object = {"labels": {"owners": "many"}}
+        if key.name.startswith("small"):
+            metadata["ownerReferences"] = [reference_to(api.put(r.REPLICA_SETS, cluster.made(r.REPLICA_SETS, key.name, spec={})))]
+        api.change(r.PODS, key.name, {"metadata": metadata})
+
+
 SHAPES = {
     "controllers: a large pod among many": Shape((*OF_WORKLOADS, *OF_SELECTORS), _large_pods, changes.REPLACED),
     "controllers: large templates and owners": Shape((*OF_WORKLOADS, *OF_SELECTORS), _large_owners, changes.REPLACED),
     "controllers: a quota ahead of the caches": Shape(("resourcequota",), lambda api: None, {"4 pods come and go": _stream}, lag=2),
+    "controllers: a budget in per cent of many owners": Shape(("controllermanager",), _budget_in_per_cent, changes.OF_PODS),
 }

@@ -17,11 +17,13 @@ from hypothesis import strategies as st
 
 from moorings_core.client import resources as r
 from moorings_core.controllers import pods, topology_hints
+from moorings_core.controllers.budget_owners import OWNERS, SCALED
+from moorings_core.controllers.controller_ref import controller_of, reference_to
 from moorings_core.controllers.daemonset import DaemonSetController
 from moorings_core.controllers.disruption import DisruptionController
 from moorings_core.controllers.endpoints import EndpointsController
 from moorings_core.controllers.endpointslice import EndpointSliceController
-from moorings_core.controllers.framework import ledgers, offload
+from moorings_core.controllers.framework import Result, ledgers, offload
 from moorings_core.controllers.intervals import Intervals
 from moorings_core.controllers.job import JobController
 from moorings_core.controllers.nodeipam import NodeIpamController
@@ -271,6 +273,49 @@ async def test_a_disruption_budget(seed):
     status = api.read(r.POD_DISRUPTION_BUDGETS, "b", "d")["status"]
     assert status["expectedPods"] == len(selected)
     assert status["currentHealthy"] == sum(pods.is_ready(pod) and not pods.is_terminating(pod) for pod in selected)
+
+
+def full_count_of_expected_pods(view):
+    """Return None if an owner is missing."""
+    by_uid = {obj["metadata"]["uid"]: obj for resource in SCALED for obj in view.caches[resource]}
+    references = [controller_of(pod) for pod in view.caches[r.PODS] if pod["metadata"]["labels"] == {"app": "a"}]
+    owners = [by_uid.get(reference["uid"]) for reference in references if reference]
+    tops = [by_uid.get(above["uid"]) if owner and (above := controller_of(owner)) else owner for owner in owners]
+    return None if None in tops else sum({top["metadata"]["uid"]: top["spec"]["replicas"] for top in tops}.values())
+
+
+class BudgetInPerCent(DisruptionController):
+    def reconcile(self, key, view, now):
+        result = super().reconcile(key, view, now)
+        for budget in [intent.write.object for intent in result.intents] or view.caches[r.POD_DISRUPTION_BUDGETS]:
+            is_known = budget["status"]["conditions"][0]["reason"] != "SyncFailed"
+            assert (budget["status"]["expectedPods"] if is_known else None) == full_count_of_expected_pods(view)
+        return Result()  # which pod an error names depends on the order of arrival
+
+
+@examples(15)
+@given(SEEDS)
+async def test_the_owners_of_a_disruption_budget_in_per_cent(seed):
+    api, rng = Api(seed), random.Random(seed)
+    spec = {"selector": {"matchLabels": {"app": "a"}}, "maxUnavailable": "50%"}
+    api.create(r.POD_DISRUPTION_BUDGETS, {"metadata": {"name": "b", "namespace": "d"}, "spec": spec})
+
+    def owned_by(*resources):
+        found = [obj | {"apiVersion": each.api_version, "kind": each.kind} for each in resources for obj in api.all(each)]
+        return {"ownerReferences": [reference_to(rng.choice(found))] if found and rng.random() < 0.8 else []}
+
+    def create_owner():
+        resource, template = rng.choice(SCALED), {"metadata": {"labels": {"app": "a"}}}
+        metadata = {"name": f"o{rng.randrange(3)}", "namespace": "d", **(owned_by(r.DEPLOYMENTS) if resource == r.REPLICA_SETS else {})}
+        add(api, resource, {"metadata": metadata, "spec": {"replicas": rng.randrange(9), "template": template}})
+
+    def create_pod():
+        metadata = {"name": f"p{rng.randrange(9)}", "namespace": "d", "labels": {"app": "a"}, **owned_by(*OWNERS.values())}
+        add(api, r.PODS, {"metadata": metadata, "spec": {"containers": []}})
+
+    often = [create_owner, create_pod, lambda: to_one(api, rng, rng.choice(SCALED), {"spec": {"replicas": rng.randrange(9)}})]
+    often += [lambda: to_one(api, rng, r.PODS), lambda: to_one(api, rng, r.REPLICA_SETS, {"metadata": owned_by(r.DEPLOYMENTS)})]
+    assert not await storm(api, rng, lambda: BudgetInPerCent(built_in()), [*often * 3, lambda: to_one(api, rng, rng.choice(SCALED))])
 
 
 @examples(15)
