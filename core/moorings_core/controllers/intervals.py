@@ -71,5 +71,10 @@ class Intervals(AbstractSet[int]):
         return made
 
     def intersection(self, other: Intervals) -> Intervals:
-        """Return the numbers that are in both sets."""
-        return self.difference(self.difference(other))
+        """Return the numbers that are in both sets; of the other's intervals only those that overlap take time."""
+        made = Intervals()
+        for each in self.ranges():
+            made.add(each.start, each.stop)
+            for gap in other.gaps(each.start, each.stop):
+                made.discard(gap.start, gap.stop)
+        return made

@@ -18,12 +18,11 @@ from moorings_core.ports.objects import Object
 from . import conditions, job_policies, pods, timestamps, writes
 from .controller_ref import ControllerRefManager, by_controller, own_key, selector_of
 from .framework import Intent, LiveRead, PendingEvent, Result, View, Watch, WorkKey
-from .job_pod_counts import INDEX, RULES, TRACKING, JobPodCounts, finish_time, is_tracked
+from .job_backoff import MAX_DOUBLINGS, delay
+from .job_pod_counts import INDEX, RULES, TRACKING, JobPodCounts, is_tracked
 from .job_tracking import JobPods, job_name_of, parse_indexes
 from .owned_pods import adoption
 
-BACKOFF_FIRST, BACKOFF_MOST = 10.0, 360.0
-MAX_DOUBLINGS = 10
 BURST = 500
 INDEX_VARIABLE = "JOB_COMPLETION_INDEX"
 
@@ -64,6 +63,8 @@ class JobController:
             return first
         rules = {name: job["spec"].get(name) for name in RULES}
         counts = view.summary(PODS, "controller", job["metadata"]["uid"], JobPodCounts, selector_of(job), rules)
+        view.expect_work(counts.timers.count_due(now) + len(counts.pods["uncounted"]))
+        counts.wake(now)
         result = _Step(job, JobPods(job, counts), view, now).result()
         released = self._pods.release(job, counts.pods["unselected"].values())
         return Result([*strays.intents, *released, *result.intents], result.events, requeue_after=result.requeue_after)
@@ -215,15 +216,9 @@ class _Step:
 
     def _rested(self, most: int) -> Sequence[int]:
         """Return the first indexes that may have a pod now: each waits for itself after its failures."""
-        found: list[int] = []
-        for index in takewhile(lambda _: len(found) < most, self.count.pending_indexes()):
-            failed = self.count.last_failed.get(index)
-            failures = job_policies.failures_of(self.job, failed) if failed else 0
-            left = _delay(failures) - timestamps.since(finish_time(failed), self.now) if failed and failures else 0
-            if left > 0:
-                self.again.append(left)
-            else:
-                found.append(index)
+        found = list(islice(self.count.pending_indexes(), most))
+        if len(found) < most and (left := self.count.counts.timers.until_due(self.now)) is not None:
+            self.again.append(left)
         return found
 
     def _backoff(self) -> float:
@@ -232,7 +227,7 @@ class _Step:
         failures = sum(1 for _ in takewhile(lambda end: end[1] != "Succeeded", islice(reversed(ends), MAX_DOUBLINGS + 1)))
         if not failures:
             return 0
-        return _delay(failures) - timestamps.since(ends[-1][0], self.now)
+        return delay(failures) - timestamps.since(ends[-1][0], self.now)
 
     def _create(self, index: int | None) -> Intent:
         metadata = self.job["metadata"]
@@ -290,10 +285,6 @@ def finish_of(job: Object) -> Object | None:
         if condition is not None and condition["status"] == "True":
             return condition
     return None
-
-
-def _delay(failures: int) -> float:
-    return float(min(BACKOFF_FIRST * 2 ** min(failures - 1, MAX_DOUBLINGS), BACKOFF_MOST))
 
 
 def _expire(job: Object, finished: Object, now: datetime, intents: Sequence[Intent]) -> Result:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator
+from datetime import datetime
 from typing import Any
 
 from sortedcontainers import SortedList
@@ -13,6 +14,7 @@ from moorings_core.scheme.selectors import LabelSelector
 
 from . import conditions, job_policies, pods
 from .intervals import Intervals
+from .job_backoff import HeldPods, IndexTimers
 
 TRACKING = "batch.kubernetes.io/job-tracking"
 INDEX = "batch.kubernetes.io/job-completion-index"
@@ -39,6 +41,10 @@ class JobPodCounts:
         self.active_indexes, self.doubled, self.occupied, self.given_up = Intervals(), Intervals(), Intervals(), Intervals()
         self.last_failed: dict[int, Object] = {}
         """Of each index the failed pod after which no other was made"""
+        self.held = HeldPods(self._job)
+        """Tracked pods among these, which are not under "uncounted" meanwhile"""
+        self.timers = IndexTimers()
+        """An index is occupied while its timer runs"""
 
     def add(self, obj: Object) -> None:
         """Count a pod."""
@@ -59,6 +65,8 @@ class JobPodCounts:
     def remove(self, obj: Object) -> None:
         """Take back `add`."""
         name, states = obj["metadata"]["name"], list(self._states(obj))
+        if self.by_index and "unselected" not in states and (index := index_of(obj)) is not None:
+            self._release(index)
         for state in states:
             del self.pods[state][name]
         if "unselected" in states:
@@ -70,6 +78,11 @@ class JobPodCounts:
         if self.indexed and (index := index_of(obj)) is not None:
             del self.of_index[index][name]
             self._review(index)
+
+    def wake(self, now: datetime) -> None:
+        """Free the indexes whose back-off is over."""
+        for index in self.timers.pop_due(now):
+            self._mark(index)
 
     def is_failed(self, pod: Object) -> bool:
         """Whether a pod will not succeed: Failed, or terminating (unless podReplacementPolicy is Failed)."""
@@ -102,13 +115,33 @@ class JobPodCounts:
             yield "fatal"
 
     def _review(self, index: int) -> None:
-        found = self.of_index[index].values() or self.of_index.pop(index).values()
-        active = sum(map(pods.is_active, found))
-        waits = self._replace_failed_only and any(map(pods.is_terminating, found))
-        last = max(found, key=lambda pod: (job_policies.before(pod), pod["metadata"]["name"]), default=None) if self.by_index else None
+        if not self.of_index[index]:
+            del self.of_index[index]
+        if self.by_index:
+            self._find_last_failed(index)
+        self._mark(index)
+
+    def _find_last_failed(self, index: int) -> None:
+        self._release(index)
+        self.timers.stop(index)
         self.last_failed.pop(index, None)
-        if last is not None and pods.phase(last) == "Failed":
-            self.last_failed[index] = last
+        last = max(self.of_index.get(index, {}).values(), key=lambda pod: (job_policies.before(pod), pod["metadata"]["name"]), default=None)
+        if last is None or pods.phase(last) != "Failed":
+            return
+        self.last_failed[index] = last
+        if self.has_valid_index(last) and not job_policies.has_failed_for_good(self._job, last):
+            self.timers.start(index, job_policies.failures_of(self._job, last), finish_time(last))
+            if is_tracked(last):
+                self.held.hold(index, self.pods["uncounted"].pop(last["metadata"]["name"]))
+
+    def _release(self, index: int) -> None:
+        if (pod := self.held.release(index)) is not None:
+            self.pods["uncounted"][pod["metadata"]["name"]] = pod
+
+    def _mark(self, index: int) -> None:
+        found = self.of_index.get(index, {}).values()
+        active = sum(map(pods.is_active, found))
+        waits = index in self.timers or (self._replace_failed_only and any(map(pods.is_terminating, found)))
         lost = index in self.last_failed and job_policies.has_failed_for_good(self._job, self.last_failed[index])
         marks = ((self.active_indexes, active), (self.doubled, active > 1), (self.occupied, active or waits), (self.given_up, lost))
         for indexes, holds in marks:

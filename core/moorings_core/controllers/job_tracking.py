@@ -36,6 +36,8 @@ class JobPods:
         self._stored_indexes = parse_indexes(status.get("completedIndexes", ""))
         self.indexes = self._stored_indexes.union(self._new_indexes())
         self.failed_indexes = parse_indexes(status.get("failedIndexes") or "").union(counts.given_up).difference(self.indexes)
+        self._closed = self.indexes.union(self.failed_indexes)
+        self._ended += [counts.held.by_index[index] for index in self._closed.intersection(counts.held.indexes)]
         self.active = counts.pods["active"].values()
         self.ready, self.terminating = len(counts.pods["ready"]), len(counts.pods["terminating"])
 
@@ -49,12 +51,13 @@ class JobPods:
     @property
     def failed(self) -> int:
         """Failures, counted and seen."""
-        return self._counted["failed"] + len(self._noted["failed"]) + len(self._fresh(self._is_counted))
+        seen = [*self._noted["failed"], *self._fresh(self._is_counted)]
+        return self._counted["failed"] + len(seen) + self.counts.held.failures_beside(seen)
 
     def pending_indexes(self) -> Iterator[int]:
-        """Iterate over the indexes that have neither ended nor an active pod."""
-        taken = self.indexes.union(self.failed_indexes, self.counts.occupied)
-        return chain.from_iterable(taken.gaps(0, self._job["spec"].get("completions") or 0))
+        """Iterate over the indexes that have neither ended nor an active pod, and are not in back-off."""
+        not_ended = self._closed.gaps(0, self._job["spec"].get("completions") or 0)
+        return chain.from_iterable(gap for each in not_ended for gap in self.counts.occupied.gaps(each.start, each.stop))
 
     def surplus(self, wanted: int, now: datetime) -> Sequence[Object]:
         """Return the active pods to delete: of doubled, invalid or done indexes first, then by rank, until `wanted` are left."""
@@ -82,7 +85,7 @@ class JobPods:
                 counted = len(self.indexes)
             if counted or kind in status:
                 status[kind] = counted
-            kept += fresh[kind][:MAX_UNCOUNTED]
+            kept += sorted(fresh[kind])[:MAX_UNCOUNTED]
             if kept:
                 uncounted[kind] = kept
         status["uncountedTerminatedPods"] = uncounted
@@ -131,9 +134,12 @@ class JobPods:
         return index is not None and self.last_failed.get(index) is pod and is_open
 
     def _stopped(self, target: Object | None) -> Iterable[Object]:
-        """Return the tracked pods that have ended; once the Job's end is known, also those that are being stopped."""
-        stopping = self.counts.pods["terminating"].values() if target is not None else ()
-        return [*self._ended, *(pod for pod in stopping if is_tracked(pod) and not self.counts.is_failed(pod))]
+        """Return the tracked pods that have ended; once the Job's end is known, also those that are held or being stopped."""
+        if target is None:
+            return self._ended
+        held = (self.counts.held.by_index[index] for index in self.counts.held.indexes if index not in self._closed)
+        stopping = (pod for pod in self.counts.pods["terminating"].values() if is_tracked(pod) and not self.counts.is_failed(pod))
+        return [*self._ended, *held, *stopping]
 
     def _fresh(self, test: Callable[[Object], bool], target: Object | None = None) -> list[str]:
         """The uids of tracked pods that end so and are not noted yet."""

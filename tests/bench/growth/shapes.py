@@ -56,9 +56,18 @@ def _budget_in_per_cent(api: FakeApi) -> None:
         api.change(r.PODS, key.name, {"metadata": metadata})
 
 
+def _indexes_in_back_off(api: FakeApi) -> None:
+    """Every other index has just failed, but the first ones, which the changes are about."""
+    parallelism = api.read(r.JOBS, "batch")["spec"]["parallelism"]
+    api.change(r.JOBS, "batch", {"spec": {"backoffLimitPerIndex": 3, "backoffLimit": 2**31 - 1, "completions": parallelism}})
+    for index in range(10, parallelism, 2):
+        api.change(r.PODS, f"batch-{index}", {"status": {"phase": "Failed", "conditions": cluster.UNREADY}})
+
+
 SHAPES = {
     "controllers: a large pod among many": Shape((*OF_WORKLOADS, *OF_SELECTORS), _large_pods, changes.REPLACED),
     "controllers: large templates and owners": Shape((*OF_WORKLOADS, *OF_SELECTORS), _large_owners, changes.REPLACED),
     "controllers: a quota ahead of the caches": Shape(("resourcequota",), lambda api: None, {"4 pods come and go": _stream}, lag=2),
     "controllers: a budget in per cent of many owners": Shape(("controllermanager",), _budget_in_per_cent, changes.OF_PODS),
+    "controllers: a Job with indexes in back-off": Shape(("job",), _indexes_in_back_off, changes.OF_PODS),
 }

@@ -16,9 +16,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from moorings_core.client import resources as r
-from moorings_core.controllers import pods, topology_hints
+from moorings_core.controllers import pods, timestamps, topology_hints
 from moorings_core.controllers.budget_owners import OWNERS, SCALED
-from moorings_core.controllers.controller_ref import controller_of, reference_to
+from moorings_core.controllers.controller_ref import controller_of, reference_to, selector_of
 from moorings_core.controllers.daemonset import DaemonSetController
 from moorings_core.controllers.disruption import DisruptionController
 from moorings_core.controllers.endpoints import EndpointsController
@@ -26,6 +26,9 @@ from moorings_core.controllers.endpointslice import EndpointSliceController
 from moorings_core.controllers.framework import Result, ledgers, offload
 from moorings_core.controllers.intervals import Intervals
 from moorings_core.controllers.job import JobController
+from moorings_core.controllers.job_pod_counts import RULES, JobPodCounts, finish_time, index_of, is_tracked
+from moorings_core.controllers.job_policies import before
+from moorings_core.controllers.job_tracking import JobPods
 from moorings_core.controllers.nodeipam import NodeIpamController
 from moorings_core.controllers.statefulset import StatefulSetController
 from moorings_core.ports.cluster import NetworkConfig
@@ -199,6 +202,41 @@ async def test_a_job(seed):
 
     deeds = pod_deeds(api, rng, Kubelet(api), made["spec"]["selector"]["matchLabels"])
     assert not await storm(api, rng, JobController, [*deeds, respecify])
+
+
+class JobInBackOff(JobController):
+    def reconcile(self, key, view, now):
+        result = super().reconcile(key, view, now)
+        for stored in (each for each in view.caches[r.JOBS] if each["metadata"]["name"] == key[1]):
+            rules = {name: stored["spec"].get(name) for name in RULES}
+            counts = view.summary(r.PODS, "controller", stored["metadata"]["uid"], JobPodCounts, selector_of(stored), rules)
+            counts.wake(now)
+            count = JobPods(stored, counts)
+            assert (count.failed, list(count.pending_indexes())) == full_count_of_failures(stored, count, list(view.caches[r.PODS]), now)
+        return result
+
+
+def full_count_of_failures(stored, count, found, now):
+    """Return the failures, and the indexes that may have a pod now."""
+    status = stored.get("status") or {}
+    tracked = {pod["metadata"]["uid"] for pod in found if pods.phase(pod) == "Failed" and is_tracked(pod)}
+    failures = status.get("failed", 0) + len(tracked.union((status.get("uncountedTerminatedPods") or {}).get("failed") or ()))
+    free = []
+    for index in set(range(stored["spec"]["completions"])) - set(count.indexes) - set(count.failed_indexes):
+        own = sorted((pod for pod in found if index_of(pod) == index), key=lambda pod: (before(pod), pod["metadata"]["name"]))
+        waits = own and pods.phase(own[-1]) == "Failed" and timestamps.since(finish_time(own[-1]), now) < 10 * 2 ** before(own[-1])
+        free += [] if waits or any(pods.is_active(pod) or pods.is_terminating(pod) for pod in own) else [index]
+    return failures, sorted(free)
+
+
+@examples(15)
+@given(SEEDS)
+async def test_the_indexes_of_a_job_in_back_off(seed):
+    api, rng = Api(seed), random.Random(seed)
+    rules = {"completionMode": "Indexed", "backoffLimitPerIndex": 2, "podReplacementPolicy": "Failed"}
+    api.create(r.JOBS, job(completions=8, parallelism=rng.choice([3, 8]), backoffLimit=rng.choice([6, 99]), **rules))
+    kubelet = Kubelet(api)
+    assert not await storm(api, rng, JobInBackOff, [lambda: kubelet.some_deed(rng, ("Failed", "Failed", "Succeeded"))])
 
 
 def selected_pod_deeds(api, rng):
