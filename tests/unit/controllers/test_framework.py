@@ -181,7 +181,7 @@ def test_cache_converges_to_the_stored_state_with_its_indexes(steps):
     assert {o["metadata"]["name"]: o for o in cache} == truth
     for found in truth.values():
         assert cache.by_index("version", found["metadata"]["resourceVersion"]) == [found]
-    assert sum(cache.count("version", value) for value in cache.index_values("version")) == len(truth)
+    assert sum(map(len, cache.index("version").buckets.values())) == len(truth)
 
 
 class Copier:

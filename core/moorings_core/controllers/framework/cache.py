@@ -71,10 +71,6 @@ class Cache:
         """Iterate over the objects under value, in the order of their arrival there; the cache must not change meanwhile."""
         return iter(self._indexes[index].objects(value).values())
 
-    def index_values(self, index: str) -> Sequence[str]:
-        """Return the values under which an index holds objects."""
-        return list(self._indexes[index].buckets)
-
     def index(self, name: str) -> Index:
         """Return an index."""
         return self._indexes[name]
@@ -260,10 +256,6 @@ class View:
             return self.caches[resource].index(index).copies(value)
         self._pass(self.caches[resource].any_large(index, value))
         return self.caches[resource].values(index, value)
-
-    def index_values(self, resource: Resource, index: str) -> Sequence[str]:
-        """Return the values under which an index holds objects."""
-        return self.caches[resource].index_values(index)
 
     def summary(self, resource: Resource, index: str, value: str, kind: Callable[..., S], *parameters: object) -> S:
         """Return `kind(*parameters)` with the objects under value added; see `summaries`. Never change it, and don't keep it."""
