@@ -10,6 +10,7 @@ what it still has to look at before it reads on.
 from __future__ import annotations
 
 import math
+from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager
 from typing import Generic, TypeVar
@@ -24,14 +25,14 @@ MIN_LOG = 256
 L = TypeVar("L")
 
 
-class ChangeSummary:
+class ChangeSummary(ABC):
     """A summary that takes an update as one change, so that it can pass over those that don't matter. Read it after `flush`."""
 
     _leaving: Object | None = None
 
+    @abstractmethod
     def changed(self, key: Key, old: Object | None, new: Object | None) -> None:
         """Take a change in."""
-        raise NotImplementedError
 
     def add(self, obj: Object) -> None:
         """Take in a new object, or the new version of the one just removed."""
