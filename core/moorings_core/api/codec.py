@@ -22,12 +22,12 @@ from moorings_core.ports.errors import BadRequest, NotAcceptable, RequestEntityT
 from moorings_core.ports.objects import Object, Resource
 from moorings_core.scheme import protobuf_decoding
 from moorings_core.scheme.custom_resources import served_kinds
+from moorings_core.time_slice import TimeSlice
 
 from . import json_body, json_errors, yaml_body
 from .collection import Pieces, Stored
 from .context import Context
 from .json_encoding import dumps
-from .time_slice import TimeSlice
 from .watch_cache import right_sized, tail
 
 Value = TypeVar("Value")

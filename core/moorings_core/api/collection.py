@@ -14,9 +14,9 @@ from sortedcontainers import SortedDict
 from moorings_core.limits import LARGE_BYTES
 from moorings_core.log import get_logger
 from moorings_core.ports.objects import Key, Object
+from moorings_core.time_slice import TimeSlice
 
 from .offload import is_worker, on_loop
-from .time_slice import TimeSlice
 
 log = get_logger(__name__)
 Pieces = tuple[bytes | memoryview, ...]

@@ -17,7 +17,6 @@ from moorings_core.api.pod_replicas import Precedent
 from moorings_core.api.reads import ListOptions
 from moorings_core.api.rest_storage import RestStorage
 from moorings_core.api.server_side_apply.update_tracking import name_of
-from moorings_core.api.time_slice import TimeSlice
 from moorings_core.api.watches import Watcher, WatchOptions
 from moorings_core.client.large_objects import size_up_to
 from moorings_core.client.resources import PODS
@@ -28,6 +27,7 @@ from moorings_core.ports.errors import ApiError, ServiceUnavailable
 from moorings_core.ports.objects import Key, Object, Resource, key_of
 from moorings_core.ports.store import PreconditionFailed, StoreUnavailable
 from moorings_core.scheme.conversion import is_cohabiting, to_served_version
+from moorings_core.time_slice import TimeSlice
 
 log = get_logger(__name__)
 TRUSTED = WriteOptions(field_validation="Ignore")

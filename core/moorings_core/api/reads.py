@@ -13,11 +13,11 @@ from moorings_core.ports.objects import Key, Object, Resource, key_of
 from moorings_core.ports.store import Compacted, Store, StoreUnavailable
 from moorings_core.scheme import selectors
 from moorings_core.scheme.conversion import storage_group_resource
+from moorings_core.time_slice import TimeSlice
 
 from . import continue_token, status_errors
 from .cached_pages import StoredPage, cached_page
 from .collection import Stored, bounds
-from .time_slice import TimeSlice
 from .watch_cache import EVENTS, WatchCache, store_key, stored
 
 NEWEST_WAIT = 3.0

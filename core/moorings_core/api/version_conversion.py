@@ -20,7 +20,6 @@ from moorings_core.api.collection import Stored
 from moorings_core.api.json_body import deep_copy
 from moorings_core.api.offload import await_on_loop, is_worker
 from moorings_core.api.reads import Selection
-from moorings_core.api.time_slice import TimeSlice
 from moorings_core.api.watches import Event
 from moorings_core.client.large_objects import size_up_to
 from moorings_core.client.transport import ConnectionBroken
@@ -30,6 +29,7 @@ from moorings_core.ports.objects import Object, Resource
 from moorings_core.scheme import conversion
 from moorings_core.scheme.custom_resources import served_kinds
 from moorings_core.scheme.custom_resources.custom_version import CustomVersion
+from moorings_core.time_slice import TimeSlice
 
 from .service_resolver import ServiceResolver, endpoint_of, post, url_of
 

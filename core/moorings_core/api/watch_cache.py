@@ -17,10 +17,10 @@ from moorings_core.ports.errors import ServiceUnavailable
 from moorings_core.ports.objects import Key, Object, Resource
 from moorings_core.ports.store import Compacted, PutRecord, Store, StoreEvent, StoreUnavailable, recent_deletions
 from moorings_core.scheme.conversion import storage_group_resource
+from moorings_core.time_slice import TimeSlice
 
 from . import json_body, json_encoding
 from .collection import Change, Collection, Stored
-from .time_slice import TimeSlice
 
 log = get_logger(__name__)
 EVENTS = ("", "events")

@@ -13,11 +13,11 @@ from collections.abc import AsyncGenerator, Callable, Iterable
 from typing import NamedTuple
 
 from moorings_core.ports.objects import Object, Resource
+from moorings_core.time_slice import TimeSlice
 
 from . import status_errors
 from .collection import Change, Scope, Stored
 from .reads import Reader, Selection, number
-from .time_slice import TimeSlice
 from .watch_cache import WatchCache
 
 MAX_BACKLOG = 20_000

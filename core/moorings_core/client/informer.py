@@ -22,6 +22,7 @@ from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Expired, Gone, ServiceUnavailable
 from moorings_core.ports.objects import Key, Object, Resource, key_of
+from moorings_core.time_slice import TimeSlice
 
 Handler = Callable[[Object | None, Object | None], None]
 """Called as handler(old, new): (None, new) for an addition, (old, new) for a change, (old, None) for a removal."""
@@ -56,8 +57,6 @@ def notify(handlers: Iterable[Handler], old: Object | None, new: Object | None, 
 
 
 RETRY_FIRST, RETRY_MOST = 0.1, 5.0
-MANY, AT_ONCE = 5000, 100
-"""A list of more objects than the first is taken in by steps of the second, between which other tasks run"""
 STEADY_SECONDS = 1.0
 """After a watch that has lasted so long the back-off starts over"""
 
@@ -190,20 +189,11 @@ class Informer:
 
     async def _relist(self) -> str:
         fresh, version = await self._list()
-        if len(fresh) > MANY:
-            for count, _ in enumerate(self._changes_to(fresh)):
-                if not count % AT_ONCE:
-                    await asyncio.sleep(0)
-            self._synced.set()
-        else:
-            self._replace(fresh)
-        return version
-
-    def _replace(self, fresh: Mapping[Key, Any]) -> None:
-        """Take in the whole collection, and report the difference as changes."""
+        time_slice = TimeSlice()
         for _ in self._changes_to(fresh):
-            pass
+            await time_slice.maybe_yield()
         self._synced.set()
+        return version
 
     def _changes_to(self, fresh: Mapping[Key, Any]) -> Iterator[None]:
         """Apply the difference, one object for each step."""
@@ -222,7 +212,9 @@ class Informer:
         rest: Any = {"limit": self._page} if self._page else {}
         while True:
             page = await self._client.list(self.resource, self._namespace, labels=self._labels, fields=self._fields, **rest)
+            time_slice = TimeSlice()
             for obj in page.items:
+                await time_slice.maybe_yield()
                 namespace, name = key_of(obj)
                 kept = self._transformed(obj)
                 if kept is not None:

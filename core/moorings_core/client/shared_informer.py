@@ -29,7 +29,7 @@ class SharedInformer(Informer):
         source.users.append(self)
         try:
             if source.has_synced:
-                self._replace(dict(source.items))
+                self._begin_with(source)
             await asyncio.shield(source.task)
         finally:
             source.users.remove(self)
@@ -37,6 +37,12 @@ class SharedInformer(Informer):
                 del _sources[collection]
                 source.task.cancel()
                 await asyncio.gather(source.task, return_exceptions=True)
+
+    def _begin_with(self, source: Informer) -> None:
+        """Take the source's objects in, in one step: its next change is passed on."""
+        for _ in self._changes_to(source.items):
+            pass
+        self._synced.set()
 
 
 class _Source(Informer):
@@ -52,7 +58,7 @@ class _Source(Informer):
         version = await super()._relist()
         for user in self.users:
             if not user.has_synced:
-                user._replace(dict(self.items))
+                user._begin_with(self)
         return version
 
     def _pass_on(self, old: Object | None, new: Object | None) -> None:

@@ -13,12 +13,13 @@ from dataclasses import replace
 
 from moorings_core.component_helpers.pod_group import min_count
 from moorings_core.log import get_logger
+from moorings_core.time_slice import TimeSlice
 
 from .binding_cycle import BindingCycle
 from .components import Components
 from .extender_cycle import ExtenderCycle
 from .gang_failure import SCHEDULER_ERROR, GangFailure
-from .gang_live_trial import LiveTrial, Slices, with_companions
+from .gang_live_trial import LiveTrial, with_companions
 from .gang_members import Gang, GangMembers
 from .gang_permit import GangPermit
 from .gang_reports import PodReports
@@ -44,13 +45,13 @@ class GangCycle:
         extenders: ExtenderCycle,
         failure: GangFailure,
         reports: PodReports,
-        slices: Slices,
+        time_slice: TimeSlice,
         deciding: asyncio.Lock,
     ) -> None:
         """deciding: held during an attempt, in which the node table shows what may never be."""
         self._parts, self._queue, self._cache, self._members, self._binding = parts, parts.queue, parts.cache, members, binding
-        self._extenders, self._failure, self._reports, self._slices, self._deciding = extenders, failure, reports, slices, deciding
-        self._barrier = GangPermit(parts, slices)
+        self._extenders, self._failure, self._reports, self._time_slice, self._deciding = extenders, failure, reports, time_slice, deciding
+        self._barrier = GangPermit(parts, time_slice)
 
     async def schedule(self, waiting: QueuedPodInfo, alone: Alone) -> list[PendingWrites]:
         """Return the writes that follow from a member's turn. alone: schedules a pod by itself."""
@@ -156,7 +157,7 @@ class GangCycle:
         if first.key in gang.reserved:
             self._queue.resume(first)
         for key in list(gang.pending):
-            await self._slices.pause()
+            await self._time_slice.maybe_yield()
             is_free = key == first.key or not self._queue.is_deciding(key)
             if key in gang.pending and is_free and (waiting := first if key == first.key else self._queue.take(key)):
                 self._set_back(gang, waiting)
@@ -166,13 +167,13 @@ class GangCycle:
     async def _decide(self, gang: Gang, taken: Sequence[QueuedPodInfo]) -> list[PendingWrites]:
         members: list[Member] = []
         for waiting in taken:
-            await self._slices.pause()
+            await self._time_slice.maybe_yield()
             if self._parts.cycle.may_enqueue(waiting.pod):
                 members.append((waiting, await self._parts.cycle.classify(waiting)))
         await self._failure.find_victims(gang, taken)
         if gang.group is None:
             return self._resume(taken)
-        needed, trial = min_count(gang.group), LiveTrial(self._parts, gang, self._members, self._extenders, self._slices)
+        needed, trial = min_count(gang.group), LiveTrial(self._parts, gang, self._members, self._extenders, self._time_slice)
         decision = await trial.run(members, preempt=not (gang.victims or gang.reserved))
         return (
             await self._reserve(gang, taken, decision)
@@ -194,7 +195,7 @@ class GangCycle:
             gang.remove(placement.decision.waiting.key)
             gang.reserved[placement.decision.waiting.key] = None
         for placement in decision.placements:
-            await self._slices.pause()
+            await self._time_slice.maybe_yield()
             waiting, claims = placement.decision.waiting, placement.decision.claims
             self._reports.messages.pop(waiting.key, None)
             if claims is not None and self._queue.has(waiting):
@@ -203,7 +204,7 @@ class GangCycle:
                 unplace(self._parts, placement)
         writes = await self._barrier.permit(gang, writes)
         for waiting in taken:
-            await self._slices.pause()
+            await self._time_slice.maybe_yield()
             if waiting.key in gang.pending:
                 self._spare(gang, waiting)
         return writes

@@ -7,9 +7,10 @@ from collections.abc import Sequence
 from itertools import groupby
 from operator import attrgetter
 
+from moorings_core.time_slice import TimeSlice
+
 from .components import Components
 from .failure_handler import FailureHandler
-from .gang_live_trial import Slices
 from .gang_members import Gang
 from .gang_reports import GroupReports, PodReports
 from .gang_trial import GangDecision
@@ -32,9 +33,9 @@ class GangFailure:
         failures: FailureHandler,
         executor: PreemptionExecutor,
         reports: tuple[PodReports, GroupReports],
-        slices: Slices,
+        time_slice: TimeSlice,
     ) -> None:
-        self._parts, self._failures, self._executor, self._pause = parts, failures, executor, slices.pause
+        self._parts, self._failures, self._executor, self._pause = parts, failures, executor, time_slice.maybe_yield
         self._queue, self._nominations, (self._pods, self._groups) = parts.queue, parts.preemption.nominations, reports
 
     async def hold(self, gang: Gang, waiting: QueuedPodInfo, message: str, detail: str = "") -> None:

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import asyncio
-import time
 from collections.abc import Sequence
 
 from moorings_core.ports.objects import Key
+from moorings_core.time_slice import TimeSlice
 
 from .components import Components
 from .extender import ExtenderError
@@ -16,33 +15,19 @@ from .gang_trial import GangTrial, Member
 from .pod_info import PodInfo
 from .scheduling_cycle import Decision
 
-SLICE_SECONDS = 0.002
 MAX_EXTENDER_ROUNDS = 3
-
-
-class Slices:
-    """Lets others run on the event loop during long work."""
-
-    def __init__(self) -> None:
-        self._end = 0.0
-
-    async def pause(self) -> None:
-        """Yield if the slice is used up."""
-        if time.monotonic() > self._end:
-            await asyncio.sleep(0)
-            self._end = time.monotonic() + SLICE_SECONDS
 
 
 class LiveTrial(GangTrial):
     """Informers run during its pauses; no other pod is decided."""
 
-    def __init__(self, parts: Components, gang: Gang, members: GangMembers, extenders: ExtenderCycle, slices: Slices) -> None:
+    def __init__(self, parts: Components, gang: Gang, members: GangMembers, extenders: ExtenderCycle, time_slice: TimeSlice) -> None:
         super().__init__(parts, max(gang.missing - len(gang.reserved), 1))
-        self._gang, self._members, self._extenders, self._slices = gang, members, extenders, slices
+        self._gang, self._members, self._extenders, self._time_slice = gang, members, extenders, time_slice
 
     async def pause(self) -> None:
         """Yield if the slice is used up."""
-        await self._slices.pause()
+        await self._time_slice.maybe_yield()
 
     async def decide(self, member: Member, *, preempt: bool) -> Decision:
         """Decide for one member. Raises ExtenderError."""

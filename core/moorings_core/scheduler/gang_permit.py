@@ -6,9 +6,9 @@ import time
 from collections.abc import Sequence
 
 from moorings_core.ports.objects import Key
+from moorings_core.time_slice import TimeSlice
 
 from .components import Components
-from .gang_live_trial import Slices
 from .gang_members import Gang
 from .pending_writes import PendingWrites
 
@@ -16,14 +16,14 @@ from .pending_writes import PendingWrites
 class GangPermit:
     """Moves members from reserved to sent."""
 
-    def __init__(self, parts: Components, slices: Slices) -> None:
-        self._queue, self._cache, self._slices = parts.queue, parts.cache, slices
+    def __init__(self, parts: Components, time_slice: TimeSlice) -> None:
+        self._queue, self._cache, self._time_slice = parts.queue, parts.cache, time_slice
         self._sent: list[tuple[Gang, Key]] = []
 
     async def permit(self, gang: Gang, writes: Sequence[PendingWrites]) -> list[PendingWrites]:
         """Hold Bindings back until there are enough of them, then return all; other writes pass."""
         for one in writes:
-            await self._slices.pause()
+            await self._time_slice.maybe_yield()
             if one.binds and one.waiting.key in gang.reserved:
                 gang.reserved[one.waiting.key], gang.ready = one, gang.ready + 1
                 self._queue.hold(one.waiting, time.monotonic())
@@ -43,11 +43,11 @@ class GangPermit:
     async def _send(self, gang: Gang, ready: Sequence[PendingWrites]) -> Sequence[PendingWrites]:
         gang.ready = 0
         for one in ready:
-            await self._slices.pause()
+            await self._time_slice.maybe_yield()
             if self._queue.has(one.waiting) and self._queue.take(one.waiting.key):
                 self.note_sent(gang, one.waiting.key)
         for key in list(gang.pending):
-            await self._slices.pause()
+            await self._time_slice.maybe_yield()
             self._queue.release(key)
         return ready
 

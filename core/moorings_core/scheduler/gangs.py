@@ -5,17 +5,20 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Collection
 
+from moorings_core.time_slice import TimeSlice
+
 from .binding_cycle import BindingCycle
 from .components import Components
 from .extender_cycle import ExtenderCycle
 from .failure_handler import FailureHandler
 from .gang_cycle import GangCycle
 from .gang_failure import GangFailure
-from .gang_live_trial import Slices
 from .gang_members import GangMembers
 from .gang_reports import GroupReports, PodReports
 from .listers import Lister
 from .preemption_executor import PreemptionExecutor
+
+SLICE_SECONDS = 0.002
 
 
 def gang_cycle(
@@ -27,7 +30,7 @@ def gang_cycle(
     deciding: asyncio.Lock,
 ) -> GangCycle:
     """Return the cycle for pods that name a PodGroup; handlers: what the scheduler has for all pods."""
-    (binding, extenders, failures, executor), slices = handlers, Slices()
+    (binding, extenders, failures, executor), time_slice = handlers, TimeSlice(SLICE_SECONDS)
     members = GangMembers(parts.informers.pods, groups, schedulers, parts.requeuer.activate, reports[1].changed)
-    failure = GangFailure(parts, failures, executor, reports, slices)
-    return GangCycle(parts, members, binding, extenders, failure, reports[0], slices, deciding)
+    failure = GangFailure(parts, failures, executor, reports, time_slice)
+    return GangCycle(parts, members, binding, extenders, failure, reports[0], time_slice, deciding)

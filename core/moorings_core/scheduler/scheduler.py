@@ -17,6 +17,7 @@ from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.objects import Resource
+from moorings_core.time_slice import TimeSlice
 
 from .binding_cycle import BindingCycle
 from .components import Components
@@ -110,12 +111,10 @@ class Scheduler:
 
     async def _decide_batch(self) -> list[PendingWrites]:
         decided: list[PendingWrites] = []
-        slice_end = time.monotonic() + SLICE_SECONDS
+        time_slice = TimeSlice(SLICE_SECONDS)
         for _ in range(MAX_BATCH):
-            if (now := time.monotonic()) > slice_end:
-                await asyncio.sleep(0)
-                slice_end = time.monotonic() + SLICE_SECONDS
-            if (waiting := self._queue.pop(now)) is None:
+            await time_slice.maybe_yield()
+            if (waiting := self._queue.pop(time.monotonic())) is None:
                 break
             try:
                 if self._gangs is not None and "schedulingGroup" in waiting.pod["spec"]:

@@ -12,9 +12,10 @@ from moorings_core.log import get_logger
 from moorings_core.ports.client import Client, Write
 from moorings_core.ports.errors import AlreadyExists, ApiError, Conflict, MooringsError, NotFound
 from moorings_core.ports.objects import Key, Object
+from moorings_core.time_slice import TimeSlice
 
 log = get_logger(__name__)
-BATCH, SLICE_SECONDS = 500, 0.003
+BATCH = 500
 RETRY_FIRST, RETRY_MOST = 0.2, 30.0
 SUPERSEDED = (Conflict, NotFound, AlreadyExists)
 """The object has changed since the step was planned: the watch brings that change, and with it the next plan"""
@@ -77,14 +78,12 @@ class Driver:
                 timer.cancel()
 
     async def _plan_all(self, keys: Sequence[Key]) -> list[tuple[Key, Sequence[Write]]]:
-        planned, pause = [], time.monotonic() + SLICE_SECONDS
+        planned, time_slice = [], TimeSlice()
         for key in keys:
             self._changed.pop(key, None)
             if writes := self._plan(key):
                 planned.append((key, writes))
-            if time.monotonic() > pause:
-                await asyncio.sleep(0)
-                pause = time.monotonic() + SLICE_SECONDS
+            await time_slice.maybe_yield()
         return planned
 
     def _plan(self, key: Key) -> Sequence[Write]:

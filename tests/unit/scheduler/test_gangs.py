@@ -25,7 +25,6 @@ from moorings_core.ports.client import Create
 from moorings_core.ports.cluster import ClusterConfig, ServerConfig
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Key
-from moorings_core.scheduler import gang_live_trial
 from moorings_core.scheduler.offline import OfflineScheduler
 from moorings_core.scheduler.scheduler import Scheduler
 from moorings_testing import in_memory_api, until
@@ -339,7 +338,7 @@ async def test_a_node_that_an_extender_rejects_is_no_room_for_a_gang(monkeypatch
 
 @pytest.mark.parametrize("seed", range(3))
 async def test_after_changes_in_every_pause_no_room_is_lost_or_given_twice(cluster, monkeypatch, caplog, seed):
-    monkeypatch.setattr(gang_live_trial, "SLICE_SECONDS", -1)
+    monkeypatch.setattr("moorings_core.scheduler.gangs.SLICE_SECONDS", -1)
     await cluster.nodes(4, "3")
     random, alive = Random(seed), []
     for name in CLASSES:

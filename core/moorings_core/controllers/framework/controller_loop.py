@@ -20,6 +20,7 @@ from moorings_core.log import get_logger
 from moorings_core.ports.client import Client, Create, Delete, Write
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Key, Object, Resource
+from moorings_core.time_slice import TimeSlice
 
 from .cache import Answer, Cache, View
 from .intents import Controller, PendingEvent, Result, Watch, WorkKey
@@ -30,7 +31,6 @@ from .workqueue import WorkQueue
 
 log = get_logger(__name__)
 KEYS_A_TICK = 256
-BUDGET = 0.003  # seconds of pure work before the event loop gets its turn
 MAX_READ_ROUNDS = 4
 MAX_CONCURRENT_READS = 200
 
@@ -106,11 +106,11 @@ class ControllerLoop:
             await asyncio.sleep(0)
 
     def plan(self, most: int = KEYS_A_TICK) -> Batch:
-        """Take keys and reconcile them, for BUDGET seconds at most."""
-        batch, end = Batch(), time.perf_counter() + BUDGET
+        """Take keys and reconcile them, for one time slice at most."""
+        batch, time_slice = Batch(), TimeSlice()
         for cache in self._caches.values():
             cache.expire()
-        while len(batch.keys) < most and time.perf_counter() < end:
+        while len(batch.keys) < most and not time_slice.is_over():
             taken = self.queue.take(1)
             if not taken:
                 break
@@ -199,11 +199,9 @@ class ControllerLoop:
         flat = [(key, intent) for key, result in batch.results for intent in result.intents]
         answers = await self._client.commit([intent.write for _, intent in flat]) if flat else []
         failed: dict[WorkKey, list[ApiError]] = {}
-        end = time.perf_counter() + BUDGET
+        time_slice = TimeSlice()
         for (key, intent), answer in zip(flat, answers, strict=True):
-            if time.perf_counter() > end:
-                await asyncio.sleep(0)
-                end = time.perf_counter() + BUDGET
+            await time_slice.maybe_yield()
             if isinstance(answer, ApiError) and _is_home_going(answer):
                 continue  # nothing is made there any more; the namespace's deletion takes the rest
             if isinstance(answer, ApiError) and not isinstance(answer, intent.ignored_errors):

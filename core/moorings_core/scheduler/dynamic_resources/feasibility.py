@@ -14,6 +14,7 @@ import numpy as np
 
 from moorings_core.client.large_objects import run_in_worker_thread
 from moorings_core.scheduler.node_array_types import Booleans, Integers
+from moorings_core.time_slice import TimeSlice
 
 from .catalog import DeviceCatalog
 from .shape import Answer, Question, Shape, Verdict
@@ -51,14 +52,13 @@ class Feasibility:
 
     async def refresh_in_slices(self, wanted: Booleans, deadline: float) -> bool:
         """Do as `refresh` without holding up the event loop; return whether other tasks have run meanwhile."""
-        waited, slice_end = False, time.monotonic() + SLICE_SECONDS
+        waited, time_slice = False, TimeSlice(SLICE_SECONDS)
         for position in self.outdated(wanted):
             waited |= await self._answer(position)
-            if time.monotonic() > min(slice_end, deadline):
+            if time.monotonic() > deadline:
                 await asyncio.sleep(0)
-                waited, slice_end = True, time.monotonic() + SLICE_SECONDS
-            if waited and time.monotonic() > deadline:
-                break
+                return True
+            waited |= await time_slice.maybe_yield()
         return waited
 
     def confirm(self, position: int) -> bool:
