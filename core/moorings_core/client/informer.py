@@ -27,6 +27,9 @@ from moorings_core.time_slice import TimeSlice
 Handler = Callable[[Object | None, Object | None], None]
 """Called as handler(old, new): (None, new) for an addition, (old, new) for a change, (old, None) for a removal."""
 
+SizedHandler = Callable[[Object | None, Object | None, int], None]
+"""A Handler that is also given about how many bytes the new object has as JSON; 0: not known."""
+
 IndexFunction = Callable[[Object], Iterable[str]]
 Transform = Callable[[Object], Object]
 """Returns what is kept of an object; name, namespace and resourceVersion have to stay where they are."""
@@ -109,13 +112,12 @@ class Informer:
         self._kept: dict[Key, Any] = {}
         self._items: Mapping[Key, Object] = _Decoded(self._kept) if packed else MappingProxyType(self._kept)
         self._handlers: list[Handler] = []
+        self._sized_handlers: list[SizedHandler] = []
         self._index_functions: dict[str, IndexFunction] = {}
         self._indexes: dict[str, dict[str, Key | dict[Key, None]]] = {}
         self._synced = asyncio.Event()
         self.problem = ""
         """Why the cache may be stale: the watch has failed; "" while it works."""
-        self.event_size = 0
-        """For handlers: about how many bytes the new object has as JSON; 0: not known"""
 
     @property
     def items(self) -> Mapping[Key, Object]:
@@ -131,6 +133,12 @@ class Informer:
         self._handlers.append(handler)
         for obj in list(self._items.values()) if known else ():
             notify((handler,), None, obj, self.resource)
+
+    def on_sized_change(self, handler: SizedHandler) -> None:
+        """Do as `on_change`, for a handler that takes the size, too."""
+        self._sized_handlers.append(handler)
+        for obj in list(self._items.values()):
+            self._notify_sized(handler, None, obj, 0)
 
     def add_index(self, name: str, function: IndexFunction) -> None:
         """Index objects under every value that function returns for them."""
@@ -233,9 +241,7 @@ class Informer:
                 if event.type == "BOOKMARK":
                     continue
                 kept = None if event.type == "DELETED" else self._transformed(event.object)
-                self.event_size = event.size
-                self._apply(key_of(event.object), None if kept is None else self._pack(kept))
-                self.event_size = 0
+                self._apply(key_of(event.object), None if kept is None else self._pack(kept), event.size)
             await asyncio.sleep(
                 0 if clock() - opened > RETRY_FIRST else RETRY_FIRST
             )  # one that closes at once is not asked without a pause
@@ -248,7 +254,7 @@ class Informer:
             log.exception("caching an object failed", resource=self.resource.plural, object=str(key_of(obj)))
             return None
 
-    def _apply(self, key: Key, kept: Any) -> None:
+    def _apply(self, key: Key, kept: Any, size: int = 0) -> None:
         """Take in what is kept of an object now, None: it is gone."""
         before = self._kept.pop(key, None) if kept is None else self._kept.get(key)
         if kept is not None:
@@ -259,6 +265,11 @@ class Informer:
         for name in self._indexes:
             self._index_one(name, key, old, new)
         notify(self._handlers, old, new, self.resource)
+        for handler in self._sized_handlers:
+            self._notify_sized(handler, old, new, size)
+
+    def _notify_sized(self, handler: SizedHandler, old: Object | None, new: Object | None, size: int) -> None:
+        notify((lambda old, new: handler(old, new, size),), old, new, self.resource)
 
     def _index_one(self, name: str, key: Key, old: Object | None, new: Object | None) -> None:
         """Keep an index: a value that one object has, as most have in some, takes no dict of its own."""

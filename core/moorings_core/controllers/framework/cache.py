@@ -113,7 +113,7 @@ class Cache:
 
     def follow(self, informer: Informer) -> None:
         """Take an informer's changes in."""
-        informer.on_change(lambda old, new: self.observe(old, new, informer.event_size))
+        informer.on_sized_change(self.observe)
 
     def observe(self, old: Object | None, new: Object | None, size: int = 0) -> None:
         """Take the informer's news in. size: the bytes of the new object, if known, which saves measuring it."""
