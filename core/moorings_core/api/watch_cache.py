@@ -7,7 +7,7 @@ What is seldom read, older changes and Events, is packed: kept as JSON alone, wh
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 
 import orjson
 
@@ -15,15 +15,16 @@ from moorings_core.limits import LARGE_BYTES
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import ServiceUnavailable
 from moorings_core.ports.objects import Key, Object, Resource
-from moorings_core.ports.store import Compacted, PutRecord, Store, StoreEvent, StoreUnavailable, recent_deletions
+from moorings_core.ports.store import Compacted, PutRecord, Record, Store, StoreEvent, StoreUnavailable, recent_deletions
 from moorings_core.scheme.conversion import storage_group_resource
 from moorings_core.time_slice import TimeSlice
 
 from . import json_body, json_encoding
 from .collection import Change, Collection, Stored
+from .shared_parts import share_parts
 
 log = get_logger(__name__)
-EVENTS = ("", "events")
+EVENTS, PODS = ("", "events"), ("", "pods")
 MAX_SHARED_FIELDS = 20_000
 FIRST_RETRY_SECONDS, MAX_RETRY_SECONDS = 0.1, 5.0
 """Seconds between attempts to follow the store"""
@@ -55,7 +56,7 @@ class WatchCache:
     def _collection(self, group: str, plural: str) -> Collection:
         found = self._collections.get((group, plural))
         if found is None:
-            found = self._collections[group, plural] = Collection(packed=(group, plural) == EVENTS, by_node=(group, plural) == ("", "pods"))
+            found = self._collections[group, plural] = Collection(packed=(group, plural) == EVENTS, by_node=(group, plural) == PODS)
             found.forgotten = self._started
         return found
 
@@ -86,10 +87,20 @@ class WatchCache:
         for place, revision in deleted.revisions.items() if deleted is not None else ():
             collection = self._collection(*parse_key(place)[:2])
             collection.forgotten = max(collection.forgotten, revision)
-        for record in page.records:
+        self._load_records(page.records)
+
+    def _load_records(self, records: Iterable[Record]) -> None:
+        """Records come in the order of their keys, so the pod before a replica is mostly one of the same workload."""
+        last_pod: Object = {}
+        for record in records:
             group, plural, key = parse_key(record.key)
             collection = self._collection(group, plural)
-            collection.put(key, loaded := stored(record.value, record.revision))
+            if (group, plural) == PODS:
+                loaded = _stored_beside(last_pod, record)
+                last_pod = loaded.object
+            else:
+                loaded = stored(record.value, record.revision)
+            collection.put(key, loaded)
             collection.forgotten = max(collection.forgotten, record.revision)
             if collection.packed:
                 loaded.pack()
@@ -252,6 +263,13 @@ def stored(value: bytes, revision: int, content: Object | None = None) -> Stored
         if "fieldsV1" in entry and id(entry["fieldsV1"]) not in _shared_ids:
             entry["fieldsV1"] = _shared(entry["fieldsV1"])
     return Stored(obj, revision, value)
+
+
+def _stored_beside(similar: Object, record: Record) -> Stored:
+    obj = orjson.loads(record.value)
+    obj["metadata"]["resourceVersion"] = str(record.revision)
+    share_parts(obj, similar)
+    return Stored(obj, record.revision, record.value)
 
 
 def _shared(fields: Object) -> Object:
