@@ -97,7 +97,7 @@ class JobPods:
         looked_at = tracked.values() if pods.is_terminating(job) else self._stopped(target)
         over = [tracked[uid] for uid in sorted(noted) if uid in tracked]
         over += islice((p for p in looked_at if p["metadata"]["uid"] not in noted and self._is_free(p, job, target)), MAX_UNCOUNTED)
-        free = [pod for pod in over if target is not None or not self._is_remembered(pod)]
+        free = [pod for pod in over if target is not None or pods.is_terminating(job) or not self._is_remembered(pod)]
         return [writes.without_finalizer(PODS, pod, TRACKING) for pod in free]
 
     def is_settled(self, job: Object) -> bool:
@@ -136,10 +136,12 @@ class JobPods:
     def _stopped(self, target: Object | None) -> Iterable[Object]:
         """Return the tracked pods that have ended; once the Job's end is known, also those that are held or being stopped."""
         if target is None:
-            return self._ended
-        held = (self.counts.held.by_index[index] for index in self.counts.held.indexes if index not in self._closed)
+            return [*self._ended, *self._held()] if pods.is_terminating(self._job) else self._ended
         stopping = (pod for pod in self.counts.pods["terminating"].values() if is_tracked(pod) and not self.counts.is_failed(pod))
-        return [*self._ended, *held, *stopping]
+        return [*self._ended, *self._held(), *stopping]
+
+    def _held(self) -> list[Object]:
+        return [self.counts.held.by_index[index] for index in self.counts.held.indexes if index not in self._closed]
 
     def _fresh(self, test: Callable[[Object], bool], target: Object | None = None) -> list[str]:
         """The uids of tracked pods that end so and are not noted yet."""

@@ -79,6 +79,19 @@ async def test_backoff_limit_per_index_counts_each_index():
     assert true_conditions(api)["Failed"] == "FailedIndexes"
 
 
+async def test_a_job_that_is_being_deleted_lets_go_of_the_pods_in_back_off():
+    api, _, sim = world()
+    made = job(completions=1, completionMode="Indexed", backoffLimit=2**31 - 1, backoffLimitPerIndex=1)
+    api.create(JOBS, {**made, "metadata": {**made["metadata"], "finalizers": ["foregroundDeletion"]}})
+    await sim.settle()
+    fail(api, of_index(api, 0))
+    await sim.settle()
+    assert [bool(pod["metadata"].get("finalizers")) for pod in api.all(PODS)] == [True]
+    api.delete(JOBS, made["metadata"]["name"], "d")
+    await sim.settle()
+    assert [bool(pod["metadata"].get("finalizers")) for pod in api.all(PODS)] == [False]
+
+
 async def test_fail_index_and_max_failed_indexes():
     api, _, sim = world()
     more = {"backoffLimit": 2**31 - 1, "backoffLimitPerIndex": 5, "maxFailedIndexes": 1}
