@@ -138,6 +138,7 @@ class ControllerLoop:
         except Exception:
             log.exception("batch failed, retrying", controller=self.controller.name)
             for key in batch.keys:
+                self._errors.pop(key, None)  # they are of the write before
                 self.queue.retry(key)
         finally:
             for key in batch.keys:
