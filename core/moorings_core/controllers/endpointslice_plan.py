@@ -6,6 +6,7 @@ full rewrite never happens. Source of behaviour: upstream staging/src/k8s.io/end
 
 from __future__ import annotations
 
+import heapq
 from collections import Counter
 from collections.abc import Hashable
 from dataclasses import dataclass, field
@@ -16,6 +17,7 @@ from . import topology_hints
 from .endpointslice_ledger import Group, SliceLedger, group_of
 from .topology_hints import HintsNotPossible, Piece, ZoneCpus
 
+SORTED_AT_ONCE = 2000
 MAX_ENDPOINTS = 100
 
 
@@ -53,7 +55,7 @@ class SlicePlan:
         for name in ledger.suspects:
             self._open(name)
         for group, uids in ledger.unplaced.items():
-            self._place(group, sorted((ledger.wanted[group][uid] for uid in uids), key=lambda each: each["targetRef"]["name"]))
+            self._place(group, _by_name([ledger.wanted[group][uid] for uid in uids]))
         self.placeholders = [self._placeholder(name) for name in ledger.families if all(name != group[0] for group in ledger.wanted)]
         """A family without endpoints keeps one empty slice"""
 
@@ -117,3 +119,13 @@ class SlicePlan:
     def _closed_hints(self, family: str) -> Counter[str]:
         opened = (each.stored or {} for each in self._opened.values() if each.group[0] == family)
         return self._ledger.hints[family] - topology_hints.hinted_zones(e for stored in opened for e in stored.get("endpoints") or ())
+
+
+def _by_name(endpoints: list[Object]) -> list[Object]:
+    """Sort in parts: during one sort no other thread runs."""
+    parts = [sorted(endpoints[start : start + SORTED_AT_ONCE], key=_name) for start in range(0, len(endpoints), SORTED_AT_ONCE)]
+    return parts[0] if len(parts) == 1 else list(heapq.merge(*parts, key=_name))
+
+
+def _name(endpoint: Object) -> str:
+    return str(endpoint["targetRef"]["name"])

@@ -48,6 +48,11 @@ def row_of(controller: Controller) -> str:
     return f"controller {type(controller).__module__.rpartition('.controllers.')[2]} ({controller.name.removesuffix('-controller')})"
 
 
+def named(names: Sequence[str]) -> list[Controller]:
+    """Return some of a server's controllers."""
+    return [each for each in of_a_server() if each.name.removesuffix("-controller") in names]
+
+
 def rows() -> list[str]:
     """Return the names of the rows."""
     return [*map(row_of, of_a_server()), CACHES, *SHAPES]
@@ -80,24 +85,27 @@ class _Metered:
             return self._inner.reconcile(key, view, now)
 
 
-class _World:
-    """Controllers on a FakeApi. Time passes only for short retries. row: the one for all work, if there is one."""
+class World:
+    """Controllers on a FakeApi. Time passes only for short retries. row: the one for all work, if there is one.
+
+    lag: how many changes of pods the caches are behind.
+    """
 
     def __init__(self, api: FakeApi, controllers: Sequence[Controller], meter: Meter, row: str = "", lag: int = 0) -> None:
         self._lag, self._late = lag, deque()
         self.api, self._meter, self._seconds, self._row = api, meter, 0.0, row or CACHES
         self._metered = [_Metered(controller, meter, row or row_of(controller)) for controller in controllers]
         clock, now = lambda: self._seconds, lambda: START + timedelta(seconds=self._seconds)
-        self._caches = {watch.resource: Cache(watch.resource, clock) for each in controllers for watch in each.watches()}
-        self._loops = [ControllerLoop(each, self._caches, api, Silent(), clock=clock, now=now) for each in self._metered]
+        self.caches = {watch.resource: Cache(watch.resource, clock) for each in controllers for watch in each.watches()}
+        self.loops = [ControllerLoop(each, self.caches, api, Silent(), clock=clock, now=now) for each in self._metered]
 
     async def start(self) -> None:
         """Fill the caches, and let controllers look at everything but single pods and nodes, which are at rest."""
         self.api.changes.clear()
-        for resource, cache in self._caches.items():
+        for resource, cache in self.caches.items():
             for obj in self.api.objects[resource].values():
                 cache.observe(None, obj)
-        for loop in self._loops:
+        for loop in self.loops:
             loop.subscribe()
             await asyncio.sleep(0)
             self._forget_single(loop)
@@ -117,7 +125,7 @@ class _World:
         for _ in range(MOST_ROUNDS):
             self._deliver()
             await asyncio.sleep(0)  # the changes of large objects are mapped by tasks
-            batches = [(loop, batch) for loop in self._loops if (batch := loop.plan()).keys]
+            batches = [(loop, batch) for loop in self.loops if (batch := loop.plan()).keys]
             for loop, batch in batches:
                 await loop.apply(batch)
             if not batches and not self._wait():
@@ -132,12 +140,12 @@ class _World:
                 if len(self._late) <= self._lag:
                     continue
                 old, new = self._late.popleft()
-            if resource in self._caches:
+            if resource in self.caches:
                 with self._meter.section(self._row):
-                    self._caches[resource].observe(old, new)
+                    self.caches[resource].observe(old, new)
 
     def _wait(self) -> bool:
-        soon = [due for loop in self._loops if (due := loop.queue.next_due()) is not None and due < self._seconds + 0.5]
+        soon = [due for loop in self.loops if (due := loop.queue.next_due()) is not None and due < self._seconds + 0.5]
         self._seconds = max(min(soon, default=0), self._seconds) + 1e-6
         return bool(soon)
 
@@ -158,16 +166,14 @@ async def measure(size: Size, chosen: list[str], meter: Meter) -> None:
 async def _measure_shape(size: Size, row: str, meter: Meter) -> None:
     api, shape = FakeApi(size), SHAPES[row]
     shape.prepare(api)
-    world = _World(
-        api, [each for each in of_a_server() if each.name.removesuffix("-controller") in shape.controllers], meter, row, shape.lag
-    )
+    world = World(api, named(shape.controllers), meter, row, shape.lag)
     await world.start()
     for name, change in shape.changes.items():
         await meter.measure(name, [row], partial(world.make, change))
 
 
 async def _measure_usual(size: Size, chosen: list[str], meter: Meter) -> None:
-    world = _World(FakeApi(size), [each for each in of_a_server() if row_of(each) in chosen or chosen == [CACHES]], meter)
+    world = World(FakeApi(size), [each for each in of_a_server() if row_of(each) in chosen or chosen == [CACHES]], meter)
     await world.start()
     for name, change in changes.ALL.items():
         await meter.measure(name, chosen, partial(world.make, change))

@@ -153,6 +153,7 @@ def small_bounds():
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(ledgers, "MIN_LOG", 1)
         patch.setattr("moorings_core.controllers.endpointslice_plan.MAX_ENDPOINTS", 3)
+        patch.setattr("moorings_core.controllers.endpointslice_plan.SORTED_AT_ONCE", 2)
         patch.setattr("moorings_core.controllers.endpoints.MAX_ADDRESSES", 5)
         yield
 
