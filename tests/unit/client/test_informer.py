@@ -1,11 +1,14 @@
 """An informer at the end of any history has what the API has, however it keeps it; its indexes and handlers agree."""
 
 import asyncio
+from itertools import count
+from types import SimpleNamespace
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from moorings_core import time_slice
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NODES
 from moorings_core.ports.client import ObjectList, WatchEvent
@@ -155,7 +158,8 @@ async def test_a_watch_resumes_only_after_the_server_was_unavailable(error, prob
     assert (informer.get("a") is None) == ("list" in calls)
 
 
-async def test_other_tasks_run_while_a_long_list_is_taken_in():
+async def test_other_tasks_run_while_a_long_list_is_taken_in(monkeypatch):
+    monkeypatch.setattr(time_slice, "time", SimpleNamespace(monotonic=count(step=time_slice.STRETCH_SECONDS / 90).__next__))
     informer, seen = Informer(Told([node(f"n{number}", 1, frozenset()) for number in range(6000)], []), NODES), []
     running = asyncio.create_task(informer.run())
     while not informer.has_synced:
