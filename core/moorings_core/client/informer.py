@@ -22,9 +22,13 @@ from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Expired, Gone, ServiceUnavailable
 from moorings_core.ports.objects import Key, Object, Resource, key_of
+from moorings_core.time_slice import TimeSlice
 
 Handler = Callable[[Object | None, Object | None], None]
 """Called as handler(old, new): (None, new) for an addition, (old, new) for a change, (old, None) for a removal."""
+
+SizedHandler = Callable[[Object | None, Object | None, int], None]
+"""A Handler that is also given about how many bytes the new object has as JSON; 0: not known."""
 
 IndexFunction = Callable[[Object], Iterable[str]]
 Transform = Callable[[Object], Object]
@@ -56,8 +60,6 @@ def notify(handlers: Iterable[Handler], old: Object | None, new: Object | None, 
 
 
 RETRY_FIRST, RETRY_MOST = 0.1, 5.0
-MANY, AT_ONCE = 5000, 100
-"""A list of more objects than the first is taken in by steps of the second, between which other tasks run"""
 STEADY_SECONDS = 1.0
 """After a watch that has lasted so long the back-off starts over"""
 
@@ -110,13 +112,12 @@ class Informer:
         self._kept: dict[Key, Any] = {}
         self._items: Mapping[Key, Object] = _Decoded(self._kept) if packed else MappingProxyType(self._kept)
         self._handlers: list[Handler] = []
+        self._sized_handlers: list[SizedHandler] = []
         self._index_functions: dict[str, IndexFunction] = {}
         self._indexes: dict[str, dict[str, Key | dict[Key, None]]] = {}
         self._synced = asyncio.Event()
         self.problem = ""
         """Why the cache may be stale: the watch has failed; "" while it works."""
-        self.event_size = 0
-        """For handlers: about how many bytes the new object has as JSON; 0: not known"""
 
     @property
     def items(self) -> Mapping[Key, Object]:
@@ -132,6 +133,12 @@ class Informer:
         self._handlers.append(handler)
         for obj in list(self._items.values()) if known else ():
             notify((handler,), None, obj, self.resource)
+
+    def on_sized_change(self, handler: SizedHandler) -> None:
+        """Do as `on_change`, for a handler that takes the size, too."""
+        self._sized_handlers.append(handler)
+        for obj in list(self._items.values()):
+            self._notify_sized(handler, None, obj, 0)
 
     def add_index(self, name: str, function: IndexFunction) -> None:
         """Index objects under every value that function returns for them."""
@@ -190,20 +197,11 @@ class Informer:
 
     async def _relist(self) -> str:
         fresh, version = await self._list()
-        if len(fresh) > MANY:
-            for count, _ in enumerate(self._changes_to(fresh)):
-                if not count % AT_ONCE:
-                    await asyncio.sleep(0)
-            self._synced.set()
-        else:
-            self._replace(fresh)
-        return version
-
-    def _replace(self, fresh: Mapping[Key, Any]) -> None:
-        """Take in the whole collection, and report the difference as changes."""
+        time_slice = TimeSlice()
         for _ in self._changes_to(fresh):
-            pass
+            await time_slice.maybe_yield()
         self._synced.set()
+        return version
 
     def _changes_to(self, fresh: Mapping[Key, Any]) -> Iterator[None]:
         """Apply the difference, one object for each step."""
@@ -222,7 +220,9 @@ class Informer:
         rest: Any = {"limit": self._page} if self._page else {}
         while True:
             page = await self._client.list(self.resource, self._namespace, labels=self._labels, fields=self._fields, **rest)
+            time_slice = TimeSlice()
             for obj in page.items:
+                await time_slice.maybe_yield()
                 namespace, name = key_of(obj)
                 kept = self._transformed(obj)
                 if kept is not None:
@@ -241,9 +241,7 @@ class Informer:
                 if event.type == "BOOKMARK":
                     continue
                 kept = None if event.type == "DELETED" else self._transformed(event.object)
-                self.event_size = event.size
-                self._apply(key_of(event.object), None if kept is None else self._pack(kept))
-                self.event_size = 0
+                self._apply(key_of(event.object), None if kept is None else self._pack(kept), event.size)
             await asyncio.sleep(
                 0 if clock() - opened > RETRY_FIRST else RETRY_FIRST
             )  # one that closes at once is not asked without a pause
@@ -256,7 +254,7 @@ class Informer:
             log.exception("caching an object failed", resource=self.resource.plural, object=str(key_of(obj)))
             return None
 
-    def _apply(self, key: Key, kept: Any) -> None:
+    def _apply(self, key: Key, kept: Any, size: int = 0) -> None:
         """Take in what is kept of an object now, None: it is gone."""
         before = self._kept.pop(key, None) if kept is None else self._kept.get(key)
         if kept is not None:
@@ -267,6 +265,11 @@ class Informer:
         for name in self._indexes:
             self._index_one(name, key, old, new)
         notify(self._handlers, old, new, self.resource)
+        for handler in self._sized_handlers:
+            self._notify_sized(handler, old, new, size)
+
+    def _notify_sized(self, handler: SizedHandler, old: Object | None, new: Object | None, size: int) -> None:
+        notify((lambda old, new: handler(old, new, size),), old, new, self.resource)
 
     def _index_one(self, name: str, key: Key, old: Object | None, new: Object | None) -> None:
         """Keep an index: a value that one object has, as most have in some, takes no dict of its own."""

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
 import dataclasses
 import ipaddress
 import random
 from collections import Counter
 from datetime import timedelta
+from unittest import mock
 
 import orjson
 import pytest
@@ -14,21 +16,26 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from moorings_core.client import resources as r
-from moorings_core.controllers import pods, topology_hints
+from moorings_core.controllers import pods, timestamps, topology_hints
+from moorings_core.controllers.budget_owners import OWNERS, SCALED
+from moorings_core.controllers.controller_ref import controller_of, reference_to, selector_of
 from moorings_core.controllers.daemonset import DaemonSetController
 from moorings_core.controllers.disruption import DisruptionController
 from moorings_core.controllers.endpoints import EndpointsController
 from moorings_core.controllers.endpointslice import EndpointSliceController
-from moorings_core.controllers.framework import ledgers
+from moorings_core.controllers.framework import Result, ledgers, offload
 from moorings_core.controllers.intervals import Intervals
 from moorings_core.controllers.job import JobController
+from moorings_core.controllers.job_pod_counts import RULES, JobPodCounts, finish_time, index_of, is_tracked
+from moorings_core.controllers.job_policies import before
+from moorings_core.controllers.job_tracking import JobPods
 from moorings_core.controllers.nodeipam import NodeIpamController
 from moorings_core.controllers.statefulset import StatefulSetController
 from moorings_core.ports.cluster import NetworkConfig
 from moorings_core.scheme.kinds import built_in
 from tests.examples import examples
 
-from .simulator import Api, Kubelet, World, merge, unavailable
+from .simulator import Api, Kubelet, World, at_once, merge, unavailable
 from .test_daemonset import Nodes, daemon
 from .test_job import job
 from .test_statefulset import stateful
@@ -46,10 +53,12 @@ class Checked:
         self.name, self.watches = self._kept.name, self._kept.watches
 
     def reconcile(self, key, view, now):
-        self.differences.append(f"the reconcile of {key} has failed")
-        kept = self._kept.reconcile(key, view, now)
-        counted = self._make().reconcile(key, dataclasses.replace(view, on_loop=False), now)
-        self.differences.pop()
+        try:
+            kept = self._kept.reconcile(key, view, now)
+            counted = self._make().reconcile(key, dataclasses.replace(view, on_loop=False, locks=None), now)
+        except Exception as error:
+            self.differences.append(error)
+            raise
         if essence(kept) != essence(counted):
             self.differences.append((essence(kept), essence(counted)))
         return kept
@@ -105,7 +114,18 @@ def pod_deeds(api, rng, kubelet, labels):
 
 
 async def storm(api, rng, make, deeds):
-    """Return the controllers' world at rest, after random changes, late watches, refused writes and a few restarts."""
+    """Return the first difference, after random changes, late watches, refused writes and a few restarts.
+
+    In half of the storms reconciles leave for the worker thread at any step.
+    """
+    with (
+        mock.patch.object(offload, "MAX_OBJECTS_ON_LOOP", rng.choice([1, 3, 200, 200])),
+        mock.patch.object(asyncio.get_running_loop(), "run_in_executor", at_once),  # so that a seed repeats
+    ):
+        return await _storm(api, rng, make, deeds)
+
+
+async def _storm(api, rng, make, deeds):
     checked = Checked(make)
     world = World(api, [checked])
     for _ in range(STEPS):
@@ -133,6 +153,7 @@ def small_bounds():
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(ledgers, "MIN_LOG", 1)
         patch.setattr("moorings_core.controllers.endpointslice_plan.MAX_ENDPOINTS", 3)
+        patch.setattr("moorings_core.controllers.endpointslice_plan.SORTED_AT_ONCE", 2)
         patch.setattr("moorings_core.controllers.endpoints.MAX_ADDRESSES", 5)
         yield
 
@@ -182,6 +203,41 @@ async def test_a_job(seed):
 
     deeds = pod_deeds(api, rng, Kubelet(api), made["spec"]["selector"]["matchLabels"])
     assert not await storm(api, rng, JobController, [*deeds, respecify])
+
+
+class JobInBackOff(JobController):
+    def reconcile(self, key, view, now):
+        result = super().reconcile(key, view, now)
+        for stored in (each for each in view.caches[r.JOBS] if each["metadata"]["name"] == key[1]):
+            rules = {name: stored["spec"].get(name) for name in RULES}
+            counts = view.summary(r.PODS, "controller", stored["metadata"]["uid"], JobPodCounts, selector_of(stored), rules)
+            counts.wake(now)
+            count = JobPods(stored, counts)
+            assert (count.failed, list(count.pending_indexes())) == full_count_of_failures(stored, count, list(view.caches[r.PODS]), now)
+        return result
+
+
+def full_count_of_failures(stored, count, found, now):
+    """Return the failures, and the indexes that may have a pod now."""
+    status = stored.get("status") or {}
+    tracked = {pod["metadata"]["uid"] for pod in found if pods.phase(pod) == "Failed" and is_tracked(pod)}
+    failures = status.get("failed", 0) + len(tracked.union((status.get("uncountedTerminatedPods") or {}).get("failed") or ()))
+    free = []
+    for index in set(range(stored["spec"]["completions"])) - set(count.indexes) - set(count.failed_indexes):
+        own = sorted((pod for pod in found if index_of(pod) == index), key=lambda pod: (before(pod), pod["metadata"]["name"]))
+        waits = own and pods.phase(own[-1]) == "Failed" and timestamps.since(finish_time(own[-1]), now) < 10 * 2 ** before(own[-1])
+        free += [] if waits or any(pods.is_active(pod) or pods.is_terminating(pod) for pod in own) else [index]
+    return failures, sorted(free)
+
+
+@examples(15)
+@given(SEEDS)
+async def test_the_indexes_of_a_job_in_back_off(seed):
+    api, rng = Api(seed), random.Random(seed)
+    rules = {"completionMode": "Indexed", "backoffLimitPerIndex": 2, "podReplacementPolicy": "Failed"}
+    api.create(r.JOBS, job(completions=8, parallelism=rng.choice([3, 8]), backoffLimit=rng.choice([6, 99]), **rules))
+    kubelet = Kubelet(api)
+    assert not await storm(api, rng, JobInBackOff, [lambda: kubelet.some_deed(rng, ("Failed", "Failed", "Succeeded"))])
 
 
 def selected_pod_deeds(api, rng):
@@ -256,6 +312,49 @@ async def test_a_disruption_budget(seed):
     status = api.read(r.POD_DISRUPTION_BUDGETS, "b", "d")["status"]
     assert status["expectedPods"] == len(selected)
     assert status["currentHealthy"] == sum(pods.is_ready(pod) and not pods.is_terminating(pod) for pod in selected)
+
+
+def full_count_of_expected_pods(view):
+    """Return None if an owner is missing."""
+    by_uid = {obj["metadata"]["uid"]: obj for resource in SCALED for obj in view.caches[resource]}
+    references = [controller_of(pod) for pod in view.caches[r.PODS] if pod["metadata"]["labels"] == {"app": "a"}]
+    owners = [by_uid.get(reference["uid"]) for reference in references if reference]
+    tops = [by_uid.get(above["uid"]) if owner and (above := controller_of(owner)) else owner for owner in owners]
+    return None if None in tops else sum({top["metadata"]["uid"]: top["spec"]["replicas"] for top in tops}.values())
+
+
+class BudgetInPerCent(DisruptionController):
+    def reconcile(self, key, view, now):
+        result = super().reconcile(key, view, now)
+        for budget in [intent.write.object for intent in result.intents] or view.caches[r.POD_DISRUPTION_BUDGETS]:
+            is_known = budget["status"]["conditions"][0]["reason"] != "SyncFailed"
+            assert (budget["status"]["expectedPods"] if is_known else None) == full_count_of_expected_pods(view)
+        return Result()  # which pod an error names depends on the order of arrival
+
+
+@examples(15)
+@given(SEEDS)
+async def test_the_owners_of_a_disruption_budget_in_per_cent(seed):
+    api, rng = Api(seed), random.Random(seed)
+    spec = {"selector": {"matchLabels": {"app": "a"}}, "maxUnavailable": "50%"}
+    api.create(r.POD_DISRUPTION_BUDGETS, {"metadata": {"name": "b", "namespace": "d"}, "spec": spec})
+
+    def owned_by(*resources):
+        found = [obj | {"apiVersion": each.api_version, "kind": each.kind} for each in resources for obj in api.all(each)]
+        return {"ownerReferences": [reference_to(rng.choice(found))] if found and rng.random() < 0.8 else []}
+
+    def create_owner():
+        resource, template = rng.choice(SCALED), {"metadata": {"labels": {"app": "a"}}}
+        metadata = {"name": f"o{rng.randrange(3)}", "namespace": "d", **(owned_by(r.DEPLOYMENTS) if resource == r.REPLICA_SETS else {})}
+        add(api, resource, {"metadata": metadata, "spec": {"replicas": rng.randrange(9), "template": template}})
+
+    def create_pod():
+        metadata = {"name": f"p{rng.randrange(9)}", "namespace": "d", "labels": {"app": "a"}, **owned_by(*OWNERS.values())}
+        add(api, r.PODS, {"metadata": metadata, "spec": {"containers": []}})
+
+    often = [create_owner, create_pod, lambda: to_one(api, rng, rng.choice(SCALED), {"spec": {"replicas": rng.randrange(9)}})]
+    often += [lambda: to_one(api, rng, r.PODS), lambda: to_one(api, rng, r.REPLICA_SETS, {"metadata": owned_by(r.DEPLOYMENTS)})]
+    assert not await storm(api, rng, lambda: BudgetInPerCent(built_in()), [*often * 3, lambda: to_one(api, rng, rng.choice(SCALED))])
 
 
 @examples(15)

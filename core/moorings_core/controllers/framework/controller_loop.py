@@ -1,8 +1,8 @@
 """The control loop of one controller: takes keys, reconciles them, and commits the intents of many keys at once.
 
-A reconcile begins on the event loop, and most end there. When it reads a large object, its `View` raises `ReadsLargeObject`, and it is run
-again from its start in a worker thread: it is pure. Caches may change meanwhile, as upstream's listers do under a reconcile; the change
-brings the key back into the queue.
+A reconcile begins on the event loop, and most end there. When it reads a large object or many, its `View` raises `ReadsLargeObject`, and
+it is run again from its start in a worker thread: it is pure. Caches may change meanwhile, as upstream's listers do under a reconcile;
+the change brings the key back into the queue.
 """
 
 from __future__ import annotations
@@ -20,15 +20,17 @@ from moorings_core.log import get_logger
 from moorings_core.ports.client import Client, Create, Delete, Write
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Key, Object, Resource
+from moorings_core.time_slice import TimeSlice
 
-from .cache import Answer, Cache, ReadsLargeObject, View
+from .cache import Answer, Cache, View
 from .intents import Controller, PendingEvent, Result, Watch, WorkKey
+from .key_mapper import KeyMapper
+from .offload import Locks, ReadsLargeObject
 from .reads import RawRead, Read
 from .workqueue import WorkQueue
 
 log = get_logger(__name__)
 KEYS_A_TICK = 256
-BUDGET = 0.003  # seconds of pure work before the event loop gets its turn
 MAX_READ_ROUNDS = 4
 MAX_CONCURRENT_READS = 200
 
@@ -74,7 +76,6 @@ class ControllerLoop:
         for watch in controller.watches():
             self._index(watch)
         self._subscribed = False
-        self._mapping: set[asyncio.Task[None]] = set()
 
     def subscribe(self) -> None:
         """Begin to turn changes into keys; call when the caches are filled, so that mappings see all of them."""
@@ -94,30 +95,7 @@ class ControllerLoop:
             self._caches[watch.resource].add_index(name, function)
 
     def _subscribe(self, watch: Watch) -> None:
-        view, cache = View(self._caches, on_loop=True), self._caches[watch.resource]
-
-        def handler(old: Object | None, new: Object | None) -> None:
-            try:
-                if cache.large and cache.is_large(new if new is not None else old):
-                    raise ReadsLargeObject
-                for key in watch.keys(view, old, new):
-                    self.queue.add(key)
-            except ReadsLargeObject:
-                task = asyncio.get_running_loop().create_task(self._map_large(watch, old, new))
-                self._mapping.add(task)
-                task.add_done_callback(self._mapping.discard)
-            except Exception:
-                log.exception("event handler failed", controller=self.controller.name)
-
-        cache.on_change(handler)
-
-    async def _map_large(self, watch: Watch, old: Object | None, new: Object | None) -> None:
-        """Turn a change into keys where that reads large objects."""
-        try:
-            for key in await run_in_worker_thread(lambda: list(dict.fromkeys(watch.keys(View(self._caches), old, new)))):
-                self.queue.add(key)
-        except Exception:
-            log.exception("event handler failed", controller=self.controller.name)
+        self._caches[watch.resource].on_change(KeyMapper(watch, self._caches, self.queue, self.controller.name).changed)
 
     async def run(self) -> None:
         """Work until cancelled. A key that fails, however it fails, is tried again later and stops no other."""
@@ -128,11 +106,11 @@ class ControllerLoop:
             await asyncio.sleep(0)
 
     def plan(self, most: int = KEYS_A_TICK) -> Batch:
-        """Take keys and reconcile them, for BUDGET seconds at most."""
-        batch, end = Batch(), time.perf_counter() + BUDGET
+        """Take keys and reconcile them, for one time slice at most."""
+        batch, time_slice = Batch(), TimeSlice()
         for cache in self._caches.values():
             cache.expire()
-        while len(batch.keys) < most and time.perf_counter() < end:
+        while len(batch.keys) < most and not time_slice.is_over():
             taken = self.queue.take(1)
             if not taken:
                 break
@@ -160,6 +138,7 @@ class ControllerLoop:
         except Exception:
             log.exception("batch failed, retrying", controller=self.controller.name)
             for key in batch.keys:
+                self._errors.pop(key, None)  # they are of the write before
                 self.queue.retry(key)
         finally:
             for key in batch.keys:
@@ -183,8 +162,9 @@ class ControllerLoop:
                 self._failed(key)
 
     def _result(self, batch: Batch, key: WorkKey, *, on_loop: bool) -> Result:
-        view = View(self._caches, batch.answers.get(key, {}), self._errors.get(key, ()), on_loop)
-        return self.controller.reconcile(key, view, self._now())
+        with Locks() as locks:
+            view = View(self._caches, batch.answers.get(key, {}), self._errors.get(key, ()), on_loop, locks)
+            return self.controller.reconcile(key, view, self._now())
 
     def _failed(self, key: WorkKey) -> None:
         delay = self.queue.retry(key)
@@ -220,11 +200,9 @@ class ControllerLoop:
         flat = [(key, intent) for key, result in batch.results for intent in result.intents]
         answers = await self._client.commit([intent.write for _, intent in flat]) if flat else []
         failed: dict[WorkKey, list[ApiError]] = {}
-        end = time.perf_counter() + BUDGET
+        time_slice = TimeSlice()
         for (key, intent), answer in zip(flat, answers, strict=True):
-            if time.perf_counter() > end:
-                await asyncio.sleep(0)
-                end = time.perf_counter() + BUDGET
+            await time_slice.maybe_yield()
             if isinstance(answer, ApiError) and _is_home_going(answer):
                 continue  # nothing is made there any more; the namespace's deletion takes the rest
             if isinstance(answer, ApiError) and not isinstance(answer, intent.ignored_errors):
