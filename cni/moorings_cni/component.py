@@ -158,7 +158,7 @@ class CniComponent:
     async def _next(self) -> None:
         """Wait for a change or the period; what comes right after a change is handled with it."""
         with suppress(TimeoutError):
-            async with asyncio.timeout(PERIOD):
+            async with asyncio.timeout(PERIOD * self._context.config.timing.polling):
                 await self._wake.wait()
                 await asyncio.sleep(CALM)
         self._wake.clear()

@@ -132,7 +132,7 @@ async def run_agent(options: AgentOptions) -> None:
 
 async def _run_with(client: HttpClient, options: AgentOptions) -> None:
     config = await read_config(client)
-    cores = (os.cpu_count() or 1) / max(sum("node" in each.roles for each in config.lab.nodes), 1)  # a lab's nodes share one machine
+    cores = (os.cpu_count() or 1) / config.lab.crowd
     runtime = create("runtime", config.runtime.backend, RuntimeContext(options.runtime_socket, cores), config.runtime.parameters)
     features = await _wait_for_runtime(runtime, config.kubelet.registry_mirrors)
     places = options.root, options.run, options.cgroup, features.cni, options.kubelet
@@ -179,7 +179,7 @@ class Agent:
         self._options, self._config, self._client, self._runtime, self._context = options, config, client, runtime, context
         self._network_problem = "the pod network has not started"
         self._events = EventRecorder(client, "kubelet", options.node_name)
-        self._plugins = PluginWatcher(client, options.node_name, options.pods_root / "plugins_registry")
+        self._plugins = PluginWatcher(client, options.node_name, options.pods_root / "plugins_registry", config.timing.polling)
         csi_drivers = CsiDriverLister(client)
         self._assignment = DriverAssignment(client, self._plugins, csi_drivers, options.node_name)
         self._csi = CsiMounter(client, self._plugins, csi_drivers, options.pods_root, options.node_name)

@@ -78,6 +78,10 @@ class LabGroup(NamedTuple):
     copies: int
 
 
+POLLING_NODES = 16
+"""A lab's nodes together poll as often as so many, at most: polling takes an idle agent a hundredth of a core"""
+
+
 def load_file(path: Path | None) -> ClusterConfig:
     """Read a cluster file; without one it is the default cluster. Raises ConfigError, UnknownBackend and OSError."""
     return load_text(read(path), str(path)) if path else load_text("")
@@ -165,7 +169,8 @@ def _cluster(cursor: Cursor) -> ClusterConfig:
         config = replace(config, server=replace(config.server, pod_security=OPEN))
     if "lab" in fields:
         config = replace(config, kubelet=for_lab(config.kubelet, fields["kubelet"].fields() if "kubelet" in fields else ()))
-    return replace(config, timing=FAST if "lab" in fields and config.lab.profile == "fast" else Timing())
+    timing = FAST if "lab" in fields and config.lab.profile == "fast" else Timing()
+    return replace(config, timing=replace(timing, polling=max(config.lab.crowd / POLLING_NODES, 1)))
 
 
 def _check_names(names: Sequence[str], cursor: Cursor | None) -> None:

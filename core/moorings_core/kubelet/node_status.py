@@ -188,7 +188,7 @@ class NodeStatus:
                 await self.report(ask=ask)
             except (ApiError, OSError, TimeoutError, RuntimeFailure) as error:
                 log.warning("node status update failed", error=str(error))
-            await asyncio.sleep(CALM_SECONDS if _ready(self._written) else CHECK_SECONDS)
+            await asyncio.sleep((CALM_SECONDS if _ready(self._written) else CHECK_SECONDS) * self._timing.polling)
 
     async def _known(self) -> Object:
         """Return the status that the API has of this node."""

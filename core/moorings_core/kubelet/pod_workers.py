@@ -246,7 +246,7 @@ class PodWorkers:
                 changed, away = set(), True
             for uid in changed | (self._observer.uids - self._by_uid.keys()):
                 self._look_at(uid)
-            await asyncio.sleep(RELIST_SECONDS)
+            await asyncio.sleep(RELIST_SECONDS * self._settings.timing.polling)
 
     def _evict_over_limit(self, uid: str, message: str) -> bool:
         is_new = self._fail(uid, ("Evicted", message), EVICTION_SECONDS)
@@ -274,7 +274,7 @@ class PodWorkers:
                 await self._runtime.reap()
             except (RuntimeFailure, OSError, SubprocessError) as error:
                 log.warning("removing orphaned pods failed", error=str(error))
-            await asyncio.sleep(LEFTOVER_SECONDS)
+            await asyncio.sleep(LEFTOVER_SECONDS * self._settings.timing.polling)
 
     async def _work_on(self, uid: str) -> float | None:
         """Look at a pod; an unexpected failure is in its events, too: the work is done again later each time."""

@@ -286,6 +286,11 @@ class LabConfig:
     simulation: SimulationConfig = field(default_factory=SimulationConfig)
 
     @property
+    def crowd(self) -> int:
+        """How many real nodes share the machine; 1 outside of labs."""
+        return max(sum("node" in each.roles for each in self.nodes), 1)
+
+    @property
     def simulated_host_bits(self) -> int:
         """The size of a simulated node's pod range: room for twice its pods, since those that terminate still have addresses."""
         return max([8, *((2 * group.pods + 2).bit_length() for group in self.simulated)])
@@ -307,6 +312,8 @@ class Timing:
     node_status: float = 10
     election: float = 15
     storage_look: float = 10
+    polling: float = 1
+    """The factor of the periods in which an agent polls its runtime and its kernel"""
 
 
 FAST = Timing(4, 1, 4, 2, 1, 8, 1, 8, 1, 2, 3, 1)

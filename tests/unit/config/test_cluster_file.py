@@ -54,6 +54,7 @@ def test_every_field_is_read():
 def test_a_lab_has_fast_timers_by_default():
     assert load_text("lab: {profile: fast}").timing == FAST
     assert load_text("lab: {profile: default}").timing == Timing()
+    assert load_text("lab: {profile: default, nodes: [{name: server, roles: [server]}, {count: 64}]}").timing == Timing(polling=4)
     assert load_text(with_lab("network: {backend: routed}")).timing == FAST
     assert with_lab(WHOLE) == WHOLE
 

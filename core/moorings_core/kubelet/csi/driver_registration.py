@@ -82,7 +82,9 @@ Handler = Callable[[str, Path, Sequence[str]], Plugin]
 class PluginWatcher:
     """Keeps `drivers`, and the entries of CSINode, equal to the sockets in the registration directory on which drivers answer."""
 
-    def __init__(self, client: Client, node: str, directory: Path) -> None:
+    def __init__(self, client: Client, node: str, directory: Path, polling: float = 1) -> None:
+        """polling: as in `Timing`."""
+        self._polling = polling
         self._info, self._directory = CsiNodeWriter(client, node), directory
         self._by_socket: dict[Path, tuple[int, Driver]] = {}
         self.handlers: dict[str, Handler] = {}
@@ -119,7 +121,7 @@ class PluginWatcher:
             except (ApiError, OSError) as error:
                 log.warning("watching plugins_registry failed, retrying", error=str(error))
                 starting = False
-            await asyncio.sleep(STARTUP_SCAN_SECONDS if starting else CALM_SECONDS if self._seen else SCAN_SECONDS)
+            await asyncio.sleep((STARTUP_SCAN_SECONDS if starting else CALM_SECONDS if self._seen else SCAN_SECONDS) * self._polling)
 
     async def wait_for(self, name: str, timeout: float) -> Driver:
         """Return a driver as soon as it is registered. Raises TimeoutError."""
