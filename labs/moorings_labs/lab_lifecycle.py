@@ -147,7 +147,8 @@ async def down(name: str) -> None:
         await asyncio.to_thread(removal.check, layout)
         for path, problem in kubeconfig_contexts.remove(layout).items():
             say(f"the context {kubeconfig_contexts.name_of(name)} stays in {path}: {problem}")
-        await asyncio.gather(*(node_processes.power_off(layout, node) for node in (*dict(state.nodes), port_publishing.FORWARDER)))
+        nodes = (*dict(state.nodes), port_publishing.FORWARDER)
+        await asyncio.gather(*(node_processes.power_off(layout, node, len(nodes)) for node in nodes))
         await network.remove(layout, state)
         await asyncio.gather(*(asyncio.to_thread(volume_loops.release, node_root) for node_root in layout.root.glob("nodes/*")))
         await asyncio.to_thread(removal.remove, layout)

@@ -75,13 +75,13 @@ def _read(file: str) -> bytes:
         return b""
 
 
-async def power_off(layout: Layout, node: str) -> None:
-    """Kill a node at once, as a power cut does, and wait until it is gone."""
+async def power_off(layout: Layout, node: str, together: int = 1) -> None:
+    """Kill a node at once, as a power cut does, and wait until it is gone. together: how many nodes share the kernel's time to end."""
     first, holder = first_process(layout, node), pid_of(layout, node)
     for pid in (first, holder):
         send(pid)
     cgroups.thaw(layout.cgroup, node)  # frozen processes of cgroup v1 do not end
-    async with asyncio.timeout(KILL_SECONDS):
+    async with asyncio.timeout(KILL_SECONDS * together):
         while _start_time(first) or pid_of(layout, node):
             _reap(holder)
             await asyncio.sleep(0.005)
