@@ -12,6 +12,7 @@ import itertools
 import os
 import time
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 
 ROOT = Path("/sys/fs/cgroup")
@@ -73,6 +74,14 @@ def is_frozen(lab: str, node: str) -> bool:
 def thaw(lab: str, node: str) -> None:
     """Let the processes of a node run, if it has any."""
     _write(_group_with(FREEZERS, lab, node), {"freezer.state": "THAWED", "cgroup.freeze": "0"})
+
+
+def thaw_containers(lab: str, node: str) -> None:
+    """Thaw every group of a node. An OCI runtime freezes a container while it signals it, and may be killed in between."""
+    if (group := _group_with(FREEZERS, lab, node)) is not None:
+        for directory, _, _ in os.walk(group):
+            with suppress(OSError):  # it went meanwhile
+                _write(Path(directory), {"freezer.state": "THAWED"})
 
 
 def limit_memory(lab: str, node: str, limit: int) -> None:

@@ -14,7 +14,7 @@ from moorings_core import atomic_files
 from . import cgroups
 from .layout import Layout
 
-KILL_SECONDS = 10.0
+KILL_SECONDS, THAW_SECONDS = 10.0, 1.0
 
 
 def end_unknown(layout: Layout, node: str) -> list[int]:
@@ -23,6 +23,7 @@ def end_unknown(layout: Layout, node: str) -> list[int]:
     while (left := cgroups.members(layout.cgroup, node)) and time.monotonic() < end:
         for pid in left:
             send(pid)
+        cgroups.thaw_containers(layout.cgroup, node)
         time.sleep(0.005)
     return left
 
@@ -81,8 +82,12 @@ async def power_off(layout: Layout, node: str, together: int = 1) -> None:
     for pid in (first, holder):
         send(pid)
     cgroups.thaw(layout.cgroup, node)  # frozen processes of cgroup v1 do not end
+    thawed = time.monotonic()
     async with asyncio.timeout(KILL_SECONDS * together):
         while _start_time(first) or pid_of(layout, node):
+            if time.monotonic() > thawed + THAW_SECONDS:
+                await asyncio.to_thread(cgroups.thaw_containers, layout.cgroup, node)
+                thawed = time.monotonic()
             _reap(holder)
             await asyncio.sleep(0.005)
     _pid_file(layout, node).unlink(missing_ok=True)
