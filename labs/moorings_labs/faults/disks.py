@@ -56,7 +56,8 @@ def end_tracer(tracer: int | None) -> None:
     wait_until(lambda: not _title(tracer) or time.monotonic() > end, "strace has not ended")
     if _title(tracer):
         send(tracer, signal.SIGKILL)
-    wait_until(lambda: not _title(tracer), "strace has not ended")
+    # Its command line is empty before the kernel has detached its tracees; it is a zombie only after that.
+    wait_until(lambda: _tracer(Path(f"/proc/{tracer}")) is None, "strace has not ended")
 
 
 def _trace(lab: Lab, kind: str, node: str, part: str, calls: str, change: str) -> None:
