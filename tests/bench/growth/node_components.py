@@ -74,6 +74,7 @@ class _Socket(_Silent):
         return bool([*datagrams])
 
     setsockopt = took = tick = holds = _Silent.__init__
+    closed_flows = SimpleNamespace(prepare=lambda address, due: True)
 
 
 async def _layer2(api: FakeApi, measure: Measure) -> None:
