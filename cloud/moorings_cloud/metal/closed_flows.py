@@ -35,6 +35,8 @@ class ClosedFlows:
         self._lost_at: dict[str, float] = {}
         self._cleaned_at: dict[str, float] = {}
         self._due: set[str] = set()
+        self._running: dict[str, float] = {}
+        """The addresses of the deletion that is under way, with its start"""
         self._woken = asyncio.Event()
 
     async def run(self) -> None:
@@ -42,12 +44,13 @@ class ClosedFlows:
         while True:
             await self._woken.wait()
             self._woken.clear()
-            due, self._due, started = self._due, set(), time.monotonic()
+            self._running, self._due = dict.fromkeys(self._due, time.monotonic()), set()
             try:
-                await asyncio.to_thread(forget, due, self._is_held, self._netns)
+                await asyncio.to_thread(forget, self._running, self._is_held, self._netns)
             except OSError as error:
                 log.warning("deleting closed flows failed", error=str(error))
-            self._cleaned_at |= dict.fromkeys(due & self._lost_at.keys(), started)
+            self._cleaned_at |= {address: started for address, started in self._running.items() if address in self._lost_at}
+            self._running = {}
 
     def lost(self, addresses: Iterable[str]) -> None:
         """Note addresses that this node no longer answers for."""
@@ -66,7 +69,8 @@ class ClosedFlows:
         """Return whether an address that has been due since some moment can be taken; if not, the deletion is started."""
         if address not in self._lost_at or self._cleaned_at.get(address, float("-inf")) >= due or time.monotonic() > due + LONGEST_WAIT:
             return True
-        self._clean(address)
+        if self._running.get(address, float("-inf")) < due:
+            self._clean(address)
         return False
 
     def _clean(self, address: str) -> None:
