@@ -1,4 +1,4 @@
-"""Keeps the addresses of other nodes in the sets that exempt them from masquerading: a Node's change writes only its own."""
+"""Keeps other nodes' addresses in the nftables sets that are exempt from masquerading. A change writes only that Node's elements."""
 
 from __future__ import annotations
 

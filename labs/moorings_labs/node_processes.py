@@ -1,4 +1,4 @@
-"""A lab node's processes: PID 1 and who holds it. Powering off kills PID 1, and all others of the node with it."""
+"""A lab node's processes: PID 1 and its parent, the holder. Powering off kills PID 1, and all others of the node with it."""
 
 from __future__ import annotations
 
@@ -85,7 +85,7 @@ async def power_off(layout: Layout, node: str, together: int = 1) -> None:
     thawed = time.monotonic()
     async with asyncio.timeout(KILL_SECONDS * together):
         while _start_time(first) or pid_of(layout, node):
-            if time.monotonic() > thawed + THAW_SECONDS:
+            if time.monotonic() > thawed + THAW_SECONDS:  # PID 1 does not end before its frozen children
                 await asyncio.to_thread(cgroups.thaw_containers, layout.cgroup, node)
                 thawed = time.monotonic()
             _reap(holder)

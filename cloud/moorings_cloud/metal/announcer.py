@@ -38,13 +38,13 @@ class LinkAnnouncer:
         self._ndp.start()
 
     def watch(self, addresses: Mapping[str, bool]) -> None:
-        """Note of some addresses whether this node may have to answer for them: it remembers who asks for these."""
+        """Set, by address, whether this node may have to answer for it; the senders of ARP requests for such addresses are kept."""
         for address, wanted in addresses.items():
             if ":" not in address:
                 (self._arp.watched.add if wanted else self._arp.watched.discard)(self._arp.packed(address))
 
     def answer_for(self, addresses: Mapping[str, bool]) -> None:
-        """Note of some addresses whether this node answers for them."""
+        """Set, by address, whether this node answers for it."""
         for address, answer in addresses.items():
             self._responder(address).answer_for(address, answer=answer)
         try:
