@@ -14,7 +14,6 @@ from typing import Any
 from moorings_core.bird import daemon, sessions
 from moorings_core.bird.sessions import BgpConfig, Part
 
-BIRD_PROTOCOL = 12
 METRICS = {4: 512, 6: 2048}
 """Of bird's routes: above those of ours, which have the kernel's default (0, and 1024 for IPv6)."""
 FIELD = "network.parameters.bgp"

@@ -19,7 +19,7 @@ from moorings_cni.uplink import Uplink
 from moorings_core.bird.daemon import PODS, Bird
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.rtnetlink import Route
-from moorings_core.kernel.rtnetlink.objects import UNICAST
+from moorings_core.kernel.rtnetlink.objects import BIRD, UNICAST
 from moorings_core.log import get_logger
 from moorings_core.ports.network import Peer, PeerChange, Unreachable
 from moorings_core.ports.node import NodeContext
@@ -36,6 +36,7 @@ class Routed:
         """directory: where bird's files are; cluster: the ranges of all pods."""
         self._parameters, self._cluster, self._bird = parameters, cluster, Bird(directory)
         self._under: Uplink | None = None
+        self._speaks = False
 
     def overhead(self, addresses: Sequence[str]) -> int:
         """Nothing is added to a packet."""
@@ -50,12 +51,18 @@ class Routed:
         await asyncio.to_thread(self._carry, own, peers)
 
     async def change_peers(self, change: PeerChange, *, carries: bool) -> bool:
-        """Change the routes of some peers, if all of them are on the link."""
-        return self._under is not None and await asyncio.to_thread(change_on_link, partial(desired_state, self._under), change, carries)
+        """Change the routes of some peers, if all of them are on the link or left to BGP."""
+        return await asyncio.to_thread(self._change_peers, change, carries)
 
     async def withdraw(self) -> None:
         """End BGP; routes of ours are taken over by the next transport, and there is no device."""
         await asyncio.to_thread(self._bird.withdraw, PODS)
+
+    def _change_peers(self, change: PeerChange, carries: bool) -> bool:
+        if self._under is None:
+            return False
+        by_routers = left_to_routers(self._under, change) if self._speaks else None
+        return change_on_link(partial(desired_state, self._under, by_routers=by_routers), change, carries)
 
     def _accept(self, own: Peer, peers: Sequence[Peer]) -> None:
         self._under = under = uplink.find(own.addresses)
@@ -69,6 +76,7 @@ class Routed:
     def _speak(self, own: Peer, under: Uplink) -> bool:
         """Run BGP, if it is configured; return whether."""
         speaker = bgp.parse_config(self._parameters)
+        self._speaks = speaker is not None
         if speaker is None:
             return False
         self._bird.ensure(PODS, bgp.part(speaker, own.pod_cidrs, self._cluster, under.on_link), own.addresses)
@@ -101,9 +109,19 @@ def change_on_link(state_of: Callable[[Sequence[Peer]], tuple[State, list[str]]]
     return True
 
 
+def left_to_routers(under: Uplink, change: PeerChange) -> set[IPv4Network | IPv6Network]:
+    """Return the ranges of a change for which BGP is trusted until the next comparison. Pure.
+
+    Not those that have a route of ours: it may go only once a router has advertised the range.
+    """
+    direct, _ = desired_state(under, change.before)
+    ranges = {ip_network(cidr) for _, cidr in routes.ranges([*change.before, *change.after])}
+    return ranges - {route.destination for route in direct.routes}
+
+
 def learned(connection: rtnetlink.Connection) -> set[IPv4Network | IPv6Network]:
     """Return the destinations of routes learned by BGP; unreachable ones do not count."""
-    routes_ = (route for family in (2, 10) for route in connection.routes(family, bgp.BIRD_PROTOCOL))
+    routes_ = (route for family in (2, 10) for route in connection.routes(family, BIRD))
     return {route.destination for route in routes_ if route.type == UNICAST}
 
 

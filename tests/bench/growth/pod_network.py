@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from contextlib import ExitStack
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import ExitStack, asynccontextmanager
 from functools import partial
-from ipaddress import ip_interface
+from ipaddress import ip_interface, ip_network
 from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import patch
@@ -13,10 +13,10 @@ from unittest.mock import patch
 from moorings_cni import component, uplink
 from moorings_cni.nat_rules import Zones
 from moorings_cni.network_policy import nftables_enforcer
-from moorings_cni.transports import underlay, vxlan
+from moorings_cni.transports import routed, underlay, vxlan
 from moorings_core.agent import network_swap
 from moorings_core.client.informer import Informer
-from moorings_core.client.resources import NETWORK_POLICIES, PODS
+from moorings_core.client.resources import NETWORK_POLICIES, NODES, PODS
 from moorings_core.kernel import nftables, rtnetlink
 from moorings_core.ports.cluster import ClusterConfig, NetworkConfig
 from moorings_core.ports.network import ACCEPTS, SENDS
@@ -43,8 +43,9 @@ def _as_peer(transport: str, node: Object) -> Object:
     return {"metadata": metadata, "spec": cluster.node(number)["spec"], "status": status}
 
 
-def _context(api: FakeApi, transport: str) -> NodeContext:
-    return NodeContext("n0", (), api, ClusterConfig(network=NetworkConfig(backend=transport, pod_cidrs=("10.0.0.0/9",))), Path(), Path())
+def _context(api: FakeApi, transport: str, **parameters: object) -> NodeContext:
+    network = NetworkConfig(backend=transport, pod_cidrs=("10.0.0.0/9",), parameters=parameters)
+    return NodeContext("n0", (), api, ClusterConfig(network=network), Path(), Path())
 
 
 async def _measure_writes(measure: Measure, chosen: dict[str, changes.Change], writes: Callable[[], int]) -> None:
@@ -53,19 +54,35 @@ async def _measure_writes(measure: Measure, chosen: dict[str, changes.Change], w
     assert writes() > before, "the changes did not reach the kernel"
 
 
-async def _transport(name: str, api: FakeApi, measure: Measure) -> None:
-    kernel, nodes = no_kernel.Rtnetlink(), partial(Informer, transform=partial(_as_peer, name))
+@asynccontextmanager
+async def _following(context: NodeContext, under: uplink.Uplink) -> AsyncIterator[no_kernel.Rtnetlink]:
+    kernel, nodes = no_kernel.Rtnetlink(), partial(Informer, transform=partial(_as_peer, context.config.network.backend))
     with ExitStack() as stack:
         stack.enter_context(patch.multiple(network_swap, SharedInformer=nodes, Monitor=no_kernel.Silent, PERIOD=NEVER))
-        stack.enter_context(patch.multiple(uplink, find=lambda _: UPLINK, loosen_reverse_path_filter=no_kernel.Silent))
+        stack.enter_context(patch.multiple(uplink, find=lambda _: under, loosen_reverse_path_filter=no_kernel.Silent))
         stack.enter_context(patch.multiple(underlay, sysctl=SimpleNamespace(ensure=no_kernel.Silent), send_gratuitous_arp=no_kernel.Silent))
         stack.enter_context(patch.multiple(vxlan.Vxlan, _accept=lambda *_: LINK, _withdraw=no_kernel.Silent))
         stack.enter_context(patch.object(network_swap.NetworkSwap, "_leftovers", lambda *_: frozenset()))
         stack.enter_context(patch.object(rtnetlink, "connect", kernel))
-        swap = network_swap.NetworkSwap(_context(api, name))
+        swap = network_swap.NetworkSwap(context)
         async with running(swap._follow()):
             await rest(lambda: swap._actual.sends)
-            await _measure_writes(measure, changes.OF_NODES, lambda: kernel.writes)
+            yield kernel
+            assert not swap._errors, swap._errors
+
+
+async def _transport(name: str, api: FakeApi, measure: Measure) -> None:
+    async with _following(_context(api, name), UPLINK) as kernel:
+        await _measure_writes(measure, changes.OF_NODES, lambda: kernel.writes)
+
+
+async def _bgp(api: FakeApi, measure: Measure) -> None:
+    """No peer is on the link, and the routers advertise all pod ranges."""
+    alone = uplink.Uplink(LINK, (ip_interface("172.0.0.2/32"),), ("172.0.0.2",))
+    advertised = {ip_network(cidr) for node in api.objects[NODES].values() for cidr in node["spec"]["podCIDRs"]}
+    with patch.object(routed.Bird, "ensure", no_kernel.Silent), patch.object(routed, "learned", lambda _: advertised):
+        async with _following(_context(api, "routed", bgp={"peers": [{"address": "172.0.0.1", "asn": 1}]}), alone):
+            await measure(changes.OF_NODES)
 
 
 async def _masquerade(api: FakeApi, measure: Measure) -> None:
@@ -105,7 +122,7 @@ async def _policies(api: FakeApi, measure: Measure) -> None:
 
 
 ROWS = {f"agent: transport {name}": partial(_transport, name) for name in ("vxlan", "routed", "underlay")}
-ROWS |= {"agent: masquerading": _masquerade, "agent: network policies": _policies}
+ROWS |= {"agent: transport routed, BGP": _bgp, "agent: masquerading": _masquerade, "agent: network policies": _policies}
 
 
 def rows() -> list[str]:

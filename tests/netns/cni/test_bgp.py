@@ -154,6 +154,18 @@ def test_a_route_reflector_with_the_nodes_own_number_leads_to_their_pods_and_a_k
     echo.close()
 
 
+def test_a_route_that_the_router_withdraws_is_reported_by_the_periodic_comparison(net):
+    made, router = net
+    one, two = made.nodes
+    router.start()
+    made.swap("routed")
+    made.settled("routed", 30)
+    two.stop()
+    assert birdc(two.run_dir / "bgp", "disable", "pods4")
+    error = until(lambda: one.annotations().get("moorings.dev/network-error"), 30, what="the missing route is reported")
+    assert "no router advertises a route to the pods of node node2" in error
+
+
 def shows_a_change(node, output) -> bool:
     """Change a route that nobody uses, and return whether a monitor has said something."""
     node.sh("ip", "route", "replace", "unreachable", "198.51.100.0/24", "metric", str(next(metrics)))

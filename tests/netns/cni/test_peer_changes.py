@@ -15,15 +15,17 @@ from moorings_cni.peer_addresses import PeerAddresses
 from moorings_cni.transports import vxlan
 from moorings_core.agent import network_swap
 from moorings_core.agent.peer_cache import PeerCache
+from moorings_core.bird.daemon import Bird
 from moorings_core.client.resources import NODES
 from moorings_core.config import backends
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.namespaces import enter
-from moorings_core.ports.network import ACCEPTS, VTEP_MAC, Unreachable
+from moorings_core.ports.network import ACCEPTS, VTEP_MAC, Peer, PeerChange, Unreachable
 
 pytestmark = pytest.mark.netns
 TRANSPORTS = ["vxlan", "routed", "underlay"]
 STEPS = 150
+PLACES = [("node1", "192.168.77.1", "10.64.1.0/24"), ("b", "192.168.77.2", "10.64.2.0/24"), ("b", "192.168.78.2", "10.64.2.0/24")]
 MACS = ["02:00:00:00:00:01", vxlan._derived("b"), vxlan._derived("node1"), *[""] * 20]
 
 
@@ -109,6 +111,27 @@ def test_a_peer_on_another_link_is_left_to_the_call_that_reports_it(fabric, back
 
     with pytest.raises(Unreachable, match="node far"):
         run_in(node, follow())
+
+
+def test_with_bgp_only_a_peer_that_leaves_the_link_needs_a_comparison(fabric, monkeypatch):
+    monkeypatch.setattr(Bird, "ensure", lambda *_: None)
+    node = fabric(nodes=1, backend="routed", start=False).nodes[0]
+    transport = backends.load("network", "routed").transport(node.context(), {"bgp": {"peers": [{"address": "192.168.77.254", "asn": 1}]}})
+    own, near, far = (Peer(name, (address,), (cidr,)) for name, address, cidr in PLACES)
+
+    async def routes_after(before, after):
+        done = await transport.change_peers(PeerChange(before, after), carries=True)
+        return done, {str(route.destination) for route in await asyncio.to_thread(kernel_state)}
+
+    async def follow():
+        await transport.carry(own, ())
+        assert await routes_after([], [far]) == (True, set())
+        assert await routes_after([far], [near]) == (True, {"10.64.2.0/24"})
+        assert await routes_after([near], [far]) == (False, {"10.64.2.0/24"})
+        assert await routes_after([near], []) == (True, set())
+        assert await routes_after([far], []) == (True, set())
+
+    run_in(node, follow())
 
 
 @pytest.mark.parametrize("backend", ["vxlan", "routed"])

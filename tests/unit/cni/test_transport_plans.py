@@ -133,6 +133,8 @@ def test_only_removals_on_pod_links_are_reported_as_changes():
     assert is_change(wire.DELLINK, wire.IFINFO.pack(0, 0, pod, 0, new))
     assert is_change(wire.DELROUTE, wire.ROUTE.pack(2, 32, 0, 0, 254, 78, 0, 1, 0) + wire.u32(4, pod))
     assert is_change(wire.NEWROUTE, wire.ROUTE.pack(2, 32, 0, 0, 254, 78, 0, 7, 0)), "a route into nowhere has no link"
+    for kind in (wire.NEWROUTE, wire.DELROUTE):
+        assert not is_change(kind, wire.ROUTE.pack(2, 24, 0, 0, 254, 12, 0, 1, 0) + wire.u32(4, other)), "bird's"
 
 
 def test_notifications_of_pods_and_of_peers_are_told_apart():

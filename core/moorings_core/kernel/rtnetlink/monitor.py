@@ -2,6 +2,7 @@
 
 Neighbours that the kernel learns by itself are not reported: that goes on as long as there is traffic. Nor are new links of pods
 (POD_LINKS): they come in large numbers, and each would wake all listeners. Their deletion or shutdown is reported.
+Nor are bird's routes: BGP brings one for each node, and bird repairs them itself.
 """
 
 from __future__ import annotations
@@ -97,6 +98,8 @@ def is_change(message: wire.Message) -> bool:
     if message.type == wire.NEWLINK:
         _, _, link, flags, changed = wire.IFINFO.unpack_from(message.body)
         return link < POD_LINKS or (changed != ALL_FLAGS and bool(changed & ~flags & objects.IFF_UP))
+    if _is_route_of(objects.BIRD, message):
+        return False
     return message.type not in (wire.NEWADDR, wire.NEWROUTE) or _link_of(message) < POD_LINKS
 
 
@@ -107,9 +110,11 @@ def is_of_pod(message: wire.Message) -> bool:
 
 def is_of_peer(protocol: int, message: wire.Message) -> bool:
     """Whether a notification is about a route of a protocol, or a neighbour that is no pod. Pure."""
-    if message.type in (wire.NEWROUTE, wire.DELROUTE):
-        return bool(wire.ROUTE.unpack_from(message.body)[5] == protocol)
-    return message.type in (wire.NEWNEIGH, wire.DELNEIGH) and not is_of_pod(message)
+    return _is_route_of(protocol, message) or (message.type in (wire.NEWNEIGH, wire.DELNEIGH) and not is_of_pod(message))
+
+
+def _is_route_of(protocol: int, message: wire.Message) -> bool:
+    return message.type in (wire.NEWROUTE, wire.DELROUTE) and wire.ROUTE.unpack_from(message.body)[5] == protocol
 
 
 def _link_of(message: wire.Message) -> int:
