@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import time
+from types import SimpleNamespace
 
 import pytest
 from botocore.config import Config
@@ -85,16 +86,16 @@ def test_a_duplicate_makes_two_unless_there_is_a_token(client):
     assert len(ec2.describe_snapshots()["Snapshots"]) == 2
 
 
-def test_stale_reads_miss_what_was_just_made(client):
+def test_stale_reads_miss_what_was_just_made(client, monkeypatch):
+    monkeypatch.setattr("tests.cloud_doubles.fault_proxy.time", clock := SimpleNamespace(monotonic=lambda: 100.0))
     ec2, _ = client(Fault("stale", "ec2.Describe*", times=0, seconds=0.5))
     assert volumes(ec2) == []
     made = create(ec2)
     assert volumes(ec2) == []
     with pytest.raises(ClientError, match=r"InvalidVolume\.NotFound"):
         ec2.describe_volumes(VolumeIds=[made])
-    end = time.monotonic() + 10
-    while volumes(ec2) != [made]:
-        assert time.monotonic() < end
+    clock.monotonic = lambda: 100.5
+    assert volumes(ec2) == [made]
 
 
 def test_delays_and_pages_of_one_item(client):
