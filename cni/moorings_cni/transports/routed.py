@@ -36,7 +36,6 @@ class Routed:
         """directory: where bird's files are; cluster: the ranges of all pods."""
         self._parameters, self._cluster, self._bird = parameters, cluster, Bird(directory)
         self._under: Uplink | None = None
-        self._speaks = False
 
     def overhead(self, addresses: Sequence[str]) -> int:
         """Nothing is added to a packet."""
@@ -61,7 +60,7 @@ class Routed:
     def _change_peers(self, change: PeerChange, carries: bool) -> bool:
         if self._under is None:
             return False
-        by_routers = left_to_routers(self._under, change) if self._speaks else None
+        by_routers = None if bgp.parse_config(self._parameters) is None else left_to_routers(self._under, change)
         return change_on_link(partial(desired_state, self._under, by_routers=by_routers), change, carries)
 
     def _accept(self, own: Peer, peers: Sequence[Peer]) -> None:
@@ -76,7 +75,6 @@ class Routed:
     def _speak(self, own: Peer, under: Uplink) -> bool:
         """Run BGP, if it is configured; return whether."""
         speaker = bgp.parse_config(self._parameters)
-        self._speaks = speaker is not None
         if speaker is None:
             return False
         self._bird.ensure(PODS, bgp.part(speaker, own.pod_cidrs, self._cluster, under.on_link), own.addresses)
