@@ -92,7 +92,9 @@ def test_arp_and_router_advertisements_of_a_pod_change_nothing_on_its_node(fabri
         assert ask_udp(pod.path, node.address) == pod.ip, "what was sent before has arrived"
     finally:
         server.close()
-    assert "203.0.113" not in node.sh("ip", "neighbour") and "bad" not in node.sh("ip", "-6", "route") + node.sh("ip", "-6", "address")
+    assert "203.0.113." not in node.sh("ip", "neighbour")
+    learned = node.sh("ip", "-6", "route") + node.sh("ip", "-6", "address")
+    assert "2001:db8:bad:" not in learned and "via fe80::bad " not in learned
 
 
 def test_a_pod_with_two_links_answers_by_either(fabric):
