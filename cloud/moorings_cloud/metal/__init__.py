@@ -4,7 +4,7 @@ Beside the API server `controller` gives Services their addresses. Pure: `pools`
 (what Services ask for), `allocator` with `held_addresses` and `waiting_services`.
 
 On each node `speaker` decides which addresses the node may announce (`eligibility`: pure). `layer2` answers ARP and neighbour discovery
-for those that fall to it: `ownership` (pure) says which, by heartbeats between the nodes (`heartbeat`, `heartbeat_socket`); `announcer`
+for those that fall to it: `ownership` (pure) says which, by heartbeats between the nodes (`heartbeat`, `heartbeat_*`); `announcer`
 and the responders have the frames. `handover` keeps connections when an address moves. `bgp` tells routers. The data path is the
 proxy's: it translates the address on whichever node the packets come to.
 Data: Services, EndpointSlices, Nodes, IPAddressPools in; Service and pool statuses, Leases, frames and routes out.

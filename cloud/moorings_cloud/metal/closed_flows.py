@@ -58,6 +58,10 @@ class ClosedFlows:
             self._lost_at[address] = time.monotonic()
             self._clean(address)
 
+    def remembers(self, address: str) -> bool:
+        """Whether an address is among the `remembered`."""
+        return address in self._lost_at
+
     def remembered(self, now: float) -> Collection[str]:
         """Return the lost addresses that may still have flows here, and forget the others."""
         for address in [each for each, since in self._lost_at.items() if now > since + REMEMBERED_SECONDS]:

@@ -7,7 +7,7 @@ to the client. That lasts while the old node's kernel answers on the link; after
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Collection, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
 from moorings_core.kernel import nftables
 from moorings_core.kernel.nftables import BatchError, Connection, NftablesError
@@ -35,20 +35,25 @@ class Handover:
         self._unanswered: dict[str, int] = {}
         self._connection: Connection | None = None
         self._asked = self._written = float("-inf")
+        self._in_kernel: dict[str, handover_table.Elements] = {}
+        self._changed: set[str] = set()
 
     async def open(self, link: int) -> None:
         """Go on with what an earlier agent has left in the kernel. Where the kernel can't do this, addresses move without."""
         try:
             self._predecessors, self._held = await asyncio.to_thread(handover_table.install, link, self._netns)
             self._connection = nftables.connect(self._netns)
-            self.holds(())
         except (NftablesError, OSError) as error:
             log.warning("connections will be reset when a load balancer address moves to this node", error=str(error))
+        self.holds(dict.fromkeys(self._held, False))
+        self._written = float("-inf")
 
-    def holds(self, addresses: Collection[str]) -> None:
-        """Note all addresses that this node answers for now."""
-        self.closed_flows.lost(self._held.difference(addresses))
-        self._held, self._written = set(addresses), float("-inf")
+    def holds(self, changes: Mapping[str, bool]) -> None:
+        """Note for which addresses this node has begun to answer, and for which it has stopped."""
+        self.closed_flows.lost(address for address, is_held in changes.items() if not is_held)
+        for address, is_held in changes.items():
+            (self._held.add if is_held else self._held.discard)(address)
+        self._changed.update(changes)
 
     def close(self) -> None:
         """Release the socket; the kernel goes on."""
@@ -61,7 +66,7 @@ class Handover:
         if node := next((each for each in predecessor if (":" in each) == (":" in address)), ""):
             known = dict.fromkeys((node, *self._predecessors.get(address, ())))
             self._predecessors[address] = list(known)[: len(handover_table.MAPS)]
-            self._written = float("-inf")
+            self._changed.add(address)
 
     def tick(self, announcer: LinkAnnouncer, now: float) -> None:
         """Do what is due. Raises OSError when the link is down."""
@@ -70,13 +75,33 @@ class Handover:
         if self._predecessors and now >= self._asked + ASK:
             self._asked = now
             self._ask(announcer)
-        if now >= self._written + REWRITE:
-            self._written = now
-            held = self._held.union(self.closed_flows.remembered(now))
-            try:
-                self._connection.commit(handover_table.replacement(handover_table.Contents(self._predecessors, held)))
-            except (BatchError, OSError) as error:
-                log.warning("passing connections on to other nodes failed", error=str(error))
+        changed, self._changed = self._changed, set()
+        if now >= self._written + REWRITE or (changed and not self._update(self._connection, changed)):
+            self._rewrite(self._connection, now)
+
+    def _update(self, connection: Connection, addresses: Iterable[str]) -> bool:
+        """Write some addresses; return False if that fails, as it does when another program has changed their elements."""
+        desired = self._desired(addresses)
+        try:
+            connection.commit(handover_table.plan(desired, self._in_kernel))
+        except (BatchError, OSError):
+            return False
+        self._in_kernel |= desired
+        return True
+
+    def _rewrite(self, connection: Connection, now: float) -> None:
+        desired, self._written = self._desired({*self._held, *self.closed_flows.remembered(now), *self._predecessors}), now
+        try:
+            connection.commit(handover_table.plan(desired, None))
+            self._in_kernel = desired
+        except (BatchError, OSError) as error:
+            log.warning("passing connections on to other nodes failed", error=str(error))
+
+    def _desired(self, addresses: Iterable[str]) -> dict[str, handover_table.Elements]:
+        return {
+            a: handover_table.elements_of(a, self._predecessors.get(a, ()), held=a in self._held or self.closed_flows.remembers(a))
+            for a in addresses
+        }
 
     def _ask(self, announcer: LinkAnnouncer) -> None:
         """Forget the nodes that are gone, and ask the others again. Questions are counted, not seconds: this process may have stalled."""

@@ -8,7 +8,9 @@ Source: nft(8), dup statement; net/ipv4/netfilter/nf_dup_ipv4.c lowers the TTL i
 from __future__ import annotations
 
 import socket
+from collections.abc import Mapping, Sequence
 from contextlib import closing
+from itertools import product
 from typing import NamedTuple
 
 from moorings_core.kernel import nftables
@@ -43,6 +45,8 @@ table {ip} {table} {{
 }}
 """
 """Other invalid segments may be of this node's own connections, which another node would reset"""
+Elements = dict[str, bytes]
+"""The data of one address by the name of a set or map"""
 
 
 class Contents(NamedTuple):
@@ -66,17 +70,24 @@ def install(link: int, netns: str | None) -> Contents:
     return found
 
 
-def replacement(contents: Contents) -> Batch:
-    """Return the transaction after which the tables have exactly this. Pure."""
+def elements_of(address: str, predecessors: Sequence[str], *, held: bool) -> Elements:
+    """Return what the tables are to have for an address."""
+    found = {name: socket.inet_pton(_family(address), node) for name, node in zip(MAPS, predecessors, strict=False)}
+    return found | {name: b"" for name, is_in in (("held", held), ("moved", predecessors)) if is_in}
+
+
+def plan(desired: Mapping[str, Elements], actual: Mapping[str, Elements] | None) -> Batch:
+    """Return the transaction that changes the addresses of `desired`. Without `actual` it replaces all, which renews the timeouts. Pure."""
     batch = Batch()
-    for family in FAMILIES:
-        own = {a: nodes for a, nodes in contents.predecessors.items() if _family(a) == family}
-        held = [(socket.inet_pton(family, a), b"") for a in contents.held if _family(a) == family]
-        packed = {socket.inet_pton(family, a): [socket.inet_pton(family, node) for node in nodes] for a, nodes in own.items()}
-        elements = {name: [(a, nodes[rank]) for a, nodes in packed.items() if rank < len(nodes)] for rank, name in enumerate(MAPS)}
-        for name, pairs in {"held": held, "moved": [(a, b"") for a in packed], **elements}.items():
-            batch.flush_elements(_spec(family, name))
-            batch.add_elements(_spec(family, name), pairs, 1000 * KEPT_SECONDS)
+    for family, name in product(FAMILIES, ("held", "moved", *MAPS)):
+        spec = _spec(family, name)
+        both = ((a, (actual or {}).get(a, {}).get(name), new.get(name)) for a, new in desired.items() if _family(a) == family)
+        changes = [(socket.inet_pton(family, address), old, new) for address, old, new in both if old != new]
+        if actual is None:
+            batch.flush_elements(spec)
+        if changes:
+            batch.delete_elements(spec, [key for key, old, _ in changes if old is not None])
+            batch.add_elements(spec, [(key, new) for key, _, new in changes if new is not None], 1000 * KEPT_SECONDS)
     return batch
 
 

@@ -3,7 +3,7 @@
     digest 16 | version 1 | run 8 | count 8 | resourceVersion 8 | part 2 | parts 2 | length of name 1 | name | (address 16, term 4)...
 
 Each is complete in itself or a part of a long list. The digest is keyed with what only nodes and administrators read, so that two
-clusters on one link do not mix; run and count tell a repeated datagram. A receiver compares bytes: an unchanged list is not read again.
+clusters on one link do not mix; run and count tell a repeated datagram.
 """
 
 from __future__ import annotations
@@ -13,8 +13,8 @@ import hmac
 import socket
 import struct
 from collections import UserDict
-from collections.abc import Iterable, Iterator, KeysView, Mapping
-from dataclasses import dataclass, field
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass
 
 PORT = 7948
 VERSION = 1
@@ -73,10 +73,6 @@ class Claims(UserDict[str, int]):
         for address in tuple(self.data):
             del self[address]
 
-    def keys(self) -> KeysView[str]:
-        """Return the view of a plain dict, which intersects in C."""
-        return self.data.keys()
-
     @property
     def parts(self) -> int:
         """The number of datagrams of a whole heartbeat."""
@@ -131,38 +127,9 @@ def decode(datagram: bytes, key: bytes) -> Heartbeat | None:
     return Heartbeat(body[HEAD.size : HEAD.size + length].decode(errors="replace"), run, count, seen, part, parts, entries)
 
 
-@dataclass(slots=True)
-class _Sender:
-    """What a node has said last."""
-
-    run: int
-    counts: dict[int, int] = field(default_factory=dict)
-    parts: dict[int, bytes] = field(default_factory=dict)
-    claims: Mapping[str, int] = field(default_factory=dict)
-    changed: bool = False
-
-
-class Listener:
-    """Puts together what each node claims."""
-
-    def __init__(self) -> None:
-        self._senders: dict[str, _Sender] = {}
-
-    def take(self, beat: Heartbeat) -> Mapping[str, int] | None:
-        """Return all claims of the sender, the same mapping as before when nothing has changed; None for a datagram that is repeated."""
-        sender = self._senders.get(beat.node)
-        if sender is None or sender.run != beat.run:
-            sender = self._senders[beat.node] = _Sender(beat.run)
-        if beat.count <= sender.counts.get(beat.part, -1):
-            return None
-        sender.counts[beat.part] = beat.count
-        sender.changed |= sender.parts.get(beat.part) != beat.entries or len(sender.parts) > beat.parts
-        sender.parts[beat.part] = beat.entries
-        if sender.changed and beat.part == beat.parts - 1:  # once for the whole list
-            sender.changed = False
-            sender.parts = {part: entries for part, entries in sender.parts.items() if part < beat.parts}
-            sender.claims = {_text(packed): term for entries in sender.parts.values() for packed, term in ENTRY.iter_unpack(entries)}
-        return sender.claims
+def claims_of(entries: bytes) -> dict[str, int]:
+    """Return the terms by address in one datagram."""
+    return {_text(packed): term for packed, term in ENTRY.iter_unpack(entries)}
 
 
 def _digest(key: bytes, body: bytes) -> bytes:

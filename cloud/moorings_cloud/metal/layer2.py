@@ -13,7 +13,8 @@ from moorings_core.log import get_logger
 from .announcements import EVERY, Announcements
 from .announcer import LinkAnnouncer, find_link
 from .handover import Handover
-from .heartbeat import PORT, Listener, decode, encode
+from .heartbeat import PORT, decode, encode
+from .heartbeat_listener import Listener
 from .heartbeat_socket import HeartbeatSocket
 from .ownership import BEAT, SILENCE, Ownership
 
@@ -144,8 +145,9 @@ class Layer2:
             announcer.announce(address, self._known_routers(announcer, now))
 
     def _answer(self, announcer: LinkAnnouncer, changed: Collection[str], now: float) -> None:
-        announcer.answer_for({address: address in self.ownership.mine for address in changed})
-        self._handover.holds(self.ownership.mine.keys())
+        held = {address: address in self.ownership.mine for address in changed}
+        announcer.answer_for(held)
+        self._handover.holds(held)
         self._answered.symmetric_difference_update(changed)
         for address in changed:
             if address in self._answered:
@@ -168,11 +170,11 @@ class Layer2:
 
     def _hear(self, datagram: bytes) -> None:
         beat = decode(datagram, self._key)
-        if beat is None or beat.node == self._node or (claims := self._listener.take(beat)) is None:
+        if beat is None or beat.node == self._node or (heard := self._listener.take(beat)) is None:
             return
         now, before = time.monotonic(), len(self.ownership.mine)
         self._heard = now
-        kept = self.ownership.hear(beat.node, claims, beat.seen, now)
+        kept = self.ownership.hear(beat.node, heard.claims, beat.seen, now, heard.changed)
         for address in kept:  # neighbours may have heard the other, too, and connected to it
             self._handover.took(address, self._predecessor(address, beat.node))
             self._announcements.start(address, now)

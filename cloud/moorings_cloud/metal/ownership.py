@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import hashlib
 from collections import deque
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
 
@@ -38,6 +38,8 @@ class _Peer:
     claims: Mapping[str, int] = field(default_factory=dict)
     seen: int = 0
     relieved: bool = False
+    contested: set[str] = field(default_factory=set)
+    """Its claims that may be this node's, too"""
 
 
 class Ownership:
@@ -53,6 +55,7 @@ class Ownership:
         self._groups: dict[str, str] = {}
         self._terms: dict[str, int] = {}
         self._holders: dict[str, str] = {}
+        self._claimants: dict[str, dict[str, _Peer]] = {}
         self._left: dict[str, str] = {}
         self._peers: dict[str, _Peer] = {}
         self._due: dict[str, float] = {}
@@ -91,27 +94,34 @@ class Ownership:
 
         One that still claims it goes first, though its term may be less than a silent holder's: a new agent begins with 1.
         """
-        return next((node for node, peer in self._peers.items() if address in peer.claims), self._left.get(address, ""))
+        return next(iter(self._claimants.get(address, ())), self._left.get(address, ""))
 
     def saw(self, version: int) -> None:
         """Note the newest resourceVersion that this node has seen."""
         self.seen = max(version, self.seen)
 
-    def hear(self, node: str, claims: Mapping[str, int], seen: int, now: float) -> list[str]:
-        """Take in what another node says; return the addresses that it claims and this node keeps: it has to be told at once."""
+    def hear(self, node: str, claims: Mapping[str, int], seen: int, now: float, changed: Iterable[str] = ()) -> list[str]:
+        """Take in what another node says; return the addresses that it claims and this node keeps: it has to be told at once.
+
+        changed: what has changed in `claims`, if that is the same mapping as the last time.
+        """
         peer = self._peers.setdefault(node, _Peer(now))
         peer.heard, peer.seen = now, seen
         before, peer.claims = peer.claims, claims
-        if claims is not before:
-            for address in before.keys() - claims.keys():
+        for address in changed if claims is before else before.keys() | claims.keys():
+            if address in claims:
+                self._take_in(address, claims[address], node)
+                peer.contested.add(address)
+            else:
                 self._leave(address, node, now)
-            for address, term in claims.items():
-                self._take_in(address, term, node)
-        return [address for address in claims.keys() & self.mine.keys() if not self._yields(address, claims[address], node)]
+        both = (address for address in peer.contested if address in claims and address in self.mine)
+        peer.contested = {address for address in both if not self._yields(address, claims[address], node)}
+        return list(peer.contested)
 
     def _take_in(self, address: str, term: int, node: str) -> None:
         """Note a claim that is new: the best is the holder's."""
         self._terms[address] = max(term, self._terms.get(address, 0))
+        self._claimants.setdefault(address, {})[node] = self._peers[node]
         holder = self._peers.get(self._holders.get(address, ""))
         if holder is None or term >= holder.claims.get(address, 0):
             self._holders[address] = node
@@ -128,6 +138,8 @@ class Ownership:
 
     def _leave(self, address: str, node: str, now: float) -> None:
         """Note that a node no longer claims an address."""
+        if self._claimants.get(address, {}).pop(node, None) and not self._claimants[address]:
+            del self._claimants[address]
         if self._holders.get(address) == node:
             self._left[address] = self._holders.pop(address)
             if address in self._groups and address not in self.mine:
@@ -169,6 +181,8 @@ class Ownership:
         for address in taken:
             del self._due[address]
             self._terms[address] = self.mine[address] = self._terms.get(address, 0) + 1
+            for peer in self._claimants.get(address, {}).values():
+                peer.contested.add(address)
         return taken
 
     def _believe(self, now: float) -> None:

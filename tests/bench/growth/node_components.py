@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from functools import partial
 from pathlib import Path
 from socket import inet_aton
@@ -12,6 +13,7 @@ from types import SimpleNamespace
 from unittest.mock import patch
 
 from moorings_cloud.metal import announcer, layer2, speaker
+from moorings_cloud.metal.heartbeat import ENTRIES, Claims, encode
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import ENDPOINT_SLICES, SERVICES
 from moorings_core.csi_sidecars import driver_assignment
@@ -27,6 +29,7 @@ from . import changes, cluster
 from .agents import OF_SERVICES, Measure, add_slices, measure_rows
 from .fake_api import FakeApi
 from .meter import Meter
+from .no_kernel import Nftables
 from .running import rest, running
 
 
@@ -73,28 +76,39 @@ class _Socket(_Silent):
     def send(self, datagrams: object) -> bool:
         return bool([*datagrams])
 
-    setsockopt = took = tick = holds = _Silent.__init__
-    closed_flows = SimpleNamespace(prepare=lambda address, due: True)
+    setsockopt = _Silent.__init__
 
 
 async def _layer2(api: FakeApi, measure: Measure) -> None:
-    """One node holds an address for every ten pods. The table of its handover is left out."""
+    """This node and another one hold an address each for every ten pods. An address moves here from the other, and is given up."""
     with patch.multiple(announcer, _packet_socket=_Socket, attach_filter=_Silent, call_in=_Socket):
         link = announcer.LinkAnnouncer(Link(2, "eth0", mac="02:00:00:00:00:01"))
-    part = layer2.Layer2("n0", (), _Silent)
-    part._handover, part._routers, part.ownership._looked = _Socket(), (float("inf"), ()), time.monotonic() + 3600
-    turn = partial(part._turn, link, _Socket(), part.ownership._looked)  # time stands still: no heartbeat is due
+    part, kernel, now = layer2.Layer2("n0", (), _Silent, predecessor=lambda *_: ["192.0.2.2"]), Nftables(), time.monotonic() + 3600
+    part._routers, part.ownership._looked = (float("inf"), ()), now
+    part._handover._connection, part._handover._asked = kernel, now
+    turn = partial(part._turn, link, _Socket(), now)  # time stands still: no heartbeat is due
+    held = range(api.size.pods // 10 // ENTRIES * ENTRIES + ENTRIES)  # whole datagrams, so that the changed one is the same at all sizes
+    other, counts = Claims({cluster.address(173, number): 1 for number in held}), itertools.count()
+
+    def hear(change: Callable[[], object]) -> None:
+        change()
+        for datagram in encode("n1", 1, next(counts), 0, other, b"", other.take_changes()[1]):
+            part._hear(datagram)
+        part.ownership._peers["n1"].heard = now
 
     def comes_and_goes(api: FakeApi, number: int) -> Iterator[None]:
-        address = cluster.address(192, number)
-        for change in (partial(part.want, address, ""), partial(part.unwant, address)):
+        address, before = cluster.address(192, number), kernel.transactions
+        there = (partial(hear, partial(other.update, {address: 1})), partial(hear, partial(other.pop, address)))
+        for change in (*there, partial(part.want, address, ""), partial(part.unwant, address)):
             asyncio.get_running_loop().call_soon(lambda change=change: (change(), turn()))
             yield
-            assert (address in part._answered) == (change.func == part.want)
+            assert (address in part._answered, part.ownership.is_claimed(address)) == (change.func == part.want, change is there[0])
+        assert kernel.transactions > before
 
-    for number in range(api.size.pods // 10):
+    for number in held:
         part.want(cluster.address(172, number), "")
     with patch.object(layer2, "log", SimpleNamespace(info=lambda *_, **__: None)):
+        hear(lambda: None)
         turn()
         await measure({"address comes and goes": comes_and_goes})
 

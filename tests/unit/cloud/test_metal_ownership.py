@@ -9,7 +9,8 @@ from hypothesis import strategies as st
 
 from moorings_cloud.metal.announcements import EVERY, GAPS, Announcements
 from moorings_cloud.metal.eligibility import SERVICE_NAME, Nodes, slim
-from moorings_cloud.metal.heartbeat import ENTRIES, ENTRY, Claims, Listener, decode, encode
+from moorings_cloud.metal.heartbeat import ENTRIES, ENTRY, Claims, decode, encode
+from moorings_cloud.metal.heartbeat_listener import Listener
 from moorings_cloud.metal.lease_cleaner import lease_name
 from moorings_cloud.metal.lease_records import LeaseRecords
 from moorings_cloud.metal.ownership import BEAT, FENCE, SILENCE, SPREAD, Ownership
@@ -183,14 +184,14 @@ def test_heartbeats_carry_long_lists_and_are_read_once() -> None:
     beats = [decode(datagram, b"key") for datagram in datagrams]
     assert [beat.seen for beat in beats] == [99, 99, 99]
     heard = [listener.take(beat) for beat in beats][-1]
-    assert heard == claims
+    assert heard == (claims, claims.keys())
     assert listener.take(beats[0]) is None, "a repeated datagram"
     again = [listener.take(decode(datagram, b"key")) for datagram in encode("node-1", 5, 2, 99, Claims(claims), b"key")]
-    assert all(each is heard for each in again), "nothing is read anew"
+    assert all(each.claims is heard.claims and not each.changed for each in again), "nothing is read anew"
     (short,) = (decode(datagram, b"key") for datagram in encode("node-1", 5, 3, 99, Claims({"10.0.0.1": 1}), b"key"))
-    assert listener.take(short) == {"10.0.0.1": 1}
+    assert listener.take(short).claims == {"10.0.0.1": 1}
     (fresh,) = (decode(datagram, b"key") for datagram in encode("node-1", 6, 1, 99, Claims(), b"key"))
-    assert listener.take(fresh) == {}, "the node has started again"
+    assert listener.take(fresh).claims == {}, "the node has started again"
 
 
 @given(st.lists(st.lists(st.tuples(st.integers(0, 11), st.integers(0, 2)), max_size=9), max_size=8))
@@ -208,7 +209,21 @@ def test_the_changed_parts_tell_a_listener_what_whole_heartbeats_do(steps) -> No
             some = [listener.take(decode(datagram, b"")) for datagram in encode("n", 1, count, 0, claims, b"", parts)]
             new = Listener()
             every = [new.take(decode(datagram, b"")) for datagram in encode("n", 1, count, 0, claims, b"")]
-            assert some[-1] == every[-1] == dict(claims)
+            assert some[-1].claims == every[-1].claims == dict(claims)
+            assert {address for address, _ in before.items() ^ dict(claims).items()} <= some[-1].changed <= set(touched)
+
+
+@given(st.lists(st.tuples(st.dictionaries(st.sampled_from(ADDRESSES), st.integers(1, 2)), st.sets(st.integers(0, 3))), max_size=6))
+def test_a_whole_heartbeat_makes_up_for_lost_datagrams(steps) -> None:
+    listener, own = Listener(), Ownership("own", 0.0)
+    with patch("moorings_cloud.metal.heartbeat.ENTRIES", 2):
+        for count, (claims, lost) in enumerate(steps):
+            for part, datagram in enumerate(encode("n", 1, count, 0, Claims(claims), b"")):
+                if part not in lost:
+                    heard = listener.take(decode(datagram, b""))
+                    own.hear("n", heard.claims, 0, 0.0, heard.changed)
+            if not lost:
+                assert heard.claims == claims and set(filter(own.is_claimed, ADDRESSES)) == claims.keys()
 
 
 def test_announcements_come_often_then_now_and_then() -> None:
