@@ -1,4 +1,4 @@
-"""Custom resources for controllers that work on every kind: namespace deletion and garbage collection.
+"""Custom resources for controllers that work on every kind: namespace deletion, garbage collection, quotas, disruption budgets.
 
 A kind that is established gets an informer and a cache; one that goes loses its informer, and its cache is empty by then.
 """
@@ -57,7 +57,7 @@ class CustomResourceWatcher:
         changed = new or old
         assert changed is not None
         name = changed["metadata"]["name"]
-        wanted = _resource(new) if new is not None and crd_strategy.condition(new, "Established") == "True" else None
+        wanted = watched_version(new) if new is not None and crd_strategy.condition(new, "Established") == "True" else None
         running = self._running.get(name)
         if running is not None and running[0] != wanted:
             running[1].cancel()
@@ -87,7 +87,7 @@ class CustomResourceWatcher:
             task.cancel()
 
 
-def _resource(crd: Object) -> Resource | None:
+def watched_version(crd: Object) -> Resource | None:
     """Return one served version of a kind, the stored one if it can be."""
     spec, names = crd["spec"], crd["status"]["acceptedNames"]
     versions = sorted((v for v in spec["versions"] if v.get("served")), key=lambda v: not v.get("storage"))

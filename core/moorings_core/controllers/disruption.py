@@ -7,26 +7,22 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 
 from moorings_core.client.resources import POD_DISRUPTION_BUDGETS, PODS
-from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, Resource, key_of
 from moorings_core.scheme.kinds import Scheme
 from moorings_core.scheme.selectors import LabelSelector, from_label_selector
 
 from . import conditions, pods, selected_pods, timestamps, writes
-from .budget_owners import SCALED, BudgetPods, OwnerScales, is_healthy
-from .controller_ref import controller_of, own_key
+from .budget_custom_owners import UnknownScale, live_replicas, no_controller
+from .budget_owners import SCALED, BudgetPods, OwnerScales, is_healthy, scale_facts
+from .controller_ref import by_controller, own_key
 from .framework import LiveRead, PendingEvent, Result, View, Watch, WorkKey
 from .framework.ledgers import Ledgers
-from .scale_targets import DEFINITIONS, scale_targets
+from .scale_targets import DEFINITIONS
 
 DELETION_SECONDS = 120.0
 """How long it may take until an evicted pod is seen terminating"""
 ALLOWED = "DisruptionAllowed"
 STALE_SECONDS = 120.0
-
-
-class _NotKnown(Exception):
-    """The expected number of pods can't be determined."""
 
 
 UNMANAGED = (
@@ -49,10 +45,14 @@ class DisruptionController:
         """Reads budgets, pods and what owns them."""
         return (
             Watch(POD_DISRUPTION_BUDGETS, own_key),
-            Watch(PODS, _budgets_of_pod),
+            Watch(PODS, _budgets_of_pod, {"controller": by_controller}),
             *(Watch(owner, _budgets_of_owner) for owner in SCALED),
             DEFINITIONS,
         )
+
+    def adopt(self, resource: Resource) -> Watch | None:
+        """Watch a custom kind, which may own pods."""
+        return Watch(resource, _budgets_of_custom_owner) if resource.namespaced else None
 
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
         """Compute the status of one budget; if that fails, allow no disruptions."""
@@ -69,7 +69,7 @@ class DisruptionController:
             if isinstance(wanted, list):
                 return Result(reads=wanted)
             expected, desired = _expectation(budget, len(found), wanted)
-        except (_NotKnown, ValueError) as error:
+        except (UnknownScale, ValueError) as error:
             note = PendingEvent(
                 budget, "Warning", "CalculateExpectedPodCountFailed", f"Failed to calculate the number of expected pods: {error}"
             )
@@ -83,45 +83,14 @@ class DisruptionController:
         return Result(writes.status(POD_DISRUPTION_BUDGETS, budget, status), notes, requeue_after=recheck)
 
     def _wanted(self, key: WorkKey, selected: BudgetPods, view: View) -> int | list[LiveRead]:
-        """Return the sum of spec.replicas of the pods' owners, or the reads needed first. Raises _NotKnown."""
-        with self._ledgers.use(key, None, lambda: OwnerScales(key[0])) as scales:
+        """Return the sum of the replicas of the pods' owners, or the reads needed first. Raises UnknownScale."""
+        with self._ledgers.use(key, None, lambda: OwnerScales(self._scheme, key[0])) as scales:
             scales.update(selected, view)
         if missing := next(scales.others.members("missing"), None):
-            raise _no_controller(selected.pod_of(missing))
-        view.expect_work(scales.others.count("custom"))
-        custom = self._custom_replicas(map(selected.pod_of, scales.others.members("custom")), view)
-        return custom if isinstance(custom, list) else scales.replicas + custom
-
-    def _custom_replicas(self, found: Iterable[Object], view: View) -> int | list[LiveRead]:
-        """Owners of other kinds are not watched: each is read at every reconcile, as upstream does."""
-        replicas, questions = 0, []
-        for pod in found:
-            reference = controller_of(pod) or {}
-            question = self._scale_question(reference, pod, view)
-            answer = view.answers.get(question)
-            if answer is None:
-                questions.append(question)
-            elif isinstance(answer, dict) and answer["metadata"]["uid"] == reference["uid"]:
-                replicas += int((answer.get("spec") or {}).get("replicas", 1))
-            elif isinstance(answer, ApiError):
-                raise _no_controller(pod)
-        return questions or replicas
-
-    def _scale_question(self, reference: Object, pod: Object, view: View) -> LiveRead:
-        group, _, version = reference["apiVersion"].rpartition("/")
-        served = scale_targets(self._scheme, view, group, reference["kind"])
-        target = next((target for target in served if target.resource.version == version), None)
-        if target is None:
-            raise _NotKnown(f'no matches for kind "{reference["kind"]}" in version "{reference["apiVersion"]}"')
-        resource = target.resource
-        if not target.is_scalable:
-            name = f"{resource.plural}.{resource.group}" if resource.group else resource.plural
-            raise _NotKnown(f"{name} does not implement the scale subresource")
-        return LiveRead(resource, pod["metadata"]["namespace"], reference["name"])
-
-
-def _no_controller(pod: Object) -> _NotKnown:
-    return _NotKnown(f'found no controllers for pod "{pod["metadata"]["name"]}"')
+            raise no_controller(selected.pod_of(missing))
+        view.expect_work(scales.others.count("uncached"))
+        uncached = live_replicas(self._scheme, map(selected.pod_of, scales.others.members("uncached")), view)
+        return uncached if isinstance(uncached, list) else scales.replicas + uncached
 
 
 def _counts_owners(budget: Object) -> bool:
@@ -208,6 +177,18 @@ def _budgets_of_owner(view: View, old: Object | None, new: Object | None) -> Ite
     assert owner is not None
     labels = ((owner["spec"].get("template") or {}).get("metadata") or {}).get("labels") or {}
     yield from _selecting(view, owner["metadata"].get("namespace", ""), labels)
+
+
+def _budgets_of_custom_owner(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
+    """It has no known template: take the budgets of its pods, or those of its namespace if these are fewer."""
+    metadata = (new or old or {})["metadata"]
+    if old is not None and new is not None and scale_facts(old) == scale_facts(new):
+        return ()
+    owned, budgets = (PODS, "controller", metadata["uid"]), (POD_DISRUPTION_BUDGETS, "namespace", metadata["namespace"])
+    view.expect_work(min(view.count(*owned), view.count(*budgets)))
+    if view.count(*budgets) <= view.count(*owned):
+        return [key_of(budget) for budget in view.by_index(*budgets) if _counts_owners(budget)]
+    return [key for pod in view.by_index(*owned) for key in _budgets_of_pod(view, None, pod)]
 
 
 def _selecting(view: View, namespace: str, labels: Mapping[str, str]) -> Iterable[WorkKey]:

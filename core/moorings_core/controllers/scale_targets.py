@@ -10,17 +10,22 @@ from moorings_core.ports.objects import Object, Resource
 from moorings_core.scheme.custom_resources import crd_strategy
 from moorings_core.scheme.kinds import Scheme
 
+from .custom_resources import watched_version
 from .framework import View, Watch
 
+REPLICAS_PATH = ".spec.replicas"
 DEFINITIONS = Watch(CUSTOM_RESOURCE_DEFINITIONS, lambda view, old, new: ())
 """What a controller watches that looks for custom kinds; it asks for them when it looks at its own objects."""
 
 
 class ScaleTarget(NamedTuple):
-    """A kind in one version, and whether it has the subresource scale."""
+    """A kind in one version, whether it has the subresource scale, and where that finds the desired replicas."""
 
     resource: Resource
     is_scalable: bool
+    replicas_path: str = REPLICAS_PATH
+    is_watched: bool = True
+    """Of a custom kind, controllers watch one version; the cache of an earlier one is stale"""
 
 
 def scale_targets(scheme: Scheme, view: View, group: str, kind: str) -> list[ScaleTarget]:
@@ -38,4 +43,5 @@ def _custom(crd: Object, group: str, kind: str) -> Iterator[ScaleTarget]:
     for version in spec["versions"] if names["kind"] == kind else ():
         if version.get("served"):
             resource = Resource(group, version["name"], names["plural"], kind, spec["scope"] == "Namespaced")
-            yield ScaleTarget(resource, "scale" in (version.get("subresources") or {}))
+            scale = (version.get("subresources") or {}).get("scale")
+            yield ScaleTarget(resource, scale is not None, (scale or {}).get("specReplicasPath", ""), resource == watched_version(crd))

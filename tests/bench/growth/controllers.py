@@ -21,7 +21,7 @@ from moorings_core.client.resources import NODES, PODS
 from moorings_core.controllers.framework import Cache, Controller, ControllerLoop, Result, View, Watch, WorkKey
 from moorings_core.ports.cluster import ClusterConfig, ServerConfig
 from moorings_core.ports.feature_gates import GENERIC_WORKLOAD
-from moorings_core.ports.objects import Key
+from moorings_core.ports.objects import Key, Resource
 from tests.unit.controllers.simulator import START, Silent
 
 from . import changes
@@ -99,6 +99,12 @@ class World:
         self.caches = {watch.resource: Cache(watch.resource, clock) for each in controllers for watch in each.watches()}
         self.loops = [ControllerLoop(each, self.caches, api, Silent(), clock=clock, now=now) for each in self._metered]
 
+    def adopt(self, resource: Resource) -> None:
+        """Let all controllers watch a custom kind."""
+        self.caches[resource] = Cache(resource, lambda: self._seconds)
+        for loop in self.loops:
+            loop.watch(loop.controller.adopt(resource))
+
     async def start(self) -> None:
         """Fill the caches, and let controllers look at everything but single pods and nodes, which are at rest."""
         self.api.changes.clear()
@@ -167,6 +173,8 @@ async def _measure_shape(size: Size, row: str, meter: Meter) -> None:
     api, shape = FakeApi(size), SHAPES[row]
     shape.prepare(api)
     world = World(api, named(shape.controllers), meter, row, shape.lag)
+    for resource in shape.custom_kinds:
+        world.adopt(resource)
     await world.start()
     for name, change in shape.changes.items():
         await meter.measure(name, [row], partial(world.make, change))

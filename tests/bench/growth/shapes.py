@@ -8,7 +8,8 @@ from typing import NamedTuple
 from moorings_core.client import resources as r
 from moorings_core.controllers.controller_ref import reference_to
 from moorings_core.limits import LARGE_CACHED_BYTES
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, Resource
+from tests.unit.controllers.fleets import FLEET_RESOURCE, FLEETS
 
 from . import changes, cluster
 from .fake_api import FakeApi
@@ -25,6 +26,7 @@ class Shape(NamedTuple):
     prepare: Callable[[FakeApi], None]
     changes: Mapping[str, changes.Change]
     lag: int = 0
+    custom_kinds: tuple[Resource, ...] = ()
 
 
 def _large_pods(api: FakeApi) -> None:
@@ -46,14 +48,28 @@ def _stream(api: FakeApi, number: int) -> Iterator[None]:
         yield
 
 
-def _budget_in_per_cent(api: FakeApi) -> None:
+def _budget_in_per_cent(api: FakeApi, owners: Resource = r.REPLICA_SETS) -> None:
     """Each pod of the small ReplicaSets gets an owner of its own."""
     api.change(r.POD_DISRUPTION_BUDGETS, "all", {"spec": {"minAvailable": "50%", "selector": {"matchLabels": {"owners": "many"}}}})
     for key in [key for key in api.objects[r.PODS] if key.name.startswith(("small", "web"))]:
         metadata: Object = {"labels": {"owners": "many"}}
         if key.name.startswith("small"):
-            metadata["ownerReferences"] = [reference_to(api.put(r.REPLICA_SETS, cluster.made(r.REPLICA_SETS, key.name, spec={})))]
+            metadata["ownerReferences"] = [reference_to(api.put(owners, cluster.made(owners, key.name, spec={"replicas": 1})))]
         api.change(r.PODS, key.name, {"metadata": metadata})
+
+
+def _budget_of_custom_owners(api: FakeApi) -> None:
+    status = {"acceptedNames": FLEETS["spec"]["names"], "conditions": [{"type": "Established", "status": "True"}]}
+    api.put(r.CUSTOM_RESOURCE_DEFINITIONS, FLEETS | {"status": status})
+    _budget_in_per_cent(api, FLEET_RESOURCE)
+
+
+def _owner_is_scaled(api: FakeApi, number: int) -> Iterator[None]:
+    before = api.read(r.POD_DISRUPTION_BUDGETS, "all")["status"]["expectedPods"]
+    name = next(iter(api.objects[FLEET_RESOURCE])).name
+    api.change(FLEET_RESOURCE, name, {"metadata": {"generation": number + 2}, "spec": {"replicas": number + 2}})
+    yield
+    assert api.read(r.POD_DISRUPTION_BUDGETS, "all")["status"]["expectedPods"] == before + 1
 
 
 def _indexes_in_back_off(api: FakeApi) -> None:
@@ -69,5 +85,11 @@ SHAPES = {
     "controllers: large templates and owners": Shape((*OF_WORKLOADS, *OF_SELECTORS), _large_owners, changes.REPLACED),
     "controllers: a quota ahead of the caches": Shape(("resourcequota",), lambda api: None, {"4 pods come and go": _stream}, lag=2),
     "controllers: a budget in per cent of many owners": Shape(("controllermanager",), _budget_in_per_cent, changes.OF_PODS),
+    "controllers: a budget in per cent of many custom owners": Shape(
+        ("controllermanager",),
+        _budget_of_custom_owners,
+        changes.OF_PODS | {"owner is scaled": _owner_is_scaled},
+        custom_kinds=(FLEET_RESOURCE,),
+    ),
     "controllers: a Job with indexes in back-off": Shape(("job",), _indexes_in_back_off, changes.OF_PODS),
 }

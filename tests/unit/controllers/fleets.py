@@ -1,5 +1,8 @@
 """A custom kind that can be scaled."""
 
+from moorings_core.ports.objects import Resource
+
+FLEET_RESOURCE = Resource("example.com", "v1", "fleets", "Fleet", True)
 SCHEMA = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
 FLEETS = {
     "apiVersion": "apiextensions.k8s.io/v1",

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import copy
 
 import pytest
 
@@ -14,7 +15,7 @@ from moorings_core.ports.objects import Key
 from moorings_core.scheme.kinds import built_in
 from moorings_testing import deployment, owner_reference, pod, until
 
-from .fleets import FLEET, FLEETS
+from .fleets import FLEET, FLEET_RESOURCE, FLEETS
 
 LABELS = {"app": "web"}
 
@@ -125,3 +126,43 @@ async def test_owners_of_a_custom_kind_are_counted_by_their_scale(api):
         await pods(api, 3, owner)
         await budget(api, maxUnavailable="40%")
         await until(lambda: counts(api) == (5, 3, 3, 0))
+
+
+def with_instances():
+    """The kind in two versions, with its replicas where CloudNativePG has them."""
+    definition = copy.deepcopy(FLEETS)
+    versions = definition["spec"]["versions"]
+    versions[0]["subresources"]["scale"]["specReplicasPath"] = ".spec.instances"
+    versions.append(versions[0] | {"name": "v2", "storage": False})
+    return definition
+
+
+@pytest.mark.parametrize("version", ["v1", "v2"], ids=["cached", "read live"])
+@pytest.mark.parametrize("other_budgets", [0, 4])
+async def test_a_budget_follows_the_replicas_path_of_a_custom_owner(api, version, other_budgets):
+    async with counting(api):
+        await api.create(with_instances())
+        owner = await api.create({**FLEET, "spec": {"instances": 3}})
+        await pods(api, 3, owner | {"apiVersion": f"example.com/{version}"})
+        for number in range(other_budgets):
+            await api.client.create(POD_DISRUPTION_BUDGETS, {"metadata": {"name": f"o{number}", "namespace": "d"}, "spec": {}})
+        await budget(api, maxUnavailable=1)
+        await until(lambda: counts(api) == (3, 3, 2, 1))
+        for instances, expected in ((5, (5, 3, 4, 0)), (0, (0, 3, 0, 0)), (2, (2, 3, 1, 2))):
+            await api.client.patch(FLEET_RESOURCE, "web", "d", {"spec": {"instances": instances}})
+            await until(lambda expected=expected: counts(api) == expected)
+
+
+async def test_a_custom_owner_of_the_same_name_is_not_the_pods_owner(api):
+    await api.create(FLEETS)
+    await pods(api, 3, await api.create({**FLEET, "spec": {"replicas": 3}}))
+    await api.client.delete(FLEET_RESOURCE, "web", "d")
+    await api.create({**FLEET, "spec": {"replicas": 3}})
+    await budget(api, maxUnavailable=1)
+
+    async def conditions():
+        return (await api.client.get(POD_DISRUPTION_BUDGETS, "b", "d"))["status"].get("conditions")
+
+    async with counting(api):
+        (condition,) = await until(conditions)
+    assert condition["reason"] == "SyncFailed" and "found no controllers" in condition["message"]
