@@ -21,6 +21,16 @@ SUPERSEDED = (Conflict, NotFound, AlreadyExists)
 """The object has changed since the step was planned: the watch brings that change, and with it the next plan"""
 
 
+class OtherWrite(NamedTuple):
+    """A write of another object than the step's: no watch brings a new plan after its failure. if_exists: follows a create's conflict."""
+
+    write: Write
+    if_exists: Write | None = None
+
+
+Writes = Sequence[Write | OtherWrite]
+
+
 class Step(NamedTuple):
     """What happens to an object next. writes(object, Unix time) is called after `delay` seconds, with the object as it is then.
 
@@ -29,7 +39,7 @@ class Step(NamedTuple):
 
     name: str
     delay: float
-    writes: Callable[[Object, float], Sequence[Write]]
+    writes: Callable[[Object, float], Writes]
 
 
 Lifecycle = Callable[[Object, float], Step | None]
@@ -77,7 +87,7 @@ class Driver:
             if timer is not None:
                 timer.cancel()
 
-    async def _plan_all(self, keys: Sequence[Key]) -> list[tuple[Key, Sequence[Write]]]:
+    async def _plan_all(self, keys: Sequence[Key]) -> list[tuple[Key, Writes]]:
         planned, time_slice = [], TimeSlice()
         for key in keys:
             self._changed.pop(key, None)
@@ -86,7 +96,7 @@ class Driver:
             await time_slice.maybe_yield()
         return planned
 
-    def _plan(self, key: Key) -> Sequence[Write]:
+    def _plan(self, key: Key) -> Writes:
         """Return the writes that are due for an object. One that the lifecycle fails on costs only itself."""
         obj, now = self._objects.get(key), time.time()
         try:
@@ -122,20 +132,25 @@ class Driver:
             self._timers = [each for each in self._timers if each[1] in self._pauses or self._waiting.get(each[1], (0,))[0] == each[0]]
             heapq.heapify(self._timers)
 
-    async def _commit(self, planned: Sequence[tuple[Key, Sequence[Write]]]) -> None:
+    async def _commit(self, planned: Sequence[tuple[Key, Writes]]) -> None:
         """Write in rounds: the writes of one commit are independent, and those of one step are in order."""
         while planned:
-            results = await self._client.commit([writes[0] for _, writes in planned])
-            done = [each for each, result in zip(planned, results, strict=True) if self._succeeded(each[0], result)]
-            planned = [(key, writes[1:]) for key, writes in done if len(writes) > 1]
+            results = await self._client.commit([first.write if isinstance(first, OtherWrite) else first for _, (first, *_) in planned])
+            done = zip(planned, results, strict=True)
+            planned = [(key, left) for (key, writes), result in done if (left := self._remaining(key, writes, result))]
 
-    def _succeeded(self, key: Key, result: Object | ApiError) -> bool:
+    def _remaining(self, key: Key, writes: Writes, result: Object | ApiError) -> Writes:
+        """Return what is left of a step after the result of its next write."""
+        first, *others = writes
         if not isinstance(result, ApiError):
-            self._pauses.pop(key, None)
-            return True
-        if not isinstance(result, SUPERSEDED):
+            if not others:
+                self._pauses.pop(key, None)
+            return others
+        if isinstance(first, OtherWrite) and first.if_exists and isinstance(result, AlreadyExists):
+            return [OtherWrite(first.if_exists), *others]
+        if isinstance(first, OtherWrite) or not isinstance(result, SUPERSEDED):
             self._retry(key, result)
-        return False
+        return ()
 
     def _retry(self, key: Key, error: MooringsError) -> None:
         if (obj := self._objects.get(key)) is not None:

@@ -6,6 +6,7 @@ import asyncio
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from typing import TYPE_CHECKING
 
 from moorings_core.client.events import EventRecorder
@@ -13,7 +14,7 @@ from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NODES, PODS
 from moorings_core.ports.client import Client, Update, Write
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, Resource, key_of
 from moorings_core.ports.simulation import SIMULATED
 from moorings_core.supervise import run_all
 
@@ -58,13 +59,16 @@ class Simulator:
         self._pods = Informer(client, PODS, fields="spec.nodeName!=", page=PAGE)
         self._hosts: dict[str, _Host] = {}
         staged = self._staged(stages) if stages else {}
-        self._of_pods = staged.get("Pod") or PodRules(self._simulation.pods, self._addresses)
-        self._of_nodes = staged.get("Node") or _stay_ready
-        self._registration = Registration(client, config, self._nodes.items, ready="Node" not in staged)
+        self._of_pods = staged.get(PODS) or PodRules(self._simulation.pods, self._addresses)
+        self._of_nodes = staged.get(NODES) or _stay_ready
+        self._registration = Registration(client, config, self._nodes.items, ready=NODES not in staged)
         self._leases = Leases(client, period_of(config))
         self._pod_driver = Driver(client, self._pods.items, self._pod_step, self._failed)
         self._node_driver = Driver(client, self._nodes.items, self._node_step, self._failed)
         self._outage_driver = Driver(client, self._nodes.items, self._outage_step, self._failed)
+        self._other_kinds = {
+            f"{r.api_version} {r.plural}": partial(self._drive, client, r, staged[r]) for r in staged.keys() - {PODS, NODES}
+        }
 
     async def run(self) -> None:
         """Work until cancelled. Nothing is written before all pods are known: they have addresses."""
@@ -76,13 +80,22 @@ class Simulator:
                 await informer.synced(math.inf)
             drivers = {"pods": self._pod_driver.run, "nodes": self._node_driver.run, "outages": self._outage_driver.run}
             others = {"registration": self._registration.run, "leases": self._leases.run, "events": self._events.run}
-            await run_all({f"simulated {name}": run for name, run in (drivers | others).items()})
+            await run_all({f"simulated {name}": run for name, run in (drivers | others | self._other_kinds).items()})
 
-    def _staged(self, stages: Sequence[Stage]) -> dict[str, Lifecycle]:
+    async def _drive(self, client: Client, resource: Resource, lifecycle: Lifecycle) -> None:
+        """Run the stages of a kind that is on no node."""
+        informer = Informer(client, resource, page=PAGE)
+        driver = Driver(client, informer.items, lifecycle, self._failed)
+        informer.on_change(lambda old, new: driver.touch(key_of(new or old or {})))
+        async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(informer.run())
+            await driver.run()
+
+    def _staged(self, stages: Sequence[Stage]) -> dict[Resource, Lifecycle]:
         from .stages.lifecycle import StagedLifecycle
 
-        kinds = {stage.kind for stage in stages}
-        return {kind: StagedLifecycle([each for each in stages if each.kind == kind], self._addresses, self._events) for kind in kinds}
+        kinds = {stage.resource for stage in stages}
+        return {kind: StagedLifecycle([each for each in stages if each.resource == kind], self._addresses, self._events) for kind in kinds}
 
     def _addresses(self, name: str) -> NodeAddresses:
         return self._hosts[name].addresses or NodeAddresses(())

@@ -34,7 +34,7 @@ def load_stages(sources: Sequence[Object | str]) -> Sequence[Stage]:
     if len(found) > MOST_STAGES:
         raise StageError(f"expected at most {MOST_STAGES} stages, got {len(found)}")
     stages = [parse_stage(document, where) for where, document in found]
-    return list({(stage.kind, stage.name): stage for stage in stages}.values())  # a later one replaces one of its name
+    return list({(stage.resource, stage.name): stage for stage in stages}.values())  # a later one replaces one of its name
 
 
 def _documents(source: Object | str, where: str) -> Iterator[tuple[str, Any]]:
@@ -43,10 +43,15 @@ def _documents(source: Object | str, where: str) -> Iterator[tuple[str, Any]]:
         return
     path = Path(source)
     files = [each for each in sorted(path.glob("*.y*ml")) if each.stem != "kustomization"] if path.is_dir() else [path]
-    found = [(str(file), document) for file in files for document in _read(file) if document is not None]
+    found = [(str(file), document) for file in files for document in _read(file) if not _is_skipped(document)]
     if not found:
         raise StageError(f"{path} has no Stage")
     yield from found
+
+
+def _is_skipped(document: Any) -> bool:
+    """kwok's stages of volumes have their StorageClass beside them, which is for `kubectl apply`."""
+    return document is None or (isinstance(document, dict) and document.get("kind") == "StorageClass")
 
 
 def _read(file: Path) -> list[Any]:

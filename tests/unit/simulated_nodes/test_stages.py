@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from moorings_core.client.resources import EVENTS, PODS
+from moorings_core.client.resources import CONFIG_MAPS, EVENTS, PODS
 from moorings_core.simulated_nodes.errors import StageError
 from moorings_core.simulated_nodes.stage_loading import load_stages
 from moorings_core.simulated_nodes.stages.lifecycle import choose
 from moorings_core.simulated_nodes.stages.queries import Queries
 from moorings_testing import pod, until
 
-from .support import in_phase, only, simulating
+from .support import in_phase, only, seen, simulating
 
 POD = pod(labels={"a": "b"}, metadata={"annotations": {"wait": "1m30s", "at": "1970-01-01T00:01:00Z", "weight": "7"}}, hostPID=True)
 
@@ -27,6 +27,14 @@ def where(key, operator, *values):
 
 def of(annotation):
     return {"jq": {"expression": f'.metadata.annotations["{annotation}"]'}}
+
+
+def cel(expression):
+    return {"cel": {"expression": expression}}
+
+
+def all_of(*expressions):
+    return {"matchExpressions": [*map(cel, expressions)]}
 
 
 def compiled(**spec):
@@ -46,6 +54,8 @@ def compiled(**spec):
         (where(".spec.hostPID", "NotIn", "true"), False),
         (where(".spec.nothing", "Exists"), False),
         (where(".spec.nothing.[] | .name # fails on null", "DoesNotExist"), True),
+        (all_of("self.spec.hostPID", "self.spec.containers.exists(c, c.name == 'main')"), True),
+        (all_of("has(self.spec.nothing)", "self.spec.nothing == 1"), False),
     ],
 )
 def test_selectors(selector, selects):
@@ -61,6 +71,8 @@ def test_selectors(selector, selects):
         ({"durationMilliseconds": 1000, "durationFrom": of("absent")}, (1, 1)),
         ({"durationMilliseconds": 1000, "durationFrom": of("weight")}, (1, 1)),
         ({"durationFrom": of("at"), "jitterDurationFrom": of("wait")}, (50, 90)),
+        ({"durationFrom": cel("2e9"), "jitterDurationFrom": cel("duration(self.metadata.annotations.wait)")}, (2, 90)),
+        ({"durationFrom": cel("self.metadata.annotations.wait")}, (90, 90)),
     ],
 )
 def test_delays(delay, span):
@@ -98,6 +110,48 @@ async def test_steps_patch_in_order_record_events_and_delete(api):
     assert found["status"]["podIP"] == "240.0.0.2" and found["status"]["message"].endswith("Z") and event["reason"] == "Begun"
 
 
+def test_a_weight_in_cel():
+    found, answers = compiled(weightFrom=cel("size(self.spec.containers) * 3"))
+    assert found.weight(answers) == 3
+
+
+def config_map(data="{}", **step):
+    return {"apply": {"template": f"{{apiVersion: v1, kind: ConfigMap, metadata: {{name: pods}}, data: {data} }}", **step}}
+
+
+@pytest.mark.parametrize("how", ["apply", "merge", "strategic"])
+async def test_an_apply_step_creates_or_patches_an_object_that_another_stage_selects(api, how):
+    run = {"patch": {"root": "status", "subresource": "status", "template": "phase: Running"}}
+    note = {"patch": {"root": "metadata", "template": "labels: {both: {{ .kind }} }"}}
+    stages = [
+        stage(selector=all_of("self.status.phase == 'Pending'"), steps=[config_map("{ {{ .metadata.name }}: seen}", type=how), run]),
+        stage(resourceRef={"kind": "ConfigMap"}, selector=all_of("self.data.b == 'seen'"), steps=[note]),
+    ]
+    async with simulating(api, stages=stages):
+        for name in "ab":
+            await api.create(pod(name, node="sim-1"))
+            await in_phase(api, name, "Running")
+        found = await seen(api, CONFIG_MAPS, "pods", lambda obj: "labels" in obj["metadata"])
+    assert (found["data"], found["metadata"]["labels"]) == ({"a": "seen", "b": "seen"}, {"both": "ConfigMap"})
+
+
+@pytest.mark.parametrize(
+    ("spec", "words"),
+    [
+        ({"selector": all_of("self.status.podIP == ''")}, "with has()"),
+        ({"selector": all_of("self.metadata.name")}, "cel.expression: expected a condition, got 'a'"),
+        ({"steps": [{"apply": {"template": "kind: Pod"}}]}, "steps[0].apply: expected an object of a built-in kind"),
+        ({"steps": [{"apply": {"template": "{apiVersion: v1, kind: Pod, metadata: {name: 1}}"}}]}, "with Quote"),
+        ({"steps": [{"apply": {"template": "{apiVersion: v1, kind: Pod, metadata: {name: x}}", "subresource": "status"}}]}, "not found"),
+    ],
+)
+async def test_failures_of_cel_and_apply_are_events_of_the_pod(api, spec, words):
+    async with simulating(api, stages=[stage(**spec)]):
+        await api.create(pod("a", node="sim-1"))
+        event = (await until(lambda: events(api)))[0]
+    assert event["reason"] == "SimulationFailed" and words in event["message"]
+
+
 async def events(api):
     return (await api.client.list(EVENTS)).items
 
@@ -118,9 +172,9 @@ async def test_a_stage_that_fails_on_a_pod_says_so_in_an_event(api, template, wo
     [
         ({"kind": "Metric"}, "kind Stage"),
         ("/does/not/exist.yaml", "No such file"),
-        (stage(resourceRef={"kind": "PersistentVolume"}), "spec.resourceRef: only v1 Pod and v1 Node"),
-        (stage(selector={"matchExpressions": [{"cel": {"expression": "true"}}]}), "matchExpressions[0].cel: CEL is not supported"),
-        (stage(steps=[{"apply": {}}]), "steps[0].apply: applying other objects is not supported"),
+        (stage(resourceRef={"kind": "Job"}), "spec.resourceRef: expected a built-in kind with its version"),
+        (stage(selector=all_of("Rand() < 0.5")), "matchExpressions[0].cel.expression: expected CEL"),
+        (stage(steps=[{"apply": {"type": "json"}}]), "steps[0].apply.type: expected one of"),
         (stage(next={"statusPatchAs": {"username": "x"}}), "impersonation is not supported"),
         (stage(wieght=1), "did you mean 'weight'"),
         (stage(weight="1"), "spec.weight: expected a whole number"),

@@ -8,10 +8,10 @@ from functools import partial
 import pytest
 import yaml
 
-from moorings_core.client.resources import NODES, PODS
+from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
 from moorings_core.ports.client import Delete
 from moorings_core.simulated_nodes.addresses import NodeAddresses
-from moorings_core.simulated_nodes.errors import StageError
+from moorings_core.simulated_nodes.driver import OtherWrite
 from moorings_core.simulated_nodes.pod_status import is_true
 from moorings_core.simulated_nodes.stage_loading import load_stages
 from moorings_core.simulated_nodes.stages import steps, templates
@@ -37,18 +37,22 @@ def placeholder(name, *arguments):
     return [f"<{i} of {call}>" for i in (0, 1)] if "IPs" in name else f"<{call}>"
 
 
+def described(write):
+    if isinstance(write, Delete):
+        return {"kind": "delete"}
+    kind, patch = ("apply", write.if_exists or write.write) if isinstance(write, OtherWrite) else ("patch", write)
+    return {"kind": kind, "data": patch.patch} | ({"subresource": patch.subresource} if patch.subresource else {})
+
+
 def outcome(stage, obj, answers):
     found = [{"kind": "event", **action._asdict()} for action in stage.actions if isinstance(action, steps.Event)]
-    for write in steps.writes(stage.actions, templates.Subject(obj, NodeAddresses(()), KWOKS_NOW), stage.kind):
-        found.append(
-            {"kind": "delete"} if isinstance(write, Delete) else {"kind": "patch", "subresource": write.subresource, "data": write.patch}
-        )
+    found += map(described, steps.writes(stage.actions, templates.Subject(obj, NodeAddresses(()), KWOKS_NOW), stage.resource))
     return stage.name, stage.weight(answers), sorted({seconds * 1e9 for seconds in stage.delay(answers, KWOKS_NOW)}), comparable(found)
 
 
 def comparable(actions):
     """Leave out the patch's type, which differs for kwok's untyped test objects, and the words of healthy conditions."""
-    kept = [{key: value for key, value in each.items() if (key, each["kind"]) != ("type", "patch")} for each in actions]
+    kept = [{key: value for key, value in each.items() if key != "type" or each["kind"] == "event"} for each in actions]
     for each in kept:
         for condition in each.get("data", {}).get("status", {}).get("conditions") or ():
             if "lastHeartbeatTime" in condition and condition["reason"] != "nodeFailed":
@@ -56,8 +60,10 @@ def comparable(actions):
     return kept
 
 
-@pytest.mark.parametrize("directory", ["node/fast", "node/chaos", "pod/fast", "pod/general"])
+@pytest.mark.parametrize("directory", ["node/fast", "node/chaos", "pod/fast", "pod/general", "volume/fast"])
 def test_stages_give_what_kwok_expects_of_them(directory, monkeypatch):
+    monkeypatch.setitem(templates.COMMON, "Now", partial(placeholder, "Now"))
+    monkeypatch.setattr(steps, "_only_for", lambda write, metadata: write)
     for kind, functions in templates.FUNCTIONS.items():
         fixed = {
             name: partial(placeholder, name) for name in functions if "IP" in name or name in ("Now", "Version", "NodeName", "NodePort")
@@ -71,16 +77,28 @@ def test_stages_give_what_kwok_expects_of_them(directory, monkeypatch):
             yaml.load(each.read_text(), templates._Loader) for each in (file, file.with_name(file.name.replace(".input", ".output")))
         )
         answers = queries.answers(obj)
-        found = [outcome(stage, obj, answers) for stage in stages if stage.selects(obj["metadata"], answers)]
+        found = [
+            outcome(stage, obj, answers)
+            for stage in stages
+            if stage.resource.kind == obj["kind"] and stage.selects(obj["metadata"], answers)
+        ]
         assert found == [(each["stage"], each["weight"], each.get("delay", [0]), comparable(each["next"])) for each in wanted["stages"]], (
             file
         )
 
 
-def test_stages_of_volumes_are_refused():
-    with pytest.raises(StageError) as raised:
-        load_stages([str(STAGES / "volume" / "fast" / "pv-bind.yaml")])
-    assert "only v1 Pod and v1 Node" in str(raised.value)
+async def test_the_stages_of_volumes_provision_and_delete_those_of_their_class(api):
+    wanted = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    async with simulating(api, stages=directories("volume/fast")):
+        for name, spec in (("other", wanted), ("data", wanted | {"storageClassName": "kwok-volume"})):
+            await api.client.create(PERSISTENT_VOLUME_CLAIMS, {"metadata": {"name": name, "namespace": "default"}, "spec": spec})
+        claim = await seen(api, PERSISTENT_VOLUME_CLAIMS, "data", lambda obj: obj["status"]["phase"] == "Bound")
+        name = claim["spec"]["volumeName"]
+        volume = await seen(api, PERSISTENT_VOLUMES, name, lambda obj: obj["status"]["phase"] == "Bound")
+        await api.client.delete(PERSISTENT_VOLUME_CLAIMS, "data", "default")
+        await seen(api, PERSISTENT_VOLUMES, name, lambda obj: "deletionTimestamp" in obj["metadata"])
+        await only(api, PERSISTENT_VOLUMES, name)
+    assert (volume["spec"]["claimRef"]["uid"], claim["status"]["capacity"]) == (claim["metadata"]["uid"], {"storage": "1Gi"})
 
 
 def directories(*names):

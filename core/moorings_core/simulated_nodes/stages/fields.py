@@ -11,8 +11,6 @@ from moorings_core.simulated_nodes.errors import StageError
 T = TypeVar("T")
 TYPES: Mapping[type, str] = {str: "a string", int: "a whole number", bool: "true or false", list: "a list", dict: "a mapping"}
 UNSUPPORTED = {
-    "cel": "CEL is not supported: write the expression in jq",
-    "apply": "applying other objects is not supported",
     "impersonation": "impersonation is not supported",
     "statusPatchAs": "impersonation is not supported",
 }

@@ -11,7 +11,7 @@ from moorings_core.ports.client import Write
 from moorings_core.ports.objects import Object
 from moorings_core.simulated_nodes.addresses import NodeAddresses
 from moorings_core.simulated_nodes.clock import chance, draw
-from moorings_core.simulated_nodes.driver import Step
+from moorings_core.simulated_nodes.driver import OtherWrite, Step
 
 from . import steps
 from .queries import Answers, Queries
@@ -24,7 +24,8 @@ class StagedLifecycle:
 
     def __init__(self, stages: Sequence[Stage], addresses: Callable[[str], NodeAddresses], events: EventRecorder) -> None:
         self._stages, self._addresses, self._events = stages, addresses, events
-        self._queries = Queries(query for stage in stages for query in stage.queries())
+        is_simulated = stages[0].resource.kind in steps.ON_NODES  # of other kinds all objects are seen, not only those that a stage is for
+        self._queries = Queries((query for stage in stages for query in stage.queries()), strict=is_simulated)
 
     def __call__(self, obj: Object, now: float) -> Step | None:
         """Return an object's next step. Each version of it draws again, and always draws the same."""
@@ -36,9 +37,12 @@ class StagedLifecycle:
         stage = selecting[0] if len(selecting) == 1 else choose(selecting, answers, chance(*version, "stage"))
         return Step(stage.name, draw(stage.delay(answers, now), *version), partial(self._play, stage))
 
-    def _play(self, stage: Stage, obj: Object, now: float) -> Sequence[Write]:
-        node = obj["spec"]["nodeName"] if stage.kind == "Pod" else obj["metadata"]["name"]
-        writes = steps.writes(stage.actions, Subject(obj, self._addresses(node), now), stage.kind)
+    def _play(self, stage: Stage, obj: Object, now: float) -> Sequence[Write | OtherWrite]:
+        kind = stage.resource.kind
+        node = obj["spec"]["nodeName"] if kind == "Pod" else obj["metadata"]["name"]
+        addresses = self._addresses(node) if kind in steps.ON_NODES else NodeAddresses(())
+        typed = obj | {"apiVersion": stage.resource.api_version, "kind": kind}  # items of a list have neither
+        writes = steps.writes(stage.actions, Subject(typed, addresses, now), stage.resource)
         for action in stage.actions:
             if isinstance(action, steps.Event):
                 self._events.event(obj, *action)

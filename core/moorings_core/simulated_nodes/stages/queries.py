@@ -1,28 +1,49 @@
-"""The jq programs of stages. Source: kwok's pkg/utils/expression: nulls are dropped, and a program that fails has no result."""
+"""The queries of stages. Source: kwok's pkg/utils/expression: nulls are dropped, and a jq program that fails has no result."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple
 
 import jq
 import orjson
 
 from moorings_core.ports.objects import Object
+from moorings_core.simulated_nodes.errors import StageError
 
+from .cel_queries import CelQuery, Purpose, cel_query
 from .fields import Fields
 
 MOST_RESULTS = 1000
-Answers = Mapping[str, Sequence[Any]]
-"""The results of each program, by its text"""
+Query = str | CelQuery
+"""A text is a jq program"""
 _checked: set[str] = set()
 """Compiling takes milliseconds, and stages repeat their keys"""
+
+
+class Answers(dict[Query, Sequence[Any]]):
+    """The results of each query. CEL is evaluated on demand, so an expression can rely on the requirements before it.
+
+    strict: one that fails raises StageError; otherwise it has no result.
+    """
+
+    def __init__(self, obj: Object, strict: bool) -> None:
+        super().__init__({"": ()})
+        self._object, self._strict = obj, strict
+
+    def __missing__(self, query: CelQuery) -> Sequence[Any]:
+        try:
+            return [query.result(self._object)]
+        except StageError:
+            if self._strict:
+                raise
+            return ()
 
 
 class Requirement(NamedTuple):
     """An entry of matchExpressions."""
 
-    query: str
+    query: Query
     operator: str
     values: frozenset[str]
 
@@ -39,6 +60,8 @@ def _text(value: Any) -> str | None:
 
 def requirement(entry: Fields) -> Requirement:
     """Read an entry of matchExpressions. Raises StageError."""
+    if "cel" in entry:
+        return Requirement(cel_query(entry, "condition"), "In", frozenset({"true"}))
     fields = entry.inner("jq", "key", "operator", "values") if "jq" in entry else entry
     operator, values = fields.choice("operator", "", "In", "NotIn", "Exists", "DoesNotExist"), fields.get("values", list[Any]())
     if bool(values) != operator.endswith("In") or not all(isinstance(each, str) for each in values):
@@ -46,9 +69,11 @@ def requirement(entry: Fields) -> Requirement:
     return Requirement(_query(fields, "key"), operator, frozenset(values))
 
 
-def query_from(parent: Fields, name: str) -> str:
+def query_from(parent: Fields, name: str, purpose: Purpose) -> Query:
     """Read a field such as weightFrom; "" where it is absent. Raises StageError."""
-    fields = parent.inner(name, "jq", "expressionFrom")
+    fields = parent.inner(name, "cel", "jq", "expressionFrom")
+    if "cel" in fields:
+        return cel_query(fields, purpose)
     if "jq" in fields:
         return _query(fields.inner("jq", "expression"), "expression")
     return _query(fields, "expressionFrom") if name in parent else ""
@@ -68,13 +93,16 @@ def _query(fields: Fields, name: str) -> str:
 class Queries:
     """Programs that run as one, so that an object is encoded and parsed once."""
 
-    def __init__(self, texts: Iterable[str]) -> None:
-        self._texts = [text for text in dict.fromkeys(texts) if text]
+    def __init__(self, queries: Iterable[Query], *, strict: bool = True) -> None:
+        self._strict = strict
+        self._texts = [text for text in dict.fromkeys(queries) if text and isinstance(text, str)]
         parts = (f"(try [limit({MOST_RESULTS}; ({text}\n) | values)] catch [])" for text in self._texts)
         self._program = jq.compile(f"[{', '.join(parts)}]")
 
     def answers(self, obj: Object) -> Answers:
         """Return the results of all programs for an object; they do not see its managedFields, which are half of its bytes."""
         metadata = {name: value for name, value in obj["metadata"].items() if name != "managedFields"}
-        results = self._program.input_text(orjson.dumps({**obj, "metadata": metadata}).decode()).first()
-        return {"": (), **dict(zip(self._texts, results, strict=True))}
+        seen = {**obj, "metadata": metadata}
+        answers = Answers(seen, self._strict)
+        answers.update(zip(self._texts, self._program.input_text(orjson.dumps(seen).decode()).first(), strict=True))
+        return answers

@@ -8,15 +8,16 @@ from typing import Any, NamedTuple
 
 from goduration import Duration
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, Resource
 from moorings_core.ports.simulation import Span
 from moorings_core.simulated_nodes.clock import unix_time
 from moorings_core.simulated_nodes.errors import StageError
 from moorings_core.simulated_nodes.pod_rules import has_labels
 
 from .fields import Fields
-from .queries import Answers, Requirement, query_from, requirement
-from .steps import RESOURCES, Action, actions
+from .other_objects import resources
+from .queries import Answers, Query, Requirement, query_from, requirement
+from .steps import Action, actions
 
 API_VERSION = "kwok.x-k8s.io/v1alpha1"
 SPEC = ("resourceRef", "selector", "weight", "weightFrom", "delay", "next", "steps", "immediateNextStage")
@@ -35,7 +36,7 @@ class Wait(NamedTuple):
     """Seconds that a query gives, as a Go duration or as a time, else the default ones. None: there are none."""
 
     default: float | None
-    query: str
+    query: Query
 
     def seconds(self, answers: Answers, now: float) -> float | None:
         """Return them for an object."""
@@ -52,16 +53,16 @@ class Stage(NamedTuple):
     """A compiled Stage. selector None: it selects nothing."""
 
     name: str
-    kind: str
+    resource: Resource
     selector: Selector | None
     default_weight: int
-    weight_query: str
+    weight_query: Query
     wait: Wait
     jitter: Wait
     actions: Sequence[Action]
 
-    def queries(self) -> Iterator[str]:
-        """Yield its jq programs."""
+    def queries(self) -> Iterator[Query]:
+        """Yield its jq programs and CEL expressions."""
         yield from (each.query for each in (self.selector.requirements if self.selector else ()))
         yield from (self.weight_query, self.wait.query, self.jitter.query)
 
@@ -98,26 +99,27 @@ def parse_stage(document: Any, where: str) -> Stage:
     if not isinstance(name, str) or not name:
         raise StageError(f"{where}: expected a field metadata.name")
     spec = Fields(document.get("spec"), f"{where}: stage {name}: spec", *SPEC)
-    kind, delay = _kind(spec), spec.inner("delay", *DELAY)
+    resource, delay = _resource(spec), spec.inner("delay", *DELAY)
     spec.get("immediateNextStage", False)  # every next stage is immediate: the watch brings the change at once
     waits = _wait(delay, "duration", 0), _wait(delay, "jitterDuration", None)
-    return Stage(name, kind, _selector(spec), spec.get("weight", 0), query_from(spec, "weightFrom"), *waits, actions(spec, kind))
+    weights = spec.get("weight", 0), query_from(spec, "weightFrom", "weight")
+    return Stage(name, resource, _selector(spec), *weights, *waits, actions(spec, resource.kind))
 
 
-def _kind(spec: Fields) -> str:
+def _resource(spec: Fields) -> Resource:
     reference = spec.inner("resourceRef", "apiGroup", "kind")
-    group, kind = reference.get("apiGroup", "v1"), reference.get("kind", "")
-    if group not in ("", "v1") or kind not in RESOURCES:
-        raise spec.fail("resourceRef", f"only v1 Pod and v1 Node are supported, got {group} {kind}")
-    return kind
+    version, kind = reference.get("apiGroup", "") or "v1", reference.get("kind", "")
+    if (version, kind) not in resources():
+        raise spec.fail("resourceRef", f"expected a built-in kind with its version, such as v1 Pod or batch/v1 Job, got {version} {kind}")
+    return resources()[version, kind]
 
 
 def _selector(spec: Fields) -> Selector | None:
     fields = spec.inner("selector", "matchLabels", "matchAnnotations", "matchExpressions")
-    requirements = [requirement(each) for each in fields.each("matchExpressions", "jq", "key", "operator", "values")]
+    requirements = [requirement(each) for each in fields.each("matchExpressions", "cel", "jq", "key", "operator", "values")]
     return Selector(fields.strings("matchLabels"), fields.strings("matchAnnotations"), requirements) if "selector" in spec else None
 
 
 def _wait(delay: Fields, name: str, default: float | None) -> Wait:
     field = f"{name}Milliseconds"
-    return Wait(delay.get(field, 0) / 1000 if field in delay else default, query_from(delay, f"{name}From"))
+    return Wait(delay.get(field, 0) / 1000 if field in delay else default, query_from(delay, f"{name}From", "duration"))

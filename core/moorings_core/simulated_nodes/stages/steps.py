@@ -9,13 +9,15 @@ from typing import Any, NamedTuple, cast
 from moorings_core.client.events import EventType
 from moorings_core.client.resources import NODES, PODS
 from moorings_core.ports.client import Delete, Patch, PatchType, Write
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Object, Resource, key_of
+from moorings_core.simulated_nodes.driver import OtherWrite
 from moorings_core.simulated_nodes.errors import StageError
 
 from .fields import Fields
+from .other_objects import Applying, applying
 from .templates import Subject, Template
 
-RESOURCES = {"Pod": PODS, "Node": NODES}
+ON_NODES = (PODS.kind, NODES.kind)
 PATCH_FIELDS = ("subresource", "root", "template", "type")
 
 
@@ -48,12 +50,12 @@ class Deletion(NamedTuple):
     """The end of the object, without a grace period."""
 
 
-Action = Event | Finalizers | Patching | Deletion
+Action = Event | Finalizers | Patching | Applying | Deletion
 
 
 def actions(spec: Fields, kind: str) -> list[Action]:
     """Read `steps`, or else `next`, which is the older form. Raises StageError."""
-    if steps := spec.each("steps", "event", "finalizers", "delete", "patch"):
+    if steps := spec.each("steps", "event", "finalizers", "delete", "patch", "apply"):
         return [action for step in steps for action in _of_step(step, kind)]
     return list(_of_next(spec.inner("next", "event", "finalizers", "delete", "patches", "statusTemplate", "statusSubresource"), kind))
 
@@ -64,6 +66,8 @@ def _of_step(step: Fields, kind: str) -> Iterator[Action]:
         yield Deletion()
     elif "patch" in step:
         yield _patching(step.inner("patch", *PATCH_FIELDS), kind)
+    if "apply" in step:
+        yield applying(step, kind)
 
 
 def _of_next(fields: Fields, kind: str) -> Iterator[Action]:
@@ -71,7 +75,8 @@ def _of_next(fields: Fields, kind: str) -> Iterator[Action]:
     if patches := fields.each("patches", *PATCH_FIELDS):
         yield from (_patching(patch, kind) for patch in patches)
     elif fields.get("statusTemplate", ""):
-        yield Patching(Template(fields, "statusTemplate", kind), "strategic", "status", fields.get("statusSubresource", "status"))
+        template = Template(fields, "statusTemplate", kind)
+        yield Patching(template, _default_type(kind), "status", fields.get("statusSubresource", "status"))
     if fields.get("delete", False):
         yield Deletion()
 
@@ -88,16 +93,20 @@ def _event_and_finalizers(fields: Fields) -> Iterator[Action]:
         yield Finalizers(add, remove, change.get("empty", False))
 
 
+def _default_type(kind: str) -> PatchType:
+    return "strategic" if kind in ON_NODES else "merge"
+
+
 def _patching(fields: Fields, kind: str) -> Patching:
-    how = cast("PatchType", fields.choice("type", "strategic", "json", "merge", "strategic"))
+    how = cast("PatchType", fields.choice("type", _default_type(kind), "json", "merge", "strategic"))
     return Patching(Template(fields, "template", kind), how, fields.get("root", ""), fields.get("subresource", ""))
 
 
-def writes(all_actions: Sequence[Action], subject: Subject, kind: str) -> list[Write]:
-    """Return the writes of a stage. The first is for this version of the object only, so that none is made twice. Raises StageError."""
-    resource, (namespace, name), metadata = RESOURCES[kind], key_of(subject.object), subject.object["metadata"]
+def writes(all_actions: Sequence[Action], subject: Subject, resource: Resource) -> list[Write | OtherWrite]:
+    """Return the writes of a stage. The object's first is for this version only, so that none is made twice. Raises StageError."""
+    (namespace, name), metadata = key_of(subject.object), subject.object["metadata"]
     finalizers: list[str] = metadata.get("finalizers") or []
-    found: list[Write] = []
+    found: list[Write | OtherWrite] = []
     for action in all_actions:
         if isinstance(action, Deletion):
             found.append(Delete(resource, namespace, name, uid=metadata.get("uid", ""), grace=0))
@@ -107,7 +116,10 @@ def writes(all_actions: Sequence[Action], subject: Subject, kind: str) -> list[W
             finalizers = changed
         elif isinstance(action, Patching) and (patch := _rendered(action, subject)):
             found.append(Patch(resource, namespace, name, patch, action.type, action.subresource))
-    return [_only_for(found[0], metadata), *found[1:]] if found else []
+        elif isinstance(action, Applying):
+            found.append(action.write(subject))
+    first = next((each for each in found if not isinstance(each, OtherWrite)), None)
+    return [_only_for(first, metadata) if first is not None and each is first else each for each in found]
 
 
 def _changed(finalizers: Sequence[str], change: Finalizers) -> list[str]:

@@ -71,12 +71,12 @@ COMMON: Functions = {name: function for name, function in sprig.text_func_map().
     "StartTime": lambda: STARTED,
     "Version": lambda: VERSION,
     "NodeConditions": lambda: [dict(each) for each in (CONDITIONS[-1], *CONDITIONS[:-1], NETWORK)],
-    "NodeIP": lambda: _node_ips()[0],
 }
+ON_NODES: Functions = {**COMMON, "NodeIP": lambda: _node_ips()[0]}
 FUNCTIONS: dict[str, Functions] = {
-    "Node": {**COMMON, "NodeName": lambda: _subject.get().object["metadata"]["name"], "NodePort": lambda: 0},
+    "Node": {**ON_NODES, "NodeName": lambda: _subject.get().object["metadata"]["name"], "NodePort": lambda: 0},
     "Pod": {
-        **COMMON,
+        **ON_NODES,
         "NodeIPWith": lambda *_: _node_ips()[0],
         "NodeIPsWith": _node_ips,
         "PodIP": lambda: _pod_ips()[0],
@@ -93,7 +93,7 @@ class Template:
     def __init__(self, fields: Fields, name: str, kind: str) -> None:
         self._path = f"{fields.path}.{name}"
         try:
-            self._compiled = gotpl.Template(fields.get(name, "").strip(), functions=FUNCTIONS[kind], budget=BUDGET)
+            self._compiled = gotpl.Template(fields.get(name, "").strip(), functions=FUNCTIONS.get(kind, COMMON), budget=BUDGET)
         except gotpl.TemplateError as error:
             raise fields.fail(name, str(error)) from error
 
