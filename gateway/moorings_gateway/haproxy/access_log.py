@@ -1,7 +1,7 @@
 """The access log. It goes on without the agent; as its writer can't reopen it, rotation copies and truncates.
 
 HAProxy 2.6 clears O_APPEND of a descriptor that it logs to (fd_set_nonblock in its fd.c), and would overwrite the lines of the process
-before it. So it writes to a pipe, and a `cat` that ends with it appends to the file.
+before it. So it writes to a pipe, and a process that ends with it appends to the file.
 """
 
 from __future__ import annotations
@@ -15,10 +15,14 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-APPEND = ("setsid", "--fork", "sh", "-c", "until cat; do sleep 1; done")
-"""`cat` fails while the disk is full"""
+from moorings_core import programs
+
 PIPE_BYTES = 1 << 20
 """HAProxy drops lines while the pipe is full"""
+IN_BATCHES = f"while (sysread STDIN, $lines, {PIPE_BYTES}) {{ syswrite STDOUT, $lines; select undef, undef, undef, 0.01 }}"
+"""A reader that wakes for each line may preempt the writing thread; the others then drop lines (fd_write_frag_line in fd.c)"""
+WITHOUT_PERL = ("sh", "-c", "until cat; do sleep 1; done")
+"""`cat` fails while the disk is full"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,10 +38,11 @@ class AccessLog:
         """Yield a descriptor that appends, for as long as any process has it open."""
         self.path.parent.mkdir(parents=True, exist_ok=True)
         self.path.touch(0o600)
+        append = ("setsid", "--fork", *((perl, "-e", IN_BATCHES) if (perl := programs.find("perl")) else WITHOUT_PERL))
         reading, writing = os.pipe()
         with open(writing, "wb"):
             with open(reading, "rb") as source, self.path.open("ab") as file:
-                subprocess.run(APPEND, stdin=source, stdout=file, stderr=subprocess.DEVNULL, cwd="/", timeout=10, check=True)
+                subprocess.run(append, stdin=source, stdout=file, stderr=subprocess.DEVNULL, cwd="/", timeout=10, check=True)
             with suppress(PermissionError):
                 fcntl.fcntl(writing, fcntl.F_SETPIPE_SZ, PIPE_BYTES)
             yield writing
