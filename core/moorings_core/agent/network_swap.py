@@ -183,7 +183,7 @@ class NetworkSwap:
 
     async def _keep(self) -> None:
         """Level-triggered: apply the current state again, so that foreign changes are reverted."""
-        self._due = time.monotonic() + PERIOD
+        self._due = time.monotonic() + PERIOD * self._context.config.timing.polling
         own, peers = self._peers()
         for name in sorted(self._actual.accepts):
             await self._try(name, lambda transport: transport.accept(own, peers))
