@@ -1,5 +1,6 @@
 """cgroups of lab nodes, in every hierarchy of the machine, v1 or v2: creation, limits, processes and removal.
 
+LAB                 the limit of PIDs
 LAB/NODE            the caps; no process of its own, since v2 allows none where groups below are counted
 LAB/NODE/system     PID 1, the runtime, the agent
 LAB/NODE/kubepods   the pods, made by the runtime
@@ -15,6 +16,8 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
+from moorings_core.kernel.pid_limit import pid_limit
+
 ROOT = Path("/sys/fs/cgroup")
 SYSTEM = "system"
 CPU_PERIOD = 100_000
@@ -24,6 +27,8 @@ LEAVE_SECONDS, POLL_SECONDS = 5.0, 0.005
 FREEZERS, MEMORY_LIMITS = ("freezer.state", "cgroup.freeze"), ("memory.limit_in_bytes", "memory.max")
 """Control files of v1 and of v2"""
 MEMORY_STEP = 1 << 20
+PID_SHARE = 0.9
+"""Of the machine's PIDs. A lab that took all would leave none for a shell or for `down`. Source: cgroup-v1/pids.rst"""
 
 
 def make(lab: str, node: str, cpu: float = 0, memory: int = 0, *, first: bool = False) -> list[Path]:
@@ -37,6 +42,7 @@ def make(lab: str, node: str, cpu: float = 0, memory: int = 0, *, first: bool = 
             _delegate(group.parent)
             group.mkdir(parents=True, exist_ok=True)
             _inherit(group)
+        _write(hierarchy / lab, {"pids.max": str(int(pid_limit() * PID_SHARE))})
         _limit(hierarchy / lab / node, cpu, memory, first=first)
         found.append(hierarchy / lab / node / SYSTEM)
     return found

@@ -12,6 +12,7 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
+from moorings_core.kernel.pid_limit import pid_limit
 from moorings_core.kubelet.cgroup_drivers import ROOT, CgroupDriver, is_unified
 from moorings_core.kubelet.cgroups import NodeCgroup, PodCgroups
 from moorings_core.kubelet.local_storage_eviction import measure
@@ -107,10 +108,11 @@ def _filesystem(name: str, path: Path) -> dict[str, Observation]:
 
 
 def _pids(cgroup: str) -> dict[str, Observation]:
-    most = min(int(Path("/proc/sys/kernel", name).read_text()) for name in ("pid_max", "threads-max"))
+    most = pid_limit()
     found = Observation(most - int(Path("/proc/loadavg").read_text().split()[3].partition("/")[2]), most)
-    if (limit := _pid_file(cgroup, "max")).isdigit():
-        found = min(found, Observation(int(limit) - int(_pid_file(cgroup, "current")), int(limit)))
+    for group in (cgroup, *map(str, Path(cgroup).parents)):
+        if (limit := _pid_file(group, "max")).isdigit():
+            found = min(found, Observation(int(limit) - int(_pid_file(group, "current")), int(limit)))
     return {"pid.available": found}
 
 
