@@ -7,6 +7,7 @@ Source: NIST SP 800-38D.
 
 from __future__ import annotations
 
+import asyncio
 import os
 from collections.abc import Iterable, Sequence
 from contextlib import aclosing
@@ -50,6 +51,9 @@ class EncryptedStore:
 
     def __init__(self, inner: Store, keyring: Keyring, prefixes: Iterable[str]) -> None:
         self.inner, self._keyring, self._prefixes = inner, keyring, tuple(prefixes)
+        self._in_flight: set[asyncio.Task[Sequence[int]]] = set()
+        self._to_decrypt: set[str] = set()
+        """Objects that were read encrypted, although their resource is not configured for it"""
 
     @property
     def shared(self) -> bool:
@@ -99,9 +103,18 @@ class EncryptedStore:
     async def commit(self, operations: Sequence[Operation]) -> Sequence[int]:
         """Write all or nothing, durably, encrypted where configured. Raises PreconditionFailed, StoreUnavailable."""
         prefixes = self._prefixes
-        if prefixes and any(operation.key.startswith(prefixes) for operation in operations):
-            operations = [self._sealed(operation) for operation in operations]
-        return await self.inner.commit(operations)
+        if not prefixes or not any(operation.key.startswith(prefixes) for operation in operations):
+            return await self.inner.commit(operations)
+        # A store finishes a write whose caller is cancelled, so `rewrite` has to wait for that one, too.
+        writing = asyncio.create_task(self.inner.commit([self._sealed(operation) for operation in operations]))
+        self._in_flight.add(writing)
+        writing.add_done_callback(self._finished)
+        return await asyncio.shield(writing)
+
+    def _finished(self, writing: asyncio.Task[Sequence[int]]) -> None:
+        self._in_flight.discard(writing)
+        if not writing.cancelled():
+            writing.exception()  # or asyncio logs the conflict of a cancelled caller as never retrieved
 
     async def watch(self, prefix: str, after: int) -> Batches:
         """Yield changes. Raises Compacted, KeyMissing, CorruptValue."""
@@ -131,15 +144,27 @@ class EncryptedStore:
     async def rewrite(self) -> int:
         """Rewrite values encrypted with an older key, not encrypted, or encrypted although they need not be.
 
-        Return how many were written. Another writer of such an object has the same effect.
+        Return how many were written. Another writer of such an object has the same effect. Outside the prefixes it finds
+        the objects that were read before: a server reads all as it starts.
         """
-        written = 0
-        for prefix in (*self._prefixes, *(() if self._prefixes else ("",))):
+        if self._in_flight:  # they may have the older key, and no list shows them yet
+            await asyncio.wait(self._in_flight)
+        written = await self._decrypt_unconfigured()
+        for prefix in self._prefixes:
             after, more = "", True
             while more:
                 page = await self.inner.list(prefix, limit=PAGE, after=after)
                 written += sum([await self._write_again(record) for record in page.records if self._is_stale(record)])
                 more, after = page.more, page.records[-1].key if page.records else ""
+        return written
+
+    async def _decrypt_unconfigured(self) -> int:
+        written = 0
+        for key in tuple(self._to_decrypt):
+            record = await self.inner.get(key)
+            if record is not None and _is_sealed(record.value):
+                written += await self._write_again(record)
+            self._to_decrypt.discard(key)
         return written
 
     async def _write_again(self, record: Record) -> bool:
@@ -150,8 +175,6 @@ class EncryptedStore:
         return True
 
     def _is_stale(self, record: Record) -> bool:
-        if not record.key.startswith(self._prefixes):
-            return record.value.startswith(MARK)
         return not record.value.startswith(MARK + self._keyring.current.encode() + b":")
 
     def _sealed(self, operation: Operation) -> Operation:
@@ -175,6 +198,8 @@ class EncryptedStore:
         return event._replace(value=self._open(event.key, event.value)) if event.value and _is_sealed(event.value) else event
 
     def _open(self, key: str, value: bytes) -> bytes:
+        if not key.startswith(self._prefixes):
+            self._to_decrypt.add(key)
         name, _, rest = value[len(MARK) :].partition(b":")
         identity = name.decode("ascii", "replace")
         cipher = self._keyring.keys.get(identity)

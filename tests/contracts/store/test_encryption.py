@@ -87,6 +87,49 @@ async def test_rewrite_loses_no_concurrent_write(store, ring):
     assert values == {f"core/secrets/x/{n}": b"old" if n % 7 else b"new" for n in range(300)}
 
 
+class SlowStore(MemoryStore):
+    """Commits wait for the disk, and go on without their caller, as those of SQLite and etcd do."""
+
+    def __init__(self):
+        super().__init__()
+        self.begun, self.synced = asyncio.Event(), asyncio.Event()
+
+    async def commit(self, operations):
+        self.last = asyncio.create_task(self._when_synced(operations))
+        return await asyncio.shield(self.last)
+
+    async def _when_synced(self, operations):
+        self.begun.set()
+        await self.synced.wait()
+        return await super().commit(operations)
+
+
+@pytest.mark.parametrize("client_leaves", [False, True])
+async def test_rewrite_includes_a_write_that_was_in_flight_when_the_key_changed(ring, client_leaves):
+    store = EncryptedStore(inner := SlowStore(), ring, ["core/secrets/"])
+    writing = asyncio.create_task(store.commit([PutRecord(SECRET, b"word")]))
+    await inner.begun.wait()
+    if client_leaves:
+        writing.cancel()
+        await asyncio.wait([writing])
+    add_key(ring.path)
+    ring.reload()
+    asyncio.get_running_loop().call_soon(inner.synced.set)
+    assert await store.rewrite() == 1
+    assert (await inner.get(SECRET)).value.startswith(MARK + ring.current.encode())
+
+
+@pytest.mark.parametrize("prefixes", [[], ["core/secrets/"]])
+async def test_rewrite_decrypts_a_resource_that_is_no_longer_configured(ring, prefixes):
+    inner, gone = MemoryStore(), "core/pods/x/gone"
+    await EncryptedStore(inner, ring, ["core/pods/"]).commit([PutRecord(PLAIN, b"word"), PutRecord(gone, b"word")])
+    store = EncryptedStore(inner, ring, prefixes)
+    await store.list("")
+    await store.commit([DeleteRecord(gone)])
+    assert await store.rewrite() == 1
+    assert [(record.key, record.value) for record in (await inner.list("")).records] == [(PLAIN, b"word")]
+
+
 async def test_a_missing_key_is_named_in_the_error(store, ring):
     await store.commit([PutRecord(SECRET, b"word")])
     old = ring.current

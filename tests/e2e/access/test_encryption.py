@@ -110,6 +110,19 @@ def test_encrypted_resources_follow_the_configuration(own_server):
     assert read(own_server, "one") == CLEAR
 
 
+def test_the_old_key_may_be_deleted_after_a_resource_was_taken_off_the_list(own_server):
+    own_server.start(encryption={"resources": ["secrets", "configmaps"]})
+    own_server.kubectl("create", "configmap", "two", "--from-literal=word=kept")
+    own_server.stop()
+    new = own_server.rekey()
+    own_server.start(encryption={"resources": ["secrets"]})
+    own_server.wait_for("everything is encrypted again", lambda: f"key={new}" in own_server.log)
+    own_server.stop()
+    (own_server.data / "pki/encryption.json").write_text(json.dumps({"keys": keys(own_server)[:1]}))
+    own_server.start(encryption={"resources": ["secrets"]})
+    assert own_server.get("configmap/two")["data"] == {"word": "kept"}
+
+
 @pytest.mark.security(7)
 async def test_keys_rotate_under_writes_and_reads_and_a_backup_has_no_secret_in_clear(own_server):
     own_server.start()
