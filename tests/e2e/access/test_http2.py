@@ -3,7 +3,7 @@
 import asyncio
 import json
 import subprocess
-from contextlib import aclosing
+from contextlib import aclosing, suppress
 
 import pytest
 
@@ -28,15 +28,19 @@ async def test_curl_is_served_where_only_http2_is_offered(server):
     context = kubeconfig.tls_context(kubeconfig.load(server.data / "pki/admin.kubeconfig"), "h2")
 
     async def copy(reader, writer):
-        while data := await reader.read(65536):
-            writer.write(data)
+        with suppress(ConnectionError):  # curl resets a connection with data that it has not read
+            while data := await reader.read(65536):
+                writer.write(data)
         writer.transport.abort()
 
     async def relay(reader, writer):
         from_server, to_server = await asyncio.open_connection(server.address, server.port, ssl=context)
         await asyncio.gather(copy(reader, to_server), copy(from_server, writer))
 
-    async with await asyncio.start_server(relay, "127.0.0.1", 0) as front:
+    async with (
+        asyncio.TaskGroup() as relays,
+        await asyncio.start_server(lambda *streams: relays.create_task(relay(*streams)), "127.0.0.1", 0) as front,
+    ):
         url = f"http://127.0.0.1:{front.sockets[0].getsockname()[1]}"
         body, status = await asyncio.to_thread(curl, "--http2-prior-knowledge", f"{url}/apis/rbac.authorization.k8s.io/v1/clusterroles")
         assert (json.loads(body)["kind"], status) == ("ClusterRoleList", "2 200")
