@@ -42,7 +42,10 @@ def is_gone(shop):
 def is_open(shop):
     """Wait until all pods of the shop are ready."""
     for name in ("deployment/shop", "statefulset/orders"):
-        shop.lab.kubectl("rollout", "status", name, "--timeout=100s", timeout=110)
+        done = shop.lab.kubectl("rollout", "status", name, "--timeout=100s", timeout=110, check=False)
+        if done.returncode:
+            found = shop.lab.kubectl("describe", "pods,volumeattachments", check=False).stdout
+            pytest.fail(f"{name}: {done.stderr}\ndisks of the cloud: {shop.cloud.disks()}\n{found}")
 
 
 def order(shop, source=CLIENT):
