@@ -232,7 +232,7 @@ class Full(Api):
 
     async def get(self, resource, name, namespace=""):
         assert resource.plural == "volumeattachments"
-        return {"status": {"attached": False, "attachError": {"message": "full", "errorCode": 8}}}
+        return {"metadata": {}, "status": {"attached": False, "attachError": {"message": "full", "errorCode": 8}}}
 
     async def patch(self, *args, **options):
         pass

@@ -67,7 +67,11 @@ class NodeAttachments:
             await asyncio.sleep(POLL_SECONDS)
 
     async def _status(self, name: str) -> Object:
+        """An attachment that is being deleted says `attached` until the disk is gone. Source: upstream's verifyAttachmentStatus."""
         try:
-            return (await self._client.get(VOLUME_ATTACHMENTS, name)).get("status") or {}
+            attachment = await self._client.get(VOLUME_ATTACHMENTS, name)
         except NotFound:
             return {}
+        if attachment["metadata"].get("deletionTimestamp"):
+            return {"attachError": {"message": "its VolumeAttachment is being deleted"}}
+        return attachment.get("status") or {}
