@@ -370,6 +370,7 @@ async def test_case_14_a_queue_of_creations_does_not_keep_a_deletion_waiting(dou
         task.cancel()
     await asyncio.gather(*making, return_exceptions=True)
     cluster.stacks.close()
+    await asyncio.to_thread(cluster.stacks._threads.shutdown)  # their jitter draws from `random`, which fails a later property test
 
 
 async def test_case_15_five_hundred_nodes_are_one_call_for_each_zone_and_machines_that_are_gone_keep_no_other_out(double, cluster):
