@@ -124,10 +124,11 @@ def _write(group: Path | None, values: Mapping[str, str]) -> None:
             (group / name).write_text(value)
 
 
-def remove(lab: str, node: str) -> None:
-    """Remove a node's cgroups once the processes that were killed have left them, and the lab's when no node is in it any more."""
+def remove(lab: str, *nodes: str) -> None:
+    """Remove nodes' cgroups once the processes that were killed have left them, and the lab's when no node is in it any more."""
     for hierarchy in _hierarchies():
-        _clear(hierarchy / lab / node)
+        for node in nodes:
+            _clear(hierarchy / lab / node)
         _remove(hierarchy / lab)
 
 

@@ -23,6 +23,7 @@ from moorings_core.ports.simulation import REAL_NODES
 
 from . import (
     certificates,
+    cgroups,
     golden_image,
     kubeconfig_contexts,
     leak_check,
@@ -148,9 +149,10 @@ async def down(name: str) -> None:
         for path, problem in kubeconfig_contexts.remove(layout).items():
             say(f"the context {kubeconfig_contexts.name_of(name)} stays in {path}: {problem}")
         nodes = (*dict(state.nodes), port_publishing.FORWARDER)
-        await asyncio.gather(*(node_processes.power_off(layout, node, len(nodes)) for node in nodes))
+        await asyncio.gather(*(node_processes.kill(layout, node, len(nodes)) for node in nodes))
         await network.remove(layout, state)
         await asyncio.gather(*(asyncio.to_thread(volume_loops.release, node_root) for node_root in layout.root.glob("nodes/*")))
+        await asyncio.gather(asyncio.to_thread(removal.remove_disks, layout), asyncio.to_thread(cgroups.remove, layout.cgroup, *nodes))
         await asyncio.to_thread(removal.remove, layout)
 
 

@@ -76,23 +76,28 @@ def _read(file: str) -> bytes:
         return b""
 
 
-async def power_off(layout: Layout, node: str, together: int = 1) -> None:
-    """Kill a node at once, as a power cut does, and wait until it is gone. together: how many nodes share the kernel's time to end."""
+async def power_off(layout: Layout, node: str) -> None:
+    """Kill a node at once, as a power cut does, and remove its cgroups."""
+    await kill(layout, node)
+    await asyncio.to_thread(cgroups.remove, layout.cgroup, node)
+
+
+async def kill(layout: Layout, node: str, together: int = 1) -> None:
+    """Kill the processes of a node, and wait until they are gone. together: how many nodes share the kernel's time to end."""
     first, holder = first_process(layout, node), pid_of(layout, node)
     for pid in (first, holder):
         send(pid)
     cgroups.thaw(layout.cgroup, node)  # frozen processes of cgroup v1 do not end
-    thawed = time.monotonic()
+    thawed, patience = time.monotonic(), max(together / 10, 1)
     async with asyncio.timeout(KILL_SECONDS * together):
         while _start_time(first) or pid_of(layout, node):
-            if time.monotonic() > thawed + THAW_SECONDS:  # PID 1 does not end before its frozen children
+            if time.monotonic() > thawed + THAW_SECONDS * patience:  # PID 1 does not end before its frozen children
                 await asyncio.to_thread(cgroups.thaw_containers, layout.cgroup, node)
                 thawed = time.monotonic()
             _reap(holder)
-            await asyncio.sleep(0.005)
+            await asyncio.sleep(0.005 * patience)
     _pid_file(layout, node).unlink(missing_ok=True)
     await asyncio.to_thread(end_unknown, layout, node)
-    await asyncio.to_thread(cgroups.remove, layout.cgroup, node)
 
 
 def _pid_file(layout: Layout, node: str) -> Path:

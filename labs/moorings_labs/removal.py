@@ -36,14 +36,19 @@ def check(layout: Layout) -> None:
             raise NotRemoved(f"{mount.path} is a mount of {mount.source} in the lab's directory: first `umount {mount.path}`")
 
 
+def remove_disks(layout: Layout) -> None:
+    """Remove the nodes' directories, sooner than `remove` would. Raises OSError."""
+    nodes = layout.root / "nodes"
+    if not nodes.is_symlink() and (has_own_directory(layout.name) or nodes in _own(layout)):
+        with ThreadPoolExecutor(THREADS) as threads:
+            list(threads.map(_delete, nodes.glob("*")))
+
+
 def remove(layout: Layout) -> None:
     """Remove the lab's directories. Raises OSError."""
     shutil.rmtree(layout.run, ignore_errors=True)
     state = layout.root / "state.json"
     own = has_own_directory(layout.name)
-    if not (layout.root / "nodes").is_symlink() and (own or layout.root / "nodes" in _own(layout)):
-        with ThreadPoolExecutor(THREADS) as threads:
-            list(threads.map(_delete, layout.root.glob("nodes/*")))
     for path in [p for p in layout.root.iterdir() if p != state] if own else _own(layout):
         _delete(path)
     state.unlink()
