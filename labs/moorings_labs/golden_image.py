@@ -13,6 +13,7 @@ import time
 from pathlib import Path
 
 from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.runtime import SHIM_GROUP
 
 from . import doctor, image_archive, layout, snapshotter
 from .image_archive import PAUSE
@@ -28,6 +29,10 @@ disabled_plugins = ["io.containerd.internal.v1.opt", "io.containerd.snapshotter.
   "io.containerd.snapshotter.v1.aufs", "io.containerd.snapshotter.v1.devmapper", "io.containerd.tracing.processor.v1.otlp"{disabled}]
 [grpc]
   address = "{run}/containerd.sock"
+# On a busy machine the defaults of 2 and 5 s pass, and containerd then takes running containers for dead.
+[timeouts]
+  "io.containerd.timeout.task.state" = "20s"
+  "io.containerd.timeout.shim.load" = "20s"
 [ttrpc]
   address = ""
 [plugins."io.containerd.grpc.v1.cri"]
@@ -45,6 +50,7 @@ disabled_plugins = ["io.containerd.internal.v1.opt", "io.containerd.snapshotter.
     default_runtime_name = "runc"
     [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc]
       runtime_type = "io.containerd.runc.v2"
+      pod_annotations = {annotations}
       [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc.options]
         SystemdCgroup = false
         BinaryName = "{program}"
@@ -61,17 +67,19 @@ class GoldenImageError(MooringsError):
     """The base images cannot be prepared; the text ends with containerd's last words."""
 
 
-def configuration(root: Path, run: Path, agent: Path, registries: Path, program: str = "runc", snapshotter: str = OVERLAY) -> str:
+def configuration(
+    root: Path, run: Path, agent: Path, registries: Path, program: str = "runc", snapshotter: str = OVERLAY, *, shared_shim: bool = False
+) -> str:
     """Return containerd's configuration for a node: its directory, its sockets' directory, the agent's, and that of its registries.
 
     What containerd keeps of running containers is in memory, as /run is meant to be: they end with the node, and on some machines /run is
     on a disk, whose file system takes longer for a new file the more were deleted lately.
     registries holds a directory for each registry, with the hosts.toml that says where its images come from; what it does not say, the
     machine's own /etc/containerd/certs.d does. program: makes the containers. snapshotter: see `snapshotter`.
-    Source: containerd's docs/hosts.md.
+    shared_shim: let the agent run all pods under one shim. Source: containerd's docs/hosts.md.
     """
     places = {"root": root, "run": run, "state": STATE, "agent": agent, "registries": registries}
-    more = {"restricted": _restricted(), "pause": PAUSE, "disabled": ""}
+    more = {"restricted": _restricted(), "pause": PAUSE, "disabled": "", "annotations": [SHIM_GROUP] if shared_shim else []}
     return CONTAINERD.format(**places, **more, program=program, snapshotter=snapshotter)
 
 
@@ -133,7 +141,7 @@ def _build(root: Path, work: Path, archive: Path) -> None:
     run = Path(tempfile.mkdtemp(prefix="moorings-"))
     disabled = ', "io.containerd.grpc.v1.cri"'
     places = {"root": root, "run": run, "state": run / "c", "agent": work, "registries": work}
-    more = {"restricted": "true", "pause": PAUSE, "disabled": disabled}
+    more = {"restricted": "true", "pause": PAUSE, "disabled": disabled, "annotations": []}
     text = CONTAINERD.format(**places, **more, program="", snapshotter=snapshotter.snapshotter())
     (work / "containerd.toml").write_text(text)
     log = work / "containerd.log"

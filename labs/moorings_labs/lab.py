@@ -56,7 +56,7 @@ class Lab:
         address = addresses[name]
         six = self.layout.address6(address) if has_ipv6(self.config) else ""
         advertise = six if ":" in self.config.services.cidrs[0] else address
-        return NodePlan(self.layout, found, address, addresses[self.server], six, advertise)
+        return NodePlan(self.layout, found, address, addresses[self.server], six, advertise, self.config.lab.is_crowded)
 
     @property
     def plans(self) -> list[NodePlan]:

@@ -99,7 +99,7 @@ async def up(
             await asyncio.to_thread(certificates.make, lab.layout, lab.state, config)
             prepared = await asyncio.to_thread(golden_image.directory)
         with step("machines"):
-            await asyncio.gather(*(asyncio.to_thread(start_machine, plan, prepared) for plan in lab.plans))
+            await _start_machines(lab.plans, prepared)
         with step("API"):
             await _api(lab, timeout)
         with step("nodes ready"):
@@ -260,9 +260,19 @@ async def _api(lab: Lab, timeout: float) -> None:
         await client.close()
 
 
+async def _start_machines(plans: Sequence[NodePlan], prepared: Path) -> None:
+    forked = {plan.node.name: plan for plan in plans if plan.crowded and not plan.is_server}
+    await asyncio.gather(*(asyncio.to_thread(_make_disk if plan.node.name in forked else start_machine, plan, prepared) for plan in plans))
+    await asyncio.to_thread(node_namespaces.fork_all, list(forked.values()))
+
+
 def start_machine(plan: NodePlan, prepared: Path) -> None:
     """Start a node; a new one gets its disk first."""
+    _make_disk(plan, prepared)
+    node_namespaces.start(plan)
+
+
+def _make_disk(plan: NodePlan, prepared: Path) -> None:
     if plan.is_node:
         plan.root.mkdir(parents=True, exist_ok=True)
         golden_image.copy(prepared, plan.root / "containerd")
-    node_namespaces.start(plan)

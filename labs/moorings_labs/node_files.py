@@ -20,6 +20,8 @@ VAR_LOG = "/var/log"
 """Each node has its own, with the logs of its programs and pods: log collectors mount it, and would find those of all nodes"""
 KUBELET = "/var/lib/kubelet"
 """Where manifests of CSI drivers have the kubelet's directory: each node's own is seen there, too"""
+PYTHON = (sys.executable, "-X", "no_debug_ranges")
+"""Columns in tracebacks cost an agent 0.5 MB"""
 FIRST = -10
 """The agent's priority (nice): it renews the node's Lease in time even while many pods start."""
 
@@ -37,6 +39,8 @@ class NodePlan:
     """the node's IPv6 address, "" in a cluster without IPv6"""
     advertise: str = ""
     """the address at which pods reach a server on this node; default: address"""
+    crowded: bool = False
+    """see `LabConfig.is_crowded`"""
 
     @property
     def root(self) -> Path:
@@ -79,7 +83,7 @@ def write_files(plan: NodePlan) -> None:
         directory.mkdir(parents=True, exist_ok=True)
     if plan.is_node:
         places = (plan.root / "containerd", plan.run, plan.root / "agent", plan.registries)
-        text = golden_image.configuration(*places, oci_runtime.PLACE, snapshotter.snapshotter())
+        text = golden_image.configuration(*places, oci_runtime.PLACE, snapshotter.snapshotter(), shared_shim=plan.crowded)
         atomic_files.write(plan.root / "containerd.toml", text.encode())
         atomic_files.write(plan.root / "resolv.conf", b"")
     config = {
@@ -111,7 +115,7 @@ def ends(layout: Layout, node: str, program: str) -> int:
 
 
 def _children(plan: NodePlan) -> list[dict[str, object]]:
-    program = [sys.executable, "-X", "no_debug_ranges", "-m", "moorings_core.cli"]  # columns in tracebacks cost an agent 0.5 MB
+    program = [*PYTHON, "-m", "moorings_core.cli"]
     logs, pki = plan.root / "logs", plan.layout.pki
     found: list[dict[str, object]] = []
     if plan.is_server:

@@ -100,12 +100,15 @@ class Child:
     def start(self) -> None:
         """Start the program with its output going to its log."""
         log = os.open(self.log, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
-        actions = [(os.POSIX_SPAWN_DUP2, log, 1), (os.POSIX_SPAWN_DUP2, log, 2)]
-        actions += [(os.POSIX_SPAWN_DUP2, held, number) for number, held in enumerate(self.held, 3)]
-        self.pid = os.posix_spawnp(self.command[0], self.command, self.variables(), file_actions=actions, setsigmask=())
+        self.pid = self.spawn([log, log, *self.held])
         os.close(log)
         os.setpriority(os.PRIO_PROCESS, self.pid, self.nice)  # its threads, which come later, take after it
         self.started = time.monotonic()
+
+    def spawn(self, descriptors: list[int]) -> int:
+        """Start the program with these as its descriptors 1, 2 and so on, and return its id."""
+        actions = [(os.POSIX_SPAWN_DUP2, descriptor, number) for number, descriptor in enumerate(descriptors, 1)]
+        return os.posix_spawnp(self.command[0], self.command, self.variables(), file_actions=actions, setsigmask=())
 
     def variables(self) -> dict[str, str]:
         """Return the environment of the next start."""
@@ -126,13 +129,18 @@ class Child:
 
 
 def main() -> None:
-    """Prepare the node and keep its programs running until SIGTERM."""
+    """Run the node of the command line."""
     with open(sys.argv[1]) as file:
         config = json.load(file)
+    run(config, {})
+
+
+def run(config: dict[str, Any], kinds: dict[str, type[Child]]) -> None:
+    """Prepare the node and keep its programs running until SIGTERM. kinds: by name, the programs that start in another way."""
     signals = {signal.SIGTERM, signal.SIGINT, signal.SIGCHLD}
     signal.pthread_sigmask(signal.SIG_BLOCK, signals)
     prepare(config)
-    children = [Child(spec) for spec in config["children"]]
+    children = [kinds.get(spec["name"], Child)(spec) for spec in config["children"]]
     stopping = False
     while not stopping:
         now = time.monotonic()

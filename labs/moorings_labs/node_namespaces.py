@@ -2,30 +2,66 @@
 
 from __future__ import annotations
 
+import pickle
 import shutil
 import subprocess
 import sys
+from collections.abc import Sequence
 from pathlib import Path
+from typing import NamedTuple
 
+from moorings_core.kernel import parent_death_signal
 from moorings_core.ports.errors import MooringsError
 
 from . import cgroups
 from .layout import Layout
-from .node_files import NodePlan, write_files
+from .node_files import PYTHON, NodePlan, write_files
 from .node_processes import end_unknown, first_process, pid_of, write_pid
 
 INIT = Path(__file__).with_name("node_init.py")
+TITLE_ROOM = " " * 1024
+"""An argument that forked processes overwrite with their own"""
 
 
 class NodeError(MooringsError):
     """A node can't be started or entered; the text says why."""
 
 
+class Launch(NamedTuple):
+    """A node whose files and cgroups are ready for its PID 1."""
+
+    layout: Layout
+    node: str
+    groups: list[Path]
+    netns: str
+    config: Path
+    log: Path
+
+
 def start(plan: NodePlan) -> int:
     """Start a node that does not run; return the id of its PID 1 as the machine sees it."""
-    known = pid_of(plan.layout, plan.node.name)
-    if known:
+    if known := pid_of(plan.layout, plan.node.name):
         return known
+    launch = _prepare(plan)
+    flags = ["--mount", "--pid", "--fork", "--uts", "--ipc", "--kill-child=SIGKILL", "--propagation", "private"]
+    inside = [sys.executable, "-I", "-S", str(INIT), str(launch.config)]
+    command = cgroups.joined(launch.groups, ["nsenter", f"--net={launch.netns}", "unshare", *flags, *inside])
+    with launch.log.open("ab") as log:
+        process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+    write_pid(plan.layout, plan.node.name, process.pid)
+    return process.pid
+
+
+def fork_all(plans: Sequence[NodePlan]) -> None:
+    """Start those of some nodes that do not run, from one `node_zygote`. Raises NodeError."""
+    if launches := [_prepare(plan) for plan in plans if not pid_of(plan.layout, plan.node.name)]:
+        command = parent_death_signal.tied([*PYTHON, "-m", f"{__package__}.node_zygote", TITLE_ROOM])
+        done = subprocess.run(command, input=pickle.dumps(launches), capture_output=True, check=False)
+        if done.returncode:
+            raise NodeError(f"forking the nodes failed with exit code {done.returncode}:\n{done.stderr.decode(errors='replace')}")
+
+
+def _prepare(plan: NodePlan) -> Launch:
     if left := end_unknown(plan.layout, plan.node.name):
         raise NodeError(f"node {plan.node.name}: processes {left} of its last start do not end (`ps -o pid,stat,wchan,args`)")
     write_files(plan)
@@ -33,14 +69,8 @@ def start(plan: NodePlan) -> int:
     plan.run.mkdir(parents=True)
     first = plan.is_server and not plan.is_node  # pods are not to come before those of other nodes
     groups = cgroups.make(plan.layout.cgroup, plan.node.name, plan.node.cpu, plan.node.memory, first=first)
-    log = (plan.root / "logs" / "init.log").open("ab")
-    namespace = f"/run/netns/{plan.layout.namespace(plan.node.name)}"
-    flags = ["--mount", "--pid", "--fork", "--uts", "--ipc", "--kill-child=SIGKILL", "--propagation", "private"]
-    command = ["nsenter", f"--net={namespace}", "unshare", *flags, sys.executable, "-I", "-S", str(INIT), str(plan.root / "init.json")]
-    process = subprocess.Popen(cgroups.joined(groups, command), stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
-    log.close()
-    write_pid(plan.layout, plan.node.name, process.pid)
-    return process.pid
+    netns = f"/run/netns/{plan.layout.namespace(plan.node.name)}"
+    return Launch(plan.layout, plan.node.name, groups, netns, plan.root / "init.json", plan.root / "logs" / "init.log")
 
 
 def enter(layout: Layout, node: str) -> list[str]:

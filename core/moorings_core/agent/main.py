@@ -132,8 +132,8 @@ async def run_agent(options: AgentOptions) -> None:
 
 async def _run_with(client: HttpClient, options: AgentOptions) -> None:
     config = await read_config(client)
-    cores = (os.cpu_count() or 1) / config.lab.crowd
-    runtime = create("runtime", config.runtime.backend, RuntimeContext(options.runtime_socket, cores), config.runtime.parameters)
+    machine = RuntimeContext(options.runtime_socket, (os.cpu_count() or 1) / config.lab.crowd, config.lab.is_crowded)
+    runtime = create("runtime", config.runtime.backend, machine, config.runtime.parameters)
     features = await _wait_for_runtime(runtime, config.kubelet.registry_mirrors)
     places = options.root, options.run, options.cgroup, features.cni, options.kubelet
     context = NodeContext(options.node_name, options.addresses, client, config, *places)

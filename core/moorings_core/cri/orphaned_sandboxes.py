@@ -37,6 +37,8 @@ class Shim:
     namespace: str
     program: str
     bundle: Path
+    shared: bool = False
+    """it keeps other sandboxes, too"""
 
 
 def shims(socket: Path) -> list[Shim]:
@@ -44,7 +46,7 @@ def shims(socket: Path) -> list[Shim]:
 
     Where containerd has given a start up, as without memory, it has removed the bundle, which said whether that was a sandbox.
     """
-    return [shim for shim in _running(socket) if _is_sandbox(shim.bundle) or (shim.namespace == NAMESPACE and not shim.bundle.exists())]
+    return [shim for shim in running_shims(socket) if is_sandbox(shim.bundle) or (shim.namespace == NAMESPACE and not shim.bundle.exists())]
 
 
 def lost(running: Sequence[Shim], known: Collection[str], suspects: Collection[str]) -> list[Shim]:
@@ -53,8 +55,12 @@ def lost(running: Sequence[Shim], known: Collection[str], suspects: Collection[s
 
 
 def end(shim: Shim) -> None:
-    """Kill a shim and have its own program remove its containers, mounts and cgroups. Raises OSError, SubprocessError."""
-    os.kill(shim.pid, signal.SIGKILL)
+    """Kill a shim unless it is shared, and have its program remove the sandbox's containers, mounts and cgroups.
+
+    Raises OSError, SubprocessError.
+    """
+    if not shim.shared:
+        os.kill(shim.pid, signal.SIGKILL)
     if shim.bundle.exists():
         command = with_initial_limit([shim.program, "-namespace", shim.namespace, "-id", shim.id, "-bundle", str(shim.bundle), "delete"])
         subprocess.run(command, cwd=shim.bundle, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, timeout=DELETE_SECONDS, check=True)
@@ -64,13 +70,14 @@ def end(shim: Shim) -> None:
 
 def kill_shim(socket: Path, sandbox: str) -> None:
     """Kill the shim of a stopped sandbox: containerd then removes all that the shim kept. Raises OSError."""
-    for shim in _running(socket):  # the bundle of a stopped sandbox is gone
+    for shim in running_shims(socket):  # the bundle of a stopped sandbox is gone
         if shim.id == sandbox:
             os.kill(shim.pid, signal.SIGKILL)
             log.warning("shim of a stopped sandbox killed: a process was left", sandbox=sandbox)
 
 
-def _running(socket: Path) -> Iterator[Shim]:
+def running_shims(socket: Path) -> Iterator[Shim]:
+    """Yield the shims of the containerd at a socket."""
     for directory in PROC.iterdir():
         if directory.name.isdigit() and (shim := _shim(directory, str(socket))) is not None:
             yield shim
@@ -90,7 +97,8 @@ def _shim(directory: Path, socket: str) -> Shim | None:
         return None  # it ended while it was looked at
 
 
-def _is_sandbox(bundle: Path) -> bool:
+def is_sandbox(bundle: Path) -> bool:
+    """Whether a bundle exists and is that of a sandbox."""
     try:
         config = json.loads((bundle / "config.json").read_bytes())
     except (OSError, ValueError):

@@ -16,6 +16,7 @@ from google.protobuf.message import Message
 from moorings_core.log import get_logger
 from moorings_core.ports.runtime import (
     POD_UID,
+    SHIM_GROUP,
     Conditions,
     ContainerDetail,
     ContainerSpec,
@@ -36,7 +37,7 @@ from moorings_core.ports.runtime import (
 )
 from moorings_core.protos import cri_pb2 as cri
 
-from . import containerd_settings, exec_stdin, image_mounts, orphaned_sandboxes, registry_mirrors
+from . import containerd_settings, exec_stdin, image_mounts, orphaned_sandboxes, registry_mirrors, shared_shim
 from .messages import (
     cni_directories,
     container_config,
@@ -75,15 +76,15 @@ STARTING = "server is not initialized yet"
 
 def create(context: RuntimeContext, parameters: Mapping[str, Any]) -> CriRuntime:
     """Return the runtime at the node's socket; nothing is sent yet."""
-    return CriRuntime(context.socket, math.ceil(CALLS_PER_CORE * context.cores))
+    return CriRuntime(context.socket, math.ceil(CALLS_PER_CORE * context.cores), share_shim=context.crowded)
 
 
 class CriRuntime:
     """`ports.runtime.Runtime` over CRI."""
 
-    def __init__(self, socket: Path, at_once: int = CALLS_PER_CORE) -> None:
-        """at_once: how many calls of each costly method may be under way."""
-        self._mirrors_problem = ""
+    def __init__(self, socket: Path, at_once: int = CALLS_PER_CORE, *, share_shim: bool = False) -> None:
+        """at_once: how many calls of each costly method may be under way. share_shim: ask for one shim for all pods."""
+        self._mirrors_problem, self._share_shim = "", share_shim
         self._turns = {method: asyncio.Semaphore(at_once) for method in COSTLY}
         options = [("grpc.max_receive_message_length", MAX_MESSAGE), ("grpc.enable_http_proxy", 0), *RECONNECT]
         self._socket, self._starting, self._suspects, self._name = socket, 0, set[str](), ""
@@ -122,13 +123,21 @@ class CriRuntime:
 
     async def run_sandbox(self, spec: SandboxSpec) -> str:
         """Make a sandbox."""
-        request = cri.RunPodSandboxRequest(config=sandbox_config(spec), runtime_handler=spec.handler)
+        request = cri.RunPodSandboxRequest(config=self._sandbox_config(spec), runtime_handler=spec.handler)
         self._starting += 1
         try:
             answer = await self._call("RunPodSandbox", request, cri.RunPodSandboxResponse, timeout=SANDBOX_SECONDS)
         finally:
             self._starting -= 1
         return str(answer.pod_sandbox_id)
+
+    def _sandbox_config(self, spec: SandboxSpec) -> cri.PodSandboxConfig:
+        return sandbox_config(shared_shim.joined(spec) if self._share_shim else spec)
+
+    async def _has_shared_shims(self) -> bool:
+        """containerd's configuration decides: pods may be older than this agent's own."""
+        found = await self._call("Status", cri.StatusRequest(verbose=True), cri.StatusResponse)
+        return SHIM_GROUP in found.info.get("config", "")
 
     async def stop_sandbox(self, sandbox: str) -> None:
         """Stop a sandbox."""
@@ -142,8 +151,14 @@ class CriRuntime:
             await self._call("RemovePodSandbox", request, cri.RemovePodSandboxResponse, gone=True, timeout=SANDBOX_SECONDS)
         except RuntimeFailure as error:
             if orphaned_sandboxes.LOST_TASK in str(error):
-                await asyncio.to_thread(orphaned_sandboxes.kill_shim, self._socket, sandbox)
+                await self._end_lost_task(sandbox, str(error))
             raise
+
+    async def _end_lost_task(self, sandbox: str, message: str) -> None:
+        if await self._has_shared_shims():
+            await asyncio.to_thread(shared_shim.delete_lost_task, self._socket, message)
+        else:
+            await asyncio.to_thread(orphaned_sandboxes.kill_shim, self._socket, sandbox)
 
     async def sandboxes(self, uid: str | None = None) -> Sequence[SandboxState]:
         """Return all sandboxes, or a pod's."""
@@ -153,7 +168,8 @@ class CriRuntime:
 
     async def reap(self) -> Sequence[str]:
         """End orphaned sandboxes, which containerd does not list any more. Not while one is being created: it is not listed yet."""
-        running = await asyncio.to_thread(orphaned_sandboxes.shims, self._socket)
+        shared = await self._has_shared_shims()
+        running = await asyncio.to_thread(shared_shim.sandboxes if shared else orphaned_sandboxes.shims, self._socket)
         known = {sandbox.id for sandbox in await self.sandboxes()}
         found = [] if self._starting else orphaned_sandboxes.lost(running, known, self._suspects)
         self._suspects = set() if self._starting else {shim.id for shim in running} - known
@@ -182,7 +198,7 @@ class CriRuntime:
     async def create_container(self, sandbox: str, spec: ContainerSpec, sandbox_spec: SandboxSpec) -> str:
         """Make a container."""
         request = cri.CreateContainerRequest(
-            pod_sandbox_id=sandbox, config=container_config(spec), sandbox_config=sandbox_config(sandbox_spec)
+            pod_sandbox_id=sandbox, config=container_config(spec), sandbox_config=self._sandbox_config(sandbox_spec)
         )
         return str((await self._call("CreateContainer", request, cri.CreateContainerResponse)).container_id)
 

@@ -1,4 +1,4 @@
-"""Network namespaces: run a function in another one, and compare two. Never moves the caller.
+"""Namespaces: run a function in another network namespace, compare two, enter one, make new ones.
 
 Source: setns(2), unshare(2), network_namespaces(7).
 """
@@ -14,7 +14,7 @@ from functools import cache
 from typing import TypeVar
 
 T = TypeVar("T")
-CLONE_NEWNET = 0x40000000
+CLONE_NEWNS, CLONE_NEWUTS, CLONE_NEWIPC, CLONE_NEWPID, CLONE_NEWNET = 0x20000, 0x4000000, 0x8000000, 0x20000000, 0x40000000
 
 
 def call_in(netns: str | int | None, function: Callable[[], T]) -> T:
@@ -47,13 +47,18 @@ def call_in_new(function: Callable[[], T]) -> T:
     """Return function(), run inside a network namespace of its own that ends with it: to try what the kernel can. Raises as call_in."""
 
     def inside() -> T:
-        if _libc().unshare(CLONE_NEWNET):
-            number = ctypes.get_errno()
-            raise OSError(number, os.strerror(number), "unshare")
+        unshare(CLONE_NEWNET)
         return function()
 
     with ThreadPoolExecutor(1, "netns") as thread:  # a namespace belongs to a thread
         return thread.submit(inside).result()
+
+
+def unshare(flags: int) -> None:
+    """Move the calling thread into new namespaces; only its children are in a new PID namespace. Raises OSError."""
+    if _libc().unshare(flags):
+        number = ctypes.get_errno()
+        raise OSError(number, os.strerror(number), "unshare")
 
 
 def enter(netns: str | int) -> None:

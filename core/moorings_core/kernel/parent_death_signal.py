@@ -5,14 +5,22 @@ Source: prctl(2), PR_SET_PDEATHSIG. Set by setpriv(1) of util-linux: Python betw
 
 from __future__ import annotations
 
+import ctypes
 import os
 import shutil
+import signal
 from collections.abc import Sequence
 
 from .open_file_limit import with_initial_limit
 
+PR_SET_PDEATHSIG = 1
 _CHECK = 'test "$PPID" = "$0" && exec "$@"'
 """The signal is sent for a death after setpriv asked for it: a parent that is gone already is seen by its number."""
+
+
+def request() -> None:
+    """Have this process killed when its parent dies from now on."""
+    ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, ctypes.c_ulong(signal.SIGKILL))
 
 
 def tied(command: Sequence[str]) -> list[str]:

@@ -8,6 +8,8 @@ from typing import Any
 
 from .simulation import SimulatedGroup, SimulationConfig
 
+UNCROWDED_NODES = 16
+
 
 @dataclass(frozen=True, slots=True)
 class StoreConfig:
@@ -289,6 +291,11 @@ class LabConfig:
     def crowd(self) -> int:
         """How many real nodes share the machine; 1 outside of labs."""
         return max(sum("node" in each.roles for each in self.nodes), 1)
+
+    @property
+    def is_crowded(self) -> bool:
+        """Whether nodes save memory and PIDs in ways that a host does not: they are forked from a zygote, and have one shim each."""
+        return self.crowd > UNCROWDED_NODES
 
     @property
     def simulated_host_bits(self) -> int:

@@ -16,6 +16,8 @@ from .errors import MooringsError
 Namespace = Literal["pod", "container", "node", "target"]
 POD_UID = "io.kubernetes.pod.uid"
 """The label that every sandbox and container has: its pod's uid."""
+SHIM_GROUP = "io.containerd.runc.v2.group"
+"""Annotation: containerd runs sandboxes with the same value under one shim"""
 
 
 class RuntimeFailure(MooringsError):
@@ -32,10 +34,14 @@ class RuntimeUnreachable(RuntimeFailure):
 
 @dataclass(frozen=True, slots=True)
 class RuntimeContext:
-    """What a runtime backend is given. socket: where the node's container runtime listens. cores: the node's share of its machine's."""
+    """What a runtime backend is given. socket: where the node's container runtime listens. cores: the node's share of its machine's.
+
+    crowded: so many nodes share the machine that memory and PIDs count for more than the isolation of pods' helper processes.
+    """
 
     socket: Path
     cores: float = 1
+    crowded: bool = False
 
 
 @dataclass(frozen=True, slots=True)

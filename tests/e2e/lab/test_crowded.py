@@ -1,0 +1,110 @@
+"""A lab of more than 16 real nodes: they are forked from a zygote, and the pods of a node share a shim."""
+
+import os
+import signal
+from pathlib import Path
+
+import pytest
+
+from moorings_core.cri import shared_shim
+from moorings_core.ports.cluster import UNCROWDED_NODES
+from moorings_core.ports.runtime import SHIM_GROUP
+from moorings_labs import cgroups, pytest_plugin
+from moorings_labs.cluster import Cluster
+from moorings_labs.node_processes import command_line, first_process, program_of
+
+from . import places
+from .pods_support import IMAGE, container, pod, room
+
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(180)]
+CLUSTER = f"lab: {{profile: default, nodes: [{{name: server, roles: [server]}}, {{count: {UNCROWDED_NODES + 1}}}]}}"
+
+
+@pytest.fixture(scope="module")
+def crowded(tmp_path_factory):
+    name, file = f"crowd{os.getpid()}", tmp_path_factory.mktemp("crowded") / "cluster.yaml"
+    file.write_text(CLUSTER)
+    watchdog = pytest_plugin.make(name, file)
+    yield Cluster(name)
+    pytest_plugin.finish(name, watchdog)
+
+
+@pytest.fixture
+def pods(crowded):
+    with room(crowded) as made:
+        yield made
+
+
+def processes(lab, node, word):
+    return [pid for pid in cgroups.members(places.layout(lab).cgroup, node) if word in command_line(pid)]
+
+
+def start(pods, node, *names):
+    for name in names:
+        pods.apply(pod(name, container(script="hostname; exec sleep 3600"), nodeName=node))
+        pods.ready(name)
+
+
+def ctr(lab, node, *words, **options):
+    socket = places.layout(lab).node_run(node) / "containerd.sock"
+    return lab.moorings("exec", node, "--", "ctr", "-a", str(socket), "-n", "k8s.io", *words, **options)
+
+
+def run_beside_pods(lab, node, name, kind):
+    annotations = (f"--annotation={SHIM_GROUP}=pods-", f"--annotation=io.kubernetes.cri.container-type={kind}")
+    ctr(lab, node, "run", "-d", f"--cgroup=/{places.layout(lab).cgroup}/{node}/{name}", *annotations, IMAGE, name, "sleep", "7654321")
+    assert processes(lab, node, b"7654321")
+
+
+def test_a_forked_agent_is_like_the_one_that_is_executed_after_it(crowded, pods):
+    def facts():
+        pid = crowded.wait_for("the agent", lambda: program_of(places.layout(crowded), "node-1", "agent"))
+        crowded.wait_for("its DNS", lambda: pods.sh("client", "nslookup kubernetes.default.svc.cluster.local"))
+        links = {name: os.readlink(f"/proc/{pid}/{name}") for name in ("fd/0", "fd/1", "fd/2", "fd/3", "fd/4", "cwd")}
+        nice, groups = os.getpriority(os.PRIO_PROCESS, pid), Path(f"/proc/{pid}/cgroup").read_text()
+        return pid, (command_line(pid).rstrip(b"\0"), links, nice, groups)
+
+    start(pods, "node-1", "client")
+    forked, before = facts()
+    assert b"LISTEN_FDS" not in Path(f"/proc/{forked}/environ").read_bytes(), "it was executed"
+    os.kill(forked, signal.SIGTERM)
+    crowded.wait_for("its end", lambda: not command_line(forked))
+    assert facts()[1] == before
+
+
+@pytest.mark.parametrize("kind", ["mnt", "pid", "net", "uts", "ipc"])
+def test_forked_nodes_have_namespaces_of_their_own(crowded, kind):
+    pids = [os.getpid(), *(first_process(places.layout(crowded), node) for node in ("node-2", "node-3"))]
+    assert len({os.readlink(f"/proc/{pid}/ns/{kind}") for pid in pids}) == 3
+
+
+def test_pods_outlive_the_first_one_of_their_shim_an_orphan_and_containerd(crowded, pods):
+    start(pods, "node-2", "first", "second")
+    (shim,) = processes(crowded, "node-2", b"containerd-shim")
+    pods.kubectl("delete", "pod", "first")
+    run_beside_pods(crowded, "node-2", "orphan", "sandbox")
+    crowded.wait_for("the orphan's end", lambda: not processes(crowded, "node-2", b"7654321"), 60)
+    os.kill(program_of(places.layout(crowded), "node-2", "containerd"), signal.SIGKILL)
+    start(pods, "node-2", "third")
+    assert (pods.sh("second", "hostname"), pods.logs("third"), pods.status("second")["restartCount"]) == ("second", "third\n", 0)
+    assert processes(crowded, "node-2", b"containerd-shim") == [shim]
+    pods.kubectl("delete", "pod", "second", "third")
+    crowded.wait_for("the shim's end", lambda: not command_line(shim), 60)
+
+
+def test_a_lost_task_is_deleted_without_the_pods_of_its_shim(crowded, pods):
+    start(pods, "node-3", "stays")
+    run_beside_pods(crowded, "node-3", "lost", "container")
+    message = 'failed to delete containerd container "lost": cannot delete running task lost: failed precondition'
+    shared_shim.delete_lost_task(places.layout(crowded).node_run("node-3") / "containerd.sock", message)
+    assert not processes(crowded, "node-3", b"7654321")
+    assert (pods.sh("stays", "hostname"), pods.status("stays")["restartCount"]) == ("stays", 0)
+
+
+def test_up_forks_a_node_that_was_powered_off_and_leaves_the_others(crowded, pods):
+    other = first_process(places.layout(crowded), "node-5")
+    crowded.moorings("node", "poweroff", "node-4")
+    assert not processes(crowded, "node-4", b"")
+    crowded.moorings("up", "--no-merge")
+    start(pods, "node-4", "back")
+    assert first_process(places.layout(crowded), "node-5") == other
