@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from weakref import WeakValueDictionary
 
 import numpy as np
 
@@ -26,8 +27,8 @@ MAX_EXPRESSIONS = 32
 class CachedFilterResults:
     """The results of one class: the failures of each node (`node_filters`), and the raw scores of taints and preferred node affinity."""
 
-    def __init__(self, pods: EquivalenceClass) -> None:
-        self.pods, self.resource_scores = pods, ResourceScores(pods.resources, pods.profile)
+    def __init__(self, pods: EquivalenceClass, resource_scores: ResourceScores) -> None:
+        self.pods, self.resource_scores = pods, resource_scores
         self._enabled = filters.enabled_filters(pods)
         self._rejections: Counter[str] | None = None
         self._resize(0)
@@ -114,12 +115,18 @@ class EquivalenceCache:
 
     def __init__(self) -> None:
         self._rows: dict[bytes, CachedFilterResults] = {}
+        self._scores = WeakValueDictionary[object, ResourceScores]()
 
     def of(self, pods: EquivalenceClass, columns: NodeInfoTable, *, singly: bool = False) -> CachedFilterResults:
         """Return the up-to-date results of a class."""
-        row = self._rows.pop(pods.name, None) or CachedFilterResults(pods)
+        row = self._rows.pop(pods.name, None) or CachedFilterResults(pods, self._scores_of(pods))
         row.refresh(columns, singly=singly)
         self._rows[pods.name] = row
         if len(self._rows) > MAX_CLASSES:
             del self._rows[next(iter(self._rows))]
         return row
+
+    def _scores_of(self, pods: EquivalenceClass) -> ResourceScores:
+        """Classes with equal requests share their scores, as the revisions of a Deployment mostly can."""
+        name = pods.profile.name, frozenset(pods.resources.requests.items()), pods.resources.nonzero_requested
+        return self._scores.setdefault(name, ResourceScores(pods.resources, pods.profile))

@@ -50,7 +50,7 @@ class GroupRules:
 
     def keys(self) -> list[Integers]:
         """Return a column for each element of the keys."""
-        images = (image.column(self._columns.capacity) for image in self.images)
+        images = (image.column(self._columns.capacity).astype(int) for image in self.images)
         return [self._row.soft_taints, self._row.preferred, *(tally.parts() for tally in self.tallies.values()), *images]
 
     def update(self, position: int) -> GroupKey:

@@ -13,7 +13,7 @@ import numpy as np
 
 from moorings_core.ports.objects import Object
 
-from .node_array_types import Integers
+from .node_array_types import Booleans, Integers
 
 MIN_BYTES, MAX_BYTES_PER_IMAGE = 23 << 20, 1000 << 20
 MAX_SIZE = 1 << 40
@@ -25,16 +25,24 @@ class Image:
 
     size: int
     nodes: set[int] = field(default_factory=set)
+    _column: Booleans | None = None
 
     def scaled(self, all_nodes: int) -> int:
         """Return the bytes that it counts for."""
         return int(self.size * (len(self.nodes) / all_nodes))
 
-    def column(self, capacity: int) -> Integers:
-        """Return 1 for the nodes that have it."""
-        found = np.zeros(capacity, np.int64)
-        found[np.fromiter(self.nodes, np.int64, len(self.nodes))] = 1
-        return found
+    def column(self, capacity: int) -> Booleans:
+        """Return the nodes that have it; only to be read."""
+        if self._column is None or len(self._column) != capacity:
+            self._column = np.zeros(capacity, bool)
+            self._column[list(self.nodes)] = True
+        return self._column
+
+    def mark(self, position: int, *, is_there: bool) -> None:
+        """Note whether a node has it."""
+        (self.nodes.add if is_there else self.nodes.discard)(position)
+        if self._column is not None and position < len(self._column):
+            self._column[position] = is_there
 
 
 class NodeImages:
@@ -49,11 +57,11 @@ class NodeImages:
         sizes = {name: min(max(image.get("sizeBytes") or 0, 0), MAX_SIZE) for image in images for name in image.get("names") or ()}
         for name in self._names.pop(position, ()):
             if name not in sizes:
-                self._images[name].nodes.discard(position)
+                self._images[name].mark(position, is_there=False)
                 if not self._images[name].nodes:
                     del self._images[name]
         for name, size in sizes.items():
-            (self._images.get(name) or self._images.setdefault(name, Image(size))).nodes.add(position)
+            (self._images.get(name) or self._images.setdefault(name, Image(size))).mark(position, is_there=True)
         if sizes:
             self._names[position] = list(sizes)
 
@@ -65,6 +73,8 @@ class NodeImages:
         """Return 0..100 for each node; None if no node has any of the images."""
         if not (known := self.known(names)):
             return None
+        if len(known) == 1:
+            return known[0].column(capacity).astype(np.int64) * image_score(known[0].scaled(all_nodes), len(names))
         most = MAX_BYTES_PER_IMAGE * len(names)
         there = np.clip(sum(image.column(capacity) * image.scaled(all_nodes) for image in known), MIN_BYTES, most)
         scores: Integers = 100 * (there - MIN_BYTES) // (most - MIN_BYTES)

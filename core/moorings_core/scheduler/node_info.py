@@ -34,6 +34,8 @@ from .position_changes import PositionChanges
 from .requests_by_priority import RequestsByPriority
 
 FIRST_CAPACITY = 16
+SPARE = 8
+"""Columns grow by an eighth: a vector operation also pays for the positions without a node"""
 MAX_TOPOLOGY_KEYS = 256
 K = TypeVar("K")
 D = TypeVar("D", bound=np.generic)
@@ -311,7 +313,7 @@ class NodeInfoTable:
     def _free_position(self) -> int:
         if self._free:
             return heapq.heappop(self._free)
-        position, size = self.capacity, self.capacity * 2
+        position, size = self.capacity, self.capacity + max(FIRST_CAPACITY, self.capacity // SPARE)
         self.nodes.extend([None] * (size - position))
         self.present = _grown(self.present, size, 0)
         self.node_changes.grow(size)

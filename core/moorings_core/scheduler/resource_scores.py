@@ -66,8 +66,9 @@ def _balanced(
     amounts = np.array([[wanted.requests.get(name, 0)] for name in names], np.int64)
     if not amounts.any():
         return 0
-    rows = np.array([[columns.resource(name)] for name in names])
-    allocatable, before = columns.allocatable[rows, positions], columns.requested[rows, positions] + copies * amounts
+    rows = [columns.resource(name) for name in names]
+    allocatable, before = (np.array([each[row][positions] for row in rows]) for each in (columns.allocatable, columns.requested))
+    before += copies * amounts
     return 50 + (50 + _balance(before + amounts, allocatable) - _balance(before, allocatable)) // 2
 
 

@@ -118,7 +118,8 @@ def soft_score(
         size = np.count_nonzero(scored if count.by_node else np.bincount(domains[scored] + 1))  # nodes without the label are one domain
         raw += (count.of_nodes() * math.log(size + 2) + (constraint.max_skew - 1)) * (domains >= 0)
     rounded = (raw + 0.5).astype(np.int64)
-    low, high = int(rounded[scored].min()), int(rounded[scored].max())
+    among = rounded[scored]
+    low, high = int(among.min()), int(among.max())
     scores: Integers = (100 * (high + low - rounded) // high if high else 100) * scored.astype(np.int64)
     return scores
 

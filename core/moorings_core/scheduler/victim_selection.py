@@ -54,10 +54,9 @@ def plan_preemption(
     """Return the victims for a pod of the class `pods` that `decision` found no node for; with a cache, also its nodes compete."""
     resolvable, reasons = decision.resolvable, Counter[str]()
     reasons[PREEMPTION_NOT_HELPFUL] = decision.nodes - len(resolvable)
-    below = columns.requested_below(pods.priority)
-    anybody = below[:, resolvable].any(axis=0)
-    reasons[NO_PREEMPTION_VICTIMS] = len(resolvable) - int(anybody.sum())
-    possible = _with_room(columns, pods, resolvable[anybody], below, reasons)
+    if not len(resolvable):
+        return PreemptionPlan(fit_error(decision.nodes, +reasons))
+    possible = _with_room(columns, pods, resolvable, reasons)
     if cache is not None:
         possible = possible[~cache.known(search.identity)[possible]]
     profile = pods.profile
@@ -95,14 +94,16 @@ def is_preempted(pod: Object) -> bool:
     return found is not None and found["status"] == "True" and found.get("reason") == PREEMPTED
 
 
-def _with_room(columns: NodeInfoTable, pods: EquivalenceClass, positions: Integers, below: Integers, reasons: Counter[str]) -> Integers:
-    """Return the nodes with enough resources without all lower-priority pods; count what the others would lack."""
+def _with_room(columns: NodeInfoTable, pods: EquivalenceClass, resolvable: Integers, reasons: Counter[str]) -> Integers:
+    """Return the nodes that have lower-priority pods, and enough resources without them; count why the others don't."""
+    below = columns.requested_below(pods.priority)
+    positions = resolvable[below.any(axis=0).take(resolvable)]
+    reasons[NO_PREEMPTION_VICTIMS] = len(resolvable) - len(positions)
     short = np.zeros(len(positions), bool)
     for name, amount in pods.checked.items():
         row = columns.resource(name)
-        staying = columns.requested[row, positions] - below[row, positions]
-        lacking = staying + amount > columns.allocatable[row, positions]
-        reasons["Too many pods" if name == PODS else f"Insufficient {name}"] += int(lacking.sum())
+        lacking = (columns.requested[row] - below[row] + amount > columns.allocatable[row])[positions]
+        reasons["Too many pods" if name == PODS else f"Insufficient {name}"] += int(np.count_nonzero(lacking))
         short |= lacking
     return positions[~short]
 
