@@ -49,7 +49,7 @@ class CachedFilterResults:
             self._resize(capacity)
         elif seen == self.seen:
             return
-        changed, self._rejections = columns.node_changes.since(self.seen), None
+        changed, self._rejections = (columns.node_changes.scan if singly else columns.node_changes.since)(self.seen), None
         if singly or len(changed) <= ONE_BY_ONE or not self._set_all(columns):
             for position in changed[changed < capacity].tolist():
                 self._set(position, columns)

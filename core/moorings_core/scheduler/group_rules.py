@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from .domain_tally import DomainCount, DomainTally
 from .equivalence_cache import CachedFilterResults
 from .inter_pod_affinity import InterPodAffinity
-from .node_array_types import Integers
+from .node_array_types import ALL, Integers, Selection
 from .node_groups import Group, GroupKey
 from .node_images import image_score
 from .node_info import NodeInfoTable
@@ -23,10 +23,13 @@ Parts = Sequence[tuple[int, ...]]
 FIRST_TALLY = 2
 
 
-def domain_counts(columns: NodeInfoTable, row: CachedFilterResults, neighbours: InterPodAffinity | None) -> list[DomainCount]:
-    """Return what the rules count, in the order of the keys."""
+def _domain_counts(
+    columns: NodeInfoTable, row: CachedFilterResults, neighbours: InterPodAffinity | None, at: Selection = ALL
+) -> list[DomainCount]:
+    """Return what the rules count, in the order of the keys, with `counted` for some nodes."""
     eligible, spread = Eligibility(row.affine, row.tolerated), row.pods.spread
-    return [*(domain_count(columns, each, spread, eligible) for each in spread), *(neighbours.domain_counts() if neighbours else ())]
+    of_terms = [each._replace(counted=each.counted[at]) for each in neighbours.domain_counts()] if neighbours else []
+    return [*(domain_count(columns, each, spread, eligible, at) for each in spread), *of_terms]
 
 
 class GroupRules:
@@ -42,7 +45,7 @@ class GroupRules:
         self._liked = [(at, weight) for at, (_, _, weight) in enumerate(liked, self._far.stop)]
         self._is_own_kind = bool(neighbours and neighbours.is_own_kind)
         totals = {*self._near, *(at for at, _ in self._hard)}
-        counts = enumerate(domain_counts(columns, row, neighbours), FIRST_TALLY)
+        counts = enumerate(_domain_counts(columns, row, neighbours), FIRST_TALLY)
         self.tallies = {at: DomainTally(count, totals=at in totals) for at, count in counts}
         self._soft = [(at, each.max_skew - 1, None if self.tallies[at].is_local else self.tallies[at].sums) for at, each in soft]
         self._labelled = [at for at, each in soft if each.require_labels]
@@ -52,6 +55,14 @@ class GroupRules:
         """Return a column for each element of the keys."""
         images = (image.column(self._columns.capacity).astype(int) for image in self.images)
         return [self._row.soft_taints, self._row.preferred, *(tally.parts() for tally in self.tallies.values()), *images]
+
+    def refresh_domains(self, neighbours: InterPodAffinity | None, changed: Integers) -> bool:
+        """Take in changed Node objects, before `update`; return False if the tallies have to be built again instead."""
+        for tally, count in zip(self.tallies.values(), _domain_counts(self._columns, self._row, neighbours, changed), strict=True):
+            if count.domains is not tally.count.domains or tally.is_local != (count.by_node or count.domains.is_local):
+                return False
+            tally.count.counted[changed] = count.counted
+        return True
 
     def update(self, position: int) -> GroupKey:
         """Take in the changes of a node; return its key."""

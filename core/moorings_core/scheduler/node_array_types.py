@@ -9,5 +9,8 @@ from numpy.typing import NDArray
 
 Integers = NDArray[np.int64]
 Booleans = NDArray[np.bool_]
+Selection = Integers | slice
+"""Some positions, or ALL"""
+ALL = slice(None)
 Rejections = Mapping[str, Booleans]
 """Rejected nodes by reason"""

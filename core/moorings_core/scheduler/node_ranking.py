@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from random import Random
 
 from .equivalence_cache import CachedFilterResults
-from .group_rules import GroupRules, domain_counts
+from .group_rules import GroupRules
 from .inter_pod_affinity import InterPodAffinity
 from .node_groups import NodeGroups
 from .node_info import NodeInfoTable
@@ -18,8 +18,8 @@ from .schedule_one import with_room
 from .scores_ahead import ScoresAhead
 
 MAX_RANKINGS, MAX_GROUPS = 32, 96
-FEW_CHANGES = 24
-"""To take in so many changed nodes costs about as much as to evaluate all nodes at once"""
+FEW_NODES, ONE_IN = 24, 128
+"""To take in so many changed nodes, and one more for every ONE_IN nodes, costs about as much as to evaluate all nodes at once"""
 WARM_UP, COOL_DOWN = 4, 256
 """Pods of a class in close succession before a ranking is built, and before it is built again if it had too many groups"""
 
@@ -48,13 +48,21 @@ class NodeRanking:
         columns = self._columns
         if row is not self._row or columns.usage_changes.last - self.seen > LOGGED or self._sources != self._sources_now(neighbours):
             return False
-        if self._seen_nodes != columns.node_changes.last and not self._refresh_domains(neighbours):
-            return False
-        for position in columns.usage_changes.recent(self.seen):
-            key = self._rules.update(position)
-            self._nodes.move(position, (key, self._scores.of(position)) if self._has_room(position) else None)
+        if self._seen_nodes != columns.node_changes.last:
+            if not self._rules.refresh_domains(neighbours, columns.node_changes.since(self._seen_nodes)):
+                return False
+            self._seen_nodes = columns.node_changes.last
+        self._move(columns.usage_changes.recent(self.seen))
         self.seen = columns.usage_changes.last
         return True
+
+    def _move(self, changed: set[int]) -> None:
+        feasible = set(filter(self._has_room, changed))
+        if len(feasible) > 1:
+            self._scores.prepare(feasible)
+        for position in changed:
+            key = self._rules.update(position)
+            self._nodes.move(position, (key, self._scores.of(position)) if position in feasible else None)
 
     def best(self, tie: Random) -> int | None:
         """Return the position of one of the best nodes, None if none is feasible."""
@@ -76,14 +84,6 @@ class NodeRanking:
         columns, pods = self._columns, self._row.pods
         spread = [id(columns.matching_pods(*each)) for each in self._selectors]
         return columns.capacity, spread, neighbours and neighbours.identity(), columns.images.known(pods.images)
-
-    def _refresh_domains(self, neighbours: InterPodAffinity | None) -> bool:
-        for tally, count in zip(self._rules.tallies.values(), domain_counts(self._columns, self._row, neighbours), strict=True):
-            if count.domains is not tally.count.domains or tally.is_local != (count.by_node or count.domains.is_local):
-                return False
-            tally.count = count
-        self._seen_nodes = self._columns.node_changes.last
-        return True
 
     def _has_room(self, position: int) -> bool:
         columns, ports = self._columns, self._row.pods.ports
@@ -111,9 +111,9 @@ class Rankings:
 
     def best(self, row: CachedFilterResults, neighbours: InterPodAffinity | None, tie: Random) -> int | None:
         """Return the position of one of the best nodes; None: all nodes have to be evaluated."""
-        use, last = self._use(row.pods.name), self._columns.usage_changes.last
-        use.streak, use.change = use.streak + 1 if last - use.change <= FEW_CHANGES else min(use.streak, 0), last
-        if use.streak < WARM_UP and (use.ranking is None or last - use.ranking.seen > FEW_CHANGES):
+        use, changes, few = self._use(row.pods.name), self._columns.usage_changes, FEW_NODES + len(self._columns.index) // ONE_IN
+        use.streak, use.change = use.streak + 1 if changes.are_few(use.change, few) else min(use.streak, 0), changes.last
+        if use.streak < WARM_UP and (use.ranking is None or not changes.are_few(use.ranking.seen, few)):
             return None
         if use.ranking is not None and not use.ranking.refresh(row, neighbours):
             use.ranking, use.streak = None, 0  # pods of one class may differ in their neighbours: don't build one for each

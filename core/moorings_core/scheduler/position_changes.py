@@ -8,6 +8,8 @@ from .node_array_types import Integers
 
 NO_POSITIONS: Integers = np.zeros(0, np.int64)
 LOGGED = 512
+SCANNED_PER_CHANGE = 64
+"""To compare so many numbers at once costs about as much as to read one change from the log"""
 
 
 class PositionChanges:
@@ -28,11 +30,23 @@ class PositionChanges:
 
     def since(self, change: int) -> Integers:
         """Return the positions that changed after the change of that number."""
-        return NO_POSITIONS if change == self.last else np.flatnonzero(self._numbers > change)
+        count = self.last - change
+        if count > min(LOGGED, len(self._numbers) // SCANNED_PER_CHANGE):
+            return self.scan(change)
+        return np.array(sorted(self.recent(change)), np.int64) if count else NO_POSITIONS
 
-    def recent(self, change: int) -> list[int]:
-        """Return the same, some perhaps twice, without a look at other nodes, for one of the last LOGGED changes."""
-        return self._log[len(self._log) - (self.last - change) :]
+    def scan(self, change: int) -> Integers:
+        """Return the same without the log, which a worker thread must not read."""
+        return np.flatnonzero(self._numbers > change)
+
+    def recent(self, change: int) -> set[int]:
+        """Return the same without a look at other nodes, for one of the last LOGGED changes."""
+        return set(self._log[len(self._log) - (self.last - change) :])
+
+    def are_few(self, change: int, most: int) -> bool:
+        """Whether the log shows that at most so many nodes have changed after that change."""
+        count = self.last - change
+        return count <= LOGGED and (count <= most or len(self.recent(change)) <= most)
 
     def grow(self, capacity: int) -> None:
         """Make room for more nodes."""

@@ -42,6 +42,14 @@ class ScoresAhead:
             self._foresee(position)
         return self._known[numbers]
 
+    def prepare(self, positions: set[int]) -> None:
+        """Score several nodes in one call: no forecast holds for what pods of other classes have changed."""
+        if len(self._known) + len(positions) > MAX_KNOWN:
+            self._known.clear()
+        unknown = {numbers: each for each in positions if (numbers := self._columns.numbers[:, each].tobytes()) not in self._known}
+        if len(unknown) > 1:
+            self._known.update(zip(unknown, self._scores.at(self._columns, np.array([*unknown.values()])).tolist(), strict=True))
+
     def _foresee_all(self) -> None:
         positions = np.flatnonzero(self._columns.present)
         self._next[positions] = self._scores.at(self._columns, positions, 1)

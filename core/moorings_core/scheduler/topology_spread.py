@@ -17,10 +17,11 @@ from moorings_core.ports.objects import Object
 from moorings_core.scheme.selectors import LabelSelector, from_label_selector
 
 from .domain_tally import DomainCount
+from .node_array_types import ALL
 from .profile import DEFAULT_PROFILE, Profile
 
 if TYPE_CHECKING:
-    from .node_array_types import Booleans, Integers
+    from .node_array_types import Booleans, Integers, Selection
     from .node_info import NodeInfoTable
     from .pod_info import PodInfo
 
@@ -73,20 +74,27 @@ def constraints_of(
 
 
 def domain_count(
-    columns: NodeInfoTable, constraint: TopologySpreadConstraint, constraints: Sequence[TopologySpreadConstraint], eligible: Eligibility
+    columns: NodeInfoTable,
+    constraint: TopologySpreadConstraint,
+    constraints: Sequence[TopologySpreadConstraint],
+    eligible: Eligibility,
+    at: Selection = ALL,
 ) -> DomainCount:
-    """Return what one of a pod's constraints counts: pods on the nodes that its policies admit and that have the labels of its like."""
+    """Return what one of a pod's constraints counts: pods on the nodes that its policies admit and that have the labels of its like.
+
+    at: the nodes that `counted` is wanted for.
+    """
     pods, domains = (
         columns.matching_pods(constraint.namespace, constraint.selector_text, constraint.selector),
         columns.topology(constraint.topology_key),
     )
     if not constraint.hard and constraint.topology_key == HOSTNAME:
-        return DomainCount(pods, domains, columns.present, by_node=True)
-    counted = _with_labels(columns, [each for each in constraints if each.hard == constraint.hard])
+        return DomainCount(pods, domains, columns.present[at], by_node=True)
+    counted = _with_labels(columns, [each for each in constraints if each.hard == constraint.hard], at)
     if constraint.honor_affinity:
-        counted &= eligible.affine
+        counted &= eligible.affine[at]
     if constraint.honor_taints:
-        counted &= eligible.tolerated
+        counted &= eligible.tolerated[at]
     return DomainCount(pods, domains, counted)
 
 
@@ -124,11 +132,11 @@ def soft_score(
     return scores
 
 
-def _with_labels(columns: NodeInfoTable, constraints: Sequence[TopologySpreadConstraint]) -> Booleans:
-    found = columns.present.copy()
+def _with_labels(columns: NodeInfoTable, constraints: Sequence[TopologySpreadConstraint], at: Selection = ALL) -> Booleans:
+    found = columns.present[at].copy()
     for constraint in constraints:
         if constraint.require_labels:
-            found &= columns.domains(constraint.topology_key) >= 0
+            found &= columns.domains(constraint.topology_key)[at] >= 0
     return found
 
 
