@@ -51,6 +51,8 @@ class EventHandlers:
         informers.capacities.on_change(self._volumes.capacities.changed)
         informers.csi_nodes.on_change(self._volumes.attach_room.changed)
         informers.attachments.on_change(self._volumes.attach_room.changed)
+        for informer in (informers.claims, informers.volumes, informers.storage_classes):
+            informer.on_change(self._volumes.attach_room.source_changed)
         informers.claims.on_change(self._claim_changed)
         informers.volumes.on_change(self._volume_changed)
         informers.budgets.on_change(self._preemption.budgets.changed)

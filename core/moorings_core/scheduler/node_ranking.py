@@ -16,6 +16,7 @@ from .node_info import NodeInfoTable
 from .position_changes import LOGGED
 from .schedule_one import with_room
 from .scores_ahead import ScoresAhead
+from .volume_filter import VolumeFilter
 
 MAX_RANKINGS, MAX_GROUPS = 32, 96
 FEW_NODES, ONE_IN = 24, 128
@@ -27,9 +28,14 @@ WARM_UP, COOL_DOWN = 4, 256
 class NodeRanking:
     """The nodes that pass the filters of a node alone, in groups by what the other rules read, and by their scores by resources."""
 
-    def __init__(self, columns: NodeInfoTable, row: CachedFilterResults, neighbours: InterPodAffinity | None) -> None:
+    def __init__(
+        self, columns: NodeInfoTable, row: CachedFilterResults, neighbours: InterPodAffinity | None, volumes: VolumeFilter | None
+    ) -> None:
         self._columns, self._row, self._rules = columns, row, GroupRules(columns, row, neighbours)
-        self._nodes = NodeGroups(with_room(columns, row), self._rules.keys(), row.resource_scores.of(columns))
+        members = with_room(columns, row)
+        for rejected in volumes.rejected_nodes().values() if volumes else ():
+            members &= ~rejected
+        self._nodes = NodeGroups(members, self._rules.keys(), row.resource_scores.of(columns))
         self._checked = [(columns.resource(name), amount) for name, amount in row.pods.checked.items()]
         self._scores = ScoresAhead(columns, row)
         self._selectors = list(
@@ -43,7 +49,7 @@ class NodeRanking:
         """How many there are."""
         return len(self._nodes.groups)
 
-    def refresh(self, row: CachedFilterResults, neighbours: InterPodAffinity | None) -> bool:
+    def refresh(self, row: CachedFilterResults, neighbours: InterPodAffinity | None, volumes: VolumeFilter | None) -> bool:
         """Take in what has changed; return False if the ranking has to be built again instead."""
         columns = self._columns
         if row is not self._row or columns.usage_changes.last - self.seen > LOGGED or self._sources != self._sources_now(neighbours):
@@ -52,12 +58,14 @@ class NodeRanking:
             if not self._rules.refresh_domains(neighbours, columns.node_changes.since(self._seen_nodes)):
                 return False
             self._seen_nodes = columns.node_changes.last
-        self._move(columns.usage_changes.recent(self.seen))
+        self._move(columns.usage_changes.recent(self.seen), volumes)
         self.seen = columns.usage_changes.last
         return True
 
-    def _move(self, changed: set[int]) -> None:
+    def _move(self, changed: set[int], volumes: VolumeFilter | None) -> None:
         feasible = set(filter(self._has_room, changed))
+        if volumes:
+            feasible = set(filter(volumes.admits, feasible))
         if len(feasible) > 1:
             self._scores.prepare(feasible)
         for position in changed:
@@ -103,26 +111,31 @@ class Use:
 
 
 class Rankings:
-    """The rankings of recently used classes (LRU)."""
+    """The rankings of recently used classes (LRU); a class has one for each set of nodes that its pods' volumes allow."""
 
     def __init__(self, columns: NodeInfoTable) -> None:
         self._columns = columns
         self._uses: dict[bytes, Use] = {}
 
-    def best(self, row: CachedFilterResults, neighbours: InterPodAffinity | None, tie: Random) -> int | None:
+    def best(self, row: CachedFilterResults, neighbours: InterPodAffinity | None, volumes: VolumeFilter | None, tie: Random) -> int | None:
         """Return the position of one of the best nodes; None: all nodes have to be evaluated."""
-        use, changes, few = self._use(row.pods.name), self._columns.usage_changes, FEW_NODES + len(self._columns.index) // ONE_IN
-        use.streak, use.change = use.streak + 1 if changes.are_few(use.change, few) else min(use.streak, 0), changes.last
-        if use.streak < WARM_UP and (use.ranking is None or not changes.are_few(use.ranking.seen, few)):
+        identity = volumes.identity() if volumes else b""
+        if identity is None or not self._is_worthwhile(use := self._use(row.pods.name + identity)):
             return None
-        if use.ranking is not None and not use.ranking.refresh(row, neighbours):
+        if use.ranking is not None and not use.ranking.refresh(row, neighbours, volumes):
             use.ranking, use.streak = None, 0  # pods of one class may differ in their neighbours: don't build one for each
             return None
-        ranking = use.ranking = use.ranking or NodeRanking(self._columns, row, neighbours)
+        ranking = use.ranking = use.ranking or NodeRanking(self._columns, row, neighbours, volumes)
         if ranking.groups > MAX_GROUPS:
             use.ranking, use.streak = None, -COOL_DOWN
             return None
         return ranking.best(tie)
+
+    def _is_worthwhile(self, use: Use) -> bool:
+        """Count a decision; return whether a ranking is likely to be the quicker way to it."""
+        changes, few = self._columns.usage_changes, FEW_NODES + len(self._columns.index) // ONE_IN
+        use.streak, use.change = use.streak + 1 if changes.are_few(use.change, few) else min(use.streak, 0), changes.last
+        return use.streak >= WARM_UP or (use.ranking is not None and changes.are_few(use.ranking.seen, few))
 
     def _use(self, name: bytes) -> Use:
         known = self._uses.pop(name, None)

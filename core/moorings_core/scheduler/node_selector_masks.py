@@ -34,6 +34,16 @@ def selector_mask(columns: NodeInfoTable, selector: Object | None) -> Booleans:
     return mask
 
 
+def only_candidate(columns: NodeInfoTable, selector: Object) -> str:
+    """Return the node that alone has a label which a NodeSelector requires, as that of a local volume does; else ""."""
+    terms = selector.get("nodeSelectorTerms", ())
+    for each in terms[0].get("matchExpressions", ()) if len(terms) == 1 else ():
+        is_single = each["operator"] == "In" and len(each.get("values", ())) == 1
+        if is_single and (position := columns.topology(each["key"]).only_node(each["values"][0])) is not None:
+            return columns.name_at(position)
+    return ""
+
+
 def term_mask(columns: NodeInfoTable, term: Object) -> Booleans:
     """Return the nodes that a node selector term matches."""
     expressions, fields = term.get("matchExpressions", ()), term.get("matchFields", ())

@@ -7,7 +7,7 @@ that has no volume yet counts under the provisioner of its class. Source: kube-s
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Collection, Container, Iterable, Sequence
+from collections.abc import Callable, Collection, Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from moorings_core.component_helpers.storage_class import class_of
@@ -17,6 +17,7 @@ from .find_matching_volumes import NO_PROVISIONER
 from .volume_binding import VolumeView, claim_names
 
 TOO_MANY = "node(s) exceed max volume count"
+NO_DRIVER = "{} CSI driver is not installed on the node"
 
 Volumes = dict[str, str]
 """A volume's unique name (driver and handle) to its driver."""
@@ -56,13 +57,28 @@ def filter_node(wanted: Volumes, node: str, view: VolumeView, nodes: NodeView, l
                 limits[entry["name"]] = count
     missing = sorted(driver for driver in needed if must_be_there(driver, view))
     if missing:
-        return f"{missing[0]} CSI driver is not installed on the node"
+        return NO_DRIVER.format(missing[0])
     if not limits:
         return ""
-    present = volumes_of(nodes.claims_on(node, leaving), view) | _attached(nodes.attachments_on(node), view)
+    present = volumes_on(node, view, nodes, leaving)
     counts = Counter((present | wanted).values())
     more = {driver for name, driver in wanted.items() if name not in present}
     return TOO_MANY if any(counts[driver] > limits[driver] for driver in more if driver in limits) else ""
+
+
+def volumes_on(node: str, view: VolumeView, nodes: NodeView, leaving: Container[Key] = ()) -> Volumes:
+    """Return the volumes that count against a node's limits."""
+    return volumes_of(nodes.claims_on(node, leaving), view) | _attached(nodes.attachments_on(node), view)
+
+
+def sources_of(node: str, view: VolumeView, nodes: NodeView) -> Iterator[Key]:
+    """Yield the claims, PersistentVolumes and StorageClasses that `volumes_on` reads, whether they exist or not."""
+    for key in nodes.claims_on(node, ()):
+        yield key
+        if claim := view.claim(key.name, key.namespace):
+            yield from (Key("", claim["spec"].get("volumeName") or ""), Key("", class_of(claim)))
+    for attachment in nodes.attachments_on(node):
+        yield Key("", attachment["spec"]["source"].get("persistentVolumeName") or "")
 
 
 def must_be_there(driver: str, view: VolumeView) -> bool:

@@ -161,10 +161,9 @@ class SchedulingCycle:
     def _schedule(self, waiting: QueuedPodInfo, pods: EquivalenceClass, claims: PodClaims, states: States, post_filter: bool) -> Decision:
         neighbours = self._neighbours(waiting, pods)
         places = None if claims is NO_CLAIMS else self._volumes.filter(waiting.pod, claims, pods.profile)
-        against = places.rejected_nodes() if places else {}
-        if not (states or against or (places and places.has_scores)) and (node := self._quick_choice(waiting.key, pods, neighbours)):
+        if not states and (node := self._quick_choice(waiting.key, pods, neighbours, places)):
             return Decision(waiting, pods, ScheduleResult(node), claims)
-        result = self._choose_node(waiting.key, self._rows.of(pods, self._nodes), against, places, neighbours, states)
+        result = self._choose_node(waiting.key, self._rows.of(pods, self._nodes), places, neighbours, states)
         for _, state in states if result.node else ():
             state.confirm(result.node)
         decision = Decision(waiting, pods, result, claims, states=states)
@@ -189,26 +188,27 @@ class SchedulingCycle:
             return None
         return InterPodAffinity(self._nodes, pods.terms, waiting.key.namespace, pod_labels(waiting.pod), pods.profile) or None
 
-    def _quick_choice(self, key: Key, pods: EquivalenceClass, neighbours: InterPodAffinity | None) -> str:
-        """Return a node without evaluating all nodes, or "": the one that the pod is nominated to or names, or the best of a ranking."""
-        named = self._nominations.node_of(key) or (only_node(pods) if pods.affinity else "")
-        if (named or self._nominations) and _has_rules_across_nodes(pods, neighbours):
+    def _quick_choice(self, key: Key, pods: EquivalenceClass, neighbours: InterPodAffinity | None, places: VolumeFilter | None) -> str:
+        """Return a node without evaluating all nodes, or "": the one that the pod is nominated or tied to, or the best of a ranking."""
+        named = self._nominations.node_of(key) or (only_node(pods) if pods.affinity else "") or (places.only_node() if places else "")
+        if (places and places.compares_nodes) or ((named or self._nominations) and _has_rules_across_nodes(pods, neighbours)):
             return ""
         if named:
-            return named if named in self._nodes.index and fits_on(self._nodes, pods, self._nodes.index[named]) else ""
-        position = self._rankings.best(self._rows.of(pods, self._nodes), neighbours, self._tie)
+            at = self._nodes.index.get(named)
+            return named if at is not None and fits_on(self._nodes, pods, at) and not (places and places.reason(at)) else ""
+        position = self._rankings.best(self._rows.of(pods, self._nodes), neighbours, places, self._tie)
         return "" if position is None else self._nodes.name_at(position)
 
     def _choose_node(
         self,
         key: Key,
         row: CachedFilterResults,
-        against: Rejections,
         places: VolumeFilter | None,
         neighbours: InterPodAffinity | None,
         states: States,
     ) -> ScheduleResult:
         """Select among the nodes that have matching volumes for the pod, else among all feasible ones."""
+        against = places.rejected_nodes() if places else {}
         nominated, scorers = self._nominations.node_of(key), [("VolumeBinding", places)] if places and places.has_scores else []
 
         def choose(against: Rejections) -> ScheduleResult:

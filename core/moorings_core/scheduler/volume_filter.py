@@ -5,26 +5,28 @@ Source: kube-scheduler's VolumeRestrictions, NodeVolumeLimits, VolumeBinding and
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Container, Iterator
 
 import numpy as np
+import orjson
 
+from moorings_core.component_helpers.node_affinity import matches_node_selector
 from moorings_core.component_helpers.reclaimed import is_reclaimed
 from moorings_core.ports.objects import Key, Object
 
 from . import node_volume_limits, volume_binding, volume_zone
 from .attach_room import AttachRoom
+from .available_volumes import required_nodes
 from .node_array_types import Booleans, Integers, Rejections
 from .node_info import NodeInfoTable
-from .node_selector_masks import selector_mask
+from .node_selector_masks import only_candidate, selector_mask
 from .profile import DEFAULT_PROFILE, Profile
 from .reclaimed_pods import ATTACH_LIMITED
 from .unbound_claims import UnboundClaims
 
 
 class VolumeFilter:
-    """Filters nodes by the claims of one pod. Only nodes near their attach limit are evaluated one by one."""
+    """Filters nodes by the claims of one pod."""
 
     def __init__(
         self,
@@ -42,6 +44,8 @@ class VolumeFilter:
         self._kept = self._room.limited(self._wanted) if self._wanted and is_reclaimed(pod) else None
         self._binds, self._exclusive = profile.runs("filter", "VolumeBinding"), profile.runs("filter", "VolumeRestrictions")
         self._zones = volume_zone.zones_of(claims.bound) if profile.runs("filter", "VolumeZone") else []
+        self._required = list(filter(None, map(required_nodes, claims.bound))) if self._binds else []
+        self._needs = self._room.needs(self._wanted)
         self._unbound = UnboundClaims(claims, columns, view) if volume_binding.depends_on_node(claims, view) else None
 
     def __bool__(self) -> bool:
@@ -62,20 +66,33 @@ class VolumeFilter:
             return
         if self._kept is not None:
             yield ATTACH_LIMITED, self._kept
-        yield from self._over_limits().items() if self._wanted else ()
-        for volume in self._claims.bound if self._binds else ():
-            if required := volume["spec"].get("nodeAffinity", {}).get("required"):
-                yield volume_binding.NOT_AFFINE, ~selector_mask(self._columns, required)
+        yield from self._room.rejected_nodes(self._wanted) if self._wanted else ()
+        for required in self._required:
+            yield volume_binding.NOT_AFFINE, ~selector_mask(self._columns, required)
         yield from self._unbound.rejected_nodes() if self._unbound and self._binds else ()
         if self._zones:
             yield volume_zone.OTHER_ZONE, volume_zone.rejected_nodes(self._columns, self._zones)
 
-    def _over_limits(self) -> Rejections:
-        found = defaultdict[str, Booleans](lambda: np.zeros(self._columns.capacity, bool))
-        for position in np.flatnonzero(self._room.near_limits(self._wanted)).tolist():
-            if reason := node_volume_limits.filter_node(self._wanted, self._columns.name_at(position), self._view, self._nodes):
-                found[reason][position] = True
-        return found
+    @property
+    def compares_nodes(self) -> bool:
+        """Whether nodes may differ in what they have for the unbound claims."""
+        return self._unbound is not None
+
+    def only_node(self) -> str:
+        """Return the one node from which a bound volume can be accessible, or ""."""
+        return next(filter(None, (only_candidate(self._columns, each) for each in self._required)), "")
+
+    def identity(self) -> bytes | None:
+        """Return what is equal for pods whose volumes reject the same nodes; None if that depends on the volumes themselves."""
+        if self._unbound or self._claims.rivals or self._kept is not None or self._room.full_holders(self._wanted):
+            return None
+        return orjson.dumps([self._required, self._zones, self._needs])
+
+    def admits(self, position: int) -> bool:
+        """Whether a node passes, for a pod that has an `identity`; unlike `reason` it counts no volumes."""
+        node = self._columns.nodes[position] or {}
+        is_near = all(matches_node_selector(each, node) for each in self._required) and not volume_zone.filter_node(self._zones, node)
+        return is_near and self._room.admits(self._needs, position)
 
     def preferring_matching_volumes(self, against: Rejections) -> Rejections | None:
         """Return `against` and the nodes where volumes would be provisioned although others have matching ones; None without such nodes.
