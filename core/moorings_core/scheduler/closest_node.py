@@ -7,8 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-import numpy as np
-
 from moorings_core.component_helpers.node_affinity import is_selected, matches_term
 from moorings_core.component_helpers.node_features import missing_features
 from moorings_core.ports.objects import Object
@@ -17,36 +15,25 @@ from . import node_filters as filters
 from .equivalence_class import EquivalenceClass
 from .node_info import NodeInfoTable
 from .pod_resources import CPU, PODS
-from .schedule_one import PORTS_TAKEN, FilterResults
+from .schedule_one import PORTS_TAKEN, Diagnosis
 
 MAX_LISTED = 3
 """Of a node's taints, and of a selector's requirements, so many are looked for"""
-BITS = np.array([number.bit_count() for number in range(256)])
 
 
-def closest_node(columns: NodeInfoTable, sieve: FilterResults) -> str:
+def closest_node(columns: NodeInfoTable, sieve: Diagnosis) -> str:
     """Return the text of the ClosestNode event of a pod that fits nowhere; "" without nodes."""
     if not columns.index:
         return ""
-    position, pods = _closest(columns, sieve), sieve.row.pods
+    pods = sieve.row.pods
+    named = columns.index.get(filters.only_node(pods))
+    position = sieve.closest(columns) if named is None else named
     missing = [
         *_of_node(pods, columns.nodes[position] or {}, int(sieve.row.failures[position])),
         *_resources(columns, pods, position),
         *dict.fromkeys(_reason(columns, pods, position, reason) for reason, nodes in sieve.failed if nodes[position]),
     ]
     return f"Node {columns.name_at(position)} comes closest: {'; '.join(missing)}."
-
-
-def _closest(columns: NodeInfoTable, sieve: FilterResults) -> int:
-    checked = sieve.row.pods.checked
-    distance = BITS[sieve.row.failures] + sum(nodes.astype(float) for _, nodes in sieve.failed) + 0.0
-    for name, amount in checked.items():
-        row = columns.resource(name)
-        lacking = np.clip((columns.requested[row] + amount - columns.allocatable[row]) / amount, 0, 1)
-        distance += (lacking > 0) + lacking / (len(checked) + 1)
-    distance[sieve.row.failures & (filters.OTHER_NAME | filters.INVALID) > 0] += len(BITS)
-    named = columns.index.get(filters.only_node(sieve.row.pods))
-    return named if named is not None else int(np.where(columns.present, distance, np.inf).argmin())
 
 
 def _of_node(pods: EquivalenceClass, node: Object, failures: int) -> Iterator[str]:

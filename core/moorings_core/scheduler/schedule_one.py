@@ -20,6 +20,7 @@ from .equivalence_class import EquivalenceClass
 from .framework import States
 from .inter_pod_affinity import InterPodAffinity
 from .node_array_types import Booleans, Integers, Rejections
+from .node_distance import distances
 from .node_filters import filter_node
 from .node_info import NodeInfoTable
 from .node_volume_limits import TOO_MANY
@@ -42,6 +43,20 @@ class Scorer(Protocol):
         """Return 0..100 for each node, or None if all are equal."""
 
 
+class Diagnosis(Protocol):
+    """Why a pod fits nowhere; the members are those of `FilterResults`."""
+
+    row: CachedFilterResults
+    failed: list[tuple[str, Booleans]]
+
+    @property
+    def by_nodes_alone(self) -> bool:
+        """Whether the Node objects alone reject all nodes."""
+
+    def closest(self, columns: NodeInfoTable) -> int:
+        """Return the position of the node that comes closest."""
+
+
 @dataclass(slots=True, eq=False)
 class ScheduleResult:
     """The node chosen, or "" with the reasons counted over nodes.
@@ -57,7 +72,9 @@ class ScheduleResult:
     lower: bool = False
     never: bool = False
     detail: str = ""
-    sieve: FilterResults | None = None
+    sieve: Diagnosis | None = None
+    unlisted: int = 0
+    """Resolvable nodes that are only counted, as no preemption will be tried"""
 
     def message(self, preemption: str = "", others: Sequence[str] = ()) -> str:
         """Return the text of the FailedScheduling event, in upstream's form (FitError.Error, DefaultPreemption.PostFilter).
@@ -79,7 +96,7 @@ class ScheduleResult:
             return "not eligible due to preemptionPolicy=Never."
         if self.lower:
             return ""
-        hopeful = len(self.resolvable)
+        hopeful = len(self.resolvable) + self.unlisted
         return fit_error(self.nodes, +Counter({NO_PREEMPTION_VICTIMS: hopeful, PREEMPTION_NOT_HELPFUL: self.nodes - hopeful}))
 
 
@@ -113,6 +130,10 @@ class FilterResults:
     def by_nodes_alone(self) -> bool:
         """Whether the Node objects alone reject all nodes, so that no change of a pod can help."""
         return not (self._present & self.row.fits).any()
+
+    def closest(self, columns: NodeInfoTable) -> int:
+        """Return the position of the node that comes closest."""
+        return int(sum((nodes for _, nodes in self.failed), distances(columns, self.row)).argmin())
 
     def reasons(self) -> Counter[str]:
         """Return the number of rejected nodes by reason."""
@@ -216,6 +237,11 @@ def fit_error(nodes: int, reasons: Mapping[str, int], detail: str = "") -> str:
     return f"0/{nodes} nodes are available:" + (f" {listed}." if listed else "")
 
 
+def insufficient(resource: str) -> str:
+    """Return the reason against a node that lacks a resource."""
+    return "Too many pods" if resource == PODS else f"Insufficient {resource}"
+
+
 def _enough(columns: NodeInfoTable, pods: EquivalenceClass, sieve: FilterResults) -> None:
     """Resources are one filter: a node that lacks two of them is counted under both."""
     before, short = sieve.feasible, np.zeros(columns.capacity, bool)
@@ -223,7 +249,9 @@ def _enough(columns: NodeInfoTable, pods: EquivalenceClass, sieve: FilterResults
     for name, amount in pods.checked.items():
         row = columns.resource(name)
         lacking = before & (columns.requested[row] + amount > columns.allocatable[row])
-        sieve.note(lacking, "Too many pods" if name == PODS else f"Insufficient {name}")
+        if not lacking.any():
+            continue
+        sieve.note(lacking, insufficient(name))
         short |= lacking
         if name != PODS:
             hopeless |= lacking & (amount > columns.allocatable[row])

@@ -29,6 +29,7 @@ from .profile import DEFAULT_PROFILE, Profile
 from .schedule_one import ScheduleResult, filter_nodes, fits_on, schedule_pod
 from .scheduler_cache import SchedulerCache
 from .scheduling_queue import QueuedPodInfo
+from .unschedulable_classes import UnschedulableClasses
 from .victim_selection import PreemptionPlan
 from .volume_binding import NO_CLAIMS, PodClaims, Unschedulable, claims_of
 from .volume_filter import VolumeFilter
@@ -75,6 +76,7 @@ class SchedulingCycle:
         self._preemption, self._nominations, self._tie = preemption, preemption.nominations, tie
         self._rows, self._plugins = EquivalenceCache(), plugins
         self._templates, self._rankings = RecentTemplates(), Rankings(cache.nodes)
+        self._unschedulable = UnschedulableClasses(cache.nodes)
         self._profiles, self._first_profile = {each.name: each for each in profiles}, profiles[0]
 
     def profile_of(self, pod: Object) -> Profile:
@@ -163,7 +165,7 @@ class SchedulingCycle:
         places = None if claims is NO_CLAIMS else self._volumes.filter(waiting.pod, claims, pods.profile)
         if not states and (node := self._quick_choice(waiting.key, pods, neighbours, places)):
             return Decision(waiting, pods, ScheduleResult(node), claims)
-        result = self._choose_node(waiting.key, self._rows.of(pods, self._nodes), places, neighbours, states)
+        result = self._evaluate(waiting.key, self._rows.of(pods, self._nodes), places, neighbours, states)
         for _, state in states if result.node else ():
             state.confirm(result.node)
         decision = Decision(waiting, pods, result, claims, states=states)
@@ -199,13 +201,20 @@ class SchedulingCycle:
         position = self._rankings.best(self._rows.of(pods, self._nodes), neighbours, places, self._tie)
         return "" if position is None else self._nodes.name_at(position)
 
+    def _evaluate(
+        self, key: Key, row: CachedFilterResults, places: VolumeFilter | None, neighbours: InterPodAffinity | None, states: States
+    ) -> ScheduleResult:
+        """Evaluate all nodes, unless the changed ones show that the class still fits nowhere."""
+        is_plain = not (places or states or _has_rules_across_nodes(row.pods, neighbours))
+        if is_plain and (known := self._unschedulable.result(row)):
+            return known
+        result = self._choose_node(key, row, places, neighbours, states)
+        if is_plain and not result.node:
+            self._unschedulable.add(row)
+        return result
+
     def _choose_node(
-        self,
-        key: Key,
-        row: CachedFilterResults,
-        places: VolumeFilter | None,
-        neighbours: InterPodAffinity | None,
-        states: States,
+        self, key: Key, row: CachedFilterResults, places: VolumeFilter | None, neighbours: InterPodAffinity | None, states: States
     ) -> ScheduleResult:
         """Select among the nodes that have matching volumes for the pod, else among all feasible ones."""
         against = places.rejected_nodes() if places else {}

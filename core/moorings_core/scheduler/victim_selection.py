@@ -20,8 +20,7 @@ from .equivalence_class import EquivalenceClass
 from .node_array_types import Integers
 from .node_info import NodeInfoTable
 from .pod_info import PodInfo
-from .pod_resources import PODS
-from .schedule_one import NO_PREEMPTION_VICTIMS, PREEMPTION_NOT_HELPFUL, ScheduleResult, fit_error
+from .schedule_one import NO_PREEMPTION_VICTIMS, PREEMPTION_NOT_HELPFUL, ScheduleResult, fit_error, insufficient
 from .victims import Victims, VictimSearch
 
 MAX_CANDIDATES = 100
@@ -103,7 +102,7 @@ def _with_room(columns: NodeInfoTable, pods: EquivalenceClass, resolvable: Integ
     for name, amount in pods.checked.items():
         row = columns.resource(name)
         lacking = (columns.requested[row] - below[row] + amount > columns.allocatable[row])[positions]
-        reasons["Too many pods" if name == PODS else f"Insufficient {name}"] += int(np.count_nonzero(lacking))
+        reasons[insufficient(name)] += int(np.count_nonzero(lacking))
         short |= lacking
     return positions[~short]
 
