@@ -23,6 +23,7 @@ from .schedule_one import ScheduleResult
 from .scheduler_cache import assigned_pod, unassigned_pod
 from .scheduling_cycle import Decision
 from .scheduling_queue import QueuedPodInfo
+from .volume_binding import claim_names
 
 MAX_PASSES = 3
 """A pod that did not fit is tried again, as its affinity or spread may need the members after it"""
@@ -83,8 +84,7 @@ class GangTrial:
 
     async def run(self, members: Sequence[Member], *, preempt: bool = True) -> GangDecision:
         """Place members, the largest first, until enough fit. They must not count on a node, except as nominated."""
-        result, node_of = self._result, self._nominations.node_of
-        left = sorted(members, key=lambda each: (bool(node_of(each[0].key)), *each[1].resources.nonzero_requested), reverse=True)
+        result, left = self._result, sorted(members, key=self._urgency, reverse=True)
         try:
             left = await self._fill(left)
             result.fitting = len(result.placements)
@@ -96,6 +96,11 @@ class GangTrial:
         if self._lacking:
             result.placements, result.victims = [], []
         return result
+
+    def _urgency(self, member: Member) -> tuple[int, ...]:
+        """Of equal members those with claims go first: another could take the only node that their volumes allow."""
+        waiting, pods = member
+        return bool(self._nominations.node_of(waiting.key)), *pods.resources.nonzero_requested, bool(claim_names(waiting.pod))
 
     @property
     def _lacking(self) -> int:

@@ -28,6 +28,20 @@ def near(key, value):
     }
 
 
+def add_bound(scheduler, name, spec, labels=None):
+    scheduler.add(PERSISTENT_VOLUMES, [{"metadata": {"name": name, "labels": labels or {}}, "spec": spec}])
+    metadata = {"name": name, "namespace": "d", "annotations": {BOUND: ""}}
+    scheduler.add(PERSISTENT_VOLUME_CLAIMS, [{"metadata": metadata, "spec": {"volumeName": name}}])
+
+
+@pytest.mark.parametrize("where", "ab")
+def test_a_member_of_a_gang_leaves_another_the_node_of_its_volume(where):
+    scheduler = OfflineScheduler()
+    scheduler.add(NODES, [node(name, cpu="1") for name in "ab"])
+    add_bound(scheduler, "c", near("kubernetes.io/hostname", where))
+    assert scheduler.schedule_gang([pod("free", cpu="1"), pod("tied", cpu="1", volumes=using("c"))], 2).fits
+
+
 def test_all_nodes_at_once_are_rejected_as_single_ones():
     draw, scheduler, seen = Random(1), OfflineScheduler(), set()
     scheduler.add(NODES, [node(f"n{i}", labels=draw.choice([{}, {ZONE: "a"}, {ZONE: "b"}, {OLD_ZONE: "a"}])) for i in range(8)])
@@ -35,13 +49,7 @@ def test_all_nodes_at_once_are_rejected_as_single_ones():
         drivers = [{"name": "example.org", "allocatable": {"count": draw.randrange(6)}}]
         scheduler.add(CSI_NODES, [{"metadata": {"name": f"n{draw.randrange(8)}"}, "spec": {"drivers": drivers}}])
         spec = {"csi": {"driver": "example.org", "volumeHandle": name}} | draw.choice([{}, near(ZONE, "a")])
-        scheduler.add(
-            PERSISTENT_VOLUMES, [{"metadata": {"name": name, "labels": draw.choice([{}, {ZONE: "b__c"}, {OLD_ZONE: "a"}])}, "spec": spec}]
-        )
-        scheduler.add(
-            PERSISTENT_VOLUME_CLAIMS,
-            [{"metadata": {"name": name, "namespace": "d", "annotations": {BOUND: ""}}, "spec": {"volumeName": name}}],
-        )
+        add_bound(scheduler, name, spec, draw.choice([{}, {ZONE: "b__c"}, {OLD_ZONE: "a"}]))
         wish, volumes = pod(name, volumes=using(name)), scheduler._parts.volumes
         places = volumes.filter(wish, claims_of(wish, volumes.view), DEFAULT_PROFILE)
         rejected = {position: reason for reason, nodes in places.rejected_nodes().items() for position in nodes.nonzero()[0]}
