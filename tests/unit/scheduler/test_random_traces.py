@@ -15,10 +15,13 @@ import pytest
 
 from moorings_core.client.resources import NODES, PODS, SERVICES
 from moorings_core.ports.objects import key_of
-from moorings_core.scheduler import equivalence_cache, node_ranking
+from moorings_core.scheduler import equivalence_cache, node_ranking, position_changes
+from moorings_core.scheduler.closest_node import closest_node
 from moorings_core.scheduler.offline import OfflineScheduler
 from moorings_core.scheduler.profile import DEFAULT_PROFILE, DEFAULT_WEIGHTS
+from moorings_core.scheduler.schedule_one import schedule_pod
 from moorings_core.scheduler.scoring_strategies import least_allocated, most_allocated, requested_to_capacity_ratio
+from moorings_core.scheduler.unschedulable_classes import NodeStatuses
 
 from . import reference
 from .objects import node, pod
@@ -225,6 +228,7 @@ class Trace:
         own = self.nominated.get(key, (None, ""))[1]
         if not feasible:
             assert not decision.result.node
+            self.check_report(one, decision.result)
             self.preempt(one, decision)
             return
         for part in (part for part in self.parts if isinstance(part, Volumes)):
@@ -238,6 +242,17 @@ class Trace:
         self.placed[key] = one, decision.result.node
         if self.draw.random() < 0.5:
             self.bind(one, decision.result.node, {"labels": one["metadata"]["labels"] | {ZONE: "any"}})
+
+    def check_report(self, one, result):
+        """What was kept for a class that fits nowhere says the same as an evaluation of all nodes."""
+        if not isinstance(result.sieve, NodeStatuses):
+            return
+        self.seen["kept reports"] += 1
+        nodes = self.scheduler.nodes
+        with self.scheduler._parts.preemption.nominations.ignoring_lower_priority(key_of(one), priority(one)):
+            fresh = schedule_pod(nodes, result.sieve.row, Random(0))
+        kept, wanted = ((each.message(), closest_node(nodes, each.sieve), each.sieve.by_nodes_alone) for each in (result, fresh))
+        assert kept == wanted
 
     def preempt(self, one, decision):
         """Victims are of lower priority, suffice, and are all needed; no other node has cheaper ones."""
@@ -277,6 +292,7 @@ class Trace:
 def test_every_decision_is_one_of_the_reference(seed, monkeypatch):
     monkeypatch.setattr(equivalence_cache, "ONE_BY_ONE", 1 + seed % 3)
     monkeypatch.setattr(node_ranking, "WARM_UP", (0, 0, node_ranking.WARM_UP)[seed % 3])
+    monkeypatch.setattr(position_changes, "SCANNED_PER_CHANGE", 1)
     trace = Trace(seed)
     trace.run(14)
     assert trace.serial > 14
@@ -284,7 +300,8 @@ def test_every_decision_is_one_of_the_reference(seed, monkeypatch):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(int(os.environ.get("MOORINGS_TRACES", "18"))))
-def test_so_is_every_decision_with_volumes_and_devices(seed):
+def test_so_is_every_decision_with_volumes_and_devices(seed, monkeypatch):
+    monkeypatch.setattr(node_ranking, "WARM_UP", 0)
     trace = Trace(seed, ([Volumes], [Devices], [Volumes, Devices])[seed % 3])
     trace.run(14)
     assert trace.serial > 14
@@ -308,3 +325,4 @@ def test_the_traces_reach_rankings_and_preemption(monkeypatch):
         trace.run(14)
     assert sum(each is not None for each in ranked) > 100
     assert sum(trace.seen["preemptions"] for trace in traces) > 10
+    assert sum(trace.seen["kept reports"] for trace in traces) > 50

@@ -149,6 +149,13 @@ def test_scores_by_resources_are_evaluated_only_where_something_changed(monkeypa
     assert evaluated == [[3, 7]]
 
 
+def test_a_new_class_with_known_requests_scores_no_node_by_resources(monkeypatch):
+    made = World(node("a", cpu="1"), node("b", cpu="8"))
+    made.decide(pod(cpu="500m"))
+    monkeypatch.setattr(resource_scores.ResourceScores, "at", None)
+    assert made.decide(pod(cpu="500m", priority=1)).node == "b"
+
+
 @given(st.lists(st.tuples(st.sampled_from("abc"), st.sampled_from(["put", "remove", "node", "gone", "decide"]), st.integers(1, 9))))
 def test_scores_by_resources_are_those_of_an_evaluation_of_all_nodes(changes):
     made, one = World(*map(node, "abc")), pod(cpu="300m", memory="1Gi")
