@@ -20,8 +20,19 @@ from tests.bench.growth.meter import LineMeter, WorkMeter
 pytestmark = pytest.mark.slow
 SIZES = (Size(25, 250), Size(100, 1000))
 FLOOR, MOST = 300, 1.5
-GROWING: dict[str, str] = {}
+SCHEDULER_SIZES = (Size(100, 1000), Size(2000, 4000))
+"""A column of all nodes shows beside the rest of a decision only with so many of them"""
+GROWING = {
+    "scheduler: seldom pod": "so many nodes have changed since the last pod of its class that a pass over all is quicker",
+    "scheduler: new-class pod": "nothing is known yet of any node for its class",
+    "scheduler: new-requests pod": "each node's score depends on the requests",
+    "scheduler: device pod": "the allocator's answers are columns of all nodes",
+    "scheduler: preemption pod": "victims are searched on up to 100 nodes, which a pass over all selects",
+    "scheduler: local-volume pod": "each node's score depends on the size of the claim",
+    "scheduler: storage-capacity pod": "each node's score depends on the size of the claim",
+}
 """Rows that are known to grow, and why"""
+DECISIONS = table.rows("^scheduler: .* pod$")
 
 
 class Counting:
@@ -37,9 +48,9 @@ class Counting:
         return Result()
 
 
-def growing(rows, meter=WorkMeter):
+def growing(rows, meter=WorkMeter, sizes=SIZES):
     """Return the worst change of each row that grows."""
-    measured = [asyncio.run(table.measure(size, rows, meter)) for size in SIZES]
+    measured = [asyncio.run(table.measure(size, rows, meter)) for size in sizes]
     worst = (max(table.lines(row, measured), key=lambda line: line.growth(FLOOR)) for row in rows)
     return {line.row: line for line in worst if line.growth(FLOOR) > MOST}
 
@@ -50,13 +61,17 @@ def test_no_work_at_a_change_grows_with_the_cluster(monkeypatch):
     monkeypatch.setattr("moorings_proxy.service_entries.LARGE", 2)
     monkeypatch.setattr("moorings_proxy.endpoint_slots.PAGE", 16)
     monkeypatch.setattr("tests.bench.growth.proxies.PODS_A_SERVICE", 2)
-    rows = [row for row in table.rows() if row not in GROWING and not row.endswith(" pod")]  # a decision scores all nodes, in numpy
+    rows = [row for row in table.rows() if row not in GROWING and row not in DECISIONS]
     assert growing(rows) == {}
 
 
-def test_a_pod_with_an_unbound_claim_is_not_compared_with_each_node_or_volume():
-    rows = table.rows("(local-volume|storage-capacity) pod")
-    assert len(rows) == 2 and growing(rows, LineMeter) == {}
+def test_no_decision_for_a_pod_of_a_recent_class_grows_with_the_nodes():
+    assert growing([row for row in DECISIONS if row not in GROWING], sizes=SCHEDULER_SIZES) == {}
+
+
+def test_a_pass_over_all_nodes_has_no_loop_of_python_over_nodes_or_volumes(monkeypatch):
+    monkeypatch.setattr("moorings_core.scheduler.victim_selection.MAX_CANDIDATES", 2)  # reached at both sizes
+    assert growing([row for row in DECISIONS if row in GROWING], LineMeter, (Size(100, 1000), Size(1000, 10_000))) == {}
 
 
 def test_a_new_controller_has_a_row_that_shows_a_copy_of_a_collection(monkeypatch):
