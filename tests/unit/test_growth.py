@@ -27,7 +27,7 @@ GROWING = {
     "scheduler: new-class pod": "nothing is known yet of any node for its class",
     "scheduler: new-requests pod": "each node's score depends on the requests",
     "scheduler: device pod": "the allocator's answers are columns of all nodes",
-    "scheduler: preemption pod": "victims are searched on up to 100 nodes, which a pass over all selects",
+    "scheduler: preemption pod": "a pass over all nodes selects those on which victims are searched",
     "scheduler: local-volume pod": "each node's score depends on the size of the claim",
     "scheduler: storage-capacity pod": "each node's score depends on the size of the claim",
 }
@@ -69,8 +69,7 @@ def test_no_decision_for_a_pod_of_a_recent_class_grows_with_the_nodes():
     assert growing([row for row in DECISIONS if row not in GROWING], sizes=SCHEDULER_SIZES) == {}
 
 
-def test_a_pass_over_all_nodes_has_no_loop_of_python_over_nodes_or_volumes(monkeypatch):
-    monkeypatch.setattr("moorings_core.scheduler.victim_selection.MAX_CANDIDATES", 2)  # reached at both sizes
+def test_a_pass_over_all_nodes_has_no_loop_of_python_over_nodes_or_volumes():
     assert growing([row for row in DECISIONS if row in GROWING], LineMeter, (Size(100, 1000), Size(1000, 10_000))) == {}
 
 

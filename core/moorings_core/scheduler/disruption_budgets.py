@@ -1,7 +1,8 @@
-"""The PodDisruptionBudgets that preemption respects, by namespace."""
+"""The PodDisruptionBudgets that preemption respects, by namespace and by a label that they require."""
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
@@ -9,6 +10,7 @@ from moorings_core.client.large_objects import is_large, run_in_worker_thread
 from moorings_core.ports.objects import Key, Object
 from moorings_core.scheme.selectors import LabelSelector, from_label_selector
 
+from .label_index import LabelIndex
 from .pod_info import PodInfo
 
 
@@ -19,6 +21,8 @@ class Budget:
     selector: Object
     allowed: int
     disrupted: Mapping[str, str]
+    number: int
+    """Budgets are compared in the order of their last changes"""
     parsed: LabelSelector | None = None
 
     def parse(self) -> LabelSelector:
@@ -32,7 +36,8 @@ class DisruptionBudgets:
     """The budgets of all namespaces."""
 
     def __init__(self, budgets: Iterable[Object] = ()) -> None:
-        self._of: dict[str, dict[str, Budget]] = {}
+        self._budgets: dict[Key, Budget] = {}
+        self._index = LabelIndex[Key, Budget]()
         self._unparsed: dict[Key, Budget] = {}
         self.changes = 0
         for budget in budgets:
@@ -61,31 +66,32 @@ class DisruptionBudgets:
         selector, status = (new or {}).get("spec", {}).get("selector") or {}, (new or {}).get("status") or {}
         if not any(selector.values()):  # an empty selector matches no pods here, as upstream
             return
-        entry = Budget(selector, status.get("disruptionsAllowed") or 0, status.get("disruptedPods") or {})
+        entry = Budget(selector, status.get("disruptionsAllowed") or 0, status.get("disruptedPods") or {}, self.changes)
         if before is not None and before.selector == selector:  # most changes are of the status
             entry.parsed = before.parsed
         if entry.parsed is None and is_large(selector):
             self._unparsed[key] = entry
-        self._of.setdefault(key.namespace, {})[key.name] = entry
+        self._budgets[key], labels = entry, selector.get("matchLabels")
+        self._index.put(key, ((key.namespace, label) for label in labels.items()) if labels else [key.namespace], entry)
 
     def violating(self, pods: Sequence[PodInfo]) -> list[PodInfo]:
         """Return the pods whose eviction would violate a budget if all of them were evicted, in order."""
-        namespaces = {pod.key.namespace for pod in pods} & self._of.keys()
-        left = {namespace: [budget.allowed for budget in self._of[namespace].values()] for namespace in namespaces}
-        return [pod for pod in pods if pod.key.namespace in left and self._exceeds(pod, left[pod.key.namespace])]
+        if not self._budgets:
+            return []
+        evicted = Counter[Key]()
+        return [pod for pod in pods if self._exceeds(pod, evicted)]
 
     def _remove(self, key: Key) -> Budget | None:
         self._unparsed.pop(key, None)
-        there = self._of.get(key.namespace, {})
-        before = there.pop(key.name, None)
-        if not there:
-            self._of.pop(key.namespace, None)
-        return before
+        self._index.remove(key)
+        return self._budgets.pop(key, None)
 
-    def _exceeds(self, pod: PodInfo, left: list[int]) -> bool:
-        for i, budget in enumerate(self._of[pod.key.namespace].values()):
+    def _exceeds(self, pod: PodInfo, evicted: Counter[Key]) -> bool:
+        namespace = pod.key.namespace
+        candidates = self._index.candidates([namespace, *[(namespace, label) for label in pod.labels.items()]])
+        for key, budget in sorted(candidates, key=lambda each: each[1].number):
             if pod.labels and budget.parse().matches(pod.labels) and pod.key.name not in budget.disrupted:
-                left[i] -= 1
-                if left[i] < 0:
+                evicted[key] += 1
+                if evicted[key] > budget.allowed:
                     return True
         return False

@@ -123,12 +123,12 @@ async def test_a_large_selector_of_a_budget_is_parsed_once_and_not_when_it_comes
     expressions = [{"key": f"k{number}", "operator": "DoesNotExist"} for number in range(5000)]
     large = budget(0) | {"spec": {"selector": {"matchExpressions": expressions}}}
     budgets = DisruptionBudgets([large])
-    assert budgets._of["d"]["b"].parsed is None
+    assert budgets._budgets[Key("d", "b")].parsed is None
     await budgets.parse_large()
-    parsed = budgets._of["d"]["b"].parsed
+    parsed = budgets._budgets[Key("d", "b")].parsed
     assert parsed is not None
     budgets.changed(large, copy.deepcopy(large) | {"status": {"disruptionsAllowed": 1}})
-    assert budgets._of["d"]["b"].parsed is parsed
+    assert budgets._budgets[Key("d", "b")].parsed is parsed
     victims = [PodInfo(Key("d", name), "n", pod_resources(pod()), {"app": "x"}, terminating=False) for name in "xy"]
     assert budgets.violating(victims) == victims[1:]
     budgets.changed(large, None)
