@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from itertools import product
+from itertools import combinations
 
 from moorings_core.client.resources import DEVICE_CLASSES, DEVICE_TAINT_RULES, RESOURCE_CLAIMS, RESOURCE_SLICES
 from moorings_core.component_helpers.node_affinity import matches_node_selector
@@ -13,6 +12,16 @@ from .dynamic_resources.objects import DRIVER, asking, claim, device, device_cla
 from .reference import ZONE, name, normalised
 
 MOST_ALTERNATIVES = 8
+
+
+def choices(wishes, free):
+    """Yield the alternatives that can be satisfied, depth first: a request keeps its devices if any alternative of the next one fits."""
+    if not wishes:
+        yield ()
+        return
+    for at, (count, called) in enumerate(wishes[0]):
+        for taken in combinations([key for key in sorted(free) if called in ("", free[key])], count):
+            yield from ((at, *rest) for rest in choices(wishes[1:], {key: free[key] for key in free.keys() - taken}))
 
 
 class Devices:
@@ -95,17 +104,12 @@ class Devices:
     def _choice(self, pod, node):
         """Return the alternative of each request; None if there are too few devices."""
         wishes = self.wishes[key_of(pod)]
-        free = Counter(self._free(node).values() if wishes else ())
-        for choice in product(*(range(len(each)) for each in wishes)):
-            needed = Counter(called for each, at in zip(wishes, choice, strict=True) for called in [each[at][1]] * each[at][0])
-            if needed.total() <= free.total() and all(needed[called] <= free[called] for called in "ab"):
-                return choice
-        return None
+        return next(choices(wishes, self._free(node) if wishes else {}), None)
 
     def fits(self, pod, node, _placed):
         return self._choice(pod, node) is not None
 
     def scores(self, pod, feasible):
         wishes = self.wishes[key_of(pod)]
-        choices = [zip(wishes, self._choice(pod, node), strict=True) for node in feasible]
-        return normalised([sum(MOST_ALTERNATIVES - at for each, at in choice if len(each) > 1) for choice in choices])
+        chosen = [zip(wishes, self._choice(pod, node), strict=True) for node in feasible]
+        return normalised([sum(MOST_ALTERNATIVES - at for each, at in choice if len(each) > 1) for choice in chosen])
