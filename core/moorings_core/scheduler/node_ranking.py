@@ -63,14 +63,11 @@ class NodeRanking:
         return True
 
     def _move(self, changed: set[int], volumes: VolumeFilter | None) -> None:
-        feasible = set(filter(self._has_room, changed))
-        if volumes:
-            feasible = set(filter(volumes.admits, feasible))
-        if len(feasible) > 1:
-            self._scores.prepare(feasible)
+        if len(changed) > 1:
+            self._scores.prepare(list(filter(self._has_room, changed)))
         for position in changed:
-            key = self._rules.update(position)
-            self._nodes.move(position, (key, self._scores.of(position)) if position in feasible else None)
+            key, fits = self._rules.update(position), self._has_room(position) and (volumes is None or volumes.admits(position))
+            self._nodes.move(position, (key, self._scores.of(position)) if fits else None)
 
     def best(self, tie: Random) -> int | None:
         """Return the position of one of the best nodes, None if none is feasible."""
@@ -80,6 +77,8 @@ class NodeRanking:
         totals = self._rules.scores(groups) if len(groups) > 1 else [0]
         highest = max(totals)
         best = [group.by_score[group.top] for group, total in zip(groups.values(), totals, strict=True) if total == highest]
+        if len(best) == 1:
+            return best[0][int(tie.random() * len(best[0]))]
         number = int(tie.random() * sum(map(len, best)))
         for equals in best:
             if number < len(equals):

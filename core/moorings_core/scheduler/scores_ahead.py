@@ -42,7 +42,7 @@ class ScoresAhead:
             self._foresee(position)
         return self._known[numbers]
 
-    def prepare(self, positions: set[int]) -> None:
+    def prepare(self, positions: list[int]) -> None:
         """Score several nodes in one call: no forecast holds for what pods of other classes have changed."""
         if len(self._known) + len(positions) > MAX_KNOWN:
             self._known.clear()
