@@ -16,6 +16,7 @@ from moorings_core.client.resources import (
 from moorings_core.component_helpers.csi_names import attachment_name, unique_name
 from moorings_core.controllers.pvc_pv_protection import ClaimProtection
 from moorings_core.controllers.volumes.attachdetach import OUT_OF_SERVICE, AttachDetachController
+from moorings_core.ports.client import Patch
 from moorings_testing import pod
 
 from .simulator import Api, World, stamp
@@ -35,14 +36,26 @@ class Cluster:
             ready = {"conditions": [{"type": "Ready", "status": "True"}]}
             self.api.create(NODES, {"metadata": {"name": name}, "spec": {}, "status": ready})
             self.api.create(CSI_NODES, {"metadata": {"name": name}, "spec": {"drivers": [{"name": DRIVER, "nodeID": name}]}})
-        claim = {"metadata": {"name": "c", "namespace": "d"}, "spec": {"volumeName": "v"}}
-        uid = self.api.create(PERSISTENT_VOLUME_CLAIMS, claim)["metadata"]["uid"]
-        source = {"csi": {"driver": DRIVER, "volumeHandle": "h"}, "claimRef": {"name": "c", "namespace": "d", "uid": uid}}
-        self.api.create(PERSISTENT_VOLUMES, {"metadata": {"name": "v"}, "spec": {**source, "accessModes": ["ReadWriteOnce"]}})
+        self.volume("c", "v", "h")
 
-    def pod(self, node):
-        volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "c"}}]
+    def volume(self, claim, name, handle):
+        made = self.api.create(PERSISTENT_VOLUME_CLAIMS, {"metadata": {"name": claim, "namespace": "d"}, "spec": {"volumeName": name}})
+        reference = {"name": claim, "namespace": "d", "uid": made["metadata"]["uid"]}
+        spec = {"csi": {"driver": DRIVER, "volumeHandle": handle}, "claimRef": reference, "accessModes": ["ReadWriteOnce"]}
+        self.api.create(PERSISTENT_VOLUMES, {"metadata": {"name": name}, "spec": spec})
+
+    def pod(self, node, claims=("c",)):
+        volumes = [{"name": claim, "persistentVolumeClaim": {"claimName": claim}} for claim in claims]
         self.api.create(PODS, pod(f"on-{node}", "d", node=node, volumes=volumes))
+
+    async def attach_all(self, finalizers=()):
+        for name in await self.attached():
+            held = self.api.write(Patch(VOLUME_ATTACHMENTS, "", name, {"metadata": {"finalizers": list(finalizers)}}))
+            self.api.update(VOLUME_ATTACHMENTS, {**held, "status": {"attached": True}}, "status")
+
+    async def listed(self):
+        await self.world.settle()
+        return [each["name"] for each in self.api.read(NODES, "a")["status"].get("volumesAttached", ())]
 
     def node(self, name, **changes):
         self.api.update(NODES, {**self.api.read(NODES, name), **changes})
@@ -135,3 +148,30 @@ async def test_a_pod_says_why_its_volume_is_not_attached(cluster):
     cluster.api.update(VOLUME_ATTACHMENTS, {**attachment, "status": {"attached": False, "attachError": {"message": "no room"}}}, "status")
     await cluster.world.settle()
     assert cluster.world.recorder.told[-1] == ("Warning", "FailedAttachVolume", f"{begin}no room")
+
+
+@pytest.mark.parametrize("finalizers", [[], ["attacher"]], ids=["gone", "being detached"])
+async def test_a_volume_leaves_the_nodes_status_with_its_attachment(cluster, finalizers):
+    cluster.pod("a")
+    await cluster.attach_all(finalizers)
+    assert await cluster.listed() == [MOUNTED]
+    cluster.api.delete(PODS, "on-a", "d", grace=0)
+    assert await cluster.listed() == []
+
+
+async def test_volumes_that_are_attached_together_are_all_in_the_nodes_status(cluster):
+    cluster.volume("c2", "v2", "h2")
+    cluster.pod("a", ["c", "c2"])
+    await cluster.attach_all()
+    assert await cluster.listed() == [MOUNTED, unique_name(DRIVER, "h2")]
+
+
+@pytest.mark.parametrize("restarts", [False, True])
+async def test_a_wrong_list_is_corrected_and_keeps_the_entries_of_other_plugins(cluster, restarts):
+    cluster.pod("a")
+    await cluster.attach_all()
+    await cluster.world.settle()
+    cluster.node("a", status={"volumesAttached": [{"name": unique_name(DRIVER, "deleted")}, {"name": "kubernetes.io/iscsi/x"}]})
+    if restarts:
+        cluster.world.restart()
+    assert await cluster.listed() == [MOUNTED, "kubernetes.io/iscsi/x"]

@@ -24,9 +24,11 @@ from moorings_core.component_helpers.csi_names import attachment_name, is_attach
 from moorings_core.controllers import conditions, pods, timestamps, writes
 from moorings_core.controllers.framework import Intent, PendingEvent, Result, View, Watch, WorkKey
 from moorings_core.controllers.nodelifecycle import by_node
-from moorings_core.ports.client import Create, Patch
-from moorings_core.ports.errors import AlreadyExists, NotFound
+from moorings_core.ports.client import Create
+from moorings_core.ports.errors import AlreadyExists
 from moorings_core.ports.objects import Object, key_of
+
+from . import volumes_attached
 
 FORCE_SECONDS = 360.0
 LOOK_AGAIN = 5.0
@@ -37,10 +39,14 @@ SETTLED_SECONDS = 60.0
 pod that is about to start could not start without it. Upstream's populator looks as seldom"""
 OUT_OF_SERVICE = "node.kubernetes.io/out-of-service"
 ALL_AT_ONCE = {"ReadWriteMany", "ReadOnlyMany"}
+STATUS = "status"
 
 
 class AttachDetachController:
-    """Works on one volume at a time: key ("", name of the PersistentVolume)."""
+    """Works on one volume at a time: key ("", name of the PersistentVolume).
+
+    A Node's list of attached volumes is replaced whole, so it has a key of its own: ("", name of the Node, STATUS).
+    """
 
     name = "attachdetach-controller"
 
@@ -65,7 +71,9 @@ class AttachDetachController:
         )
 
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
-        """Return the attachments to create and to delete."""
+        """Return the attachments to create and to delete, or the change of a Node's status."""
+        if key[2:] == (STATUS,):
+            return _report(key[1], view)
         volume = view.get(PERSISTENT_VOLUMES, key[1])
         if volume is not None and "csi" not in volume["spec"]:
             return Result()  # managed by the creator of the attachment
@@ -93,9 +101,6 @@ class AttachDetachController:
                     notes += [_taken(pod, volume, others) for pod in users]
                 elif _is_registered(volume, view.get(CSI_NODES, node)):
                     intents.append(_attach(volume, node))
-            reports = _told(volume, present, view)
-            intents += reports.values()
-            notes += [_attached(pod, volume) for node in reports if _is_attached(present[node]) for pod in wanted.get(node, ())]
             for node in wanted.keys() & present.keys():
                 reason, wait = _failed(present[node], volume, now)
                 notes += [_not_attached(pod, volume, reason) for pod in wanted[node] if reason]
@@ -195,26 +200,12 @@ def _attached(pod: Object, volume: Object) -> PendingEvent:
     return PendingEvent(pod, "Normal", "SuccessfulAttachVolume", text)
 
 
-def _is_attached(attachment: Object) -> bool:
-    return bool(attachment.get("status", {}).get("attached"))
-
-
-def _told(volume: Object, present: dict[str, Object], view: View) -> dict[str, Intent]:
-    """Let nodes' status say which volumes are attached: the change of each node that says it otherwise."""
-    found = {}
-    for name in {a["spec"]["nodeName"] for a in present.values()}:
-        node = view.get(NODES, name)
-        if node is None:
-            continue
-        known = {v["name"]: v for v in node.get("status", {}).get("volumesAttached") or ()}
-        attached = _is_attached(present[name])
-        if attached == (_name(volume) in known):
-            continue
-        fresh = {**known, _name(volume): {"name": _name(volume), "devicePath": ""}} if attached else known
-        fresh = fresh if attached else {k: v for k, v in known.items() if k != _name(volume)}
-        patch = {"status": {"volumesAttached": [fresh[k] for k in sorted(fresh)]}}
-        found[name] = Intent(Patch(NODES, "", name, patch, subresource="status"), ignored_errors=(NotFound,))
-    return found
+def _report(name: str, view: View) -> Result:
+    node = view.get(NODES, name)
+    if node is None:
+        return Result()
+    intents, added = volumes_attached.plan(node, view)
+    return Result(intents, [_attached(pod, volume) for volume in added for pod in _wanted(volume, view).get(name, ())])
 
 
 def _is_registered(volume: Object, csi_node: Object | None) -> bool:
@@ -240,6 +231,9 @@ def _itself(view: View, old: Object | None, new: Object | None) -> Iterable[Work
     assert volume is not None
     if "csi" in volume["spec"]:
         yield "", volume["metadata"]["name"]
+    if old is None:  # its attachments may have reached their cache first
+        for attachment in view.by_index(VOLUME_ATTACHMENTS, "volume", volume["metadata"]["name"]):
+            yield "", attachment["spec"]["nodeName"], STATUS
 
 
 def _volumes_of_pod(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
@@ -259,13 +253,17 @@ def _volume_of_attachment(view: View, old: Object | None, new: Object | None) ->
     attachment = new or old
     assert attachment is not None
     yield "", _attached_volume(attachment)
+    yield "", attachment["spec"]["nodeName"], STATUS
 
 
 def _volumes_of_node(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     """A node matters by its taints, by whether it is ready, and by what it says it has mounted."""
     node = new or old
     assert node is not None
-    if not view.count(VOLUME_ATTACHMENTS, "node", node["metadata"]["name"]) or (old and new and _of_interest(old) == _of_interest(new)):
+    has_attachments = view.count(VOLUME_ATTACHMENTS, "node", node["metadata"]["name"])
+    if volumes_attached.listed(old) != volumes_attached.listed(new) or (old is None and has_attachments):
+        yield "", node["metadata"]["name"], STATUS
+    if not has_attachments or (old and new and _of_interest(old) == _of_interest(new)):
         return
     for attachment in view.by_index(VOLUME_ATTACHMENTS, "node", node["metadata"]["name"]):
         yield "", _attached_volume(attachment)
