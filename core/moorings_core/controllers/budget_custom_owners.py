@@ -25,12 +25,16 @@ def no_controller(pod: Object) -> UnknownScale:
 
 
 def cached_target(scheme: Scheme, view: View, api_version: str, kind: str) -> ScaleTarget | None:
-    """Return a kind if its scales can be taken from a cache: it is watched in that version."""
+    """Return the watched version of a kind if its scales can be taken from a cache.
+
+    Whichever version the pods name: upstream, too, asks for a scale by group and resource alone.
+    """
     try:
-        target = _target(scheme, view, api_version, kind)
+        named = _target(scheme, view, api_version, kind)
     except UnknownScale:
         return None
-    return target if target.is_watched and target.resource.namespaced and target.resource in view.caches else None
+    watched = (each for each in (named, *scale_targets(scheme, view, named.resource.group, kind)) if each.is_watched and each.is_scalable)
+    return next((each for each in watched if each.resource.namespaced and each.resource in view.caches), None)
 
 
 def live_replicas(scheme: Scheme, pods: Iterable[Object], view: View) -> int | list[LiveRead]:

@@ -64,6 +64,15 @@ def _budget_of_custom_owners(api: FakeApi) -> None:
     _budget_in_per_cent(api, FLEET_RESOURCE)
 
 
+def _owners_in_another_version(api: FakeApi) -> None:
+    _budget_of_custom_owners(api)
+    (stored,) = FLEETS["spec"]["versions"]
+    versions = [stored, stored | {"name": "v2", "storage": False}]
+    api.change(r.CUSTOM_RESOURCE_DEFINITIONS, FLEETS["metadata"]["name"], {"spec": {"versions": versions}})
+    for key, owner in api.objects[FLEET_RESOURCE].items():
+        api.change(r.PODS, key.name, {"metadata": {"ownerReferences": [reference_to(owner) | {"apiVersion": "example.com/v2"}]}})
+
+
 def _owner_is_scaled(api: FakeApi, number: int) -> Iterator[None]:
     before = api.read(r.POD_DISRUPTION_BUDGETS, "all")["status"]["expectedPods"]
     name = next(iter(api.objects[FLEET_RESOURCE])).name
@@ -90,6 +99,9 @@ SHAPES = {
         _budget_of_custom_owners,
         changes.OF_PODS | {"owner is scaled": _owner_is_scaled},
         custom_kinds=(FLEET_RESOURCE,),
+    ),
+    "controllers: a budget of custom owners in another version": Shape(
+        ("controllermanager",), _owners_in_another_version, {"owner is scaled": _owner_is_scaled}, custom_kinds=(FLEET_RESOURCE,)
     ),
     "controllers: a Job with indexes in back-off": Shape(("job",), _indexes_in_back_off, changes.OF_PODS),
 }

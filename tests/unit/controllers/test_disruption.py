@@ -128,20 +128,22 @@ async def test_owners_of_a_custom_kind_are_counted_by_their_scale(api):
         await until(lambda: counts(api) == (5, 3, 3, 0))
 
 
-def with_instances():
+def with_instances(stored_scales):
     """The kind in two versions, with its replicas where CloudNativePG has them."""
     definition = copy.deepcopy(FLEETS)
     versions = definition["spec"]["versions"]
     versions[0]["subresources"]["scale"]["specReplicasPath"] = ".spec.instances"
     versions.append(versions[0] | {"name": "v2", "storage": False})
+    if not stored_scales:
+        del versions[0]["subresources"]
     return definition
 
 
-@pytest.mark.parametrize("version", ["v1", "v2"], ids=["cached", "read live"])
+@pytest.mark.parametrize(("version", "cached"), [("v1", True), ("v2", True), ("v2", False)])
 @pytest.mark.parametrize("other_budgets", [0, 4])
-async def test_a_budget_follows_the_replicas_path_of_a_custom_owner(api, version, other_budgets):
+async def test_a_budget_follows_the_replicas_path_of_a_custom_owner(api, version, cached, other_budgets):
     async with counting(api):
-        await api.create(with_instances())
+        await api.create(with_instances(stored_scales=cached))
         owner = await api.create({**FLEET, "spec": {"instances": 3}})
         await pods(api, 3, owner | {"apiVersion": f"example.com/{version}"})
         for number in range(other_budgets):
