@@ -17,6 +17,8 @@ from moorings_core.controllers.framework.offload import MAX_OBJECTS_ON_LOOP, Loc
 from moorings_core.controllers.framework.summaries import MIN_BACKLOG
 from moorings_core.limits import LARGE_CACHED_BYTES
 from moorings_core.ports.objects import key_of
+from moorings_core.time_slice import TimeSlice
+from moorings_testing import until
 
 
 class Reader:
@@ -47,6 +49,22 @@ async def test_reconciles_of_large_objects_run_in_a_worker_thread():
         await loop.queue.wait()
         await loop.apply(loop.plan())
     assert reader.read == {"small": True, "large": False, "beside": False}
+
+
+async def test_a_start_lets_other_tasks_run_and_misses_none_of_their_changes(monkeypatch):
+    monkeypatch.setattr("moorings_core.controllers.framework.controller_loop.TimeSlice", lambda: TimeSlice(-1))
+    cache, reader, mapped = Cache(CONFIG_MAPS, lambda: 0.0), Reader(), []
+    reader.watches = lambda: [Watch(CONFIG_MAPS, lambda view, old, new: mapped.append((old, new)) or ())]
+    a, b, c, later, d = ({"metadata": {"name": name, "uid": name, "resourceVersion": str(n)}} for n, name in enumerate("abccd"))
+    for each in (a, b, c):
+        cache.observe(None, each)
+    task = asyncio.create_task(ControllerLoop(reader, {CONFIG_MAPS: cache}, None, None).run())
+    changes = [(b, None), (c, later), (None, d)]
+    for change in changes:
+        asyncio.get_running_loop().call_soon(cache.observe, *change)
+    await until(lambda: len(mapped) >= 5)
+    task.cancel()
+    assert mapped == [(None, a), *changes, (None, later)]
 
 
 class Versions:

@@ -105,11 +105,15 @@ class Cache:
             for key, obj in self._items.items():
                 index.replace(key, None, obj, key in self.large)
 
-    def on_change(self, handler: Handler) -> None:
-        """Call handler(old, new) at every change from now on, and at once for what is there."""
+    def on_change(self, handler: Handler, *, known: bool = True) -> None:
+        """Call handler(old, new) at every change from now on; known: and at once for what is there."""
         self._handlers.append(handler)
-        for obj in list(self._items.values()):
+        for obj in self if known else ():
             notify((handler,), None, obj, self.resource)
+
+    def latest(self) -> Iterator[Object]:
+        """Iterate while the cache changes: over the objects that are there now, each as it is when its turn comes."""
+        return filter(None, map(self._items.get, list(self._items)))
 
     def follow(self, informer: Informer) -> None:
         """Take an informer's changes in."""

@@ -97,9 +97,20 @@ class ControllerLoop:
     def _subscribe(self, watch: Watch) -> None:
         self._caches[watch.resource].on_change(KeyMapper(watch, self._caches, self.queue, self.controller.name).changed)
 
+    async def _subscribe_in_slices(self) -> None:
+        """As `subscribe`, but lets other tasks run: the caches may hold 100,000 pods."""
+        self._subscribed, time_slice = True, TimeSlice()
+        for watch in self.controller.watches():
+            cache, mapper = self._caches[watch.resource], KeyMapper(watch, self._caches, self.queue, self.controller.name)
+            cache.on_change(mapper.changed, known=False)
+            for obj in cache.latest():
+                mapper.changed(None, obj)
+                await time_slice.maybe_yield()
+
     async def run(self) -> None:
         """Work until cancelled. A key that fails, however it fails, is tried again later and stops no other."""
-        self.subscribe()
+        if not self._subscribed:
+            await self._subscribe_in_slices()
         while True:
             await self.queue.wait()
             await self.apply(self.plan())
