@@ -40,14 +40,14 @@ class DriverAssignment:
         self._csi_nodes, self._nodes = Informer(client, CSI_NODES), SharedInformer(client, NODES, labels=REAL_NODES)
         self.informers = (self.csi_drivers, self._csi_nodes, self._nodes)
         self._candidates: dict[str, _Candidates] = {}
-        """By driver, from the first question on"""
+        """By driver, from the first question on; kept while a driver is gone, as it usually comes back"""
         self._moved = asyncio.Event()
         self.on_leading: list[Callable[[], None]] = []
         """Called when this agent begins to lead: what the leader before it has left undone is looked at again."""
         self._csi_nodes.on_change(self._node_changed)
         self._nodes.on_change(lambda old, new: self._node_changed(old, new) if _place(old) != _place(new) else None)
-        plugins.on_registered.append(self._forget_leaders)
-        plugins.on_gone.append(self._forget_leaders)
+        plugins.on_registered.append(self._moved.set)
+        plugins.on_gone.append(self._moved.set)
         self.own_sidecars.on_changed.append(self._moved.set)
 
     async def run(self) -> None:
@@ -62,10 +62,6 @@ class DriverAssignment:
                 for call in self.on_leading:
                     call()
             led = leads
-
-    def _forget_leaders(self) -> None:
-        self._candidates.clear()
-        self._moved.set()
 
     def _node_changed(self, old: Object | None, new: Object | None) -> None:
         name = key_of(new or old or {}).name
