@@ -9,9 +9,8 @@ import asyncio
 import random
 import socket
 import time
-from bisect import bisect_left, insort
 from collections import OrderedDict
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import Any, NamedTuple
 
@@ -23,8 +22,6 @@ from .endpoints import Endpoints, Servers
 
 IDLE_SECONDS, MAX_FLOWS, MAX_DATAGRAM = 30, 4096, 65535
 """Flows of one port; beyond that the one that has been idle longest ends"""
-FEW = 100
-"""So many changes of a sorted list are made one by one"""
 
 
 class _Flow(NamedTuple):
@@ -34,21 +31,32 @@ class _Flow(NamedTuple):
 
 
 class _Backend:
-    """listed: its endpoints, sorted, to draw from."""
+    """listed: its endpoints, to draw from."""
 
     def __init__(self, backend: Backend) -> None:
         self.weight, self.target = backend["weight"], backend.get("target")
         self.servers, self.listed = Servers(), list[Address]()
+        self._places: dict[Address, int] = {}
 
     def follow(self, endpoints: Endpoints) -> None:
         come, gone = self.servers.follow(endpoints, self.target)
-        if len(come) + len(gone) > FEW:
-            self.listed = sorted(self.servers.addresses)
-            return
         for each in gone:
-            del self.listed[bisect_left(self.listed, each)]
+            place, last = self._places.pop(each), self.listed.pop()
+            if last != each:
+                self.listed[place], self._places[last] = last, place
         for each in come:
-            insort(self.listed, each)
+            self._places[each] = len(self.listed)
+            self.listed.append(each)
+
+
+def _renewed(before: Sequence[_Backend], wanted: Iterable[Backend]) -> Iterator[_Backend]:
+    """Yield the backends of a changed route; one whose target stays keeps its endpoints."""
+    spare = list(before)
+    for backend in wanted:
+        place = next((place for place, each in enumerate(spare) if each.target == backend.get("target")), None)
+        found = _Backend(backend) if place is None else spare.pop(place)
+        found.weight = backend["weight"]
+        yield found
 
 
 class UdpRelay:
@@ -63,11 +71,12 @@ class UdpRelay:
         """Follow the table, and end idle flows. Raises OSError where a port is taken."""
         if changes.frontends:
             self._listen({(name, each["nodePort"]) for name, each in table.frontends.items() if is_udp(each)})
-            self._backends.clear()
+            self._backends = {name: self._backends.get(name, []) for name, _ in self._ports}
         for (name, _), ports in self._ports.items():
             location = Location(Host(name, ""), "/")
-            if is_new := name not in self._backends or location in changes.locations:
-                self._backends[name] = [_Backend(backend) for rule in table.rules(location)[:1] for backend in rule["backends"]]
+            if is_new := changes.frontends or name not in self._backends or location in changes.locations:
+                wanted = (backend for rule in table.rules(location)[:1] for backend in rule["backends"])
+                self._backends[name] = list(_renewed(self._backends.get(name, ()), wanted))
             due = [each for each in self._backends[name] if is_new or (each.target and each.target["service"] in services)]
             for backend in due:
                 backend.follow(endpoints)

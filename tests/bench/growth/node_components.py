@@ -24,9 +24,10 @@ from moorings_core.ports.objects import Object, key_of
 from moorings_gateway.haproxy.slot_kinds import PLAIN
 from moorings_gateway.haproxy.slots import Slots
 from moorings_gateway.node import component as gateway
+from moorings_gateway.routing_table import Changes, Host, Location
 
 from . import changes, cluster
-from .agents import OF_SERVICES, Measure, add_slices, measure_rows
+from .agents import OF_SERVICES, Measure, add_slices, endpoint_slice, measure_rows
 from .fake_api import FakeApi
 from .meter import Meter
 from .no_kernel import Nftables
@@ -132,18 +133,50 @@ async def _gateway(api: FakeApi, measure: Measure) -> None:
         await measure(OF_SERVICES)
 
 
+async def _udp_relay(api: FakeApi, measure: Measure) -> None:
+    relay, endpoints, backend = gateway.UdpRelay(()), gateway.Endpoints(["IPv4"]), {"weight": 1, "target": {"service": "d/all", "port": ""}}
+    table = SimpleNamespace(frontends={"f": {"nodePort": 0, "listeners": [{"protocol": "UDP"}]}}, rules=lambda _: [{"backends": [backend]}])
+
+    def put(number: int, first: int) -> set[str]:
+        piece = gateway.trim_slice(endpoint_slice("all", number, range(first, first + 60)))
+        return endpoints.update(key_of(piece), piece)
+
+    def exchanged(api: FakeApi, number: int) -> Iterator[None]:
+        asyncio.get_running_loop().call_soon(relay.sync, table, endpoints, Changes(), put(0, api.size.pods + 60 * number))
+        yield
+
+    def weighted(api: FakeApi, number: int) -> Iterator[None]:
+        backend["weight"] += 1
+        asyncio.get_running_loop().call_soon(relay.sync, table, endpoints, Changes(locations={Location(Host("f", ""), "/")}), ())
+        yield
+        assert [each.weight for each in relay._backends["f"]] == [backend["weight"]]
+
+    for number in range(api.size.pods // 60):
+        put(number, 60 * number)
+    relay.sync(table, endpoints, Changes(frontends=True), ())
+    await measure({"60 endpoints are replaced": exchanged, "UDPRoute's weight": weighted})
+
+
 async def _leader(api: FakeApi, measure: Measure) -> None:
     driver = SimpleNamespace(name=cluster.DRIVER, controller=True, topology={}, client=SimpleNamespace(socket="csi.sock"))
     plugins = SimpleNamespace(drivers={driver.name: driver}, on_registered=[], on_gone=[])
     part = driver_assignment.DriverAssignment(api, plugins, {}, "n0")
+
+    def restarts(api: FakeApi, number: int) -> Iterator[None]:
+        for drivers, calls in (({}, plugins.on_gone), ({driver.name: driver}, plugins.on_registered)):
+            plugins.drivers = drivers
+            for call in calls:
+                call()
+            yield
+
     with patch.object(driver_assignment, "SETTLE_SECONDS", 0):
         async with running(part.run(), *(each.run() for each in part.informers[1:])):
             await rest(lambda: all(each.has_synced for each in part.informers[1:]))
-            await measure(changes.OF_NODES)
+            await measure(changes.OF_NODES | {"driver restarts": restarts})
 
 
 ROWS = {"agent: metal speaker": _speaker, "agent: ARP and heartbeats of metal": _layer2}
-ROWS |= {"agent: endpoints of the gateway": _gateway, "agent: leader of CSI sidecars": _leader}
+ROWS |= {"agent: endpoints of the gateway": _gateway, "agent: UDP relay": _udp_relay, "agent: leader of CSI sidecars": _leader}
 
 
 def rows() -> list[str]:

@@ -59,12 +59,10 @@ def test_servers_report_the_difference_however_many_changes_they_have_missed(dra
 @given(RANDOM)
 def test_the_udp_relay_draws_from_all_endpoints(draw):
     backend = udp_relay._Backend({"weight": 1, "target": TARGETS[0]})
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(udp_relay, "FEW", 4)
-        for endpoints, services, fresh in history(draw):
-            if TARGETS[0]["service"] in services:
-                backend.follow(endpoints)
-            assert backend.listed == sorted(fresh.of(TARGETS[0]))
+    for endpoints, services, fresh in history(draw):
+        if TARGETS[0]["service"] in services:
+            backend.follow(endpoints)
+        assert sorted(backend.listed) == sorted(fresh.of(TARGETS[0]))
 
 
 async def test_a_flow_lasts_until_its_endpoint_goes_or_its_route_changes():
