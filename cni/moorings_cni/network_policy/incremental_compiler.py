@@ -7,8 +7,10 @@ depends on what is known alone, not on the order in which it came.
 from __future__ import annotations
 
 import sys
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
+from itertools import chain
 
 from moorings_core.kernel.nftables.element_diff import Changes, Element
 from moorings_core.ports.objects import Key
@@ -17,6 +19,7 @@ from . import static_rules
 from .counters import Counters, PolicyCounter, counters_of
 from .ip_blocks import BITS, IpBlockIndex
 from .model import PROTOCOLS, IpBlock, Peer, Pod, Policy, Selector
+from .peer_index import AddressIndex, LabelIndex
 from .set_elements import CLOSED, SIDES, Class, Entries, NamedPortPeers, Suffix, Term, entries, peer_terms, suffixes
 
 NAMES = {number: name for name, number in PROTOCOLS.items()}
@@ -37,6 +40,8 @@ class Compiler:
         self._pods: dict[Key, Pod] = {}
         self._by_namespace: dict[str, set[Key]] = {}
         self._namespaces: dict[str, Mapping[str, str]] = {}
+        self._pod_labels, self._namespace_labels = LabelIndex[Key](), LabelIndex[str]()
+        self._ports, self._addresses = LabelIndex[Key](), AddressIndex()
         self._policies: dict[str, dict[Key, Policy]] = {}
         self._local: dict[Key, LocalPod] = {}
         self._rules: dict[Key, dict[str, Entries | None]] = {}
@@ -80,18 +85,25 @@ class Compiler:
 
     def set_namespace(self, name: str, labels: Mapping[str, str] | None) -> None:
         """Take in a namespace's labels; None: it is gone."""
-        if self._namespaces.get(name) == labels:
+        old = self._namespaces.get(name)
+        if old == labels:
             return
+        self._namespace_labels.replace(name, (old or {}).items(), (labels or {}).items())
         if labels is None:
             del self._namespaces[name]
         else:
             self._namespaces[name] = labels
-        self._stale_pods |= self._by_namespace.get(name, set())
+        for peer in map(_peer, self._terms):
+            if isinstance(peer, Selector) and peer.covers(name, old) != peer.covers(name, labels):
+                self._stale_pods.update(self._candidates(peer, [name]))
 
     def set_pod(self, key: Key, pod: Pod | None) -> None:
         """Take in what a pod is now; None: it is gone, or none of ours."""
-        if self._pods.get(key) == pod:
+        old = self._pods.get(key)
+        if old == pod:
             return
+        self._pod_labels.replace(key, old.labels.items() if old else (), pod.labels.items() if pod else ())
+        self._ports.replace(key, _port_names(old), _port_names(pod))
         mine = self._by_namespace.setdefault(key.namespace, set())
         if pod is None:
             del self._pods[key]
@@ -164,11 +176,24 @@ class Compiler:
         if blocks:
             self._cut(blocks)
         for term in changed:
-            peer = _peer(term)
-            if isinstance(peer, Selector) and peer.namespaces is None:
-                self._stale_pods |= self._by_namespace.get(peer.namespace, set())
-            else:
-                self._stale_pods |= self._pods.keys()
+            self._stale_pods.update(self._concerned(term))
+
+    def _concerned(self, term: Term) -> Iterable[Key]:
+        """Return at least the pods that meet a term. Those that met it before a change of their own are stale anyway."""
+        if isinstance(term, NamedPortPeers):
+            return self._ports.having(NAMES[term.protocol], term.name) if term.peer is None else self._concerned(term.peer)
+        if isinstance(term, IpBlock):
+            return chain.from_iterable(map(self._claims.__getitem__, self._addresses.near(term)))
+        if term.namespaces is None:
+            return self._candidates(term, [term.namespace])
+        if not term.namespaces:
+            return self._pod_labels.narrowed(term.pods, self._pods, len(self._pods))
+        names = self._namespace_labels.narrowed(term.namespaces, self._namespaces, len(self._namespaces))
+        return self._candidates(term, (name for name in names if term.covers(name, self._namespaces[name])))
+
+    def _candidates(self, peer: Selector, namespaces: Iterable[str]) -> Iterable[Key]:
+        within = [self._by_namespace.get(name, ()) for name in namespaces]
+        return self._pod_labels.narrowed(peer.pods, chain.from_iterable(within), sum(map(len, within)))
 
     def _rules_of(self, key: Key, local: LocalPod) -> dict[str, Entries | None]:
         if not self.policies(key.namespace):
@@ -213,6 +238,8 @@ class Compiler:
             fresh[address] = self._class_at(pod, address, shared) if pod else frozenset()
         old = self._of_pod.pop(key, {})
         for address, members in fresh.items():
+            if address not in self._claims:
+                self._addresses.add(address)
             self._claims.setdefault(address, {})[key] = self._classes.take(members)
         for address, members in old.items():
             self._classes.give(members)
@@ -239,10 +266,11 @@ class Compiler:
 
     def _award(self, address: str) -> None:
         """Give an address the class of the pod that has it: where two say so, of the one on this node, then of the later name."""
-        claims = self._claims.get(address, {})
+        claims = self._claims[address]
         version, packed = static_rules.address(address)
         if not claims:
-            self._claims.pop(address, None)
+            del self._claims[address]
+            self._addresses.remove(address)
         winner = max(claims, key=lambda key: (address in self._addresses_here(key), key), default=None)
         number = claims[winner] if winner is not None else 0
         self._elements.put((f"peer{version}", packed), static_rules.class_key(number) if number else None)
@@ -298,16 +326,17 @@ class _Elements:
     """The elements, and which of them were touched since they were last taken."""
 
     def __init__(self) -> None:
-        self._now: dict[Element, bytes] = {}
+        self._now: defaultdict[str, dict[bytes, bytes]] = defaultdict(dict)
         self._before: dict[Element, bytes | None] = {}
 
     def put(self, element: Element, data: bytes | None) -> None:
         """Let an element be; None: not be."""
-        self._before.setdefault(element, self._now.get(element))
+        name, key = element
+        self._before.setdefault(element, self._now[name].get(key))
         if data is None:
-            self._now.pop(element, None)
+            self._now[name].pop(key, None)
         else:
-            self._now[element] = data
+            self._now[name][key] = data
 
     def replace(self, old: Iterable[Element], fresh: Mapping[Element, bytes]) -> None:
         """Let the fresh elements be in the place of the old ones."""
@@ -320,18 +349,15 @@ class _Elements:
     def by_set(self) -> dict[str, dict[bytes, bytes]]:
         """Return all, and forget what was touched."""
         self._before = {}
-        found: dict[str, dict[bytes, bytes]] = {}
-        for (name, key), data in self._now.items():
-            found.setdefault(name, {})[key] = data
-        return found
+        return {name: dict(items) for name, items in self._now.items() if items}
 
     def take(self) -> Changes:
         """Return what was touched, and forget it."""
         changes = Changes()
         for element, before in self._before.items():
-            changes.replace(element, before, self._now.get(element))
+            changes.replace(element, before, self._now[element[0]].get(element[1]))
         for name in {name for name in (*changes.add, *changes.delete) if static_rules.is_whole(name)}:
-            now = {key: data for (owner, key), data in self._now.items() if owner == name}
+            now = self._now[name]
             added = {key for (owner, key), data in self._before.items() if owner == name and data is None}
             gone = {key for (owner, key), data in self._before.items() if owner == name and data is not None}
             static_rules.rewrite(changes, name, now, (now.keys() - added) | gone)
@@ -341,6 +367,10 @@ class _Elements:
 
 def _peer(term: Term) -> Peer | None:
     return term.peer if isinstance(term, NamedPortPeers) else term
+
+
+def _port_names(pod: Pod | None) -> list[tuple[str, str]]:
+    return [(port.protocol, port.name) for port in pod.ports] if pod else []
 
 
 def _pod_elements(side: str, address: str, allowed: Iterable[Suffix]) -> dict[Element, bytes]:

@@ -55,10 +55,14 @@ class Selector:
     pods: LabelSelector
 
     def matches(self, pod: Pod, namespace_labels: Mapping[str, str] | None) -> bool:
-        """Whether a pod is meant; a namespace that is not known (yet) is selected by nothing."""
+        """Whether a pod is meant."""
+        return self.covers(pod.key.namespace, namespace_labels) and self.pods.matches(pod.labels)
+
+    def covers(self, namespace: str, labels: Mapping[str, str] | None) -> bool:
+        """Whether a namespace is meant; one that is not known (yet) is selected by nothing."""
         if self.namespaces is None:
-            return pod.key.namespace == self.namespace and self.pods.matches(pod.labels)
-        return namespace_labels is not None and self.namespaces.matches(namespace_labels) and self.pods.matches(pod.labels)
+            return namespace == self.namespace
+        return labels is not None and self.namespaces.matches(labels)
 
 
 @dataclass(frozen=True, slots=True)

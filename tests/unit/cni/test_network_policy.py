@@ -4,6 +4,7 @@ import sys
 from ipaddress import ip_network
 from pathlib import Path
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -11,6 +12,7 @@ sys.path.insert(0, str(Path(__file__).parent))
 
 from policy_support import NAMES, NAMESPACES, OUTSIDE, PORTS, Kernel, address, parsed, pod, policy, wire_up
 from tests.examples import examples
+from tests.unit.scheduler.steps import steps as instructions
 
 from moorings_cni.network_policy import ip_blocks, model, static_rules
 from moorings_cni.network_policy.incremental_compiler import Compiler, LocalPod
@@ -185,3 +187,54 @@ def test_policy_types_default_as_upstreams_do_and_unknown_fields_of_peers_mean_n
     assert types() == {"Ingress"}
     assert types(egress=[{}]) == {"Ingress", "Egress"}
     assert types(policyTypes=["Egress"]) == {"Egress"}
+
+
+FROM_ALL = {"podSelector": {}, "ingress": [{"from": [{"namespaceSelector": {}}]}]}
+RARE = {"matchLabels": {"tier": "all", "app": "rare"}}
+RULES = {
+    "label": {"to": [{"podSelector": RARE}]},
+    "label that exists": {"to": [{"podSelector": {"matchExpressions": [{"key": "rare", "operator": "Exists"}]}}]},
+    "label in any namespace": {"to": [{"namespaceSelector": {}, "podSelector": RARE}]},
+    "namespace": {"to": [{"namespaceSelector": {"matchLabels": {"ns": "y"}}}]},
+    "ipBlock": {"to": [{"ipBlock": {"cidr": "10.65.0.2/31"}}]},
+    "ipBlock around the others": {"to": [{"ipBlock": {"cidr": "0.0.0.0/0", "except": ["10.64.0.0/16"]}}]},
+    "named port": {"ports": [{"port": "rare"}]},
+}
+
+
+def crowded(count, *policies):
+    """One pod of this node, many peers of it, and a rare pod in each of two namespaces."""
+    own = model.Pod(Key("x", "a"), frozenset({"u-a"}), {}, (address("x", "a"),))
+    compiler = compiled({own.key: own}, [parsed("x", "all", FROM_ALL), *policies])
+    for number in range(count):
+        key, labels = Key("x", f"p{number}"), {"tier": "all", "app": f"a{number}"}
+        compiler.set_pod(key, model.Pod(key, frozenset(), labels, (f"10.64.{100 + number // 250}.{number % 250}",)))
+    for key, ip in ((Key("x", "rare"), "10.65.0.2"), (Key("y", "rare"), "10.65.0.3")):
+        compiler.set_pod(key, model.Pod(key, frozenset(), RARE["matchLabels"] | {"rare": ""}, (ip,), (model.NamedPort("rare", "TCP", 80),)))
+    compiler.changes()
+    return compiler
+
+
+def reached(compiler):
+    kernel = Kernel(compiler.elements())
+    return [ip for ip in ("10.65.0.2", "10.65.0.3", "10.64.100.1") if kernel.passes(address("x", "a"), ip, 6, 80)]
+
+
+@pytest.mark.parametrize("rule", RULES.values(), ids=RULES)
+def test_a_new_peer_costs_only_the_pods_that_it_means(rule):
+    new, costs = parsed("x", "new", {"podSelector": {}, "egress": [rule]}), []
+    for compiler in (crowded(10), crowded(1000)):
+        compiler.set_policy(new.key, new)
+        costs.append(instructions(compiler.changes))
+        assert reached(compiler) == reached(crowded(10, new)) != []
+    assert costs[1] < 1.1 * costs[0]
+
+
+def test_a_namespaces_label_costs_only_the_pods_whose_selection_it_changes():
+    peer, costs = {"namespaceSelector": {"matchLabels": {"open": "yes"}}, "podSelector": RARE}, []
+    for count in (10, 1000):
+        compiler = crowded(count, parsed("x", "new", {"podSelector": {}, "egress": [{"to": [peer]}]}))
+        for value, wanted in (("yes", ["10.65.0.2"]), ("no", [])):
+            costs.append(instructions(compiler.set_namespace, "x", {"open": value}) + instructions(compiler.changes))
+            assert reached(compiler) == wanted
+    assert sum(costs[2:]) < 1.1 * sum(costs[:2])
