@@ -43,7 +43,7 @@ class PeerAddresses:
             mine = self._nodes.get(self._context.name)
             if mine is None:
                 return
-            change = await self._agreed.update(mine, self._nodes.items.values(), self._context.config.network.pod_cidrs)
+            change = await self._agreed.update(mine, self._nodes.items.values(), self._context.config.network.pod_cidrs, self._tunnels)
             if change is None:
                 self._tunnels = self._tunnels_of(mine)
             if change is None or any(change):

@@ -31,6 +31,7 @@ class Routed:
     """The transport on one node."""
 
     name = "routed"
+    own_annotations = ()
 
     def __init__(self, parameters: Mapping[str, Any], directory: Path, cluster: Sequence[str]) -> None:
         """directory: where bird's files are; cluster: the ranges of all pods."""
@@ -50,7 +51,7 @@ class Routed:
         await asyncio.to_thread(self._carry, own, peers)
 
     async def change_peers(self, change: PeerChange, *, carries: bool) -> bool:
-        """Change the routes of some peers, if all of them are on the link or left to BGP."""
+        """Change the routes of some peers, unless that changes which are unreachable, or one leaves the link for BGP."""
         return await asyncio.to_thread(self._change_peers, change, carries)
 
     async def withdraw(self) -> None:
@@ -98,9 +99,9 @@ class Routed:
 
 
 def change_on_link(state_of: Callable[[Sequence[Peer]], tuple[State, list[str]]], change: PeerChange, carries: bool) -> bool:
-    """Apply a change of peers; return False, with nothing done, where state_of has problems with one. Raises as `routes.change`."""
+    """Apply a change of peers; return False, with nothing done, where the problems of state_of change. Raises as `routes.change`."""
     (before, old_problems), (after, problems) = map(state_of, change)
-    if old_problems or problems:
+    if old_problems != problems:
         return False
     if carries:
         routes.change(before, after)

@@ -39,6 +39,7 @@ class Underlay:
     """The transport on one node."""
 
     name = "underlay"
+    own_annotations = ()
 
     def __init__(self, parameters: Mapping[str, Any]) -> None:
         self._outside = bool(parameters.get("outside"))
@@ -59,7 +60,7 @@ class Underlay:
         await asyncio.to_thread(self._carry, own, peers)
 
     async def change_peers(self, change: PeerChange, *, carries: bool) -> bool:
-        """Change the routes of some peers, if all of them are on the segment."""
+        """Change the routes of some peers, unless that changes which are off the segment."""
         if self._under is None:
             return self._outside
         return await asyncio.to_thread(routed.change_on_link, partial(desired_state, self._under), change, carries)

@@ -39,6 +39,7 @@ class Vxlan:
     """The transport on one node."""
 
     name = "vxlan"
+    own_annotations = (VTEP_MAC,)
 
     def __init__(self, parameters: Mapping[str, Any], cluster: Sequence[str] = ()) -> None:
         """cluster: the ranges of all pods."""
@@ -48,8 +49,8 @@ class Vxlan:
         self._device = str(parameters.get("device", DEVICE))
         self._offload = bool(parameters.get("checksumOffload", True))
         self._carried: _Carried | None = None
-        self._annotated = False
-        """Whether this node asks for a MAC: then any peer may be the one that it is derived for"""
+        self._asked = ""
+        """The MAC that this node asks for: any peer may be the one that it is derived for"""
 
     def overhead(self, addresses: Sequence[str]) -> int:
         """Outer Ethernet-less IP, UDP and VXLAN headers and the inner Ethernet header."""
@@ -61,7 +62,7 @@ class Vxlan:
 
     async def accept(self, own: Peer, peers: Sequence[Peer]) -> None:
         """Create the device, which accepts frames for this node's MAC from any sender."""
-        self._annotated = VTEP_MAC in own.annotations
+        self._asked = own.annotations.get(VTEP_MAC, "")
         await asyncio.to_thread(lambda: self._accept(_split(own, peers)[0]))
 
     async def carry(self, own: Peer, peers: Sequence[Peer]) -> None:
@@ -69,9 +70,9 @@ class Vxlan:
         await asyncio.to_thread(self._carry, own, peers)
 
     async def change_peers(self, change: PeerChange, *, carries: bool) -> bool:
-        """Change the routes and entries of some peers, unless one Node names the MAC that is derived for another."""
+        """Change the routes and entries of some peers, unless that gives a node outside of the change another MAC."""
         if not carries:
-            return not self._annotated
+            return self._asked not in _macs(change.before)[0] ^ _macs(change.after)[0]
         return self._carried is not None and await asyncio.to_thread(self._carried.change, change)
 
     def probe(self) -> None:
@@ -159,22 +160,20 @@ class _Carried:
         self._derived, self._asked = _macs(nodes)
 
     def change(self, change: PeerChange) -> bool:
-        """Apply a change; return False where it concerns a MAC that two nodes claim. Blocks."""
-        if self._contested(change.before):
-            return False
+        """Apply a change; return False where a node comes or goes whose derived MAC one outside of the change asks for. Blocks."""
         (old_derived, old_asked), (derived, asked) = map(_macs, change)
-        self._derived -= old_derived
-        self._derived |= derived
-        self._asked -= old_asked
-        self._asked |= asked
-        if self._contested(change.after):
+        if ((old_derived ^ derived) - old_asked) & self._asked:
             return False
-        routes.change(*(desired_state(self._link, self._local, peers) for peers in change))
+        before = self._state(change.before)
+        self._derived ^= old_derived ^ derived
+        self._asked ^= old_asked ^ asked
+        routes.change(before, self._state(change.after))
         return True
 
-    def _contested(self, peers: Sequence[Peer]) -> bool:
-        derived, asked = _macs(peers)
-        return bool(derived & self._asked or asked & self._derived)
+    def _state(self, peers: Sequence[Peer]) -> State:
+        """Return what leads to some peers, with the MACs that `with_own_macs` leaves them among all."""
+        cleared = [replace(peer, annotations={}) if vtep_mac(peer) in self._derived else peer for peer in peers]
+        return desired_state(self._link, self._local, cleared)
 
 
 def _macs(nodes: Sequence[Peer]) -> tuple[set[str], set[str]]:

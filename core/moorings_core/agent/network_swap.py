@@ -40,7 +40,7 @@ from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import REAL_NODES
 
 from .cluster_file_informer import cluster_file_informer
-from .network_swap_plan import Announcements, SwapStep, TransportState, joined, listed, next_step, view_of
+from .network_swap_plan import Announcements, FirstLiveNode, SwapStep, TransportState, joined, listed, next_step, view_of
 from .peer_cache import PeerCache
 from .peers import PeerView
 
@@ -64,13 +64,19 @@ class NetworkSwap:
         self._due = 0.0
         """When everything is to be compared with the kernel next, by the monotonic clock"""
         self._errors: dict[str, str] = {}
+        self._retry_at = 0.0
+        self._broken: set[str] = set()
+        """Transports whose last call has failed for more than single peers"""
+        self._refused: set[str] = set()
+        """Transports for which a step of a swap has failed since the last comparison"""
         self._started = self._swept = False
         self._events = EventRecorder(context.client, "moorings-network", context.name)
         self._agreed = PeerCache(context.name, context.addresses)
-        self._announcements = Announcements()
+        self._announcements, self._reporter = Announcements(), FirstLiveNode(context.name)
         self._wrong: dict[str, tuple[str, ...]] = {}
         self.component: NodeComponent | None = None
         self._nodes.on_change(self._announcements.note)
+        self._nodes.on_change(self._reporter.note)
         self._nodes.on_change(lambda old, new: self._wake.set() if self._agreed.notes(old, new) else None)
         self._configs.on_change(lambda old, new: self._wake.set())
 
@@ -108,9 +114,12 @@ class NetworkSwap:
 
     async def _next(self) -> None:
         with suppress(TimeoutError):
-            async with asyncio.timeout(RETRY if self._errors else self._due - time.monotonic()):
+            async with asyncio.timeout(self._until_comparison()):
                 await self._wake.wait()
         self._wake.clear()
+
+    def _until_comparison(self) -> float:
+        return (min(self._due, self._retry_at) if self._errors else self._due) - time.monotonic()
 
     @property
     def desired(self) -> str:
@@ -144,7 +153,7 @@ class NetworkSwap:
     async def _update_peers(self, mine: Object) -> PeerChange | None:
         added = self._configured.get("podCIDRs")  # the cluster's ranges may have grown since this agent was started
         cluster = (*self._context.config.network.pod_cidrs, *(map(str, added) if isinstance(added, list) else ()))
-        change = await self._agreed.update(mine, self._nodes.items.values(), cluster)
+        change = await self._agreed.update(mine, self._nodes.items.values(), cluster, self._transports.values())
         self._report(self._agreed.view(peers=False))
         return change
 
@@ -156,27 +165,27 @@ class NetworkSwap:
         """Log what is left out of Nodes; one agent, the first that is live, says it on the Node as well."""
         news = {name: words for name, words in found.wrong.items() if self._wrong.get(name) != words}
         self._wrong = found.wrong
-        if not news:
-            return
-        nodes = {node["metadata"]["name"]: node for node in self._nodes.items.values()}
-        speaks = self._context.name == min((name for name, node in nodes.items() if view_of(node).live), default=self._context.name)
         for name, words in news.items():
             log.warning("invalid part of a Node ignored by the pod network", node=name, problem="; ".join(words))
-            if speaks and name in nodes:
-                about = {"kind": "Node", "apiVersion": "v1", "metadata": nodes[name]["metadata"]}
+            if self._reporter.is_own() and (node := self._nodes.get(name)):
+                about = {"kind": "Node", "apiVersion": "v1", "metadata": node["metadata"]}
                 self._events.event(about, "Warning", "InvalidNodeNetwork", f"left out of the pod network: {'; '.join(words)}")
 
     async def _change(self, change: PeerChange, monitor: Monitor) -> bool:
         """Apply a change of peers alone; return whether that was enough."""
-        if self._errors or time.monotonic() >= self._due:
+        if self._until_comparison() <= 0:
             return False
         with monitor.muted() as disturbed:
             return not disturbed and all([await self._change_one(name, change) for name in sorted(self._actual.accepts)])
 
     async def _change_one(self, name: str, change: PeerChange) -> bool:
         transport = self._transports.get(name)
+        if not isinstance(transport, IncrementalTransport):
+            return False
+        if name in self._broken:
+            return True  # what it has in the kernel is unknown, so the change waits for the retry
         try:
-            return isinstance(transport, IncrementalTransport) and await transport.change_peers(change, carries=name == self._actual.sends)
+            return await transport.change_peers(change, carries=name == self._actual.sends)
         except Exception as error:  # as in `_try`, which comes next and reports what lasts
             log.info("changing peers failed, comparing all", transport=name, error=reason_of(error))
             return False
@@ -184,6 +193,7 @@ class NetworkSwap:
     async def _keep(self) -> None:
         """Level-triggered: apply the current state again, so that foreign changes are reverted."""
         self._due = time.monotonic() + PERIOD * self._context.config.timing.polling
+        self._retry_at, self._refused = time.monotonic() + RETRY, set()
         own, peers = self._peers()
         for name in sorted(self._actual.accepts):
             await self._try(name, lambda transport: transport.accept(own, peers))
@@ -194,14 +204,14 @@ class NetworkSwap:
         """Do a step; return it with what failed taken out of what is announced."""
         failed = set()
         for name in sorted(step.accept):
-            if await self._try(name, lambda transport: transport.accept(*self._peers())):
+            if await self._try_step(name, lambda transport: transport.accept(*self._peers())):
                 self._actual.accepts.add(name)
                 log.info("transport accepted", transport=name)
             else:
                 failed.add(name)
         sends = step.announce_sends
         if step.send:
-            if await self._try(step.send, lambda transport: transport.carry(*self._peers())):
+            if await self._try_step(step.send, lambda transport: transport.carry(*self._peers())):
                 log.info("transport switched", transport=step.send, before=self._actual.sends)
                 self._actual.sends = step.send
             else:
@@ -211,6 +221,7 @@ class NetworkSwap:
                 log.info("transport withdrawn", transport=name)
                 self._actual.accepts.discard(name)
         self._errors = {name: words for name, words in self._errors.items() if name in step.announce_accepts}
+        self._refused &= self._errors.keys()
         return SwapStep(announce_accepts=step.announce_accepts - failed, announce_sends=sends)
 
     def _leftovers(self, step: SwapStep) -> frozenset[str]:
@@ -221,6 +232,12 @@ class NetworkSwap:
         mine = view_of(self._nodes.get(self._context.name) or {"metadata": {"name": ""}})
         names = frozenset(self._context.config.network.swap_to) & frozenset(backends.installed("network"))
         return names - step.announce_accepts - mine.accepts - frozenset(self._actual.accepts)
+
+    async def _try_step(self, name: str, work: Callable[[Transport], Awaitable[None]]) -> bool:
+        """As `_try`, but a step that has failed waits for the retry: it takes all peers, and in a swap every Node changes."""
+        if name not in self._refused and not await self._try(name, work):
+            self._refused.add(name)
+        return name not in self._refused
 
     async def _try(self, name: str, work: Callable[[Transport], Awaitable[None]]) -> bool:
         """Do something with a transport; return whether it went well. A failure, or that it is not installed, is noted.
@@ -233,10 +250,12 @@ class NetworkSwap:
             reason = reason_of(error)
             if self._errors.get(name) != reason:
                 log.warning("transport failed, retrying", transport=name, error=reason)
-            self._errors[name] = reason
+            self._errors[name], self._retry_at = reason, time.monotonic() + RETRY
+            (self._broken.discard if isinstance(error, Unreachable) else self._broken.add)(name)
             announced = view_of(self._nodes.get(self._context.name) or {"metadata": {"name": ""}}).sends
             return isinstance(error, Unreachable) and not self._actual.sends and announced <= {name}
         self._errors.pop(name, None)
+        self._broken.discard(name)
         return True
 
     def _transport(self, name: str) -> Transport:

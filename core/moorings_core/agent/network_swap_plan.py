@@ -79,6 +79,23 @@ class Announcements:
         return [*([view_of(own)] if own else []), *self._counts]
 
 
+class FirstLiveNode:
+    """Knows whether a node is the first live one by name, from counts that are kept as Nodes change."""
+
+    def __init__(self, name: str) -> None:
+        self._name, self._live = name, Counter[str]()
+
+    def note(self, old: Object | None, new: Object | None) -> None:
+        """Take a change of a Node in."""
+        for node, step in ((old, -1), (new, 1)):
+            if node is not None and (view := view_of(node)).live:
+                self._live["before" if view.name < self._name else "own" if view.name == self._name else "after"] += step
+
+    def is_own(self) -> bool:
+        """Whether it is the first, or none is live."""
+        return not self._live["before"] and bool(self._live["own"] or not self._live["after"])
+
+
 def swap_target(desired: str, nodes: Sequence[NodeView], self_name: str, now: str = "") -> SwapTarget:
     """Return where node self_name should be going. Pure.
 

@@ -6,7 +6,7 @@ import asyncio
 from bisect import bisect_left
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
-from moorings_core.ports.network import Peer, PeerChange
+from moorings_core.ports.network import ACCEPTS, SENDS, Peer, PeerChange, SelectiveTransport, Transport
 from moorings_core.ports.objects import Object
 
 from .network_swap_plan import view_of
@@ -32,10 +32,12 @@ class PeerCache:
         self._changed[node["metadata"]["name"]] = new
         return True
 
-    async def update(self, own: Object, nodes: Collection[Object], cluster: Sequence[str]) -> PeerChange | None:
+    async def update(
+        self, own: Object, nodes: Collection[Object], cluster: Sequence[str], readers: Iterable[Transport] = ()
+    ) -> PeerChange | None:
         """Return how the peers have changed since the last call; None: any may have, or the own node has.
 
-        nodes: all, own among them. Calls come one at a time.
+        nodes: all, own among them. readers: the transports that get the own node. Calls come one at a time.
         """
         table, self._table = self._table, None  # a cancelled call leaves its table to the thread
         changed, self._changed = self._changed, {}
@@ -47,7 +49,7 @@ class PeerCache:
             before = None
         change = await asyncio.to_thread(table.update, own, changed) if changed else PeerChange()
         self._table = table
-        return change if table.own == before else None
+        return None if before is None or _matters(before.annotations, table.own.annotations, readers) else change
 
     def view(self, *, peers: bool = True) -> PeerView:
         """Return what held when the last `update` returned. peers False: without the copy of all peers."""
@@ -110,6 +112,13 @@ class _PeerTable:
             if self._ranks[place : place + 1] == [rank]:
                 found[self._ranks.pop(place)] = self.peers.pop(place)
         return found
+
+
+def _matters(old: Mapping[str, str], new: Mapping[str, str], readers: Iterable[Transport]) -> bool:
+    """Whether a change of the own Node's annotations is a step of a swap, or of one that a transport may read."""
+    keys = {key for key, _ in old.items() ^ new.items()}
+    is_read = (not isinstance(each, SelectiveTransport) or not keys.isdisjoint(each.own_annotations) for each in readers)
+    return bool(keys) and (ACCEPTS in keys or SENDS in keys or any(is_read))
 
 
 def _rank(node: Object) -> Rank:

@@ -202,8 +202,18 @@ class IncrementalTransport(Transport, Protocol):
     async def change_peers(self, change: PeerChange, *, carries: bool) -> bool:
         """Do what `accept` and, if it carries, `carry` would do about a change of peers; return False where it needs these calls.
 
-        It comes only after they went well, with the same own node. They still come periodically, and after this has raised.
+        It comes only after they went well or raised Unreachable, with the same own node. They still come periodically, and after this
+        has raised.
         """
+
+
+@runtime_checkable
+class SelectiveTransport(Transport, Protocol):
+    """A transport that says what it reads of its own Node. For any other, a change of any annotation is a change of the own node."""
+
+    @property
+    def own_annotations(self) -> Collection[str]:
+        """The keys of `own.annotations` that it reads."""
 
 
 @runtime_checkable

@@ -19,7 +19,7 @@ from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NETWORK_POLICIES, NODES, PODS
 from moorings_core.kernel import nftables, rtnetlink
 from moorings_core.ports.cluster import ClusterConfig, NetworkConfig
-from moorings_core.ports.network import ACCEPTS, SENDS
+from moorings_core.ports.network import ACCEPTS, SENDS, VTEP_MAC, NetworkError
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object
 
@@ -38,9 +38,26 @@ UPLINK = uplink.Uplink(LINK, (ip_interface("172.0.0.2/8"),), ("172.0.0.2",))
 def _as_peer(transport: str, node: Object) -> Object:
     """Return a node with a pod range and an address that others can route to: one on loopback is no peer."""
     number = int(node["metadata"]["name"][1:])
-    status = node["status"] | {"addresses": [{"type": "InternalIP", "address": cluster.address(172, number + 2)}]}
-    metadata = node["metadata"] | {"annotations": {ACCEPTS: transport, SENDS: transport}}
+    status = node["status"] | {
+        "addresses": [{"type": "InternalIP", "address": cluster.address(173 if node.get("far") else 172, number + 2)}]
+    }
+    metadata = node["metadata"] | {"annotations": {ACCEPTS: transport, SENDS: transport} | node["metadata"].get("annotations", {})}
     return {"metadata": metadata, "spec": cluster.node(number)["spec"], "status": status}
+
+
+def _annotated(name: str, api: FakeApi, number: int) -> Iterator[None]:
+    api.change(NODES, name, {"metadata": {"annotations": {"note": str(number)}}})
+    yield
+
+
+def _duplicate_mac(api: FakeApi, number: int) -> Iterator[None]:
+    """Two Nodes name the MAC that is derived for a third."""
+    for name in ("n1", "n2"):
+        api.change(NODES, name, {"metadata": {"annotations": {VTEP_MAC: vxlan._derived(f"n{number + 3}")}}})
+        yield
+
+
+OF_NODES = changes.OF_NODES | {"own annotation": partial(_annotated, "n0"), "peer's annotation": partial(_annotated, "n1")}
 
 
 def _context(api: FakeApi, transport: str, **parameters: object) -> NodeContext:
@@ -55,10 +72,10 @@ async def _measure_writes(measure: Measure, chosen: dict[str, changes.Change], w
 
 
 @asynccontextmanager
-async def _following(context: NodeContext, under: uplink.Uplink) -> AsyncIterator[no_kernel.Rtnetlink]:
+async def _following(context: NodeContext, under: uplink.Uplink, failing: str = "") -> AsyncIterator[no_kernel.Rtnetlink]:
     kernel, nodes = no_kernel.Rtnetlink(), partial(Informer, transform=partial(_as_peer, context.config.network.backend))
     with ExitStack() as stack:
-        stack.enter_context(patch.multiple(network_swap, SharedInformer=nodes, Monitor=no_kernel.Silent, PERIOD=NEVER))
+        stack.enter_context(patch.multiple(network_swap, SharedInformer=nodes, Monitor=no_kernel.Silent, PERIOD=NEVER, RETRY=NEVER))
         stack.enter_context(patch.multiple(uplink, find=lambda _: under, loosen_reverse_path_filter=no_kernel.Silent))
         stack.enter_context(patch.multiple(underlay, sysctl=SimpleNamespace(ensure=no_kernel.Silent), send_gratuitous_arp=no_kernel.Silent))
         stack.enter_context(patch.multiple(vxlan.Vxlan, _accept=lambda *_: LINK, _withdraw=no_kernel.Silent))
@@ -68,12 +85,31 @@ async def _following(context: NodeContext, under: uplink.Uplink) -> AsyncIterato
         async with running(swap._follow()):
             await rest(lambda: swap._actual.sends)
             yield kernel
-            assert not swap._errors, swap._errors
+            assert "".join(swap._errors) == failing, swap._errors
 
 
 async def _transport(name: str, api: FakeApi, measure: Measure) -> None:
     async with _following(_context(api, name), UPLINK) as kernel:
-        await _measure_writes(measure, changes.OF_NODES, lambda: kernel.writes)
+        await _measure_writes(measure, OF_NODES | {"duplicate tunnel MAC": _duplicate_mac}, lambda: kernel.writes)
+
+
+async def _unreachable(api: FakeApi, measure: Measure) -> None:
+    api.change(NODES, "n1", {"far": True})
+    async with _following(_context(api, "routed"), UPLINK, failing="routed") as kernel:
+        await _measure_writes(measure, OF_NODES, lambda: kernel.writes)
+
+
+async def _refused_swap(api: FakeApi, measure: Measure) -> None:
+    api.change(NODES, "n1", {"far": True})
+    with patch.object(network_swap.NetworkSwap, "desired", "routed"):
+        async with _following(_context(api, "vxlan"), UPLINK, failing="routed") as kernel:
+            await _measure_writes(measure, OF_NODES, lambda: kernel.writes)
+
+
+async def _failing(api: FakeApi, measure: Measure) -> None:
+    async with _following(_context(api, "vxlan"), UPLINK, failing="vxlan") as kernel:
+        with patch.object(kernel, "apply", side_effect=NetworkError("refused")):
+            await measure(OF_NODES)
 
 
 async def _bgp(api: FakeApi, measure: Measure) -> None:
@@ -92,7 +128,7 @@ async def _masquerade(api: FakeApi, measure: Measure) -> None:
         part._masquerade.ensure(Zones(), ())
         async with running(part._nodes.run(), part._peers.run()):
             await rest(lambda: kernel.transactions)
-            await _measure_writes(measure, changes.OF_NODES, lambda: kernel.transactions)
+            await _measure_writes(measure, OF_NODES, lambda: kernel.transactions)
 
 
 def _relabelled(api: FakeApi, number: int) -> Iterator[None]:
@@ -122,6 +158,8 @@ async def _policies(api: FakeApi, measure: Measure) -> None:
 
 
 ROWS = {f"agent: transport {name}": partial(_transport, name) for name in ("vxlan", "routed", "underlay")}
+ROWS |= {"agent: transport with an unreachable peer": _unreachable, "agent: transport in a refused swap": _refused_swap}
+ROWS |= {"agent: transport that fails": _failing}
 ROWS |= {"agent: transport routed, BGP": _bgp, "agent: masquerading": _masquerade, "agent: network policies": _policies}
 
 

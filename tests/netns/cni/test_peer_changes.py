@@ -4,6 +4,7 @@ import asyncio
 import random
 from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
+from unittest import mock
 
 import pytest
 from cni_support import until
@@ -41,7 +42,8 @@ def peer(name, host, block, *, mac="", ready="True", accepts="vxlan"):
 class Nodes:
     """An informer of Nodes that come, change and go by lot, among few addresses, ranges and MACs."""
 
-    def __init__(self):
+    def __init__(self, macs=MACS):
+        self._macs = macs
         self.items, self._handlers, self._lot = {"node1": peer("node1", 1, 1)}, [], random.Random(1)
         self.get, self.on_change = self.items.get, self._handlers.append
 
@@ -51,7 +53,7 @@ class Nodes:
             old = self.items.pop(name, None)
             if lot.random() < 0.7:
                 ready = lot.choice(["True", "Unknown"])
-                self.items[name] = peer(name, lot.randint(2, 8), lot.randint(2, 9), mac=lot.choice(MACS), ready=ready)
+                self.items[name] = peer(name, lot.randint(2, 8), lot.randint(2, 9), mac=lot.choice(self._macs), ready=ready)
             for handler in self._handlers:
                 handler(old, self.items.get(name))
 
@@ -71,11 +73,11 @@ def kernel_state():
     return {*state.routes, *state.neighbours, *state.forwarding}
 
 
-@pytest.mark.parametrize("backend", TRANSPORTS)
-def test_a_transport_has_nothing_to_repair_after_a_change_of_peers(fabric, backend):
+@pytest.mark.parametrize(("backend", "macs"), [*((name, MACS) for name in TRANSPORTS), ("vxlan", [*map(vxlan._derived, "abc"), *MACS[:6]])])
+def test_a_transport_has_nothing_to_repair_after_a_change_of_peers(fabric, backend, macs):
     node = fabric(nodes=1, backend=backend, six=True, start=False).nodes[0]
     transport = backends.load("network", backend).transport(node.context(), {})
-    nodes, cache, written = Nodes(), PeerCache("node1", ()), []
+    nodes, cache, written = Nodes(macs), PeerCache("node1", ()), []
     nodes.on_change(cache.notes)
 
     async def follow():
@@ -207,6 +209,18 @@ def test_an_agent_compares_all_routes_at_a_change_only_for_a_transport_that_need
 
     counts = [comes_and_goes() for _ in range(4)]  # the kernel reports the start's links for up to a second
     assert min(counts) >= 2 if old else min(counts) == 0
+
+
+def test_a_peer_that_came_while_the_transport_failed_gets_its_route_at_the_retry(fabric, monkeypatch):
+    monkeypatch.setattr(network_swap, "PERIOD", 600)
+    net = fabric(nodes=1, backend="routed")
+    net.settled("routed")
+    with mock.patch.object(routes, "plan", side_effect=OSError("refused")) as plan:
+        for number in (8, 9):
+            before, spec = plan.call_count, {"podCIDRs": [f"10.64.{number}.0/24"]}
+            net.client.put(NODES, peer(f"p{number}", number, number, accepts="routed") | {"spec": spec})
+            until(lambda before=before: plan.call_count > before + (not before), what="a comparison fails")
+    until(lambda: "10.64.9.0/24" in net.nodes[0].sh("ip", "route"), what="the route comes")
 
 
 def wrapped(swap, name, make):

@@ -9,7 +9,8 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 from tests.examples import examples
 
-from moorings_core.agent.network_swap_plan import Announcements, TransportState, joined, next_step, view_of
+from moorings_cni.transports.vxlan import Vxlan
+from moorings_core.agent.network_swap_plan import Announcements, FirstLiveNode, TransportState, joined, next_step, view_of
 from moorings_core.agent.peer_cache import PeerCache
 from moorings_core.agent.peers import resolve_peers
 from moorings_core.ports.network import ACCEPTS, RANGES, SENDS, VTEP_MAC
@@ -101,3 +102,24 @@ def test_the_distinct_announcements_give_the_step_that_all_nodes_give(steps, acc
         nodes |= {name: new} if new else {}
         every = [view_of(each) for each in nodes.values()]
         assert next_step("routed", announcements.views(nodes.get(OWN)), OWN, actual) == next_step("routed", every, OWN, actual)
+
+
+@given(st.lists(st.tuples(NAMES, st.sampled_from([None, "True", "Unknown"])), max_size=10))
+def test_the_first_live_node_is_that_of_all_nodes(steps):
+    first, nodes = FirstLiveNode(OWN), {}
+    for name, ready in steps:
+        old, nodes[name] = nodes.get(name), ready and node(name, [], [], ready=ready)
+        first.note(old, nodes[name])
+        assert first.is_own() == (min((name for name, each in nodes.items() if each and view_of(each).live), default=OWN) == OWN)
+
+
+@pytest.mark.parametrize(
+    ("reader", "key", "compares"),
+    [(Vxlan({}), "note", False), (Vxlan({}), VTEP_MAC, True), (Vxlan({}), SENDS, True), (object(), "note", True)],
+)
+async def test_an_own_annotation_takes_all_peers_only_if_a_transport_may_read_it(reader, key, compares):
+    cache, nodes = PeerCache(OWN, ADDRESSES), first_nodes()
+    await cache.update(nodes[OWN], nodes.values(), CLUSTER)
+    old, nodes[OWN] = nodes[OWN], node(OWN, ["192.0.2.11"], [CIDRS[1]], annotations={key: "02:00:00:00:00:01"})
+    cache.notes(old, nodes[OWN])
+    assert (await cache.update(nodes[OWN], nodes.values(), CLUSTER, [reader]) is None) == compares
