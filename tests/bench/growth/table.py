@@ -11,11 +11,11 @@ from unittest.mock import patch
 
 from tests.unit.controllers.simulator import at_once
 
-from . import agents, api, controllers, node_components, pod_network, proxies, scheduler
+from . import addons, agents, api, controllers, node_components, pod_network, proxies, scheduler
 from .cluster import Size
 from .meter import Costs, Meter
 
-GROUPS = (controllers, api, scheduler, agents, pod_network, proxies, node_components)
+GROUPS = (controllers, api, scheduler, agents, pod_network, proxies, node_components, addons)
 """Modules with `rows()` and `measure(size, chosen, meter)`"""
 
 
