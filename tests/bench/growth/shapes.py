@@ -89,6 +89,15 @@ def _indexes_in_back_off(api: FakeApi) -> None:
         api.change(r.PODS, f"batch-{index}", {"status": {"phase": "Failed", "conditions": cluster.UNREADY}})
 
 
+def _shared_volume(api: FakeApi) -> None:
+    """The DaemonSet's pods use one volume, which is attached to every node."""
+    claim = api.put(r.PERSISTENT_VOLUME_CLAIMS, cluster.made(r.PERSISTENT_VOLUME_CLAIMS, "c", spec={"volumeName": "v"}))
+    spec = {"csi": {"driver": cluster.DRIVER, "volumeHandle": "h"}, "claimRef": claim["metadata"], "accessModes": ["ReadWriteMany"]}
+    api.put(r.PERSISTENT_VOLUMES, cluster.made(r.PERSISTENT_VOLUMES, "v", spec=spec))
+    for number in range(api.size.nodes):
+        api.change(r.PODS, f"logs-{number}", {"spec": {"volumes": [{"name": "v", "persistentVolumeClaim": {"claimName": "c"}}]}})
+
+
 SHAPES = {
     "controllers: a large pod among many": Shape((*OF_WORKLOADS, *OF_SELECTORS), _large_pods, changes.REPLACED),
     "controllers: large templates and owners": Shape((*OF_WORKLOADS, *OF_SELECTORS), _large_owners, changes.REPLACED),
@@ -103,5 +112,6 @@ SHAPES = {
     "controllers: a budget of custom owners in another version": Shape(
         ("controllermanager",), _owners_in_another_version, {"owner is scaled": _owner_is_scaled}, custom_kinds=(FLEET_RESOURCE,)
     ),
+    "controllers: a volume on every node": Shape(("attachdetach",), _shared_volume, changes.OF_PODS),
     "controllers: a Job with indexes in back-off": Shape(("job",), _indexes_in_back_off, changes.OF_PODS),
 }

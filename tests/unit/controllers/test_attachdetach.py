@@ -175,3 +175,25 @@ async def test_a_wrong_list_is_corrected_and_keeps_the_entries_of_other_plugins(
     if restarts:
         cluster.world.restart()
     assert await cluster.listed() == [MOUNTED, "kubernetes.io/iscsi/x"]
+
+
+async def test_a_volume_for_one_node_goes_to_one_of_two_pods_that_come_together(cluster):
+    cluster.pod("a")
+    cluster.pod("b")
+    assert await cluster.attached() == MADE[:1]
+    cluster.api.delete(PODS, "on-a", "d", grace=0)
+    assert await cluster.attached() == MADE[1:]
+
+
+async def test_a_shared_volume_follows_the_pods_of_each_node(cluster):
+    cluster.api.write(Patch(PERSISTENT_VOLUMES, "", "v", {"spec": {"accessModes": ["ReadWriteMany"]}}))
+    cluster.api.create(PODS, pod("without", "d", node="a"))
+    assert await cluster.attached() == []
+    cluster.pod("a")
+    cluster.pod("b")
+    cluster.node("a", status={"volumesInUse": [MOUNTED]})
+    assert await cluster.attached() == sorted(MADE)
+    cluster.api.delete(PODS, "on-a", "d", grace=0)
+    assert await cluster.attached() == sorted(MADE)
+    cluster.node("a", status={})
+    assert await cluster.attached() == MADE[1:]

@@ -39,12 +39,13 @@ SETTLED_SECONDS = 60.0
 pod that is about to start could not start without it. Upstream's populator looks as seldom"""
 OUT_OF_SERVICE = "node.kubernetes.io/out-of-service"
 ALL_AT_ONCE = {"ReadWriteMany", "ReadOnlyMany"}
-STATUS = "status"
+ON, STATUS = "on", "status"
 
 
 class AttachDetachController:
     """Works on one volume at a time: key ("", name of the PersistentVolume).
 
+    Of a volume that many nodes may have, a change concerns one node alone: ("", name of the PersistentVolume, ON, name of the Node).
     A Node's list of attached volumes is replaced whole, so it has a key of its own: ("", name of the Node, STATUS).
     """
 
@@ -77,8 +78,10 @@ class AttachDetachController:
         volume = view.get(PERSISTENT_VOLUMES, key[1])
         if volume is not None and "csi" not in volume["spec"]:
             return Result()  # managed by the creator of the attachment
-        present = {a["spec"]["nodeName"]: a for a in view.by_index(VOLUME_ATTACHMENTS, "volume", key[1]) if _is_ours(a)}
-        wanted = _wanted(volume, view) if volume is not None else {}
+        only = key[3] if key[2:] else ""
+        if only and not _is_shared(volume):
+            return Result()  # the volume has changed, which has queued it whole
+        present, wanted = _present(key[1], view, only), _wanted(volume, view, only) if volume is not None else {}
         intents: list[Intent] = []
         notes: list[PendingEvent] = []
         again: list[float] = []
@@ -93,14 +96,15 @@ class AttachDetachController:
                 else:
                     intents.append(writes.delete(VOLUME_ATTACHMENTS, attachment))
         if volume is not None:
+            holders = list(present)
             for node, users in wanted.items():
-                others = [other for other in present if other != node]
                 if node in present:
                     continue
-                if others and not ALL_AT_ONCE & set(volume["spec"]["accessModes"]):
-                    notes += [_taken(pod, volume, others) for pod in users]
+                if holders and not _is_shared(volume):
+                    notes += [_taken(pod, volume, holders) for pod in users]
                 elif _is_registered(volume, view.get(CSI_NODES, node)):
                     intents.append(_attach(volume, node))
+                    holders.append(node)
             for node in wanted.keys() & present.keys():
                 reason, wait = _failed(present[node], volume, now)
                 notes += [_not_attached(pod, volume, reason) for pod in wanted[node] if reason]
@@ -121,8 +125,22 @@ def claim_keys(pod: Object) -> Sequence[str]:
     return [] if found and pods.is_finished(pod) else found
 
 
-def _wanted(volume: Object, view: View) -> dict[str, list[Object]]:
-    """Return the pods that use a volume, by node; none for a volume that needs no attaching."""
+def _is_shared(volume: Object | None) -> bool:
+    return volume is not None and not ALL_AT_ONCE.isdisjoint(volume["spec"]["accessModes"])
+
+
+def _key(view: View, volume: str, node: str) -> WorkKey:
+    return ("", volume, ON, node) if _is_shared(view.get(PERSISTENT_VOLUMES, volume)) else ("", volume)
+
+
+def _present(volume: str, view: View, only: str) -> dict[str, Object]:
+    """Return a volume's attachments by node. only: one node, "" for all."""
+    found = view.by_index(VOLUME_ATTACHMENTS, *(("node", only) if only else ("volume", volume)))
+    return {each["spec"]["nodeName"]: each for each in found if _attached_volume(each) == volume and _is_ours(each)}
+
+
+def _wanted(volume: Object, view: View, only: str) -> dict[str, list[Object]]:
+    """Return the pods that use a volume, by node; none for a volume that needs no attaching. only: one node, "" for all."""
     csi, reference = volume["spec"].get("csi"), volume["spec"].get("claimRef") or {}
     if not csi or not reference.get("name") or not _attaches(view.get(CSI_DRIVERS, csi["driver"])):
         return {}
@@ -132,8 +150,10 @@ def _wanted(volume: Object, view: View) -> dict[str, list[Object]]:
     if claim["spec"].get("volumeName") not in (None, "", volume["metadata"]["name"]):
         return {}  # the claim was moved to another volume
     found: dict[str, list[Object]] = {}
-    for pod in view.by_index(PODS, "claim on node", "/".join(key_of(claim))):
-        found.setdefault(pod["spec"]["nodeName"], []).append(pod)
+    name = "/".join(key_of(claim))
+    for pod in view.by_index(PODS, *(("node", only) if only else ("claim on node", name))):
+        if name in claim_keys(pod):
+            found.setdefault(pod["spec"]["nodeName"], []).append(pod)
     return found
 
 
@@ -205,7 +225,7 @@ def _report(name: str, view: View) -> Result:
     if node is None:
         return Result()
     intents, added = volumes_attached.plan(node, view)
-    return Result(intents, [_attached(pod, volume) for volume in added for pod in _wanted(volume, view).get(name, ())])
+    return Result(intents, [_attached(pod, volume) for volume in added for pod in _wanted(volume, view, name).get(name, ())])
 
 
 def _is_registered(volume: Object, csi_node: Object | None) -> bool:
@@ -239,9 +259,9 @@ def _itself(view: View, old: Object | None, new: Object | None) -> Iterable[Work
 def _volumes_of_pod(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     if not view.count(PERSISTENT_VOLUME_CLAIMS, "namespace", (new or old or {})["metadata"]["namespace"]):
         return ()
-    places = (key.split("/", 1) for key in {*(claim_keys(old) if old else ()), *(claim_keys(new) if new else ())})
-    claims = (view.get(PERSISTENT_VOLUME_CLAIMS, name, namespace) for namespace, name in places)
-    return [("", claim["spec"]["volumeName"]) for claim in claims if claim is not None and claim["spec"].get("volumeName")]
+    uses = {(*key.split("/", 1), pod["spec"]["nodeName"]) for pod in (old, new) if pod for key in claim_keys(pod)}
+    claims = ((view.get(PERSISTENT_VOLUME_CLAIMS, name, namespace), node) for namespace, name, node in uses)
+    return [_key(view, claim["spec"]["volumeName"], node) for claim, node in claims if claim and claim["spec"].get("volumeName")]
 
 
 def _volume_of_claim(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
@@ -252,7 +272,7 @@ def _volume_of_claim(view: View, old: Object | None, new: Object | None) -> Iter
 def _volume_of_attachment(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     attachment = new or old
     assert attachment is not None
-    yield "", _attached_volume(attachment)
+    yield _key(view, _attached_volume(attachment), attachment["spec"]["nodeName"])
     yield "", attachment["spec"]["nodeName"], STATUS
 
 
@@ -266,7 +286,7 @@ def _volumes_of_node(view: View, old: Object | None, new: Object | None) -> Iter
     if not has_attachments or (old and new and _of_interest(old) == _of_interest(new)):
         return
     for attachment in view.by_index(VOLUME_ATTACHMENTS, "node", node["metadata"]["name"]):
-        yield "", _attached_volume(attachment)
+        yield _key(view, _attached_volume(attachment), attachment["spec"]["nodeName"])
 
 
 def _of_interest(node: Object) -> tuple[object, ...]:
@@ -278,7 +298,7 @@ def _volumes_of_driver(view: View, old: Object | None, new: Object | None) -> It
     """A driver that has come to attach nothing leaves attachments behind."""
     if new is not None and not _attaches(new) and _attaches(old):
         for attachment in view.by_index(VOLUME_ATTACHMENTS, "driver", new["metadata"]["name"]):
-            yield "", _attached_volume(attachment)
+            yield _key(view, _attached_volume(attachment), attachment["spec"]["nodeName"])
 
 
 def _volumes_of_registered(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
