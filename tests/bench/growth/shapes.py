@@ -69,6 +69,7 @@ def _owners_in_another_version(api: FakeApi) -> None:
     (stored,) = FLEETS["spec"]["versions"]
     versions = [stored, stored | {"name": "v2", "storage": False}]
     api.change(r.CUSTOM_RESOURCE_DEFINITIONS, FLEETS["metadata"]["name"], {"spec": {"versions": versions}})
+    api.objects[Resource("example.com", "v2", "fleets", "Fleet", True)] = api.objects[FLEET_RESOURCE]
     for key, owner in api.objects[FLEET_RESOURCE].items():
         api.change(r.PODS, key.name, {"metadata": {"ownerReferences": [reference_to(owner) | {"apiVersion": "example.com/v2"}]}})
 
