@@ -11,10 +11,11 @@ import sys
 import time
 from collections import defaultdict
 from random import Random
+from unittest.mock import patch
 
 from moorings_core.cli.server import tune_interpreter
 from moorings_core.client.resources import EVENTS, NODES, PODS, REPLICA_SETS
-from moorings_core.ports.client import ObjectList, WatchEvent
+from moorings_core.ports.client import Create, ObjectList, WatchEvent
 from moorings_core.ports.objects import Object
 from moorings_core.scheduler.offline import OfflineScheduler
 from moorings_core.scheduler.scheduler import Scheduler
@@ -72,12 +73,15 @@ class Echo:
             self._events += len(writes)
             if self._events == len(self._pods):
                 self.done.set()
-            return [{}] * len(writes)
+            return [write.object for write in writes]
         bound = [self._bound(self._pods[write.name], write.object["target"]["name"]) for write in writes]
         statuses = [{"phase": "Running", "startTime": "1", "containerStatuses": [{"name": "c", "ready": ready}]} for ready in (False, True)]
         self.queues[PODS].put_nowait(bound + [{**each, "status": status} for status in statuses for each in bound])
         await asyncio.sleep(0)
         return bound
+
+    async def create(self, resource, obj):
+        return (await self.commit([Create(resource, obj)]))[0]
 
     @staticmethod
     def _bound(one: Object, where: str) -> Object:
@@ -114,6 +118,7 @@ def preemption(nodes: int, pods: int) -> float:
     return (time.process_time() - begun) / pods * 1e6
 
 
+@patch("moorings_core.client.events.MAX_RATE", 1e9)  # the last event ends a measurement
 def main(nodes: int = 5000, count: int = 10_000) -> None:
     """Print the figures."""
 
