@@ -13,6 +13,7 @@ class Relay:
     def __init__(self, port: int, delay: float = 0) -> None:
         self.port, self.delay = port, delay
         self._writers: set[asyncio.StreamWriter] = set()
+        self._handlers: set[asyncio.Task] = set()
 
     async def __aenter__(self) -> Self:
         self._server = await asyncio.start_server(self._serve, "127.0.0.1", 0)
@@ -21,6 +22,9 @@ class Relay:
     async def __aexit__(self, *_: object) -> None:
         self._server.close()
         self.cut()
+        for handler in self._handlers:
+            handler.cancel()
+        await asyncio.gather(*self._handlers)
 
     @property
     def endpoint(self) -> str:
@@ -33,9 +37,12 @@ class Relay:
             writer.transport.abort()
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        there, back = await asyncio.open_connection("127.0.0.1", self.port)
-        self._writers |= {writer, back}
-        await asyncio.gather(self._copy(reader, back), self._copy(there, writer))
+        self._handlers.add(asyncio.current_task())
+        self._writers.add(writer)
+        with contextlib.suppress(asyncio.CancelledError, ConnectionError), contextlib.closing(writer):
+            there, back = await asyncio.open_connection("127.0.0.1", self.port)
+            self._writers.add(back)
+            await asyncio.gather(self._copy(reader, back), self._copy(there, writer))
 
     async def _copy(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with contextlib.suppress(ConnectionError):
