@@ -18,6 +18,7 @@ from .node_info import NodeInfoTable
 from .nominator import Nominator
 from .pod_info import PodInfo
 from .schedule_one import ScheduleResult
+from .search_progress import SearchProgress
 from .victim_selection import WAITING_FOR_VICTIMS, PreemptionPlan, is_preempted, is_waiting_for_victims, plan_preemption
 from .victims import NOT_STARTED, VictimSearch, VolumeReason
 
@@ -39,6 +40,7 @@ class PreemptionEvaluator:
         decision: ScheduleResult,
         volumes: VolumeReason | None,
         neighbours: InterPodAffinity | None = None,
+        progress: SearchProgress | None = None,
     ) -> PreemptionPlan | None:
         """Return the preemption for a pod that fits nowhere; None without pods of lower priority, or with preemptionPolicy Never."""
         if decision.never or not decision.lower or not row.pods.profile.runs("postFilter", "DefaultPreemption"):
@@ -46,7 +48,9 @@ class PreemptionEvaluator:
         if is_waiting_for_victims(self._columns, row.pods, decision, self.nominations.node_of(key), self.is_victim):
             return PreemptionPlan(WAITING_FOR_VICTIMS, awaited=True)
         search = VictimSearch(self._columns, row, self.budgets, self._started, volumes, neighbours)
-        return plan_preemption(self._columns, row.pods, decision, search, self._tie, self._candidates if search.is_local else None)
+        return plan_preemption(
+            self._columns, row.pods, decision, search, self._tie, self._candidates if search.is_local else None, progress
+        )
 
     def pod_started(self, node: str) -> None:
         """Note a new start time, by which victims are ordered."""

@@ -6,6 +6,7 @@ Source: schedulingCycle of kube-scheduler's pkg/scheduler/schedule_one.go. What 
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Container, Sequence
 from dataclasses import dataclass, replace
 from random import Random
@@ -29,6 +30,7 @@ from .profile import DEFAULT_PROFILE, Profile
 from .schedule_one import ScheduleResult, filter_nodes, fits_on, schedule_pod
 from .scheduler_cache import SchedulerCache
 from .scheduling_queue import QueuedPodInfo
+from .search_progress import SearchProgress, Unfinished
 from .unschedulable_classes import UnschedulableClasses
 from .victim_selection import PreemptionPlan
 from .volume_binding import NO_CLAIMS, PodClaims, Unschedulable, claims_of
@@ -126,18 +128,32 @@ class SchedulingCycle:
         return pods
 
     async def decide(self, waiting: QueuedPodInfo, pods: EquivalenceClass, last: States = (), *, post_filter: bool = True) -> Decision:
-        """Do as `schedule` on an event loop: plugins do their long work first."""
+        """Do as `schedule` on an event loop: plugins do their long work first, and a long search for victims takes turns."""
+        progress = SearchProgress()
         while True:
             for plugin in self._plugins:
                 if plugin.concerns(waiting.pod) and pods.profile.runs("preFilter", plugin.name):
                     await plugin.prepare(waiting.pod, pods.profile)
             try:
-                return self.schedule(waiting, pods, last, post_filter=post_filter)
+                return self.schedule(waiting, pods, last, post_filter=post_filter, progress=progress)
             except Outdated:
                 continue
+            except Unfinished:
+                await asyncio.sleep(0)
 
-    def schedule(self, waiting: QueuedPodInfo, pods: EquivalenceClass, last: States = (), *, post_filter: bool = True) -> Decision:
-        """Decide for a pod of the class `pods`; it must not count on a node any more. last: run after the plugins. Raises Outdated."""
+    def schedule(
+        self,
+        waiting: QueuedPodInfo,
+        pods: EquivalenceClass,
+        last: States = (),
+        *,
+        post_filter: bool = True,
+        progress: SearchProgress | None = None,
+    ) -> Decision:
+        """Decide for a pod of the class `pods`; it must not count on a node any more. last: run after the plugins.
+
+        Raises Outdated, and with a progress Unfinished.
+        """
         try:
             if reclaimed.PODS in pods.resources.requests:
                 reclaimed_pods.check_claims(waiting.pod, self._volumes.view)
@@ -146,9 +162,9 @@ class SchedulingCycle:
                 claims = replace(claims, waiting=(), existing=NO_CLAIMS.existing)
             states = [*self._pre_filter(waiting.pod, pods.profile), *last]
             if not self._nominations:
-                return self._schedule(waiting, pods, claims, states, post_filter)
+                return self._schedule(waiting, pods, claims, states, post_filter, progress)
             with self._nominations.ignoring_lower_priority(waiting.key, pods.priority):
-                return self._schedule(waiting, pods, claims, states, post_filter)
+                return self._schedule(waiting, pods, claims, states, post_filter, progress)
         except (Unschedulable, Rejected) as reason:
             nowhere = ScheduleResult("", len(self._nodes.index), never=pods.never_preempts, detail=str(reason))
             return Decision(waiting, pods, nowhere, awaited=reason.awaited if isinstance(reason, Unschedulable) else None)
@@ -160,7 +176,15 @@ class SchedulingCycle:
             if each.concerns(pod) and profile.runs("preFilter", each.name)
         ]
 
-    def _schedule(self, waiting: QueuedPodInfo, pods: EquivalenceClass, claims: PodClaims, states: States, post_filter: bool) -> Decision:
+    def _schedule(
+        self,
+        waiting: QueuedPodInfo,
+        pods: EquivalenceClass,
+        claims: PodClaims,
+        states: States,
+        post_filter: bool,
+        progress: SearchProgress | None,
+    ) -> Decision:
         neighbours = self._neighbours(waiting, pods)
         places = None if claims is NO_CLAIMS else self._volumes.filter(waiting.pod, claims, pods.profile)
         if not states and (node := self._quick_choice(waiting.key, pods, neighbours, places)):
@@ -169,9 +193,11 @@ class SchedulingCycle:
         for _, state in states if result.node else ():
             state.confirm(result.node)
         decision = Decision(waiting, pods, result, claims, states=states)
-        return self._post_filter(decision, places, neighbours) if post_filter and not result.node else decision
+        return self._post_filter(decision, places, neighbours, progress) if post_filter and not result.node else decision
 
-    def _post_filter(self, decision: Decision, places: VolumeFilter | None, neighbours: InterPodAffinity | None) -> Decision:
+    def _post_filter(
+        self, decision: Decision, places: VolumeFilter | None, neighbours: InterPodAffinity | None, progress: SearchProgress | None
+    ) -> Decision:
         """Add what plugins or a preemption can do for a pod that fits nowhere."""
         pods, states = decision.pods, decision.states
         decision.post_filter = [found for name, state in states if pods.profile.runs("postFilter", name) and (found := state.post_filter())]
@@ -182,7 +208,9 @@ class SchedulingCycle:
 
         if not any(each.writes for each in decision.post_filter):
             row = self._rows.of(pods, self._nodes)
-            decision.preemption = self._preemption.plan(decision.waiting.key, row, decision.result, reason if filters else None, neighbours)
+            decision.preemption = self._preemption.plan(
+                decision.waiting.key, row, decision.result, reason if filters else None, neighbours, progress
+            )
         return decision
 
     def _neighbours(self, waiting: QueuedPodInfo, pods: EquivalenceClass) -> InterPodAffinity | None:

@@ -21,6 +21,7 @@ from .node_array_types import Integers
 from .node_info import NodeInfoTable
 from .pod_info import PodInfo
 from .schedule_one import NO_PREEMPTION_VICTIMS, PREEMPTION_NOT_HELPFUL, ScheduleResult, fit_error, insufficient
+from .search_progress import TURN, SearchProgress
 from .victims import Victims, VictimSearch
 
 MAX_CANDIDATES = 100
@@ -49,8 +50,12 @@ def plan_preemption(
     search: VictimSearch,
     tie: Random,
     cache: CandidateCache | None = None,
+    progress: SearchProgress | None = None,
 ) -> PreemptionPlan:
-    """Return the victims for a pod of the class `pods` that `decision` found no node for; with a cache, also its nodes compete."""
+    """Return the victims for a pod of the class `pods` that `decision` found no node for; with a cache, also its nodes compete.
+
+    With a progress it raises Unfinished.
+    """
     resolvable, reasons = decision.resolvable, Counter[str]()
     reasons[PREEMPTION_NOT_HELPFUL] = decision.nodes - len(resolvable)
     if not len(resolvable):
@@ -60,11 +65,13 @@ def plan_preemption(
         possible = possible[~cache.known(search.identity)[possible]]
     profile = pods.profile
     wanted = max(len(resolvable) * profile.min_candidate_nodes_percentage // 100, profile.min_candidate_nodes_absolute, 1)
-    found = _candidates(possible, search, tie, reasons, min(wanted, MAX_CANDIDATES))
+    found = _candidates(possible, search, tie, reasons, min(wanted, MAX_CANDIDATES), progress)
     if cache is not None:
         for each in found:
             cache.put(columns.index[each.node], each)
     best = min(found, key=cost, default=None) if cache is None else cache.best()
+    if progress is not None:
+        progress.end_turn({columns.index[each.node]: each for each in found}, has_result=best is not None)
     return plan_of(best, found) if best else PreemptionPlan(fit_error(decision.nodes, +reasons))
 
 
@@ -107,10 +114,13 @@ def _with_room(columns: NodeInfoTable, pods: EquivalenceClass, resolvable: Integ
     return positions[~short]
 
 
-def _candidates(positions: Integers, search: VictimSearch, tie: Random, reasons: Counter[str], wanted: int) -> list[Victims]:
+def _candidates(
+    positions: Integers, search: VictimSearch, tie: Random, reasons: Counter[str], wanted: int, progress: SearchProgress | None
+) -> list[Victims]:
     """Return candidate nodes with their victims, those without budget violations first; count the reasons against the others."""
     kept: list[Victims] = []
     breaking: list[Victims] = []
+    positions = progress.remaining(positions) if progress else positions
     start = tie.randrange(len(positions)) if len(positions) else 0
     for position in np.roll(positions, -start):
         found = search.victims(int(position))
@@ -118,6 +128,6 @@ def _candidates(positions: Integers, search: VictimSearch, tie: Random, reasons:
             reasons[found if isinstance(found, str) else PREEMPTION_NOT_HELPFUL] += 1
             continue
         (breaking if found.violations else kept).append(found)
-        if kept and len(kept) + len(breaking) >= wanted:
+        if len(kept) + len(breaking) >= wanted if kept else progress and len(breaking) >= TURN:
             break
     return kept + breaking
