@@ -13,8 +13,8 @@ from .facts import Facts, Machine, facts_of, machine_of, subnets_of
 from .reads import Shared
 from .tags import cluster_tag
 
-MOST_VALUES = 200
-"""Source: EC2's API reference, values of a filter"""
+MOST_VALUES = 190
+"""EC2 refuses more than 200 filter values in a call (FilterLimitExceeded); the VPC and the states are values, too"""
 ALIVE = ["pending", "running", "shutting-down", "stopping", "stopped"]
 
 
@@ -43,10 +43,15 @@ class Network:
 
     def machine(self, wanted: str) -> Machine:
         """Return a machine. Raises InvalidConfiguration where the VPC has none with that id."""
-        found = self.machines().get(wanted)
-        if found is None:
+        found = self.instances_with("instance-id", [wanted])
+        if not found:
             raise InvalidConfiguration(f"{self.vpc} has no instance {wanted}")
-        return found
+        return machine_of(found[0])
+
+    def instances_with(self, name: str, values: Sequence[str]) -> list[Any]:
+        """Return the VPC's instances that pass a filter of DescribeInstances. Unlike InstanceIds, a filter may name what is gone."""
+        chunks = (values[start : start + MOST_VALUES] for start in range(0, len(values), MOST_VALUES))
+        return [each for chunk in chunks for each in self._read_instances({"Name": name, "Values": chunk})]
 
     def existing(self, ids: Sequence[str]) -> list[str]:
         """Return the ids of machines that are not terminated, of all VPCs."""
@@ -68,8 +73,8 @@ class Network:
         wanted = [{"Name": "vpc-id", "Values": [self.vpc]}, *filters]
         return list(self._api.items("ec2", operation, key, Filters=wanted, MaxResults=most))
 
-    def _read_instances(self) -> list[Any]:
-        found = self._list("describe_instances", "Reservations", {"Name": "instance-state-name", "Values": ALIVE})
+    def _read_instances(self, *filters: Any) -> list[Any]:
+        found = self._list("describe_instances", "Reservations", {"Name": "instance-state-name", "Values": ALIVE}, *filters)
         return [each for reservation in found for each in reservation["Instances"]]
 
     def _read_zones(self) -> dict[str, Any]:

@@ -98,6 +98,14 @@ class AwsProvider:
         zones = self.network.zones.get()
         return [instance_of(each, zones) for each in self.network.instances.get()]
 
+    def instances_of(self, provider_ids: Sequence[str], names: Sequence[str]) -> Sequence[Instance]:
+        """Return some machines by the filters `instance-id` and `private-dns-name`. Source: DescribeInstances in botocore's model."""
+        ids = [each.rpartition("/")[2] for each in provider_ids] + [name.partition(".")[0] for name in names]
+        found = self.network.instances_with("instance-id", [each for each in ids if each.startswith("i-")])
+        found += self.network.instances_with("private-dns-name", [*names, *(f"{name}.*" for name in names if "." not in name)])
+        zones = self.network.zones.get()
+        return [instance_of(each, zones) for each in found]
+
     def existing(self, provider_ids: Sequence[str]) -> Collection[str]:
         """Return those of these machines that are not terminated, in whichever VPC of the region."""
         by_id = {each.rpartition("/")[2]: each for each in provider_ids}

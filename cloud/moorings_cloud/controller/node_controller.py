@@ -1,9 +1,10 @@
-"""Node controller: Nodes learn which machine they are, and end with it. One list of all machines serves all of them."""
+"""Node controller: Nodes learn which machine they are, and end with it. All machines are listed by the clock, some at a change."""
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Sequence
+import time
+from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
 from functools import partial
 
@@ -13,16 +14,17 @@ from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import NODES
 from moorings_core.component_helpers.node_conditions import is_ready
 from moorings_core.log import RepeatFilter, get_logger
-from moorings_core.ports.client import Delete, Patch, Write
+from moorings_core.ports.client import Delete, Patch
 from moorings_core.ports.errors import ApiError, Conflict, NotFound
 from moorings_core.ports.objects import Object
 
 from .context import Cloud
+from .machine_lookup import MachineLookup
 from .node_plan import Machines, WrongAddress, address_patch, fate, is_believable, is_uninitialized, node_patch, shutdown_patch
 
 log = get_logger(__name__)
 SOON = 5.0
-"""Seconds until the next list while a node waits for its machine, or may have lost it; they double up to the usual period"""
+"""Seconds until the next lookup while a node waits for its machine, or may have lost it; they double up to the usual period"""
 
 
 class NodeController:
@@ -34,19 +36,22 @@ class NodeController:
         self._machines = Machines()
         self._missing: set[str] = set()
         """UIDs of nodes that were not in the last list: lists lag, so a machine is gone when it is in neither of two"""
+        self._lookup, self._list_at = MachineLookup(cloud), 0.0
+        self._due: set[str] = set()
+        """Names of nodes that have changed or lack their machine"""
         self._woken = asyncio.Event()
         self._complain = RepeatFilter(log.warning)
         cloud.nodes.on_change(self._changed)
 
     async def run(self) -> None:
         """Serve until cancelled. The informer of nodes has synced."""
-        usual, soon = self._cloud.timing.instances, SOON
+        soon = SOON
         async with asyncio.TaskGroup() as tasks:
             tasks.create_task(self._events.run())
             while True:
                 self._woken.clear()
                 waits = await self._looked()
-                delay = min(soon, usual) if waits else usual
+                delay = self._delay(soon if waits else self._cloud.timing.instances)
                 soon = soon * 2 if waits else SOON
                 if await self._is_woken(delay):
                     soon = SOON
@@ -54,16 +59,34 @@ class NodeController:
 
     async def look(self) -> bool:
         """List the machines, bring all Nodes up to date; return whether a node lacks its machine. Raises CloudError, ApiError."""
-        self._machines = Machines(await self._cloud.stacks.call(self._cloud.provider.instances))
+        machines = Machines(await self._cloud.stacks.call(self._cloud.provider.instances))
         nodes = list(self._cloud.nodes.items.values())
-        await self._initialize([node for node in nodes if self._machines.of(node) is not None])
-        await self._end(nodes)
-        return bool(self._missing) or any(is_uninitialized(node) and self._machines.of(node) is None for node in nodes)
+        self._list_at = time.monotonic() + self._cloud.timing.instances
+        return await self._sync(machines, nodes, believed=is_believable(machines, nodes, self._cloud.provider.name))
+
+    async def _look_at(self, names: Collection[str]) -> bool:
+        found = await self._lookup.find(names) if names and time.monotonic() < self._list_at else None
+        return await self.look() if found is None else await self._sync(*found, believed=True)
+
+    async def _sync(self, machines: Machines, nodes: Sequence[Object], *, believed: bool) -> bool:
+        self._machines = machines
+        await self._initialize([node for node in nodes if machines.of(node) is not None])
+        await self._end(nodes, believed=believed)
+        lacking = (node for node in nodes if machines.of(node) is None)
+        waiting = {node["metadata"]["name"] for node in lacking if is_uninitialized(node) or node["metadata"]["uid"] in self._missing}
+        self._due |= waiting
+        return bool(waiting)
+
+    def _delay(self, most: float) -> float:
+        """Return the seconds until the next pass. Lookups never put off the list of all."""
+        return min(most, self._list_at - time.monotonic() if self._list_at else self._cloud.timing.instances)
 
     async def _looked(self) -> bool:
+        names, self._due = self._due, set()
         try:
-            return await self.look()
+            return await self._look_at(names)
         except (CloudError, ApiError, OSError, TimeoutError) as error:
+            self._list_at = 0.0  # the next pass lists all, and so covers these names
             log.warning("reading the cloud's machines failed, retrying", error=str(error) or type(error).__name__)
             return True
 
@@ -77,7 +100,11 @@ class NodeController:
     def _changed(self, old: Object | None, new: Object | None) -> None:
         """Wake up for nodes that are new, and for those that are no longer Ready."""
         if new is not None and ((old is None and is_uninitialized(new)) or (old is not None and is_ready(old) and not is_ready(new))):
-            self._woken.set()
+            self._wake(new["metadata"]["name"])
+
+    def _wake(self, name: str) -> None:
+        self._due.add(name)
+        self._woken.set()
 
     async def _initialize(self, nodes: Sequence[Object]) -> None:
         """Give nodes their addresses, then everything else: pods come as soon as the taint has gone."""
@@ -102,21 +129,20 @@ class NodeController:
                 patches.append(Patch(NODES, "", node["metadata"]["name"], patch, subresource=subresource))
         return found + await self._commit(patches)
 
-    async def _commit(self, writes: Sequence[Write]) -> list[Object]:
+    async def _commit(self, writes: Sequence[Patch | Delete]) -> list[Object]:
         done = list[Object]()
         for write, result in zip(writes, await self._cloud.client.commit(writes) if writes else (), strict=True):
             if not isinstance(result, ApiError):
                 done.append(result)
             elif isinstance(result, (Conflict, NotFound)):
-                self._woken.set()  # the newer version is on its way
+                self._wake(write.name)  # the newer version is on its way
             else:
                 log.warning("updating a Node failed", write=type(write).__name__, error=str(result))
         return done
 
-    async def _end(self, nodes: Sequence[Object]) -> None:
+    async def _end(self, nodes: Sequence[Object], *, believed: bool) -> None:
         """Delete the Nodes of machines that are gone, and taint those of machines that have stopped."""
-        missing, writes, gone = set[str](), list[Write](), list[Object]()
-        believed = is_believable(self._machines, nodes, self._cloud.provider.name)
+        missing, writes, gone = set[str](), list[Patch](), list[Object]()
         for node in nodes:
             name, uid = node["metadata"]["name"], node["metadata"]["uid"]
             match fate(node, self._machines.of(node), self._cloud.provider.name):
@@ -133,9 +159,9 @@ class NodeController:
         self._missing = missing
         await self._commit([*writes, *(await self._deletions(gone))])
 
-    async def _deletions(self, nodes: Sequence[Object]) -> list[Write]:
+    async def _deletions(self, nodes: Sequence[Object]) -> list[Delete]:
         """Return the deletions of Nodes whose machines are in no list, and nowhere else. Raises CloudError."""
-        provider, found = self._cloud.provider, list[Write]()
+        provider, found = self._cloud.provider, list[Delete]()
         ids = [node["spec"]["providerID"] for node in nodes]
         there = await self._cloud.stacks.call(partial(provider.existing, ids)) if ids and isinstance(provider, ListsSomeMachines) else ()
         for node in nodes:

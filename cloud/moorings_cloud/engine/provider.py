@@ -135,3 +135,14 @@ class ListsSomeMachines(Protocol):
 
     def existing(self, provider_ids: Sequence[str]) -> Collection[str]:
         """Return those of these machines that exist, wherever they are. Raises CloudError."""
+
+
+@runtime_checkable
+class FindsMachines(Protocol):
+    """A provider that can look up single machines. Without it all are listed when a node arrives or is lost."""
+
+    def instances_of(self, provider_ids: Sequence[str], names: Sequence[str]) -> Sequence[Instance]:
+        """Return at least those of `instances` that have one of these providerIDs or names, which are at most 50 in all.
+
+        A machine that is left out counts as deleted. Raises CloudError.
+        """

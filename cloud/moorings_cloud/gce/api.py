@@ -82,10 +82,10 @@ class Api:
             found += more
         return found
 
-    def machines(self, fields: str) -> list[Json]:
-        """Return all instances of the project with these fields alone, e.g. "name,tags/items": there may be thousands, of many fields."""
+    def machines(self, fields: str, **query: str) -> list[Json]:
+        """Return the instances of the project with these fields alone, e.g. "name,tags/items": there may be thousands, of many fields."""
         found: list[Json] = []
-        parameters = {"fields": f"nextPageToken,items/*/instances({fields})", "maxResults": "500"}
+        parameters = {"fields": f"nextPageToken,items/*/instances({fields})", "maxResults": "500", **query}
         while True:
             page = self._http("GET", "instances", f"projects/{self.project}/aggregated/instances", parameters)
             found += [each for scope in (page.get("items") or {}).values() for each in scope.get("instances") or ()]

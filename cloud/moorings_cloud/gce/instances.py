@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import re
+from collections.abc import Sequence
+
 from moorings_cloud.engine.provider import Instance
 
 from .paths import Json, last, path_of, plain_address
@@ -11,6 +14,8 @@ FIELDS = (
     "networkInterfaces(networkIP,ipv6Address,accessConfigs/natIP,ipv6AccessConfigs/externalIpv6)"
 )
 """What `instance_of` reads"""
+DNS_NAME = re.compile(r"[a-z0-9.-]+")
+"""A providerID is free text, which must not break the expression. A dot can only pass more machines"""
 STOPPED = frozenset({"TERMINATED", "STOPPED", "SUSPENDED"})
 
 
@@ -28,6 +33,16 @@ def instance_of(found: Json) -> Instance:
         addresses=_addresses(found),
         state="stopped" if found.get("status") in STOPPED else "running",
     )
+
+
+def filters_for(provider_ids: Sequence[str], names: Sequence[str]) -> list[str]:
+    """Return filters that together pass the machines with these providerIDs or node names.
+
+    `eq` takes an RE2 expression for the whole of one field. Source: AggregatedListInstancesRequest.filter of google-cloud-compute.
+    """
+    wanted = {"name": [*map(last, provider_ids), *(name.partition(".")[0] for name in names)], "hostname": [n for n in names if "." in n]}
+    valid = {field: sorted(set(filter(DNS_NAME.fullmatch, values))) for field, values in wanted.items()}
+    return [f'{field} eq "({"|".join(values)})"' for field, values in valid.items() if values]
 
 
 def _addresses(found: Json) -> list[tuple[str, str]]:

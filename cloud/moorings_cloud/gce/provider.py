@@ -17,7 +17,7 @@ from .api import Api, start_of
 from .facts import Facts, read_facts
 from .frontends import Frontends
 from .instance_groups import InstanceGroups
-from .instances import FIELDS, instance_of
+from .instances import FIELDS, filters_for, instance_of
 from .kinds import BACKEND_SERVICE, FIREWALL, HEALTH_CHECK, ROUTE
 from .load_balancer import build_load_balancer
 from .paths import Json
@@ -115,6 +115,10 @@ class GceProvider:
     def instances(self) -> Sequence[Instance]:
         """Return the machines of the project: a Node in another region would be deleted as one whose machine is gone."""
         return [instance_of(each) for each in self._api.machines(FIELDS)]
+
+    def instances_of(self, provider_ids: Sequence[str], names: Sequence[str]) -> Sequence[Instance]:
+        """Return some machines of the project, from instances.aggregatedList filtered by `name` or `hostname`."""
+        return [instance_of(each) for text in filters_for(provider_ids, names) for each in self._api.machines(FIELDS, filter=text)]
 
     def settle(self, intents: Sequence[Intent]) -> None:
         """Wait for operations that an earlier process has begun. How they end is seen in what exists then."""

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import ipaddress
+from fnmatch import fnmatchcase
 from typing import Any
 
 from moto.core.exceptions import ServiceException
 from moto.core.responses import ActionResult
+from moto.ec2 import utils
 from moto.ec2.models.route_tables import Route
 from moto.ec2.models.security_groups import SecurityGroupBackend
 from moto.ec2.responses import EC2Response
@@ -78,3 +80,12 @@ def create_route(call: Call) -> ActionResult:
     if block := call.get("DestinationCidrBlock"):
         call.parameters["DestinationCidrBlock"] = str(ipaddress.ip_network(block, strict=False))
     return call.proceed()
+
+
+_is_among = utils.instance_value_in_filter_values
+
+
+@patch(utils, "instance_value_in_filter_values")
+def passes_filter(value: Any, wanted: list[str]) -> bool:
+    """Filter values may have the wildcard *, which moto knows only for an instance's tags."""
+    return _is_among(value, wanted) or any(fnmatchcase(str(value), each) for each in wanted if "*" in each)

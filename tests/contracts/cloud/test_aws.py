@@ -359,6 +359,15 @@ async def test_machines_are_nodes_until_they_are_terminated(cluster, account):
     )
 
 
+async def test_a_machine_is_found_alone_by_its_id_and_by_each_of_its_names(cluster, account):
+    provider, gone = cluster.provider, "aws:///eu-central-1a/i-0"
+    one, _ = provider.instances()
+    assert provider.instances_of([one.provider_id, gone], ["unknown"]) == [one]
+    assert [provider.instances_of([], [name]) for name in one.names] == [[one]] * 4
+    account.ec2.terminate_instances(InstanceIds=account.machines)
+    assert provider.instances_of([one.provider_id], list(one.names)) == []
+
+
 async def test_machines_of_other_vpcs_exist_until_they_are_terminated(cluster, account):
     vpc = account.ec2.create_vpc(CidrBlock="10.9.0.0/16")["Vpc"]["VpcId"]
     subnet = account.ec2.create_subnet(VpcId=vpc, CidrBlock="10.9.0.0/24")["Subnet"]["SubnetId"]

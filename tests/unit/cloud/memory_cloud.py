@@ -151,6 +151,14 @@ class MemoryCloud:
         return [(verb, name) for verb, _, name in self.calls if verb in ("create", "update", "delete")]
 
 
+class IncrementalCloud(MemoryCloud):
+    """Has the optional methods for single nodes, too."""
+
+    def instances_of(self, provider_ids, names):
+        self.calls.append(("lookup", "", ""))
+        return [each for each in self.machines if each.provider_id in provider_ids or each.names.intersection(names)]
+
+
 def _ids(nodes):
     return [node["spec"]["providerID"] for node in nodes]
 

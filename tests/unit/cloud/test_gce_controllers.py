@@ -46,3 +46,12 @@ async def test_nodes_learn_their_machines_and_services_get_load_balancers(api, d
         await gone(api)
         kinds = ("forwardingRules", "backendServices", "healthChecks", "firewalls", "instanceGroups")
         await until(lambda: not any(double.list(kind) for kind in kinds), "nothing is left")
+
+
+def test_a_machine_is_found_alone_by_its_id_and_by_each_of_its_names(double):
+    double.add_instance("n", hostname="db.example.com")
+    provider = create_provider({"project": PROJECT, "region": REGION, "endpoint": double.url}, cluster="uid-1")
+    (one,) = [each for each in provider.instances() if "n" in each.names]
+    assert provider.instances_of([one.provider_id, f"gce://{PROJECT}/{ZONE}/gone", "other://("], ["unknown"]) == [one]
+    assert [provider.instances_of([], [name]) for name in one.names] == [[one]] * 4
+    assert provider.instances_of(["other://("], []) == []

@@ -14,7 +14,7 @@ from moorings_core.ports.errors import NotFound
 from moorings_testing import node, until
 
 from .controlled import FAST, controlled, machine_node, reason
-from .memory_cloud import MemoryCloud
+from .memory_cloud import IncrementalCloud, MemoryCloud
 
 TAINT = {"key": "node.cloudprovider.kubernetes.io/uninitialized", "value": "true", "effect": "NoSchedule"}
 SHUTDOWN = "node.cloudprovider.kubernetes.io/shutdown"
@@ -27,9 +27,9 @@ def machine(name, **more):
     return Instance(f"memory://{name}", frozenset([name]), **given | more)
 
 
-@pytest.fixture
-def cloud():
-    return MemoryCloud()
+@pytest.fixture(params=[MemoryCloud, IncrementalCloud])
+def cloud(request):
+    return request.param()
 
 
 async def read(api, name="n1"):
@@ -70,7 +70,7 @@ async def test_nodes_learn_their_machines_from_one_list(api, cloud):
     assert "x.k8s.io/no" not in labels
     told = [(each["type"], each["address"]) for each in found["status"]["addresses"]]
     assert told == [("InternalIP", "192.0.2.1"), ("ExternalIP", "198.51.100.1"), ("Hostname", "n1")]
-    assert sum(call[0] == "instances" for call in cloud.calls) <= 5, "one for all that come together, not one for each of 50"
+    assert sum(call[0] in ("instances", "lookup") for call in cloud.calls) <= 5, "one for all that come together, not one for each of 50"
 
 
 async def test_nodes_of_deleted_machines_are_deleted_and_those_of_stopped_ones_are_tainted(api, cloud):
