@@ -132,16 +132,14 @@ class CloudController:
             log.warning("listing Services failed", error=str(failure))
 
     async def _refresh(self, cloud: Cloud, services: ServiceController, routes: RouteController) -> None:
-        """Read now and then what exists, and have looked at what is not as it was known."""
+        """Read now and then what exists, and have looked at what is not as it was known, and all routes."""
         while True:
             await asyncio.sleep(self._timing.refresh)
             try:
                 services.take_facts(await cloud.stacks.call(cloud.provider.read_facts))
-                for stack in await cloud.stacks.refresh():
-                    if stack == ROUTES:
-                        routes.look_again()
-                    else:
-                        services.drifted(stack)
+                for stack in await cloud.stacks.refresh() - {ROUTES}:
+                    services.drifted(stack)
+                routes.look_again()
                 await cloud.intents.clear()
             except TEMPORARY as error:
                 log.warning("reading the cloud's resources failed, retrying", error=str(error) or type(error).__name__)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Callable, Hashable, Mapping, Sequence
 
 from moorings_cloud.excluded_nodes import is_excluded
 from moorings_core.client.informer import Informer
@@ -62,12 +62,18 @@ class NodeSet:
         self._nodes: dict[str, Object] = {}
         self._timer: asyncio.TimerHandle | None = None
         self._latest = 0.0
+        self._changes: set[str] = set()
         nodes.on_change(self._observe)
 
     @property
     def nodes(self) -> Sequence[Object]:
         """The nodes, by name."""
         return tuple(self._nodes[name] for name in sorted(self._nodes))
+
+    def take_changes(self) -> Mapping[str, Object | None]:
+        """Return by name the nodes that have changed since the last call, None for those that no longer count."""
+        names, self._changes = self._changes, set()
+        return {name: self._nodes.get(name) for name in sorted(names)}
 
     def _observe(self, old: Object | None, new: Object | None) -> None:
         before, after = (None if node is None else self._facts(node) for node in (old, new))
@@ -76,6 +82,7 @@ class NodeSet:
         elif old is not None:
             self._nodes.pop(old["metadata"]["name"], None)
         if before != after:
+            self._changes.update(node["metadata"]["name"] for node in (old, new) if node is not None)
             self._wait()
 
     def _wait(self) -> None:

@@ -6,13 +6,14 @@ Source: k8s.io/cloud-provider/controllers/route, whose condition NetworkUnavaila
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any
 
 from moorings_cloud.engine.errors import CloudError
 from moorings_cloud.engine.model import Resource
-from moorings_cloud.engine.provider import ClusterView
+from moorings_cloud.engine.provider import ClusterView, RoutesByNode
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import NODES
 from moorings_core.log import get_logger
@@ -22,6 +23,7 @@ from moorings_core.ports.objects import Object
 
 from .context import Cloud
 from .nodes import NodeSet, routed_facts
+from .route_index import RouteIndex
 from .stack_queue import StackQueue
 
 log = get_logger(__name__)
@@ -38,7 +40,10 @@ class RouteController:
         self._cloud, self._facts, self._wanted = cloud, facts, wanted
         self._events = EventRecorder(cloud.client, "route_controller")
         self.queue = StackQueue(self._sync, cloud.timing.retry)
-        self._nodes = NodeSet(cloud.nodes, routed_facts(cloud.provider.name), self.look_again, cloud.timing.pause)
+        self._nodes = NodeSet(cloud.nodes, routed_facts(cloud.provider.name), lambda: self.queue.add(ROUTES), cloud.timing.pause)
+        self._index: RouteIndex | None = None
+        """Present only after a pass that succeeded"""
+        self._all_due = True
 
     async def run(self) -> None:
         """Serve until cancelled. The informer of nodes has synced."""
@@ -53,11 +58,34 @@ class RouteController:
 
     def look_again(self) -> None:
         """Compare all routes."""
+        self._all_due = True
         self.queue.add(ROUTES)
 
     async def _sync(self, stack: str) -> None:
-        nodes = self._nodes.nodes if self._wanted else ()
-        view = ClusterView(self._cloud.cluster, self._cloud.name, nodes, self._facts())
+        index = None if self._all_due else self._index
+        self._index, self._all_due = None, False
+        if index is not None and index.view.facts is self._facts() and await self._sync_some(index, self._nodes.take_changes()):
+            self._index = index
+            return
+        self._nodes.take_changes()
+        view = ClusterView(self._cloud.cluster, self._cloud.name, self._nodes.nodes if self._wanted else (), self._facts())
+        await self._sync_all(stack, view.nodes, view)
+        if self._wanted and isinstance(self._cloud.provider, RoutesByNode):
+            self._index = RouteIndex(self._cloud.provider, view)
+
+    async def _sync_some(self, index: RouteIndex, changed: Mapping[str, Object | None]) -> bool:
+        """Make and delete the routes of changed nodes; return whether that was enough."""
+        try:
+            if (change := index.change(changed)) is None:
+                return False
+            await self._cloud.stacks.apply(ROUTES, change.desired, only=change.keys)
+        except CloudError:
+            return False  # the pass over all makes room, and reports the error
+        nodes = [node for node in changed.values() if node is not None]
+        await self._tell(nodes, replace(index.view, nodes=nodes), None)
+        return True
+
+    async def _sync_all(self, stack: str, nodes: Sequence[Object], view: ClusterView) -> None:
         try:
             desired = self._cloud.provider.routes(nodes, view) if nodes else ()
         except CloudError as error:

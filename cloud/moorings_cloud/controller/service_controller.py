@@ -1,17 +1,18 @@
 """Service controller: load balancers for Services of type LoadBalancer, in any cloud.
 
 A change of a Service costs one plan, whatever the number of others. Changes of nodes are taken in together and cost one plan for each
-stack. What exists is read at the start and every few minutes, so that what was changed by hand is mended.
+stack that names nodes. What exists is read at the start and every few minutes, so that what was changed by hand is mended.
 """
 
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Iterable
 from functools import partial
 from typing import Any
 
 from moorings_cloud.engine.errors import CloudError
-from moorings_cloud.engine.provider import ClusterView
+from moorings_cloud.engine.provider import BalancesToGroups, ClusterView
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import SERVICES
@@ -39,12 +40,12 @@ class ServiceController:
         self._classes = classes_of(cloud.provider)
         self._services = Informer(cloud.client, SERVICES)
         self._events = EventRecorder(cloud.client, "service-controller")
-        self._nodes = NodeSet(cloud.nodes, balanced_facts(cloud.provider.name), self.replan, cloud.timing.pause)
-        self._view = self._new_view()
+        self._nodes = NodeSet(cloud.nodes, balanced_facts(cloud.provider.name), self._nodes_changed, cloud.timing.pause)
+        self._built: ClusterView | None = None
         self.queue = StackQueue(self._handle, cloud.timing.retry)
-        self._shared = SharedResources(cloud.provider, cloud.stacks, lambda: self._view, partial(self.queue.back_off, CLUSTER))
+        self._shared = SharedResources(cloud.provider, cloud.stacks, self._view, partial(self.queue.back_off, CLUSTER))
         self._latest = LatestServices(self._services)
-        self.sync = ServiceSync(cloud, self._shared, self._latest, self._events, lambda: self._view)
+        self.sync = ServiceSync(cloud, self._shared, self._latest, self._events, self._view)
         self._failed: dict[str, None] = {}
         self._cleaned: dict[str, None] = {}
         """Stacks that were deleted here: what turns up of them later is deleted, too"""
@@ -73,9 +74,23 @@ class ServiceController:
 
     def replan(self) -> None:
         """Look at all load balancers again: the nodes or the cloud's facts have changed."""
-        self._view = self._new_view()
+        self._built = None
+        self._replan(self._shared.users)
+
+    def _nodes_changed(self) -> None:
+        self._nodes.take_changes()  # unused here, and they would pile up
+        before, self._built = self._built, None
+        self._replan(self.sync.unfinished if self._has_same_groups(before) else self._shared.users)
+
+    def _has_same_groups(self, before: ClusterView | None) -> bool:
+        provider = self._cloud.provider
+        if before is None or not self._shared.users or not isinstance(provider, BalancesToGroups):
+            return False
+        return bool(self._view().nodes) and provider.groups_key(before) == provider.groups_key(self._view())
+
+    def _replan(self, stacks: Iterable[str]) -> None:
         self._shared.touch()
-        for stack in [CLUSTER, *self._shared.users]:
+        for stack in [CLUSTER, *stacks]:
             self.queue.add(stack)
 
     def take_facts(self, facts: Any) -> None:
@@ -93,8 +108,10 @@ class ServiceController:
         else:
             log.warning("cloud resources without a Service, see `moorings cloud sweep`", stack=stack)
 
-    def _new_view(self) -> ClusterView:
-        return ClusterView(self._cloud.cluster, self._cloud.name, self._nodes.nodes, self.facts)
+    def _view(self) -> ClusterView:
+        """Return the view, built on demand: a cluster without load balancers never sorts its nodes."""
+        self._built = self._built or ClusterView(self._cloud.cluster, self._cloud.name, self._nodes.nodes, self.facts)
+        return self._built
 
     def _changed(self, old: Object | None, new: Object | None) -> None:
         service = new or old

@@ -91,6 +91,8 @@ class ServiceSync:
         """Services as they were when their load balancers were last as they should be"""
         self.given: dict[str, Sequence[Object]] = {}
         """The addresses that were written into statuses"""
+        self.unfinished: dict[str, None] = {}
+        """Stacks whose last sync failed or is under way: other nodes may be what they need"""
         self._starting: dict[str, set[str]] = {}
         """Stacks that do not serve yet, with the types of which that can be seen"""
         self._in_use: dict[str, float] = {}
@@ -107,6 +109,7 @@ class ServiceSync:
 
     async def _ensure(self, stack: str, service: Object) -> float | None:
         view = self._view()
+        self.unfinished[stack] = None
         try:
             desired = self._provider.load_balancer(service, view)
         except InvalidConfiguration as error:
@@ -153,6 +156,7 @@ class ServiceSync:
             for text in self._provider.warnings(service):
                 self._events.event(service, "Warning", "UnsupportedConfiguration", text, every=3600)
         self._done[stack] = service
+        del self.unfinished[stack]
         return None if not starting else START_SECONDS if ingress else POLL_SECONDS
 
     async def _clean(self, stack: str, service: Object | None) -> None:
@@ -174,7 +178,7 @@ class ServiceSync:
         if existed and service is not None:
             self._events.event(service, "Normal", "DeletedLoadBalancer", "Deleted load balancer")
         self._shared.release(stack)
-        for known in (self._done, self.given, self._in_use, self._starting):
+        for known in (self._done, self.given, self._in_use, self._starting, self.unfinished):
             known.pop(stack, None)
 
     def _is_trouble(self, stack: str, error: CloudError) -> bool:

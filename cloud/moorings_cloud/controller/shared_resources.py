@@ -100,6 +100,8 @@ class SharedResources:
 
     def desired(self) -> Sequence[Resource]:
         """Return the shared resources as they should be. A Service of which they can't be built is left out."""
+        if not self._users:
+            return ()
         services, view = [next(iter(users.values())) for users in self._users.values()], self._view()
         try:
             return self._provider.shared(services, view)

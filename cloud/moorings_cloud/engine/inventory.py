@@ -31,9 +31,10 @@ class Inventory:
         """The names of all stacks that have a resource."""
         return self._stacks.keys()
 
-    def stack(self, name: str) -> Sequence[Observed]:
-        """Return the resources of a stack."""
-        return [self._found[key] for key in sorted(self._stacks.get(name, ()))]
+    def stack(self, name: str, only: Collection[ResourceKey] | None = None) -> Sequence[Observed]:
+        """Return the resources of a stack, or only those with these keys."""
+        keys = self._stacks.get(name, set())
+        return [self._found[key] for key in sorted(keys if only is None else keys.intersection(only))]
 
     def get(self, key: ResourceKey) -> Observed | None:
         """Return a resource."""

@@ -56,7 +56,8 @@ def plan(desired: Iterable[Resource], existing: Iterable[Observed], mutable: Mut
     changes = _changes(wanted, present, mutable, outputs)
     replaced = [present[key] for key, (verb, _) in changes.items() if verb == "delete"]
     lowest = min((order[each.type] for each in replaced), default=len(order))
-    unwanted = [each for key, each in present.items() if key not in {one.key for one in wanted}]
+    keys = {each.key for each in wanted}
+    unwanted = [each for key, each in present.items() if key not in keys]
     first = [*replaced, *(each for each in unwanted if order[each.type] > lowest)]
     steps = _deletions(first, order, changes, 0, ())
     gone = {step.key: index for index, step in enumerate(steps)}

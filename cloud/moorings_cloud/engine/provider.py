@@ -146,3 +146,19 @@ class FindsMachines(Protocol):
 
         A machine that is left out counts as deleted. Raises CloudError.
         """
+
+
+@runtime_checkable
+class RoutesByNode(Protocol):
+    """A provider whose routes each depend on one node. Without it all routes are planned when a node changes."""
+
+    def routes_of(self, node: Object, view: ClusterView) -> Sequence[Resource]:
+        """Return a node's part of `routes`. `view.nodes` may lack any other node. Pure."""
+
+
+@runtime_checkable
+class BalancesToGroups(Protocol):
+    """A provider whose load balancers reach nodes through shared groups. Without it all are planned when a node changes."""
+
+    def groups_key(self, view: ClusterView) -> Hashable:
+        """Return all that `load_balancer` takes from `view.nodes`, such as the names of the groups. Pure."""

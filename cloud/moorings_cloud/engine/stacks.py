@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
 from .errors import CloudError, InvalidConfiguration, OutcomeUnknown
@@ -74,23 +74,24 @@ class Stacks:
                 self._read_at[name] = since
         return changed
 
-    def plan(self, stack: str, desired: Iterable[Resource]) -> list[Step]:
+    def plan(self, stack: str, desired: Iterable[Resource], only: Collection[ResourceKey] | None = None) -> list[Step]:
         """Return what would be done for a stack."""
         mutable = {name: kind.mutable for name, kind in self._provider.types.items()}
-        return plan(desired, self.inventory.stack(stack), mutable, self.inventory.output)
+        return plan(desired, self.inventory.stack(stack, only), mutable, self.inventory.output)
 
     def is_settled(self, stack: str, desired: Iterable[Resource]) -> bool:
         """Whether a stack is what it should be, as far as is known, and no creation is in doubt."""
         return stack not in self._doubtful and not self.plan(stack, desired)
 
-    async def apply(self, stack: str, desired: Sequence[Resource]) -> Sequence[Observed]:
+    async def apply(self, stack: str, desired: Sequence[Resource], only: Collection[ResourceKey] | None = None) -> Sequence[Observed]:
         """Make a stack what it should be and return its resources. Not for concurrent calls for the same stack.
 
+        only: the keys of the part to compare, those of `desired` among them; the rest stays as it is.
         Raises StackError, and OutcomeUnknown where nothing should be left and a resource may still appear.
         """
         await self._look_for_doubtful(stack)
         for _ in range(ROUNDS):
-            results = await self._executor.apply(self.plan(stack, desired))
+            results = await self._executor.apply(self.plan(stack, desired, only))
             if failed := [result for result in results if result.error or result.skipped]:
                 self._note_doubtful(stack, failed)
                 raise StackError(failed)
@@ -98,7 +99,7 @@ class Stacks:
                 break
         if not desired and (doubtful := self._doubtful.get(stack)):
             raise OutcomeUnknown(f"whether {next(iter(doubtful))} was made is not known yet")
-        return self.inventory.stack(stack)
+        return self.inventory.stack(stack, only)
 
     def _note_doubtful(self, stack: str, failed: Iterable[Result]) -> None:
         for result in failed:

@@ -154,6 +154,9 @@ class MemoryCloud:
 class IncrementalCloud(MemoryCloud):
     """Has the optional methods for single nodes, too."""
 
+    def routes_of(self, node, view):
+        return self.routes([node], view)
+
     def instances_of(self, provider_ids, names):
         self.calls.append(("lookup", "", ""))
         return [each for each in self.machines if each.provider_id in provider_ids or each.names.intersection(names)]

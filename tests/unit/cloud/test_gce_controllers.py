@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 from tests.cloud_doubles.gce import GceDouble
 
+from moorings_cloud.engine.provider import ClusterView
 from moorings_cloud.gce import create_provider
 from moorings_core.client.resources import NODES, SERVICES
 from moorings_core.ports.cloud import UNINITIALIZED
@@ -55,3 +56,10 @@ def test_a_machine_is_found_alone_by_its_id_and_by_each_of_its_names(double):
     assert provider.instances_of([one.provider_id, f"gce://{PROJECT}/{ZONE}/gone", "other://("], ["unknown"]) == [one]
     assert [provider.instances_of([], [name]) for name in one.names] == [[one]] * 4
     assert provider.instances_of(["other://("], []) == []
+
+
+def test_the_groups_of_load_balancers_change_with_a_new_zone_but_not_with_a_new_node(double):
+    provider = create_provider({"project": PROJECT, "region": REGION, "endpoint": double.url}, cluster="uid-1")
+    nodes = [node(f"n{number}", providerID=f"gce://{PROJECT}/{REGION}-{zone}/n{number}") for number, zone in enumerate("aab")]
+    one, two, three = (provider.groups_key(ClusterView("uid-1", "test", nodes[:count])) for count in (1, 2, 3))
+    assert one == two != three
