@@ -1,18 +1,22 @@
-"""Rows of the controllers of a cloud and of the gateway, for the changes that leave the set of nodes as it is.
+"""Rows of the controllers of a cloud and of the gateway.
 
-What a node's arrival or loss costs them is in docs/performance.md.
+What a node's arrival or loss costs load balancers and the gateway is in docs/performance.md.
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterator
+from functools import partial
+from types import SimpleNamespace
 from unittest.mock import AsyncMock, patch
 
-from moorings_cloud.controller import component
+from moorings_cloud.controller import component, node_controller
 from moorings_cloud.controller.context import Timing
+from moorings_cloud.engine import executor
 from moorings_cloud.engine.provider import Instance
 from moorings_core.client.resources import NODES, ROLE_BINDINGS
 from moorings_gateway.controller import main, writer
-from tests.unit.cloud.memory_cloud import MemoryCloud
+from tests.unit.cloud.memory_cloud import IncrementalCloud
 
 from . import changes, cluster
 from .agents import Measure, measure_rows
@@ -22,20 +26,65 @@ from .pod_network import NEVER
 from .running import rest, running
 
 CHANGES = changes.OF_PODS | {name: changes.OF_NODES[name] for name in ("node's heartbeat", "node's label")}
+ROUTED = {"type": "NetworkUnavailable", "status": "False", "reason": "RouteCreated"}
+RESTS = [None] * 5
+"""A change passes the node controller, the API and the route controller, which takes more than one rest"""
 
 
+class _Cloud(IncrementalCloud):
+    """Finds machines by an index, as its own work would count for the row."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.by_name: dict[str, Instance] = {}
+
+    def start(self, name: str) -> None:
+        self.by_name[name] = Instance(f"memory://{name}", frozenset([name]))
+
+    def instances(self) -> list[Instance]:
+        return [*super().instances(), *self.by_name.values()]
+
+    def instances_of(self, provider_ids: list[str], names: list[str]) -> list[Instance]:
+        return [found for each in (*provider_ids, *names) if (found := self.by_name.get(each.removeprefix("memory://")))]
+
+
+def _arrival(cloud: _Cloud, api: FakeApi, number: int) -> Iterator[None]:
+    name = api.put(NODES, cluster.node(api.size.nodes + number))["metadata"]["name"]
+    cloud.start(name)
+    yield from RESTS
+    assert ("route", f"{name}-0") in cloud.resources
+    api.change(NODES, name, {"status": {"conditions": [*cluster.READY, ROUTED]}})  # the FakeApi replaces lists at a strategic patch
+    yield
+
+
+def _loss(cloud: _Cloud, api: FakeApi, number: int) -> Iterator[None]:
+    """The machine is deleted, so the controllers delete its Node and its route."""
+    name = f"n{api.size.nodes + number}"
+    del cloud.by_name[name]
+    api.change(NODES, name, {"status": {"conditions": cluster.UNREADY}})
+    yield from RESTS
+    assert ("", name) not in api.objects[NODES] and ("route", f"{name}-0") not in cloud.resources
+
+
+async def _without_thread(self: object, function: Callable[[], object], **_: object) -> object:
+    return function()
+
+
+@patch.object(node_controller, "SOON", 0)
+@patch.object(executor.Executor, "call", _without_thread)
+@patch.object(executor, "log", SimpleNamespace(info=lambda *_, **__: None))
 async def _cloud(api: FakeApi, measure: Measure) -> None:
-    """Every node has a machine and a route."""
-    cloud, routed = MemoryCloud(), {"type": "NetworkUnavailable", "status": "False", "reason": "RouteCreated"}
+    """Every node has a machine and a route. No Service has a load balancer."""
+    cloud = _Cloud()
     for _, name in list(api.objects[NODES]):
-        api.change(NODES, name, {"spec": {"providerID": f"memory://{name}"}, "status": {"conditions": [*cluster.READY, routed]}})
-        cloud.machines.append(Instance(f"memory://{name}", frozenset([name])))
+        api.change(NODES, name, {"spec": {"providerID": f"memory://{name}"}, "status": {"conditions": [*cluster.READY, ROUTED]}})
+        cloud.start(name)
     for route in cloud.routes(api.objects[NODES].values(), None):
         cloud.types["route"].create(route, "")
     part = component.CloudController(api, lambda _: cloud, "test", routes=True, timing=Timing(NEVER, NEVER, pause=0))
     async with running(part.run()):
         await rest(lambda: ("instances", "", "") in cloud.calls)
-        await measure(CHANGES)
+        await measure(CHANGES | {"node arrives": partial(_arrival, cloud), "node is lost": partial(_loss, cloud)})
 
 
 async def _gateway(api: FakeApi, measure: Measure) -> None:

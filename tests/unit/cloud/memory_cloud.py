@@ -57,7 +57,7 @@ class MemoryType:
     def delete(self, observed, token):
         with self.cloud.call("delete", observed.key):
             mine = observed.outputs["id"]
-            for each in list(self.cloud.resources.values()):
+            for each in list(self.cloud.resources.values()) if self.name != "route" else ():  # nothing refers to a route
                 if mine in each.spec.values():
                     raise ResourceInUse(f"{observed.key} is used by {each.key}")
             if self.cloud.resources.pop(observed.key, None) is None:
