@@ -16,6 +16,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
+from functools import lru_cache
 
 from moorings_core.ports.network import ACCEPTS, SENDS
 from moorings_core.ports.objects import Object
@@ -69,10 +70,13 @@ class Announcements:
 
     def note(self, old: Object | None, new: Object | None) -> None:
         """Take a change of a Node in."""
-        if old is not None:
-            self._counts -= Counter([replace(view_of(old), name="")])
-        if new is not None:
-            self._counts[replace(view_of(new), name="")] += 1
+        before, after = (None if node is None else view_of(node) for node in (old, new))
+        if before == after:
+            return
+        if before is not None:
+            self._counts -= Counter([replace(before, name="")])
+        if after is not None:
+            self._counts[replace(after, name="")] += 1
 
     def views(self, own: Object | None) -> list[NodeView]:
         """Return the own Node's view, and each distinct one without a name."""
@@ -154,6 +158,7 @@ def view_of(node: Object) -> NodeView:
     return NodeView(metadata["name"], live, listed(annotations.get(ACCEPTS)), listed(annotations.get(SENDS)))
 
 
+@lru_cache(16)  # every agent reads the same few values at each change of a Node
 def listed(text: str | None) -> frozenset[str]:
     """Return the names in a comma-separated annotation."""
     return frozenset(part.strip() for part in (text or "").split(",") if part.strip())
