@@ -86,6 +86,8 @@ class CriRuntime:
         """at_once: how many calls of each costly method may be under way. share_shim: ask for one shim for all pods."""
         self._mirrors_problem, self._share_shim = "", share_shim
         self._turns = {method: asyncio.Semaphore(at_once) for method in COSTLY}
+        if share_shim:
+            self._turns |= dict.fromkeys(shared_shim.EXCLUSIVE, asyncio.Semaphore(1))
         options = [("grpc.max_receive_message_length", MAX_MESSAGE), ("grpc.enable_http_proxy", 0), *RECONNECT]
         self._socket, self._starting, self._suspects, self._name = socket, 0, set[str](), ""
         self._channel = grpc.aio.insecure_channel(f"unix://{socket}", options=options)

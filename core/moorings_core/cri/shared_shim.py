@@ -15,6 +15,9 @@ from .containerd_settings import NAMESPACE
 from .ctr import ctr
 from .orphaned_sandboxes import LOST_TASK, PROC, Shim, is_sandbox, running_shims
 
+EXCLUSIVE = ("RunPodSandbox", "StopPodSandbox", "RemovePodSandbox")
+"""Calls that take turns: the shim starts with its first sandbox and ends with its last, and a sandbox that joins just then fails"""
+
 
 def joined(spec: SandboxSpec) -> SandboxSpec:
     """Return a sandbox that asks for the shim of its runtime handler. Without effect unless containerd passes the annotation on."""

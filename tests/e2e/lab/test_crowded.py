@@ -108,3 +108,11 @@ def test_up_forks_a_node_that_was_powered_off_and_leaves_the_others(crowded, pod
     crowded.moorings("up", "--no-merge")
     start(pods, "node-4", "back")
     assert first_process(places.layout(crowded), "node-5") == other
+
+
+def test_sandboxes_that_come_while_their_shim_starts_or_ends_do_not_fail(pods):
+    template = {"spec": pod("job", container(script="true"), restartPolicy="Never")["spec"]}
+    spec = {"completions": 100, "parallelism": 2 * UNCROWDED_NODES, "backoffLimit": 0, "template": template}
+    pods.apply({"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "many"}, "spec": spec})
+    pods.kubectl("wait", "--for=condition=Complete", "job/many", "--timeout=120s", timeout=130)
+    assert pods.kubectl("get", "events", "--field-selector", "reason=FailedCreatePodSandBox") == ""
