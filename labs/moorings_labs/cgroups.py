@@ -48,7 +48,7 @@ def make(lab: str, node: str, cpu: float = 0, memory: int = 0, *, first: bool = 
     return found
 
 
-def joined(groups: Sequence[Path], command: Sequence[str]) -> list[str]:
+def joined(groups: Sequence[str | Path], command: Sequence[str]) -> list[str]:
     """Return the command, wrapped to join the groups first."""
     script = "".join(f"echo $$ > {group}/cgroup.procs && " for group in groups) + 'exec "$@"'
     return ["sh", "-c", script, "sh", *command]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import pickle
+import json
 import shutil
 import subprocess
 import sys
@@ -28,14 +28,15 @@ class NodeError(MooringsError):
 
 
 class Launch(NamedTuple):
-    """A node whose files and cgroups are ready for its PID 1."""
+    """A node whose files and cgroups are ready for its PID 1. It is sent to the zygote as JSON."""
 
-    layout: Layout
+    lab: str
+    number: int
     node: str
-    groups: list[Path]
+    groups: list[str]
     netns: str
-    config: Path
-    log: Path
+    config: str
+    log: str
 
 
 def start(plan: NodePlan) -> int:
@@ -44,9 +45,9 @@ def start(plan: NodePlan) -> int:
         return known
     launch = _prepare(plan)
     flags = ["--mount", "--pid", "--fork", "--uts", "--ipc", "--kill-child=SIGKILL", "--propagation", "private"]
-    inside = [sys.executable, "-I", "-S", str(INIT), str(launch.config)]
+    inside = [sys.executable, "-I", "-S", str(INIT), launch.config]
     command = cgroups.joined(launch.groups, ["nsenter", f"--net={launch.netns}", "unshare", *flags, *inside])
-    with launch.log.open("ab") as log:
+    with open(launch.log, "ab") as log:
         process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
     write_pid(plan.layout, plan.node.name, process.pid)
     return process.pid
@@ -56,7 +57,7 @@ def fork_all(plans: Sequence[NodePlan]) -> None:
     """Start those of some nodes that do not run, from one `node_zygote`. Raises NodeError."""
     if launches := [_prepare(plan) for plan in plans if not pid_of(plan.layout, plan.node.name)]:
         command = parent_death_signal.tied([*PYTHON, "-m", f"{__package__}.node_zygote", TITLE_ROOM])
-        done = subprocess.run(command, input=pickle.dumps(launches), capture_output=True, check=False)
+        done = subprocess.run(command, input=json.dumps(launches).encode(), capture_output=True, check=False)
         if done.returncode:
             raise NodeError(f"forking the nodes failed with exit code {done.returncode}:\n{done.stderr.decode(errors='replace')}")
 
@@ -70,7 +71,8 @@ def _prepare(plan: NodePlan) -> Launch:
     first = plan.is_server and not plan.is_node  # pods are not to come before those of other nodes
     groups = cgroups.make(plan.layout.cgroup, plan.node.name, plan.node.cpu, plan.node.memory, first=first)
     netns = f"/run/netns/{plan.layout.namespace(plan.node.name)}"
-    return Launch(plan.layout, plan.node.name, groups, netns, plan.root / "init.json", plan.root / "logs" / "init.log")
+    config, log = plan.root / "init.json", plan.root / "logs" / "init.log"
+    return Launch(plan.layout.name, plan.layout.number, plan.node.name, list(map(str, groups)), netns, str(config), str(log))
 
 
 def enter(layout: Layout, node: str) -> list[str]:

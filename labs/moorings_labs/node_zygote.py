@@ -8,16 +8,17 @@ from __future__ import annotations
 import gc
 import json
 import os
-import pickle
 import signal
 import sys
 from importlib import import_module
+from pathlib import Path
 from typing import Any, NoReturn
 
 from moorings_core import cli
 from moorings_core.kernel import namespaces, parent_death_signal, process_title
 
 from . import node_init
+from .layout import Layout
 from .node_namespaces import INIT, Launch
 from .node_processes import write_pid
 
@@ -75,12 +76,12 @@ def preload() -> None:
 def _hold(launch: Launch) -> NoReturn:
     """Be the parent of a node's PID 1."""
     os.setsid()
-    with open(os.devnull) as nothing, launch.log.open("ab") as log:
+    with open(os.devnull) as nothing, open(launch.log, "ab") as log:
         for number, file in enumerate((nothing, log, log)):
             os.dup2(file.fileno(), number)
     for group in launch.groups:
-        (group / "cgroup.procs").write_text("0")
-    process_title.set_arguments([sys.executable, str(INIT), str(launch.config)])
+        Path(group, "cgroup.procs").write_text("0")
+    process_title.set_arguments([sys.executable, str(INIT), launch.config])
     namespaces.enter(launch.netns)
     namespaces.unshare(namespaces.CLONE_NEWNS | namespaces.CLONE_NEWPID | namespaces.CLONE_NEWUTS | namespaces.CLONE_NEWIPC)
     os.waitpid(os.fork() or _be_init(launch), 0)
@@ -89,16 +90,16 @@ def _hold(launch: Launch) -> NoReturn:
 
 def _be_init(launch: Launch) -> NoReturn:
     parent_death_signal.request()
-    node_init.run(json.loads(launch.config.read_bytes()), {"agent": ForkedAgent})
+    node_init.run(json.loads(Path(launch.config).read_bytes()), {"agent": ForkedAgent})
     os._exit(0)
 
 
 def main() -> None:
     """Start the nodes that `node_namespaces.fork_all` writes to standard input."""
-    launches: list[Launch] = pickle.load(sys.stdin.buffer)  # noqa: S301 - from its parent
+    launches = [Launch(*fields) for fields in json.load(sys.stdin)]
     preload()
     for launch in launches:
-        write_pid(launch.layout, launch.node, os.fork() or _hold(launch))
+        write_pid(Layout(launch.lab, launch.number), launch.node, os.fork() or _hold(launch))
 
 
 if __name__ == "__main__":
