@@ -41,11 +41,22 @@ async def answer(segment, address: str = ADDRESS, *, but: str = "", port: int = 
         await asyncio.sleep(0.02)
 
 
+async def holder(segment, client) -> str:
+    """Wait until the Lease, the answer and the client's ARP entry name one node: two may claim a new address for one heartbeat."""
+
+    async def agreed():
+        named = [each["spec"]["holderIdentity"] for each in await leases(client)]
+        name = await answer(segment)
+        return named == [name] and segment.neighbour(ADDRESS) == segment.mac(name) and name
+
+    await answer(segment)
+    return await until(agreed, "one node holds the address")
+
+
 async def test_an_address_is_announced_by_one_node_and_fails_over(segment, client) -> None:
     async with cluster(segment, client, externalTrafficPolicy="Local") as nodes:
-        first = await answer(segment)
+        first = await holder(segment, client)
         second = {"n1": "n2", "n2": "n1"}[first]
-        assert segment.neighbour(ADDRESS) == segment.mac(first)
         lease = await recorded(client, first)
         assert lease["metadata"]["name"] == lease_name(await client.get(SERVICES, "web", "default"))
         for _ in range(20):
