@@ -44,8 +44,10 @@ class Member:
             "--initial-advertise-peer-urls", peer, "--cert-file", self._cert, "--key-file", self._key, "--client-cert-auth",
             "--trusted-ca-file", self._ca, "--heartbeat-interval", "50", "--election-timeout", "500", "--log-level", "error",
         ]  # fmt: skip
+        # With `group=`, Popen uses fork in place of vfork, and gRPC's fork handlers can abort the child.
+        in_group = ["setpriv", f"--regid={GROUP + self.number}", "--clear-groups"]
         with (self.directory / "log").open("ab") as log:
-            self.process = subprocess.Popen(list(map(str, command)), stdout=log, stderr=log, extra_groups=[], group=GROUP + self.number)
+            self.process = subprocess.Popen([*in_group, *map(str, command)], stdout=log, stderr=log)
 
     def cut_off(self) -> None:
         """Let no packet pass between it and the other members; clients still reach it."""
