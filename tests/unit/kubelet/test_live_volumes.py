@@ -69,7 +69,8 @@ def node():
 
 def as_somebody(file, **more):
     """Return what a user without any rights reads of a file, "" where that is refused."""
-    return subprocess.run(["cat", str(file)], user=65534, group=65534, extra_groups=[], capture_output=True, text=True, **more).stdout
+    nobody = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]  # `user=` forks, which gRPC's handlers can abort
+    return subprocess.run([*nobody, "cat", str(file)], capture_output=True, text=True, **more).stdout
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="another user is needed")
