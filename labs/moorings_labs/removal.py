@@ -6,6 +6,7 @@ The state goes last: a removal that was interrupted is one that `down` finishes.
 from __future__ import annotations
 
 import shutil
+import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -41,7 +42,7 @@ def remove_disks(layout: Layout) -> None:
     nodes = layout.root / "nodes"
     if not nodes.is_symlink() and (has_own_directory(layout.name) or nodes in _own(layout)):
         with ThreadPoolExecutor(THREADS) as threads:
-            list(threads.map(_delete, nodes.glob("*")))
+            list(threads.map(_delete_disk, nodes.glob("*")))
 
 
 def remove(layout: Layout) -> None:
@@ -54,6 +55,11 @@ def remove(layout: Layout) -> None:
     state.unlink()
     if own:
         layout.root.rmdir()
+
+
+def _delete_disk(path: Path) -> None:
+    """Delete by `rm`: threads that do it themselves spend more time on the GIL than on files. `remove` reports what is left."""
+    subprocess.run(["rm", "-rf", "--one-file-system", "--", path], stderr=subprocess.DEVNULL, check=False)
 
 
 def _delete(path: Path) -> None:
