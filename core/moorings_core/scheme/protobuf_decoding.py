@@ -102,12 +102,18 @@ def _fields(data: memoryview | bytes) -> Iterator[tuple[int, int, Any]]:
     position, end = 0, len(data)
     while position < end:
         value: Any
-        tag, position = _varint(data, position)
+        if (tag := data[position]) < 0x80:  # most tags and lengths have one byte, and a call costs more than the rest
+            position += 1
+        else:
+            tag, position = _varint(data, position)
         wire = tag & 7
         if wire == 0:
             value, position = _varint(data, position)
         elif wire == 2:
-            length, position = _varint(data, position)
+            if (length := data[position]) < 0x80:
+                position += 1
+            else:
+                length, position = _varint(data, position)
             if position + length > end:
                 raise ProtobufError("a field reaches past the end", position)
             value, position = data[position : position + length], position + length
@@ -141,6 +147,10 @@ def _message(message: str, data: memoryview | bytes, schema: Schema | None, dept
     for number, wire, raw in _fields(data):
         field = table.get(number)
         if field is None:
+            continue
+        if field.type == "string" and field.label in ("", "bare"):
+            if (text := str(raw, "utf-8")) or _worth(text, field, schema):
+                result[field.name] = text
             continue
         node = schema.properties.get(field.name) if schema is not None else None
         if field.label == "map":
@@ -202,17 +212,22 @@ def _value(kind: str, wire: int, raw: Any, node: Schema | None, depth: int) -> A
     if special is not None:
         return special(raw, depth)
     if kind.startswith("k8s.io."):
-        if list(table_of(kind).values()) == [Field("items", "string", "repeated")]:
+        if _is_string_list(kind):
             return [bytes(item).decode() for _, _, item in _fields(raw)]
         return _message(kind, raw, node, depth + 1)
     return raw
+
+
+@functools.cache
+def _is_string_list(message: str) -> bool:
+    return list(table_of(message).values()) == [Field("items", "string", "repeated")]
 
 
 def _numbers(raw: memoryview) -> dict[int, Any]:
     return {number: value for number, _, value in _fields(raw)}
 
 
-EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.UTC)
+EPOCH = datetime.datetime(1970, 1, 1)
 ZERO_TIME = -62_135_596_800
 """Go's time.Time without a value: the beginning of the year 1"""
 
@@ -223,17 +238,17 @@ def _moment(raw: memoryview) -> datetime.datetime | None:
     seconds -= (seconds >> 63) << 64  # before 1970
     if not parts or seconds == ZERO_TIME:
         return None
-    return EPOCH + datetime.timedelta(seconds=seconds, microseconds=parts.get(2, 0) // 1000)
+    return EPOCH + datetime.timedelta(0, seconds, parts.get(2, 0) // 1000)
 
 
 def _time(raw: memoryview, _: int) -> str | None:
     moment = _moment(raw)
-    return None if moment is None else f"{moment.year:04}{moment:-%m-%dT%H:%M:%SZ}"
+    return None if moment is None else moment.isoformat("T", "seconds") + "Z"
 
 
 def _micro_time(raw: memoryview, _: int) -> str | None:
     moment = _moment(raw)
-    return None if moment is None else f"{moment.year:04}{moment:-%m-%dT%H:%M:%S.%fZ}"
+    return None if moment is None else moment.isoformat("T", "microseconds") + "Z"
 
 
 def _duration(raw: memoryview, _: int) -> str:
