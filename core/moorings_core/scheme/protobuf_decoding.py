@@ -42,6 +42,8 @@ _JSON_NAMES = {"ref": "$ref", "schema": "$schema"} | {
 """Fields of schemas that JSON calls by other names"""
 MAX_DEPTH = 64
 _SIGNED = {"int32", "int64"}
+_WIRE_TYPES = {"bool": 0, "int32": 0, "int64": 0, "uint32": 0, "uint64": 0, "double": 1, "float": 5}
+"""All other types are length-delimited, 2. Source: protobuf.dev/programming-guides/encoding"""
 
 
 class ProtobufError(MooringsError):
@@ -60,13 +62,13 @@ class Field(NamedTuple):
     label: str
 
 
-def decode(body: bytes) -> Object:
-    """Return the object in an envelope. Raises ProtobufError."""
-    if not body.startswith(MAGIC):
+def decode(body: bytes | memoryview, depth: int = 0) -> Object:
+    """Return the object in an envelope. depth: of the message that embeds it. Raises ProtobufError."""
+    if body[:4] != MAGIC:
         raise ProtobufError("the body does not start with k8s\\0")
     try:
         unknown = {number: value for number, _, value in _fields(memoryview(body)[4:])}
-        types = {number: bytes(value).decode() for number, _, value in _fields(unknown.get(1, b""))}
+        types = {number: str(value, "utf-8") for number, _, value in _fields(unknown.get(1, b""))}
         api_version, kind = types.get(1, ""), types.get(2, "")
         message = message_of(api_version, kind)
         if not message:
@@ -74,8 +76,8 @@ def decode(body: bytes) -> Object:
         group, _, version = api_version.rpartition("/")
         schema_name = definition_of(group, version, kind)
         schema = named(schema_name) if schema_name else None
-        return {"kind": kind, "apiVersion": api_version, **_message(message, unknown.get(2, b""), schema, 0)}
-    except (IndexError, struct.error, UnicodeDecodeError, ValueError, TypeError) as error:
+        return {"kind": kind, "apiVersion": api_version, **_message(message, unknown.get(2, b""), schema, depth)}
+    except (IndexError, struct.error, UnicodeDecodeError, ValueError, TypeError, OverflowError) as error:
         raise ProtobufError(f"truncated or malformed ({error})") from error
 
 
@@ -148,7 +150,7 @@ def _message(message: str, data: memoryview | bytes, schema: Schema | None, dept
         field = table.get(number)
         if field is None:
             continue
-        if field.type == "string" and field.label in ("", "bare"):
+        if field.type == "string" and wire == 2 and field.label in ("", "bare"):
             if (text := str(raw, "utf-8")) or _worth(text, field, schema):
                 result[field.name] = text
             continue
@@ -178,7 +180,7 @@ def _worth(value: Any, field: Field, schema: Schema | None) -> bool:
 
 
 def _repeated(kind: str, wire: int, raw: Any, node: Schema | None, depth: int) -> list[Any]:
-    if wire == 2 and kind in ("int32", "int64", "uint32", "uint64", "bool"):
+    if wire == 2 and _WIRE_TYPES.get(kind) == 0:
         values, position = [], 0
         while position < len(raw):
             number, position = _varint(raw, position)
@@ -189,15 +191,17 @@ def _repeated(kind: str, wire: int, raw: Any, node: Schema | None, depth: int) -
 
 def _entry(kind: str, raw: memoryview, node: Schema | None, depth: int) -> tuple[str, Any]:
     parts = {number: (wire, value) for number, wire, value in _fields(raw)}
-    key = bytes(parts[1][1]).decode() if 1 in parts else ""
+    key = str(parts[1][1], "utf-8") if 1 in parts else ""
     if 2 in parts:
         return key, _value(kind, *parts[2], node, depth)
     return key, "" if kind in ("string", "bytes", QUANTITY) else {}
 
 
 def _value(kind: str, wire: int, raw: Any, node: Schema | None, depth: int) -> Any:
+    if wire != _WIRE_TYPES.get(kind, 2):
+        raise ProtobufError(f"wrong wire type {wire} for a field of type {kind}")
     if kind == "string":
-        return bytes(raw).decode()
+        return str(raw, "utf-8")
     if kind == "bytes":
         return base64.b64encode(raw).decode()
     if kind == "bool":
@@ -213,7 +217,7 @@ def _value(kind: str, wire: int, raw: Any, node: Schema | None, depth: int) -> A
         return special(raw, depth)
     if kind.startswith("k8s.io."):
         if _is_string_list(kind):
-            return [bytes(item).decode() for _, _, item in _fields(raw)]
+            return [str(item, "utf-8") for _, _, item in _fields(raw)]
         return _message(kind, raw, node, depth + 1)
     return raw
 
@@ -257,21 +261,21 @@ def _duration(raw: memoryview, _: int) -> str:
 
 
 def _quantity(raw: memoryview, _: int) -> str:
-    return bytes(_numbers(raw).get(1, b"0")).decode() or "0"
+    return str(_numbers(raw).get(1, b"0"), "utf-8") or "0"
 
 
 def _int_or_string(raw: memoryview, _: int) -> int | str:
     parts = _numbers(raw)
     if parts.get(1, 0) == 1:
-        return bytes(parts.get(3, b"")).decode()
+        return str(parts.get(3, b""), "utf-8")
     number: int = parts.get(2, 0)
     return number - (1 << 64) if number >= 1 << 63 else number
 
 
-def _raw_json(raw: memoryview, _: int) -> Any:
-    body = bytes(_numbers(raw).get(1, b""))
-    if body.startswith(MAGIC):
-        return decode(body)
+def _raw_json(raw: memoryview, depth: int) -> Any:
+    body = memoryview(_numbers(raw).get(1, b""))
+    if body[:4] == MAGIC:
+        return decode(body, depth + 1)
     return orjson.loads(body) if body else None
 
 
@@ -295,7 +299,7 @@ def _schema_or_strings(raw: memoryview, depth: int) -> Any:
     parts = list(_fields(raw))
     if parts and parts[0][0] == 1:
         return _message(f"{SCHEMAS}.JSONSchemaProps", parts[0][2], named(_JSON_SCHEMA), depth + 1)
-    return [bytes(value).decode() for _, _, value in parts]
+    return [str(value, "utf-8") for _, _, value in parts]
 
 
 _SPECIAL: dict[str, Callable[[memoryview, int], Any]] = {

@@ -120,6 +120,37 @@ def test_a_malformed_protobuf_body_is_refused(body):
         protobuf_decoding.decode(body)
 
 
+NUMBER = 1 << 20
+MISTYPED = {
+    "kind": protobuf_decoding.MAGIC + b"\x0a\x04\x10\x80\x80\x40",
+    "string": body_of("Pod", (1, [(1, NUMBER)])),
+    "string of 4 bytes": body_of("Pod", (1, b"\x0dname")),
+    "item": body_of("Pod", (1, [(14, NUMBER)])),
+    "map key": body_of("ConfigMap", (2, [(1, NUMBER)])),
+    "map value": body_of("ConfigMap", (2, [(1, b"key"), (2, NUMBER)])),
+    "quantity": body_of("Node", (3, [(1, [(1, b"cpu"), (2, [(1, NUMBER)])])])),
+    "port name": body_of("Service", (2, [(1, [(4, [(1, 1), (3, NUMBER)])])])),
+    "bool": body_of("ConfigMap", (4, b"no")),
+    "message": body_of("Pod", (2, b"\x71" + bytes(8))),
+    "time": body_of("Pod", (1, [(8, [(1, 1 << 60)])])),
+}
+
+
+@pytest.mark.parametrize("field", MISTYPED)
+def test_a_value_of_another_wire_type_or_out_of_range_is_refused_and_never_taken_as_a_size(field):
+    with pytest.raises(protobuf_decoding.ProtobufError) as refused:
+        protobuf_decoding.decode(MISTYPED[field])
+    assert len(str(refused.value)) < 200
+
+
+def test_embedded_objects_count_towards_the_depth():
+    body = b"{}"
+    for _ in range(protobuf_decoding.MAX_DEPTH + 2):
+        body = body_of("ControllerRevision", (2, [(1, body)]), version="apps/v1")
+    with pytest.raises(protobuf_decoding.ProtobufError, match="nested deeper"):
+        protobuf_decoding.decode(body)
+
+
 def test_openapi_has_what_kubectl_needs(scheme):
     documents = OpenApi(scheme)
     index = json.loads(documents.index().body)["paths"]
