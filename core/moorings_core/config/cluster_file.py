@@ -14,6 +14,7 @@ import yaml
 from moorings_core.ports.cluster import (
     FAST,
     OPEN,
+    UNCROWDED_NODES,
     AddonConfig,
     AuditConfig,
     BackupsConfig,
@@ -76,10 +77,6 @@ class LabGroup(NamedTuple):
 
     node: LabNode
     copies: int
-
-
-POLLING_NODES = 16
-"""A lab's nodes together poll as often as so many, at most: polling takes an idle agent a hundredth of a core"""
 
 
 def load_file(path: Path | None) -> ClusterConfig:
@@ -170,7 +167,7 @@ def _cluster(cursor: Cursor) -> ClusterConfig:
     if "lab" in fields:
         config = replace(config, kubelet=for_lab(config.kubelet, fields["kubelet"].fields() if "kubelet" in fields else ()))
     timing = FAST if "lab" in fields and config.lab.profile == "fast" else Timing()
-    return replace(config, timing=replace(timing, polling=max(config.lab.crowd / POLLING_NODES, 1)))
+    return replace(config, timing=replace(timing, polling=max(config.lab.crowd / UNCROWDED_NODES, 1)))
 
 
 def _check_names(names: Sequence[str], cursor: Cursor | None) -> None:

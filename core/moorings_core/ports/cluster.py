@@ -9,6 +9,7 @@ from typing import Any
 from .simulation import SimulatedGroup, SimulationConfig
 
 UNCROWDED_NODES = 16
+"""A lab with more real nodes is crowded. Together they poll only as often as so many: polling takes an idle agent a hundredth of a core"""
 
 
 @dataclass(frozen=True, slots=True)
