@@ -41,7 +41,7 @@ def _is_usable(attachment: Object) -> bool:
 
 
 def _belongs(entry: str, node: str, attachments: Collection[str]) -> bool:
-    """Decided by names alone, as the PersistentVolume may be gone. Entries of other plugins are left to whoever wrote them."""
+    """Decided by names alone, as the PersistentVolume may be gone. Entries of other plugins are kept."""
     driver, _, handle = entry.removeprefix(CSI_PREFIX).partition("^")
     return not entry.startswith(CSI_PREFIX) or attachment_name(driver, handle, node) in attachments
 
