@@ -9,9 +9,9 @@ import pytest
 from moorings_core.cri import shared_shim
 from moorings_core.ports.cluster import UNCROWDED_NODES
 from moorings_core.ports.runtime import SHIM_GROUP
-from moorings_labs import cgroups, pytest_plugin
-from moorings_labs.cluster import Cluster
+from moorings_labs import cgroups
 from moorings_labs.node_processes import command_line, first_process, program_of
+from tests.e2e.own_lab import own_lab
 
 from . import places
 from .pods_support import IMAGE, container, pod, room
@@ -22,11 +22,7 @@ CLUSTER = f"lab: {{profile: default, nodes: [{{name: server, roles: [server]}}, 
 
 @pytest.fixture(scope="module")
 def crowded(tmp_path_factory):
-    name, file = f"crowd{os.getpid()}", tmp_path_factory.mktemp("crowded") / "cluster.yaml"
-    file.write_text(CLUSTER)
-    watchdog = pytest_plugin.make(name, file)
-    yield Cluster(name)
-    pytest_plugin.finish(name, watchdog)
+    yield from own_lab("crowd", CLUSTER, tmp_path_factory)
 
 
 @pytest.fixture

@@ -1,11 +1,9 @@
 """A lab of two nodes in two zones with a class of each backend."""
 
-import os
-
 import pytest
 
 from moorings_labs import pytest_plugin
-from moorings_labs.cluster import Cluster
+from tests.e2e.own_lab import own_lab
 
 from .writers import Writers
 
@@ -24,11 +22,7 @@ lab:
 
 @pytest.fixture(scope="package")
 def two_zones(tmp_path_factory):
-    name, file = f"m{os.getpid()}", tmp_path_factory.mktemp("moves") / "cluster.yaml"
-    file.write_text(CLUSTER)
-    watchdog = pytest_plugin.make(name, file)
-    yield Cluster(name)
-    pytest_plugin.finish(name, watchdog)
+    yield from own_lab("m", CLUSTER, tmp_path_factory)
 
 
 @pytest.fixture
