@@ -90,6 +90,7 @@ class CriRuntime:
             self._turns |= dict.fromkeys(shared_shim.EXCLUSIVE, asyncio.Semaphore(1))
         options = [("grpc.max_receive_message_length", MAX_MESSAGE), ("grpc.enable_http_proxy", 0), *RECONNECT]
         self._socket, self._starting, self._suspects, self._name = socket, 0, set[str](), ""
+        self._shared_shims: tuple[object, bool] = None, False
         self._channel = grpc.aio.insecure_channel(f"unix://{socket}", options=options)
 
     async def close(self) -> None:
@@ -137,9 +138,12 @@ class CriRuntime:
         return sandbox_config(shared_shim.joined(spec) if self._share_shim else spec)
 
     async def _has_shared_shims(self) -> bool:
-        """containerd's configuration decides: pods may be older than this agent's own."""
-        found = await self._call("Status", cri.StatusRequest(verbose=True), cri.StatusResponse)
-        return SHIM_GROUP in found.info.get("config", "")
+        """containerd's configuration decides: pods may be older than this agent's own. It is read once for each start of containerd."""
+        started = _identity(self._socket)
+        if started is None or started != self._shared_shims[0]:
+            found = await self._call("Status", cri.StatusRequest(verbose=True), cri.StatusResponse)
+            self._shared_shims = started, SHIM_GROUP in found.info.get("config", "")
+        return self._shared_shims[1]
 
     async def stop_sandbox(self, sandbox: str) -> None:
         """Stop a sandbox."""
@@ -386,6 +390,15 @@ class CriRuntime:
             if gone and error.code() == grpc.StatusCode.NOT_FOUND:
                 return response()
             raise _failure(error) from error
+
+
+def _identity(socket: Path) -> tuple[int, int] | None:
+    """Return what changes when a server binds the socket again, which takes a new file. Source: unix(7), EADDRINUSE."""
+    try:
+        found = socket.stat()
+    except OSError:
+        return None
+    return found.st_ino, found.st_ctime_ns
 
 
 def _failure(error: grpc.aio.AioRpcError) -> RuntimeFailure:
