@@ -42,7 +42,6 @@ from moorings_core.ports.simulation import REAL_NODES
 from .cluster_file_informer import cluster_file_informer
 from .network_swap_plan import Announcements, FirstLiveNode, SwapStep, TransportState, joined, listed, next_step, view_of
 from .peer_cache import PeerCache
-from .peers import PeerView
 
 log = get_logger(__name__)
 PERIOD, RETRY, CALM = 10.0, 2.0, 1.0
@@ -73,7 +72,6 @@ class NetworkSwap:
         self._events = EventRecorder(context.client, "moorings-network", context.name)
         self._agreed = PeerCache(context.name, context.addresses)
         self._announcements, self._reporter = Announcements(), FirstLiveNode(context.name)
-        self._wrong: dict[str, tuple[str, ...]] = {}
         self.component: NodeComponent | None = None
         self._nodes.on_change(self._announcements.note)
         self._nodes.on_change(self._reporter.note)
@@ -154,17 +152,15 @@ class NetworkSwap:
         added = self._configured.get("podCIDRs")  # the cluster's ranges may have grown since this agent was started
         cluster = (*self._context.config.network.pod_cidrs, *(map(str, added) if isinstance(added, list) else ()))
         change = await self._agreed.update(mine, self._nodes.items.values(), cluster, self._transports.values())
-        self._report(self._agreed.view(peers=False))
+        self._report(self._agreed.newly_wrong)
         return change
 
     def _peers(self) -> tuple[Peer, Sequence[Peer]]:
         found = self._agreed.view()
         return found.own, found.peers
 
-    def _report(self, found: PeerView) -> None:
+    def _report(self, news: Mapping[str, Sequence[str]]) -> None:
         """Log what is left out of Nodes; one agent, the first that is live, says it on the Node as well."""
-        news = {name: words for name, words in found.wrong.items() if self._wrong.get(name) != words}
-        self._wrong = found.wrong
         for name, words in news.items():
             log.warning("invalid part of a Node ignored by the pod network", node=name, problem="; ".join(words))
             if self._reporter.is_own() and (node := self._nodes.get(name)):

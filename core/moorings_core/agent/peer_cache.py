@@ -1,4 +1,4 @@
-"""The peers of one node, kept as Nodes come and go: a change resolves only the Nodes whose claims overlap those that changed."""
+"""The peers of one node, kept as Nodes come and go: a change resolves only the Nodes whose outcome it may alter."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from moorings_core.ports.objects import Object
 
 from .network_swap_plan import view_of
 from .peer_claims import Claims
-from .peers import PeerView, facts, read, resolve_peers, seniority
+from .peers import PeerView, RangeLedger, facts, read, resolve_part, seniority
 
 Rank = tuple[bool, bool, str, str]
 
@@ -23,6 +23,8 @@ class PeerCache:
         self._name, self._addresses = name, addresses
         self._table: _PeerTable | None = None
         self._changed: dict[str, Object | None] = {}
+        self.newly_wrong: dict[str, tuple[str, ...]] = {}
+        """The entries of `PeerView.wrong` that the last `update` has added or changed"""
 
     def notes(self, old: Object | None, new: Object | None) -> bool:
         """Take a change of a Node in; return whether it matters to peers."""
@@ -43,18 +45,20 @@ class PeerCache:
         changed, self._changed = self._changed, {}
         mine = read(own, self._addresses).peer
         basis = mine.addresses, mine.pod_cidrs, tuple(cluster)
-        before = table.own if table else None
+        before, known = table.own if table else None, dict[str, tuple[str, ...]]()
         if table is None or table.basis != basis or table.count_after(changed) != len(nodes):
+            before, known = None, table.wrong if table else {}
             table, changed = _PeerTable(mine, self._addresses, cluster), {node["metadata"]["name"]: node for node in nodes}
-            before = None
         change = await asyncio.to_thread(table.update, own, changed) if changed else PeerChange()
         self._table = table
+        self.newly_wrong = {name: words for name, words in table.newly_wrong.items() if known.get(name) != words} if changed else {}
         return None if before is None or _matters(before.annotations, table.own.annotations, readers) else change
 
     def view(self, *, peers: bool = True) -> PeerView:
-        """Return what held when the last `update` returned. peers False: without the copy of all peers."""
-        assert self._table is not None
-        return PeerView(self._table.own, tuple(self._table.peers) if peers else (), self._table.wrong)
+        """Return what held when the last `update` returned. peers False: only the own node, which takes no copies."""
+        table = self._table
+        assert table is not None
+        return PeerView(table.own, tuple(table.peers), dict(table.wrong)) if peers else PeerView(table.own, (), {})
 
 
 class _PeerTable:
@@ -65,7 +69,8 @@ class _PeerTable:
         self.own = own
         self.peers: list[Peer] = []
         self.wrong: dict[str, tuple[str, ...]] = {}
-        self._addresses, self._cluster = addresses, cluster
+        self.newly_wrong: dict[str, tuple[str, ...]] = {}
+        self._addresses, self._ledger = addresses, RangeLedger(cluster, own)
         self._nodes: dict[str, Object] = {}
         self._claims = Claims()
         self._ranks: list[Rank] = []
@@ -76,15 +81,22 @@ class _PeerTable:
 
     def update(self, own: Object, changed: Mapping[str, Object | None]) -> PeerChange:
         """Take in Nodes; None: deleted."""
-        connected = self._claims.connected(changed)
+        connected = self._claims.connected(changed) | self._reassign(changed)
         before = self._unlist(changed)
         for name, node in changed.items():
             self._replace(name, node)
         names = self._claims.connected(connected)
         before |= self._unlist(names)
-        part = resolve_peers(own, [self._nodes[name] for name in names if name in self._nodes], self._addresses, self._cluster)
+        part = resolve_part(own, [self._nodes[name] for name in names if name in self._nodes], self._addresses, self._ledger)
         self._merge(names, part)
         return PeerChange([before[rank] for rank in sorted(before)], part.peers)
+
+    def _reassign(self, changed: Mapping[str, Object | None]) -> set[str]:
+        """Take in the ranges of Nodes; return the Nodes with a range or address whose holder changes by that."""
+        old = {claim for name in changed if name in self._nodes for claim in self._ledger.claims(self._nodes[name])}
+        new = {claim for node in changed.values() if node is not None for claim in self._ledger.claims(node)}
+        moved = self._ledger.holders.replace(old - new, new - old)
+        return {name for block, whole in moved.items() for name in (self._claims.within if whole else self._claims.exactly)(*block)}
 
     def _replace(self, name: str, node: Object | None) -> None:
         self._claims.remove(name)
@@ -99,8 +111,10 @@ class _PeerTable:
             place = bisect_left(self._ranks, rank)
             self._ranks.insert(place, rank)
             self.peers.insert(place, peer)
-        self.wrong = {name: words for name, words in self.wrong.items() if name not in names}
-        self.wrong |= {name: words for name, words in part.wrong.items() if name in names}
+        known = {name: self.wrong.pop(name, None) for name in names}
+        wrong = {name: words for name, words in part.wrong.items() if name in names}
+        self.wrong |= wrong
+        self.newly_wrong = {name: words for name, words in wrong.items() if known[name] != words}
         if part.own.name in names:
             self.own = part.own
 

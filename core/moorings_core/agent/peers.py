@@ -7,7 +7,6 @@ anything. So each value is parsed here, once, and where two Nodes claim the same
 from __future__ import annotations
 
 import re
-from bisect import bisect_right, insort
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
@@ -17,6 +16,8 @@ from moorings_core.ports.network import ACCEPTS, RANGES, VTEP_MAC, Peer
 from moorings_core.ports.objects import Object
 
 from .network_swap_plan import view_of
+from .peer_claims import address_block, range_block
+from .range_holders import RangeClaim, RangeHolders
 
 UNICAST_MAC = re.compile(r"[0-9a-f][02468ace](:[0-9a-f]{2}){5}")
 NO_MAC = "00:00:00:00:00:00"
@@ -86,6 +87,15 @@ def resolve_peers(own: Object, nodes: Sequence[Object], addresses: Sequence[str]
     Ranges outside of cluster are nobody's: a route to one could lead away what is not for pods, such as the API server. Where the
     node's own range is outside, cluster is not what this cluster has, and ranges are only compared with one another.
     """
+    ledger = RangeLedger(cluster, read(own, addresses).peer)
+    for node in {node["metadata"]["name"]: node for node in (*nodes, own)}.values():
+        for claim in ledger.claims(node):
+            ledger.holders.add(claim)
+    return resolve_part(own, nodes, addresses, ledger)
+
+
+def resolve_part(own: Object, nodes: Sequence[Object], addresses: Sequence[str], ledger: RangeLedger) -> PeerView:
+    """As `resolve_peers`, for Nodes that share no tunnel MAC with the others. ledger: has the claims of all Nodes."""
     readings = {node["metadata"]["name"]: read(node) for node in nodes}
     mine = read(own, addresses)
     readings[mine.peer.name] = mine
@@ -93,8 +103,7 @@ def resolve_peers(own: Object, nodes: Sequence[Object], addresses: Sequence[str]
     by_age = sorted([own, *(n for n in nodes if n["metadata"]["name"] != mine.peer.name)], key=seniority)
     order = [node["metadata"]["name"] for node in by_age]
     macs = _macs(order, readings, wrong)
-    ledger = _Ledger([network for text in cluster if (network := parse_network(text))], mine.peer)
-    cidrs = {name: ledger.ranges(readings[name].peer, wrong[name]) for name in sorted(order, key=lambda name: name != mine.peer.name)}
+    cidrs = {name: ledger.ranges(readings[name].peer, wrong[name]) for name in order}
     found: list[Peer] = []
     for node in sorted(by_age, key=lambda node: not view_of(node).live):
         name, peer = node["metadata"]["name"], readings[node["metadata"]["name"]].peer
@@ -124,48 +133,56 @@ def _macs(order: Sequence[str], readings: dict[str, ParsedNode], wrong: dict[str
     return found
 
 
-class _Ledger:
-    """Which pod ranges have been given to Nodes so far."""
+class RangeLedger:
+    """Which pod ranges Nodes get, as one node sees it: its own come first."""
 
-    def __init__(self, cluster: Sequence[Network], own: Peer) -> None:
-        mine = [network for text in own.pod_cidrs if (network := parse_network(text))]
-        self._cluster = cluster if all(_within(network, cluster) for network in mine) else ()
-        self._own = [(ip.version, int(ip)) for text in own.addresses if (ip := parse_address(text))]
-        self._taken: dict[int, list[tuple[int, int, str]]] = {4: [], 6: []}
+    def __init__(self, cluster: Sequence[str], own: Peer) -> None:
+        whole = _networks(cluster)
+        self._cluster = whole if all(_within(network, whole) for network in _networks(own.pod_cidrs)) else []
+        self._name, self._own = own.name, [ip for text in own.addresses if (ip := parse_address(text))]
+        self.holders = RangeHolders()
+
+    def claims(self, node: Object) -> list[RangeClaim]:
+        """Return what `holders` has to know of a Node."""
+        peer = read(node).peer
+        rank = peer.name != self._name, *seniority(node)
+        valid = (network for network in _networks(peer.pod_cidrs) if not self._invalid(network))
+        return [RangeClaim((*rank, place), peer.name, range_block(network)) for place, network in enumerate(valid)]
 
     def ranges(self, peer: Peer, wrong: list[str]) -> tuple[str, ...]:
-        """Return the ranges that a Node claims and no other has, and take them."""
-        return tuple(cidr for cidr in peer.pod_cidrs if (network := parse_network(cidr)) and self._takes(network, peer.name, wrong))
+        """Return the ranges that a Node claims and no other has."""
+        return tuple(cidr for cidr in peer.pod_cidrs if (network := parse_network(cidr)) and self._gets(network, peer.name, wrong))
 
     def addresses(self, peer: Peer, wrong: list[str]) -> tuple[str, ...]:
         """Return a Node's addresses that no pod can have."""
         found = []
         for text in peer.addresses:
             ip = parse_address(text)
-            if ip and (holder := self._holder(ip.version, int(ip), int(ip))):
-                wrong.append(f"InternalIP {text} is in the pod range of node {holder}")
+            if ip and (holder := self.holders.holder(address_block(ip))):
+                wrong.append(f"InternalIP {text} is in the pod range of node {holder.node}")
             elif ip:
                 found.append(text)
         return tuple(found)
 
-    def _takes(self, network: Network, name: str, wrong: list[str]) -> bool:
-        first, last = _span(network)
-        if self._cluster and not _within(network, self._cluster):
-            wrong.append(f"pod range {network} is not in the cluster's podCIDRs {', '.join(map(str, self._cluster))}")
-        elif holder := self._holder(network.version, first, last):
-            wrong.append(f"pod range {network} overlaps one of node {holder}")
-        elif any(version == network.version and first <= ip <= last for version, ip in self._own):
-            wrong.append(f"pod range {network} has addresses of nodes in it")
+    def _gets(self, network: Network, name: str, wrong: list[str]) -> bool:
+        block = range_block(network)
+        if reason := self._invalid(network):
+            wrong.append(f"pod range {network} {reason}")
+        elif (holder := self.holders.holder(block)) and (holder.node, holder.block) != (name, block):
+            wrong.append(f"pod range {network} overlaps one of node {holder.node}")
         else:
-            insort(self._taken[network.version], (first, last, name))
             return True
         return False
 
-    def _holder(self, version: int, first: int, last: int) -> str:
-        """Return who has a range that meets these addresses, or "": as none overlap, only the last that begins before can."""
-        taken = self._taken[version]
-        place = bisect_right(taken, last, key=lambda entry: entry[0])
-        return taken[place - 1][2] if place and taken[place - 1][1] >= first else ""
+    def _invalid(self, network: Network) -> str:
+        """Return why no Node can have a range, or ""."""
+        if self._cluster and not _within(network, self._cluster):
+            return f"is not in the cluster's podCIDRs {', '.join(map(str, self._cluster))}"
+        return "has addresses of nodes in it" if any(ip in network for ip in self._own) else ""
+
+
+def _networks(cidrs: Iterable[str]) -> list[Network]:
+    return [network for text in cidrs if (network := parse_network(text))]
 
 
 @lru_cache(REMEMBERED)
