@@ -18,6 +18,7 @@ from moorings_core.ports.objects import Key
 from . import static_rules
 from .counters import Counters, PolicyCounter, counters_of
 from .ip_blocks import BITS, IpBlockIndex
+from .label_groups import LabelGroups
 from .model import PROTOCOLS, IpBlock, Peer, Pod, Policy, Selector
 from .peer_index import AddressIndex, LabelIndex
 from .set_elements import CLOSED, SIDES, Class, Entries, NamedPortPeers, Suffix, Term, entries, peer_terms, suffixes
@@ -38,7 +39,7 @@ class Compiler:
 
     def __init__(self) -> None:
         self._pods: dict[Key, Pod] = {}
-        self._by_namespace: dict[str, set[Key]] = {}
+        self._by_namespace: defaultdict[str, LabelGroups] = defaultdict(LabelGroups)
         self._namespaces: dict[str, Mapping[str, str]] = {}
         self._pod_labels, self._namespace_labels = LabelIndex[Key](), LabelIndex[str]()
         self._ports, self._addresses = LabelIndex[Key](), AddressIndex()
@@ -104,15 +105,16 @@ class Compiler:
             return
         self._pod_labels.replace(key, old.labels.items() if old else (), pod.labels.items() if pod else ())
         self._ports.replace(key, _port_names(old), _port_names(pod))
-        mine = self._by_namespace.setdefault(key.namespace, set())
+        mine = self._by_namespace[key.namespace]
+        if old is not None:
+            mine.remove(key, old.labels)
         if pod is None:
             del self._pods[key]
-            mine.discard(key)
             if not mine:
                 del self._by_namespace[key.namespace]
         else:
             self._pods[key] = pod
-            mine.add(key)
+            mine.add(key, pod.labels)
         self._stale_pods.add(key)
         self._stale_rules |= key in self._local
 
@@ -187,13 +189,16 @@ class Compiler:
         if term.namespaces is None:
             return self._candidates(term, [term.namespace])
         if not term.namespaces:
-            return self._pod_labels.narrowed(term.pods, self._pods, len(self._pods))
+            return self._narrowed(term, self._by_namespace.values(), len(self._pods))
         names = self._namespace_labels.narrowed(term.namespaces, self._namespaces, len(self._namespaces))
         return self._candidates(term, (name for name in names if term.covers(name, self._namespaces[name])))
 
     def _candidates(self, peer: Selector, namespaces: Iterable[str]) -> Iterable[Key]:
-        within = [self._by_namespace.get(name, ()) for name in namespaces]
-        return self._pod_labels.narrowed(peer.pods, chain.from_iterable(within), sum(map(len, within)))
+        within = [self._by_namespace[name] for name in namespaces if name in self._by_namespace]
+        return self._narrowed(peer, within, sum(map(len, within)))
+
+    def _narrowed(self, peer: Selector, within: Iterable[LabelGroups], count: int) -> Iterable[Key]:
+        return self._pod_labels.narrowed(peer.pods, chain.from_iterable(each.not_excluded(peer.pods) for each in within), count)
 
     def _rules_of(self, key: Key, local: LocalPod) -> dict[str, Entries | None]:
         if not self.policies(key.namespace):

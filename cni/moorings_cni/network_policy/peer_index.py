@@ -41,7 +41,7 @@ class LabelIndex(Generic[K]):
         return self._names.get(label, {}).get(value, ())
 
     def narrowed(self, selector: LabelSelector, among: Iterable[K], count: int) -> Iterable[K]:
-        """Return the names that meet a selector's rarest requirement, or `among`, which has `count` names, if that is less."""
+        """Return the names that meet a selector's rarest requirement, or `among`, which has up to `count` names, if that is less."""
         rarest = min((each for each in selector.requirements if each.operator in ("In", "Exists")), key=self._count, default=None)
         if rarest is None or self._count(rarest) >= count:
             return among

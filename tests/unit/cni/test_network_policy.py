@@ -1,5 +1,6 @@
 """NetworkPolicy compiler against the slow reference evaluation; and incremental against full compilation."""
 
+import random
 import sys
 from ipaddress import ip_network
 from pathlib import Path
@@ -16,8 +17,10 @@ from tests.unit.scheduler.steps import steps as instructions
 
 from moorings_cni.network_policy import ip_blocks, model, static_rules
 from moorings_cni.network_policy.incremental_compiler import Compiler, LocalPod
+from moorings_cni.network_policy.label_groups import LabelGroups
 from moorings_cni.network_policy.trace_verdict import Endpoint, evaluate
 from moorings_core.ports.objects import Key
+from moorings_core.scheme.selectors import parse_labels
 
 EVERYBODY = [Key(namespace, name) for namespace in NAMESPACES for name in NAMES]
 LABELS = {name: {"ns": name} for name in NAMESPACES}
@@ -202,12 +205,12 @@ RULES = {
 }
 
 
-def crowded(count, *policies):
+def crowded(count, *policies, labels_of=lambda number: {"tier": "all", "app": f"a{number}"}):
     """One pod of this node, many peers of it, and a rare pod in each of two namespaces."""
     own = model.Pod(Key("x", "a"), frozenset({"u-a"}), {}, (address("x", "a"),))
     compiler = compiled({own.key: own}, [parsed("x", "all", FROM_ALL), *policies])
     for number in range(count):
-        key, labels = Key("x", f"p{number}"), {"tier": "all", "app": f"a{number}"}
+        key, labels = Key("x", f"p{number}"), labels_of(number)
         compiler.set_pod(key, model.Pod(key, frozenset(), labels, (f"10.64.{100 + number // 250}.{number % 250}",)))
     for key, ip in ((Key("x", "rare"), "10.65.0.2"), (Key("y", "rare"), "10.65.0.3")):
         compiler.set_pod(key, model.Pod(key, frozenset(), RARE["matchLabels"] | {"rare": ""}, (ip,), (model.NamedPort("rare", "TCP", 80),)))
@@ -238,3 +241,37 @@ def test_a_namespaces_label_costs_only_the_pods_whose_selection_it_changes():
             costs.append(instructions(compiler.set_namespace, "x", {"open": value}) + instructions(compiler.changes))
             assert reached(compiler) == wanted
     assert sum(costs[2:]) < 1.1 * sum(costs[:2])
+
+
+INDEX = "apps.kubernetes.io/pod-index"
+NO_INDEX, NO_WEB = {"key": INDEX, "operator": "DoesNotExist"}, {"key": "app", "operator": "NotIn", "values": ["web"]}
+
+
+def web_or_db(number):
+    return {"app": "web"} if number % 2 else {"app": "db", INDEX: str(number)}
+
+
+@pytest.mark.parametrize("namespaces", [{}, {"namespaceSelector": {}}])
+@pytest.mark.parametrize("expressions", [[NO_INDEX, NO_WEB], [NO_WEB | {"values": ["web", "db"]}]])
+def test_a_new_peer_costs_nothing_for_the_replicas_that_it_excludes(namespaces, expressions):
+    peer = {"podSelector": {"matchExpressions": expressions}} | namespaces
+    new, costs = parsed("x", "new", {"podSelector": {}, "egress": [{"to": [peer]}]}), []
+    for count in (10, 500):
+        compiler = crowded(count, labels_of=web_or_db)
+        compiler.set_policy(new.key, new)
+        costs.append(instructions(compiler.changes))
+        assert reached(compiler) == ["10.65.0.2", "10.65.0.3"][: 1 + len(namespaces)]
+    assert costs[1] < 1.1 * costs[0]
+
+
+@pytest.mark.parametrize("text", ["", "!a", "a notin (0)", "a notin (0,1),b!=1", f"!{INDEX},b!=0", f"{INDEX}!=0"])
+def test_the_groups_have_the_pods_that_a_negative_selector_matches(text):
+    lot, groups, pods, selector = random.Random(1), LabelGroups(), {}, parse_labels(text)
+    for key in (Key("x", str(lot.randrange(20))) for _ in range(500)):
+        if key in pods:
+            groups.remove(key, pods.pop(key))
+        else:
+            pods[key] = {label: lot.choice(["", "0", "1"]) for label in lot.sample(["a", "b", INDEX], lot.randint(0, 3))}
+            groups.add(key, pods[key])
+        wanted = [each for each, labels in pods.items() if text.startswith(INDEX) or selector.matches(labels)]
+        assert sorted(groups.not_excluded(selector)) == sorted(wanted) and len(groups) == len(pods)
