@@ -7,7 +7,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Object
+from moorings_core.scheme.custom_resources.printer_columns import path
 from moorings_core.scheme.kinds import Scheme
 
 from .controller_ref import controller_of
@@ -25,7 +27,7 @@ def no_controller(pod: Object) -> UnknownScale:
 
 
 def cached_target(scheme: Scheme, view: View, api_version: str, kind: str) -> ScaleTarget | None:
-    """Return the watched version of a kind if its scales can be taken from a cache.
+    """Return the watched version of a kind that can be scaled, if it has a cache. That version may lack the scale subresource.
 
     Whichever version the pods name: upstream, too, asks for a scale by group and resource alone.
     """
@@ -33,8 +35,29 @@ def cached_target(scheme: Scheme, view: View, api_version: str, kind: str) -> Sc
         named = _target(scheme, view, api_version, kind)
     except UnknownScale:
         return None
-    watched = (each for each in (named, *scale_targets(scheme, view, named.resource.group, kind)) if each.is_watched and each.is_scalable)
+    watched = (each for each in (named, *scale_targets(scheme, view, named.resource.group, kind)) if each.is_watched)
     return next((each for each in watched if each.resource.namespaced and each.resource in view.caches), None)
+
+
+def cached_replicas(target: ScaleTarget, owner: Object) -> int | None:
+    """Return an owner's replicas, if its watched version shows them."""
+    return next((each for each in path(target.replicas_path)(owner) if type(each) is int), None) if target.is_scalable else None
+
+
+def scale_read(scheme: Scheme, view: View, namespace: str, reference: Object) -> LiveRead:
+    """Return the read of an owner's scale. Raises UnknownScale."""
+    resource = _target(scheme, view, reference["apiVersion"], reference["kind"]).resource
+    return LiveRead(resource, namespace, reference["name"], subresource="scale")
+
+
+def replicas_in(answer: object, uid: str) -> int | None:
+    """Return the replicas in the answer to `scale_read`; None for an error, or another object of that name."""
+    return int(answer["spec"].get("replicas", 0)) if isinstance(answer, dict) and answer["metadata"]["uid"] == uid else None
+
+
+def lacks_replicas(answer: object) -> bool:
+    """Whether an answer says that the owner has no value at its replicas path. Only the message tells that from a passing failure."""
+    return isinstance(answer, ApiError) and "the spec replicas field" in str(answer)
 
 
 def live_replicas(scheme: Scheme, pods: Iterable[Object], view: View) -> int | list[LiveRead]:
@@ -42,12 +65,11 @@ def live_replicas(scheme: Scheme, pods: Iterable[Object], view: View) -> int | l
     replicas, reads = 0, []
     for pod in pods:
         reference = controller_of(pod) or {}
-        resource = _target(scheme, view, reference["apiVersion"], reference["kind"]).resource
-        read = LiveRead(resource, pod["metadata"]["namespace"], reference["name"], subresource="scale")
-        if (answer := view.answers.get(read)) is None:
+        read = scale_read(scheme, view, pod["metadata"]["namespace"], reference)
+        if read not in view.answers:
             reads.append(read)
-        elif isinstance(answer, dict) and answer["metadata"]["uid"] == reference["uid"]:
-            replicas += int(answer["spec"].get("replicas", 0))
+        elif (found := replicas_in(view.answers[read], reference["uid"])) is not None:
+            replicas += found
         else:
             raise no_controller(pod)
     return reads or replicas

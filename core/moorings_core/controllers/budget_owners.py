@@ -1,4 +1,4 @@
-"""The pods of a disruption budget by owner, and the ledger of how many pods these owners want."""
+"""The ledger of how many pods the owners of a disruption budget's pods want."""
 
 from __future__ import annotations
 
@@ -7,13 +7,12 @@ from collections.abc import Iterable
 
 from moorings_core.client.resources import DEPLOYMENTS, REPLICA_SETS, REPLICATION_CONTROLLERS, STATEFUL_SETS
 from moorings_core.ports.objects import Key, Object, Resource
-from moorings_core.scheme.custom_resources.printer_columns import path
 from moorings_core.scheme.kinds import Scheme
 
-from . import pods
-from .budget_custom_owners import cached_target
+from .budget_custom_owners import cached_replicas, cached_target, lacks_replicas, replicas_in, scale_read
+from .budget_pods import BudgetPods
 from .controller_ref import controller_of
-from .framework import View
+from .framework import LiveRead, View
 from .framework.ledgers import ChangeLog, Cursor
 from .scale_targets import ScaleTarget
 from .tally import Tally
@@ -29,44 +28,13 @@ Scale = tuple[str, int]
 """The uid and the replicas of an owner, or of the Deployment above it"""
 
 
-class BudgetPods:
-    """The summary of the pods that a budget selects."""
-
-    def __init__(self) -> None:
-        self.by_name: dict[str, Object] = {}
-        self.by_owner: dict[str, dict[str, Object]] = {}
-        """By the uid of their controller, "" for none"""
-        self.owners = ChangeLog()
-        """The references to their controllers, with the uid as name"""
-        self.healthy = 0
-
-    def add(self, obj: Object) -> None:
-        """Count a pod."""
-        name, reference = obj["metadata"]["name"], controller_of(obj) or {}
-        uid = reference.get("uid", "")
-        if uid and uid not in self.by_owner:
-            self.owners.changed(Key("", uid), None, reference)
-        self.by_name[name] = self.by_owner.setdefault(uid, {})[name] = obj
-        self.healthy += is_healthy(obj)
-
-    def remove(self, obj: Object) -> None:
-        """Take back `add`."""
-        name, uid = obj["metadata"]["name"], (controller_of(obj) or {}).get("uid", "")
-        del self.by_name[name], self.by_owner[uid][name]
-        if not self.by_owner[uid]:
-            del self.by_owner[uid]
-        if uid and uid not in self.by_owner:
-            self.owners.changed(Key("", uid), obj, None)
-        self.healthy -= is_healthy(obj)
-
-    def pod_of(self, uid: str) -> Object:
-        """Return one pod of an owner."""
-        return next(reversed(self.by_owner[uid].values()))
-
-
 def scale_facts(obj: Object) -> object:
-    """Return what changes with an owner's scale. A custom kind has its replicas somewhere in the spec, which the generation follows."""
-    return obj["metadata"]["uid"], obj["metadata"].get("generation"), controller_of(obj)
+    """Return what changes with an owner's scale. A custom kind has its replicas somewhere in the spec, which the generation follows.
+
+    A conversion webhook may keep them in an annotation, if the stored version has no field for them.
+    """
+    metadata = obj["metadata"]
+    return metadata["uid"], metadata.get("generation"), metadata.get("annotations"), controller_of(obj)
 
 
 class _ScaleChanges(ChangeLog):
@@ -85,11 +53,15 @@ class OwnerScales:
         self._found: dict[str, tuple[Scale | None, list[Name]]] = {}
         """Of each owner its scale, and what was read for it"""
         self._readers: dict[Name, set[str]] = {}
+        self._unread: dict[str, LiveRead] = {}
+        """The cached owners whose scale still takes a live read"""
+        self._asked: set[str] = set()
+        """Those of them that have not changed since before the read, so that its answer holds until they do"""
         self._scales: Counter[Scale] = Counter()
         self.replicas = 0
         """Of the owners in caches; a Deployment counts once"""
         self.others: Tally[str] = Tally()
-        """The owners that are "missing", and the "uncached" ones of other kinds"""
+        """The owners that are "missing" or have no replicas, and the "uncached" ones of other kinds"""
 
     def update(self, selected: BudgetPods, view: View) -> None:
         """Take in what has changed."""
@@ -111,6 +83,24 @@ class OwnerScales:
             if (reference := selected.owners.objects.get(Key("", uid))) is not None:
                 self._look_up(reference, logs, view)
         self._stale = set()
+        if not self.others.count("missing"):
+            self._take_answers(view)
+
+    def _take_answers(self, view: View) -> None:
+        view.expect_work(len(self._unread))
+        for uid, read in list(self._unread.items()):
+            if read not in view.answers:
+                self._asked.add(uid)
+            elif uid in self._asked:
+                self._remember(uid, view.answers[read])
+        self._unread = self._unread or {}  # iterating over an emptied dict takes as long as when it was full
+
+    def _remember(self, uid: str, answer: object) -> None:
+        replicas = replicas_in(answer, uid)
+        if replicas is not None or lacks_replicas(answer):
+            names = self._found[uid][1]
+            self._forget(uid)
+            self._note(uid, None if replicas is None else (uid, replicas), names, "missing")
 
     def _changed_owners(self, selected: BudgetPods) -> Iterable[str]:
         keys = self._owners.advance(selected.owners)
@@ -151,15 +141,23 @@ class OwnerScales:
                 owner = read(DEPLOYMENTS, above)
             scale = None if owner is None else (owner["metadata"]["uid"], owner["spec"].get("replicas", 1))
         elif (target := self._other_kind(reference, view)) and (owner := read(target.resource, reference)):
-            scale = next(((uid, replicas) for replicas in path(target.replicas_path)(owner) if type(replicas) is int), None)
+            if (replicas := cached_replicas(target, owner)) is None:
+                self._unread[uid] = scale_read(self._scheme, view, self._namespace, reference)
+            else:
+                scale = uid, replicas
+        self._note(uid, scale, names, "missing" if resource else "uncached")
+
+    def _note(self, uid: str, scale: Scale | None, names: list[Name], otherwise: str) -> None:
         for name in names:
             self._readers.setdefault(name, set()).add(uid)
         self._found[uid] = scale, names
         self._count(scale, 1)
-        self.others.put(uid, () if scale else ("missing" if resource else "uncached",))
+        self.others.put(uid, () if scale else (otherwise,))
 
     def _forget(self, uid: str) -> None:
         scale, names = self._found.pop(uid, (None, []))
+        self._unread.pop(uid, None)
+        self._asked.discard(uid)
         self._count(scale, -1)
         self.others.put(uid, ())
         for name in names:
@@ -175,8 +173,3 @@ class OwnerScales:
         if not self._scales[scale]:
             del self._scales[scale]
         self.replicas += scale[1] * ((scale in self._scales) - was_counted)
-
-
-def is_healthy(pod: Object) -> bool:
-    """Whether a pod counts towards a budget's currentHealthy."""
-    return not pods.is_terminating(pod) and pods.is_ready(pod)

@@ -13,7 +13,8 @@ from moorings_core.scheme.selectors import LabelSelector, from_label_selector
 
 from . import conditions, pods, selected_pods, timestamps, writes
 from .budget_custom_owners import UnknownScale, live_replicas, no_controller
-from .budget_owners import SCALED, BudgetPods, OwnerScales, is_healthy, scale_facts
+from .budget_owners import SCALED, OwnerScales, scale_facts
+from .budget_pods import BudgetPods, is_healthy
 from .controller_ref import by_controller, own_key
 from .framework import LiveRead, PendingEvent, Result, View, Watch, WorkKey
 from .framework.ledgers import Ledgers

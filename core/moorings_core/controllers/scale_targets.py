@@ -26,6 +26,8 @@ class ScaleTarget(NamedTuple):
     replicas_path: str = REPLICAS_PATH
     is_watched: bool = True
     """Of a custom kind, controllers watch one version; the cache of an earlier one is stale"""
+    generation: int = 0
+    """Of its CustomResourceDefinition, whose defaults and conversion a scale may depend on"""
 
 
 def scale_targets(scheme: Scheme, view: View, group: str, kind: str) -> list[ScaleTarget]:
@@ -44,4 +46,5 @@ def _custom(crd: Object, group: str, kind: str) -> Iterator[ScaleTarget]:
         if version.get("served"):
             resource = Resource(group, version["name"], names["plural"], kind, spec["scope"] == "Namespaced")
             scale = (version.get("subresources") or {}).get("scale")
-            yield ScaleTarget(resource, scale is not None, (scale or {}).get("specReplicasPath", ""), resource == watched_version(crd))
+            replicas_path, generation = (scale or {}).get("specReplicasPath", ""), crd["metadata"].get("generation", 0)
+            yield ScaleTarget(resource, scale is not None, replicas_path, resource == watched_version(crd), generation)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
+from functools import partial
 from typing import NamedTuple
 
 from moorings_core.client import resources as r
@@ -64,10 +65,10 @@ def _budget_of_custom_owners(api: FakeApi) -> None:
     _budget_in_per_cent(api, FLEET_RESOURCE)
 
 
-def _owners_in_another_version(api: FakeApi) -> None:
+def _owners_in_another_version(api: FakeApi, *, stored_scales: bool = True) -> None:
     _budget_of_custom_owners(api)
     (stored,) = FLEETS["spec"]["versions"]
-    versions = [stored, stored | {"name": "v2", "storage": False}]
+    versions = [stored if stored_scales else stored | {"subresources": {}}, stored | {"name": "v2", "storage": False}]
     api.change(r.CUSTOM_RESOURCE_DEFINITIONS, FLEETS["metadata"]["name"], {"spec": {"versions": versions}})
     api.objects[Resource("example.com", "v2", "fleets", "Fleet", True)] = api.objects[FLEET_RESOURCE]
     for key, owner in api.objects[FLEET_RESOURCE].items():
@@ -112,6 +113,12 @@ SHAPES = {
     ),
     "controllers: a budget of custom owners in another version": Shape(
         ("controllermanager",), _owners_in_another_version, {"owner is scaled": _owner_is_scaled}, custom_kinds=(FLEET_RESOURCE,)
+    ),
+    "controllers: a budget of custom owners stored without scale": Shape(
+        ("controllermanager",),
+        partial(_owners_in_another_version, stored_scales=False),
+        {"owner is scaled": _owner_is_scaled},
+        custom_kinds=(FLEET_RESOURCE,),
     ),
     "controllers: a volume on every node": Shape(("attachdetach",), _shared_volume, changes.OF_PODS),
     "controllers: a Job with indexes in back-off": Shape(("job",), _indexes_in_back_off, changes.OF_PODS),

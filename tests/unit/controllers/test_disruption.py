@@ -8,6 +8,7 @@ import copy
 import pytest
 
 from moorings_core.client.resources import POD_DISRUPTION_BUDGETS, PODS
+from moorings_core.controllers.budget_custom_owners import lacks_replicas
 from moorings_core.controllers.disruption import DisruptionController
 from moorings_core.ports.client import Create
 from moorings_core.ports.errors import ApiError, TooManyRequests
@@ -168,3 +169,11 @@ async def test_a_custom_owner_of_the_same_name_is_not_the_pods_owner(api):
     async with counting(api):
         (condition,) = await until(conditions)
     assert condition["reason"] == "SyncFailed" and "found no controllers" in condition["message"]
+
+
+async def test_the_servers_error_for_an_owner_without_replicas_is_recognised(api):
+    await api.create(FLEETS)
+    await api.create(FLEET)
+    with pytest.raises(ApiError) as raised:
+        await api.client.get(FLEET_RESOURCE, "web", "d", subresource="scale")
+    assert lacks_replicas(raised.value)
