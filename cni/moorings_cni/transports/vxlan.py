@@ -70,9 +70,9 @@ class Vxlan:
         await asyncio.to_thread(self._carry, own, peers)
 
     async def change_peers(self, change: PeerChange, *, carries: bool) -> bool:
-        """Change the routes and entries of some peers, unless that gives a node outside of the change another MAC."""
+        """Change the routes and entries of some peers, unless that gives this node another MAC."""
         if not carries:
-            return self._asked not in _macs(change.before)[0] ^ _macs(change.after)[0]
+            return self._asked not in _derived_macs(change.before) ^ _derived_macs(change.after)
         return self._carried is not None and await asyncio.to_thread(self._carried.change, change)
 
     def probe(self) -> None:
@@ -124,7 +124,7 @@ class Vxlan:
         return None
 
     def _carry(self, own: Peer, peers: Sequence[Peer]) -> None:
-        under, named = uplink.find(own.addresses), [own, *peers]
+        under, named = uplink.find(own.addresses), (own, peers)
         own, peers = _split(own, peers)
         with rtnetlink.connect() as connection:
             link = connection.link(self._device) or self._accept(own)
@@ -132,7 +132,7 @@ class Vxlan:
             desired = replace(desired_state(link.index, under.local, peers), rules=self._rules(own, outside))
             requests = routes.plan(desired, routes.actual(connection, link.index))
             connection.apply(requests)
-        self._carried = _Carried(link.index, under.local, named)
+        self._carried = _Carried(link.index, under.local, *named)
         if requests:
             log.info("vxlan peers changed", peers=len(peers), requests=len(requests))
 
@@ -155,20 +155,30 @@ class Vxlan:
 class _Carried:
     """What a change of peers has to know of the last `carry`: the device, and the MACs that nodes have or ask for."""
 
-    def __init__(self, link: int, local: Sequence[str], nodes: Sequence[Peer]) -> None:
-        self._link, self._local = link, local
-        self._derived, self._asked = _macs(nodes)
+    def __init__(self, link: int, local: Sequence[str], own: Peer, peers: Sequence[Peer]) -> None:
+        self._link, self._local, self._own_mac = link, local, vtep_mac(own)
+        self._derived, self._askers = _derived_macs([own, *peers]), self._by_asked_mac(peers)
 
     def change(self, change: PeerChange) -> bool:
-        """Apply a change; return False where a node comes or goes whose derived MAC one outside of the change asks for. Blocks."""
-        (old_derived, old_asked), (derived, asked) = map(_macs, change)
-        if ((old_derived ^ derived) - old_asked) & self._asked:
+        """Apply a change, also to the peers that gain or lose the MAC they ask for by it; return False if this node does. Blocks."""
+        toggled = _derived_macs(change.before) ^ _derived_macs(change.after)
+        if self._own_mac in toggled:
             return False
-        before = self._state(change.before)
-        self._derived ^= old_derived ^ derived
-        self._asked ^= old_asked ^ asked
-        routes.change(before, self._state(change.after))
+        for mac in self._by_asked_mac(change.before):
+            self._askers.pop(mac, None)
+        others = {peer.name: peer for mac in toggled for peer in self._askers.get(mac, ())}.values()
+        before = self._state([*change.before, *others])
+        self._derived ^= toggled
+        self._askers |= self._by_asked_mac(change.after)
+        routes.change(before, self._state([*change.after, *others]))
         return True
+
+    def _by_asked_mac(self, peers: Sequence[Peer]) -> dict[str, list[Peer]]:
+        """Return for each MAC that a peer asks for all peers with its tunnel end: the first of them has the route to that address."""
+        six, by_end = ":" in self._local[0], dict[str, list[Peer]]()
+        for peer in peers:
+            by_end.setdefault(_end(peer, six) or peer.name, []).append(peer)
+        return {mac: same for same in by_end.values() for peer in same if (mac := peer.annotations.get(VTEP_MAC))}
 
     def _state(self, peers: Sequence[Peer]) -> State:
         """Return what leads to some peers, with the MACs that `with_own_macs` leaves them among all."""
@@ -176,9 +186,8 @@ class _Carried:
         return desired_state(self._link, self._local, cleared)
 
 
-def _macs(nodes: Sequence[Peer]) -> tuple[set[str], set[str]]:
-    """Return the derived MACs of nodes, and the others that they ask for."""
-    return {_derived(node.name) for node in nodes}, {mac for node in nodes if (mac := vtep_mac(node)) != _derived(node.name)}
+def _derived_macs(nodes: Sequence[Peer]) -> set[str]:
+    return {_derived(node.name) for node in nodes}
 
 
 def _addresses(connection: Connection, link: Link, own: Peer) -> list[Request]:

@@ -10,7 +10,7 @@ from moorings_cni.routes import State
 from moorings_cni.transports import routed, vxlan
 from moorings_cni.uplink import Uplink
 from moorings_core.kernel.rtnetlink import Link, monitor, wire
-from moorings_core.ports.network import VTEP_MAC, Peer
+from moorings_core.ports.network import VTEP_MAC, Peer, PeerChange
 
 peers = st.lists(
     st.builds(
@@ -151,3 +151,14 @@ def test_notifications_of_pods_and_of_peers_are_told_apart():
     ):
         assert (concerns(kind, body(pod)), concerns(kind, body(other))) == ((True, False), (False, of_peer))
     assert concerns(wire.NEWROUTE, wire.ROUTE.pack(2, 24, 0, 0, 254, 77, 0, 1, 0) + wire.u32(4, other)) == (False, True)
+
+
+def test_a_peer_loses_the_mac_of_a_new_node_without_taking_the_route_to_a_shared_address(monkeypatch):
+    own, first, new = (Peer(name, (f"fd77::{n}",), (f"fd00:{n}::/64",)) for n, name in enumerate(("own", "first", "new"), 1))
+    asker = Peer("asker", first.addresses, ("fd00:9::/64",), {VTEP_MAC: vxlan.vtep_mac(new)})
+    states = [vxlan.desired_state(7, own.addresses, vxlan.with_own_macs([first, asker, *more])) for more in ([], [new])]
+    carried, requests = vxlan._Carried(7, own.addresses, own, [first, asker]), []
+    monkeypatch.setattr(routes, "change", lambda before, after: requests.append(set(routes.plan(after, before))))
+    assert carried.change(PeerChange([], [new])) and carried.change(PeerChange([new], []))
+    assert requests == [set(routes.plan(*reversed(states))), set(routes.plan(*states))]
+    assert not vxlan._Carried(7, asker.addresses, asker, []).change(PeerChange([], [new])), "the own MAC takes a new device"
