@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from ipaddress import ip_network
 from typing import Any
 
+from moorings_core.addresses import Network
 from moorings_core.bird import daemon, sessions
 from moorings_core.bird.sessions import BgpConfig, Part
 
@@ -46,6 +47,11 @@ def part(speaker: BgpConfig, own: Sequence[str], cluster: Sequence[str], on_link
         channel = f"ipv{version} {{ {taken}; export where source = RTS_BGP; }}"
         lines.append(f"protocol kernel kernel{version} {{ metric {METRICS[version]}; graceful restart; {learn}{channel}; }}")
     return Part(made, tuple(lines))
+
+
+def has_route(bird: daemon.Bird, pods: Network) -> bool:
+    """Whether bird has given the kernel a route to a range. The kernel itself shows one behind ours only in a dump of all. Blocks."""
+    return bird.has_exported(str(pods), f"kernel{pods.version}")
 
 
 def _foreign(version: int, own: Sequence[str], inside: Iterable[str]) -> str:

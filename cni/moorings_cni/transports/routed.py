@@ -8,20 +8,22 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import partial
-from ipaddress import IPv4Network, IPv6Network, ip_network
+from ipaddress import ip_network
 from pathlib import Path
 from typing import Any
 
 from moorings_cni import bgp, routes, uplink
 from moorings_cni.backend import Backend
 from moorings_cni.routes import State
+from moorings_cni.transports.unreachable import Problems
 from moorings_cni.uplink import Uplink
+from moorings_core.addresses import Network
 from moorings_core.bird.daemon import PODS, Bird
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.rtnetlink import Route
 from moorings_core.kernel.rtnetlink.objects import BIRD, UNICAST
 from moorings_core.log import get_logger
-from moorings_core.ports.network import Peer, PeerChange, Unreachable
+from moorings_core.ports.network import Peer, PeerChange
 from moorings_core.ports.node import NodeContext
 
 log = get_logger(__name__)
@@ -37,6 +39,9 @@ class Routed:
         """directory: where bird's files are; cluster: the ranges of all pods."""
         self._parameters, self._cluster, self._bird = parameters, cluster, Bird(directory)
         self._under: Uplink | None = None
+        self._problems = Problems()
+        self._unadvertised: dict[Network, Route | None] = {}
+        """The ranges beyond the link that no router advertises, each with the route of ours that stays until one does"""
 
     def overhead(self, addresses: Sequence[str]) -> int:
         """Nothing is added to a packet."""
@@ -51,27 +56,46 @@ class Routed:
         await asyncio.to_thread(self._carry, own, peers)
 
     async def change_peers(self, change: PeerChange, *, carries: bool) -> bool:
-        """Change the routes of some peers, unless that changes which are unreachable, or one leaves the link for BGP."""
-        return await asyncio.to_thread(self._change_peers, change, carries)
+        """Change the routes of some peers. Raises Unreachable while any peer is."""
+        if self._under is None:
+            return False
+        if bgp.parse_config(self._parameters) is None:
+            await asyncio.to_thread(change_on_link, partial(desired_state, self._under), self._problems, change, carries)
+        else:
+            await asyncio.to_thread(self._change_with_bgp, self._under, change, carries)
+        return True
 
     async def withdraw(self) -> None:
         """End BGP; routes of ours are taken over by the next transport, and there is no device."""
         await asyncio.to_thread(self._bird.withdraw, PODS)
 
-    def _change_peers(self, change: PeerChange, carries: bool) -> bool:
-        if self._under is None:
-            return False
-        by_routers = None if bgp.parse_config(self._parameters) is None else left_to_routers(self._under, change)
-        return change_on_link(partial(desired_state, self._under, by_routers=by_routers), change, carries)
+    def _change_with_bgp(self, under: Uplink, change: PeerChange, carries: bool) -> None:
+        """BGP is trusted with a new range until the next comparison, but a route of ours goes only once bird has one behind it."""
+        (before, old_problems), after = desired_state(under, change.before, ()), desired_state(under, change.after, ())[0]
+        waited = {each: self._unadvertised.pop(each) for each in _unrouted(change.before, before) if each in self._unadvertised}
+        beyond = _unrouted(change.after, after)
+        waiting = {each: route for each, route in waited.items() if each in beyond}
+        waiting |= {r.destination: r for r in before.routes if r.destination in beyond and not bgp.has_route(self._bird, r.destination)}
+        if carries:
+            routes.change(_with_kept(before, waited), _with_kept(after, waiting))
+        self._unadvertised |= waiting
+        self._problems.replace(old_problems, desired_state(under, change.after, beyond - waiting.keys())[1])
+        self._problems.check()
 
     def _accept(self, own: Peer, peers: Sequence[Peer]) -> None:
         self._under = under = uplink.find(own.addresses)
         uplink.loosen_reverse_path_filter(under.link.name)
         speaks = self._speak(own, under)
         with rtnetlink.connect() as connection:
-            _, problems = desired_state(under, peers, learned(connection) if speaks else None)
-        if problems:
-            raise Unreachable("; ".join(problems))
+            self._resolve(under, peers, learned(connection) if speaks else None)
+        self._problems.check()
+
+    def _resolve(self, under: Uplink, peers: Sequence[Peer], by_routers: set[Network] | None) -> State:
+        """Return the routes to all peers, and note those that cannot be reached."""
+        desired, problems = desired_state(under, peers, by_routers)
+        self._problems = Problems(problems)
+        self._unadvertised = dict.fromkeys(_unrouted(peers, desired) - by_routers) if problems and by_routers is not None else {}
+        return desired
 
     def _speak(self, own: Peer, under: Uplink) -> bool:
         """Run BGP, if it is configured; return whether."""
@@ -85,48 +109,45 @@ class Routed:
         self._under = under = uplink.find(own.addresses)
         speaks = self._speak(own, under)
         with rtnetlink.connect() as connection:
-            desired, problems = desired_state(under, peers, learned(connection) if speaks else None)
+            desired = self._resolve(under, peers, learned(connection) if speaks else None)
             actual = routes.actual(connection)
-            if speaks and problems:  # what led to a node that no router knows (yet) goes on doing so
+            if self._unadvertised:  # what led to a node that no router knows (yet) goes on doing so
                 known = {route.destination for route in desired.routes} | learned(connection)
                 desired = State((*desired.routes, *(r for r in actual.routes if r.destination not in known)))
+                self._unadvertised |= {r.destination: r for r in desired.routes if r.destination in self._unadvertised}
             requests = routes.plan(desired, actual)
             connection.apply(requests)
         if requests:
             log.info("routes to peers changed", peers=len(peers), requests=len(requests))
-        if problems:  # the peers that can be reached are served first
-            raise Unreachable("; ".join(problems))
+        self._problems.check()
 
 
-def change_on_link(state_of: Callable[[Sequence[Peer]], tuple[State, list[str]]], change: PeerChange, carries: bool) -> bool:
-    """Apply a change of peers; return False, with nothing done, where the problems of state_of change. Raises as `routes.change`."""
-    (before, old_problems), (after, problems) = map(state_of, change)
-    if old_problems != problems:
-        return False
+def change_on_link(
+    state_of: Callable[[Sequence[Peer]], tuple[State, list[str]]], problems: Problems, change: PeerChange, carries: bool
+) -> None:
+    """Apply a change of peers to the routes and to problems. Raises as `routes.change`, and Unreachable while there are problems."""
+    (before, old), (after, new) = map(state_of, change)
     if carries:
         routes.change(before, after)
-    return True
+    problems.replace(old, new)
+    problems.check()
 
 
-def left_to_routers(under: Uplink, change: PeerChange) -> set[IPv4Network | IPv6Network]:
-    """Return the ranges of a change for which BGP is trusted until the next comparison. Pure.
-
-    Not those that have a route of ours: it may go only once a router has advertised the range.
-    """
-    direct, _ = desired_state(under, change.before)
-    ranges = {ip_network(cidr) for _, cidr in routes.ranges([*change.before, *change.after])}
-    return ranges - {route.destination for route in direct.routes}
+def _unrouted(peers: Sequence[Peer], state: State) -> set[Network]:
+    return {ip_network(cidr) for _, cidr in routes.ranges(peers)} - {route.destination for route in state.routes}
 
 
-def learned(connection: rtnetlink.Connection) -> set[IPv4Network | IPv6Network]:
+def _with_kept(state: State, kept: Mapping[Network, Route | None]) -> State:
+    return State((*state.routes, *filter(None, kept.values())))
+
+
+def learned(connection: rtnetlink.Connection) -> set[Network]:
     """Return the destinations of routes learned by BGP; unreachable ones do not count."""
     routes_ = (route for family in (2, 10) for route in connection.routes(family, BIRD))
     return {route.destination for route in routes_ if route.type == UNICAST}
 
 
-def desired_state(
-    under: Uplink, peers: Sequence[Peer], by_routers: Collection[IPv4Network | IPv6Network] | None = None
-) -> tuple[State, list[str]]:
+def desired_state(under: Uplink, peers: Sequence[Peer], by_routers: Collection[Network] | None = None) -> tuple[State, list[str]]:
     """Return the routes, and in words which peers cannot be routed to. Pure. by_routers: what BGP has a way to; None: no BGP."""
     found: list[Route] = []
     problems: list[str] = []

@@ -21,6 +21,7 @@ from moorings_cni import routes, uplink
 from moorings_cni.backend import Backend
 from moorings_cni.routes import State
 from moorings_cni.transports import routed
+from moorings_cni.transports.unreachable import Problems
 from moorings_cni.uplink import Uplink
 from moorings_core.kernel import rtnetlink, sysctl
 from moorings_core.kernel.rtnetlink import Connection, Link, Request
@@ -44,6 +45,7 @@ class Underlay:
     def __init__(self, parameters: Mapping[str, Any]) -> None:
         self._outside = bool(parameters.get("outside"))
         self._under: Uplink | None = None
+        self._problems = Problems()
         self._announced: tuple[str, frozenset[IPv4Address]] = "", frozenset()
         """The MAC and the pods' addresses of the last gratuitous ARP."""
 
@@ -60,10 +62,11 @@ class Underlay:
         await asyncio.to_thread(self._carry, own, peers)
 
     async def change_peers(self, change: PeerChange, *, carries: bool) -> bool:
-        """Change the routes of some peers, unless that changes which are off the segment."""
+        """Change the routes of some peers. Raises Unreachable while any peer is off the segment."""
         if self._under is None:
             return self._outside
-        return await asyncio.to_thread(routed.change_on_link, partial(desired_state, self._under), change, carries)
+        await asyncio.to_thread(routed.change_on_link, partial(desired_state, self._under), self._problems, change, carries)
+        return True
 
     async def withdraw(self) -> None:
         """Stop answering ARP for pods."""
@@ -89,9 +92,8 @@ class Underlay:
         if now != self._announced:
             send_gratuitous_arp(under.link, now[1])
             self._announced = now
-        _, problems = desired_state(under, peers)
-        if problems:  # the peers that can be reached are served first
-            raise Unreachable("; ".join(problems))
+        self._problems = Problems(desired_state(under, peers)[1])
+        self._problems.check()
 
     def _answers(self, connection: Connection, under: Uplink, own: Peer) -> list[Request]:
         wanted, have = _answered(own), connection.proxies(2, under.link.index)

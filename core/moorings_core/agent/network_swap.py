@@ -181,10 +181,25 @@ class NetworkSwap:
         if name in self._broken:
             return True  # what it has in the kernel is unknown, so the change waits for the retry
         try:
-            return await transport.change_peers(change, carries=name == self._actual.sends)
+            done = await transport.change_peers(change, carries=name == self._actual.sends)
+        except Unreachable as error:
+            self._note_error(name, error)
+            return True
         except Exception as error:  # as in `_try`, which comes next and reports what lasts
             log.info("changing peers failed, comparing all", transport=name, error=reason_of(error))
             return False
+        if done and name not in self._refused:
+            self._errors.pop(name, None)
+        return done
+
+    def _note_error(self, name: str, error: Exception) -> None:
+        """Only the first error sets the time of the retry: a stream of changes must not put it off."""
+        reason = reason_of(error)
+        if self._errors.get(name) != reason:
+            log.warning("transport failed, retrying", transport=name, error=reason)
+        if not self._errors:
+            self._retry_at = time.monotonic() + RETRY
+        self._errors[name] = reason
 
     async def _keep(self) -> None:
         """Level-triggered: apply the current state again, so that foreign changes are reverted."""
@@ -243,10 +258,8 @@ class NetworkSwap:
         try:
             await work(self._transport(name))
         except Exception as error:  # a transport of any package: whatever it raises must not end the node's network
-            reason = reason_of(error)
-            if self._errors.get(name) != reason:
-                log.warning("transport failed, retrying", transport=name, error=reason)
-            self._errors[name], self._retry_at = reason, time.monotonic() + RETRY
+            self._note_error(name, error)
+            self._retry_at = time.monotonic() + RETRY
             (self._broken.discard if isinstance(error, Unreachable) else self._broken.add)(name)
             announced = view_of(self._nodes.get(self._context.name) or {"metadata": {"name": ""}}).sends
             return isinstance(error, Unreachable) and not self._actual.sends and announced <= {name}

@@ -64,6 +64,14 @@ class Bird:
                 self._file.unlink(missing_ok=True)
                 self._state.unlink(missing_ok=True)
 
+    def has_exported(self, cidr: str, protocol: str) -> bool:
+        """Whether a protocol has got a route with a next hop to exactly this range; False if bird does not answer.
+
+        Source: BIRD's code of `show route`, RSEM_EXPORTED.
+        """
+        lines = (self._ask(f"show route {cidr} exported {protocol}") or "").splitlines()
+        return any(line.split()[1:2] == ["unicast"] for line in lines)
+
     @contextmanager
     def _locked(self) -> Iterator[None]:
         """Let one component at a time change what bird does."""
@@ -111,10 +119,14 @@ class Bird:
         log.info("bird started")
 
     def _answers(self, words: str) -> bool:
+        return self._ask(words) is not None
+
+    def _ask(self, words: str) -> str | None:
         if not self._control.exists():
-            return False
+            return None
         command = with_initial_limit([program("birdc"), "-s", str(self._control), *words.split()])
-        return subprocess.run(command, capture_output=True, timeout=PATIENCE, check=False).returncode == 0
+        done = subprocess.run(command, capture_output=True, timeout=PATIENCE, check=False)
+        return None if done.returncode else done.stdout.decode(errors="replace")
 
     @staticmethod
     def _run(name: str, *words: str) -> None:

@@ -203,7 +203,7 @@ class IncrementalTransport(Transport, Protocol):
         """Do what `accept` and, if it carries, `carry` would do about a change of peers; return False where it needs these calls.
 
         It comes only after they went well or raised Unreachable, with the same own node. They still come periodically, and after this
-        has raised.
+        has raised another error. Like them, it raises Unreachable while any peer is, in the change or not.
         """
 
 

@@ -19,7 +19,7 @@ from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NETWORK_POLICIES, NODES, PODS
 from moorings_core.kernel import nftables, rtnetlink
 from moorings_core.ports.cluster import ClusterConfig, NetworkConfig
-from moorings_core.ports.network import ACCEPTS, SENDS, VTEP_MAC, NetworkError
+from moorings_core.ports.network import ACCEPTS, ERROR, SENDS, VTEP_MAC, NetworkError
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object
 
@@ -57,6 +57,24 @@ def _duplicate_mac(api: FakeApi, number: int) -> Iterator[None]:
         yield
 
 
+def _named_mac(api: FakeApi, number: int) -> Iterator[None]:
+    """A node comes and goes whose derived MAC another Node names."""
+    new = api.size.nodes + number
+    api.change(NODES, "n1", {"metadata": {"annotations": {VTEP_MAC: vxlan._derived(f"n{new}")}}})
+    yield
+    api.put(NODES, cluster.node(new))
+    yield
+    api.remove(NODES, f"n{new}")
+    yield
+
+
+def _off_the_link(api: FakeApi, number: int, *, is_error: bool = True) -> Iterator[None]:
+    for far in (True, False):
+        api.change(NODES, "n2", {"far": far})
+        yield
+        assert ("node n2 " in api.read(NODES, "n0")["metadata"].get("annotations", {}).get(ERROR, "")) == (far and is_error)
+
+
 OF_NODES = changes.OF_NODES | {"own annotation": partial(_annotated, "n0"), "peer's annotation": partial(_annotated, "n1")}
 
 
@@ -91,6 +109,8 @@ async def _following(context: NodeContext, under: uplink.Uplink, failing: str = 
 async def _transport(name: str, api: FakeApi, measure: Measure) -> None:
     async with _following(_context(api, name), UPLINK) as kernel:
         await _measure_writes(measure, OF_NODES | {"duplicate tunnel MAC": _duplicate_mac}, lambda: kernel.writes)
+        special = {"node of a named MAC": _named_mac} if name == "vxlan" else {"peer unreachable, reachable": _off_the_link}
+        await _measure_writes(measure, special, lambda: kernel.writes)
 
 
 async def _unreachable(api: FakeApi, measure: Measure) -> None:
@@ -113,12 +133,14 @@ async def _failing(api: FakeApi, measure: Measure) -> None:
 
 
 async def _bgp(api: FakeApi, measure: Measure) -> None:
-    """No peer is on the link, and the routers advertise all pod ranges."""
-    alone = uplink.Uplink(LINK, (ip_interface("172.0.0.2/32"),), ("172.0.0.2",))
+    """Only the first peers are on the link, and the routers advertise all pod ranges."""
+    narrow = uplink.Uplink(LINK, (ip_interface("172.0.0.2/29"),), ("172.0.0.2",))
     advertised = {ip_network(cidr) for node in api.objects[NODES].values() for cidr in node["spec"]["podCIDRs"]}
     with patch.object(routed.Bird, "ensure", no_kernel.Silent), patch.object(routed, "learned", lambda _: advertised):
-        async with _following(_context(api, "routed", bgp={"peers": [{"address": "172.0.0.1", "asn": 1}]}), alone):
+        async with _following(_context(api, "routed", bgp={"peers": [{"address": "172.0.0.1", "asn": 1}]}), narrow) as kernel:
             await measure(changes.OF_NODES)
+            with patch.object(routed.Bird, "has_exported", lambda *_: True):
+                await _measure_writes(measure, {"peer moves to BGP": partial(_off_the_link, is_error=False)}, lambda: kernel.writes)
 
 
 async def _masquerade(api: FakeApi, measure: Measure) -> None:

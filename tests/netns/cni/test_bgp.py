@@ -5,14 +5,18 @@ import os
 import select
 import signal
 import subprocess
+from ipaddress import ip_network
 from pathlib import Path
 
 import pytest
 from cni_support import Fabric, sh, until
 from tests.traffic import Echo, ask_tcp, ask_udp
 
+from moorings_cni import bgp
 from moorings_cni.transports.routed import learned
 from moorings_core.bird.configuration import router_id
+from moorings_core.bird.daemon import PODS, Bird
+from moorings_core.bird.sessions import Part
 from moorings_core.kernel import rtnetlink, sysctl
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.ports.network import NetworkError
@@ -108,6 +112,7 @@ def test_nodes_on_two_segments_reach_each_others_pods_by_the_routers_word_and_a_
     router.start()
     made.settled("routed", 30)
     assert "proto bird" in one.sh("ip", "route", "get", "fibmatch", b.ip)
+    assert bgp.has_route(Bird(one.run_dir / "bgp"), ip_network("10.64.2.0/24"))
     assert ask_tcp(a.path, b.ip, size=1_000_000) == a.ip, "no masquerade on the way"
     assert "10.64.1.0/24 via 192.168.77.1" in router.routes() and "10.64.2.0/24 via 192.168.78.2" in router.routes()
     assert ask_udp(router.path, b.ip), "routers reach pods"
@@ -164,6 +169,25 @@ def test_a_route_that_the_router_withdraws_is_reported_by_the_periodic_compariso
     assert birdc(two.run_dir / "bgp", "disable", "pods4")
     error = until(lambda: one.annotations().get("moorings.dev/network-error"), 30, what="the missing route is reported")
     assert "no router advertises a route to the pods of node node2" in error
+
+
+@pytest.mark.parametrize(
+    ("routed", "refused", "hop"), [("10.64.2.0/24", "10.64.3.0/24", "192.168.77.9"), ("fd00:2::/64", "fd00:3::/64", "fd77::9")]
+)
+def test_bird_tells_of_its_route_behind_ours(fabric, routed, refused, hop):
+    node, pods = fabric(nodes=1, six=True, start=False).nodes[0], ip_network(routed)
+    bird, version = Bird(node.run_dir / "bgp"), pods.version
+    static = f"protocol static {{ ipv{version}; route {routed} via {hop}; route {refused} unreachable; }}"
+    kernel = f"protocol kernel kernel{version} {{ metric {bgp.METRICS[version]}; ipv{version} {{ export all; }}; }}"
+    node.sh("ip", "route", "add", routed, "dev", "eth0", "proto", "77")
+    assert not bgp.has_route(bird, pods)
+    call_in(node.path, lambda: bird.ensure(PODS, Part((), (static, kernel)), [node.address]))
+    try:
+        until(lambda: bgp.has_route(bird, pods), what="bird has the route")
+        assert routed in node.sh("ip", f"-{version}", "route", "show", "proto", "bird")
+        assert not any(bgp.has_route(bird, other) for other in (ip_network(refused), pods.supernet(), *pods.subnets()))
+    finally:
+        bird.withdraw(PODS)
 
 
 def shows_a_change(node, output) -> bool:

@@ -13,7 +13,7 @@ from moorings_cni import routes
 from moorings_cni.masquerade import Masquerade
 from moorings_cni.nat_rules import zones_of
 from moorings_cni.peer_addresses import PeerAddresses
-from moorings_cni.transports import vxlan
+from moorings_cni.transports import unreachable, vxlan
 from moorings_core.agent import network_swap
 from moorings_core.agent.peer_cache import PeerCache
 from moorings_core.bird.daemon import Bird
@@ -42,8 +42,8 @@ def peer(name, host, block, *, mac="", ready="True", accepts="vxlan"):
 class Nodes:
     """An informer of Nodes that come, change and go by lot, among few addresses, ranges and MACs."""
 
-    def __init__(self, macs=MACS):
-        self._macs = macs
+    def __init__(self, macs=MACS, far=0):
+        self._macs, self._far = macs, far
         self.items, self._handlers, self._lot = {"node1": peer("node1", 1, 1)}, [], random.Random(1)
         self.get, self.on_change = self.items.get, self._handlers.append
 
@@ -54,6 +54,8 @@ class Nodes:
             if lot.random() < 0.7:
                 ready = lot.choice(["True", "Unknown"])
                 self.items[name] = peer(name, lot.randint(2, 8), lot.randint(2, 9), mac=lot.choice(self._macs), ready=ready)
+                if self._far and lot.random() < self._far:
+                    self.items[name]["status"]["addresses"][0]["address"] = "192.168.78.2"
             for handler in self._handlers:
                 handler(old, self.items.get(name))
 
@@ -85,6 +87,7 @@ def test_a_transport_has_nothing_to_repair_after_a_change_of_peers(fabric, backe
         for step in range(STEPS):
             change = await cache.update(nodes.get("node1"), nodes.items.values(), ())
             done = change is not None and await transport.change_peers(change, carries=True)
+            assert done or not step
             state, view = await asyncio.to_thread(kernel_state), cache.view()
             # A new transport compares, so that the other one goes on by what it has kept.
             await (backends.load("network", backend).transport(node.context(), {}) if done else transport).carry(view.own, view.peers)
@@ -97,41 +100,59 @@ def test_a_transport_has_nothing_to_repair_after_a_change_of_peers(fabric, backe
     assert sum(written) > STEPS / 2
 
 
+async def error_of(call):
+    try:
+        assert await call is not False
+    except Unreachable as error:
+        return str(error)
+    return ""
+
+
 @pytest.mark.parametrize("backend", ["routed", "underlay"])
-def test_a_peer_on_another_link_is_left_to_the_call_that_reports_it(fabric, backend):
+def test_a_change_reports_the_unreachable_peers_as_a_comparison_does(fabric, monkeypatch, backend):
+    monkeypatch.setattr(unreachable, "MAX_NAMED", 1)
     node = fabric(nodes=1, backend=backend, six=True, start=False).nodes[0]
-    transport = backends.load("network", backend).transport(node.context(), {})
-    cache, own, far = PeerCache("node1", ()), peer("node1", 1, 1), peer("far", 2, 2)
-    far["status"]["addresses"][0]["address"] = "192.168.78.2"
+    kept, comparing = (backends.load("network", backend).transport(node.context(), {}) for _ in range(2))
+    nodes, cache, errors = Nodes(far=0.3), PeerCache("node1", ()), set()
+    nodes.on_change(cache.notes)
 
     async def follow():
-        await cache.update(own, [own], ())
-        await transport.carry(cache.view().own, ())
-        cache.notes(None, far)
-        assert not await transport.change_peers(await cache.update(own, [own, far], ()), carries=True)
-        await transport.carry(cache.view().own, cache.view().peers)
+        await cache.update(nodes.get("node1"), nodes.items.values(), ())
+        await kept.carry(cache.view().own, ())
+        for _ in range(60):
+            nodes.change()
+            error = await error_of(kept.change_peers(await cache.update(nodes.get("node1"), nodes.items.values(), ()), carries=True))
+            state = await asyncio.to_thread(kernel_state)
+            assert error == await error_of(comparing.carry(cache.view().own, cache.view().peers))
+            assert state == await asyncio.to_thread(kernel_state)
+            errors.add(error)
 
-    with pytest.raises(Unreachable, match="node far"):
-        run_in(node, follow())
+    run_in(node, follow())
+    assert "" in errors and any(error.endswith("; and more") for error in errors)
 
 
-def test_with_bgp_only_a_peer_that_leaves_the_link_needs_a_comparison(fabric, monkeypatch):
+def test_a_peer_that_leaves_the_link_keeps_its_route_unless_bird_has_one(fabric, monkeypatch):
     monkeypatch.setattr(Bird, "ensure", lambda *_: None)
     node = fabric(nodes=1, backend="routed", start=False).nodes[0]
     transport = backends.load("network", "routed").transport(node.context(), {"bgp": {"peers": [{"address": "192.168.77.254", "asn": 1}]}})
     own, near, far = (Peer(name, (address,), (cidr,)) for name, address, cidr in PLACES)
 
-    async def routes_after(before, after):
-        done = await transport.change_peers(PeerChange(before, after), carries=True)
-        return done, {str(route.destination) for route in await asyncio.to_thread(kernel_state)}
+    async def expect(before, after, *, route=False, error=False):
+        assert ("no router advertises" in await error_of(transport.change_peers(PeerChange(before, after), carries=True))) == error
+        assert bool(await asyncio.to_thread(kernel_state)) == route
 
     async def follow():
         await transport.carry(own, ())
-        assert await routes_after([], [far]) == (True, set())
-        assert await routes_after([far], [near]) == (True, {"10.64.2.0/24"})
-        assert await routes_after([near], [far]) == (False, {"10.64.2.0/24"})
-        assert await routes_after([near], []) == (True, set())
-        assert await routes_after([far], []) == (True, set())
+        for compared in (False, True):
+            await expect([], [far])
+            await expect([far], [near], route=True)
+            await expect([near], [far], route=True, error=True)
+            assert not compared or await error_of(transport.carry(own, [far]))
+            await expect([far], [far], route=True, error=True)
+            await expect([far], [])
+        monkeypatch.setattr(Bird, "has_exported", lambda *_: True)
+        await expect([], [near], route=True)
+        await expect([near], [far])
 
     run_in(node, follow())
 
