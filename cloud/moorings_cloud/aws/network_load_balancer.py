@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import hashlib
 import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
 from moorings_cloud.engine.errors import InvalidConfiguration
+from moorings_cloud.engine.members import Member, MemberRule
 from moorings_cloud.engine.model import Reference, Resource
 from moorings_cloud.engine.names import name_of
 from moorings_cloud.engine.provider import ClusterView
@@ -50,7 +50,8 @@ class Build:
         self.tags = {key: value for key, value in given.items() if not reserved(key)}
         self.name = self._name()
         self.attributes = _balancer_attributes(self.notes)
-        self.targets = target_nodes(self)
+        self.target_rule = _target_rule(self)
+        self.targets = self.target_rule.select(view.nodes)
 
     def _name(self) -> str:
         """Return the load balancer's name. Its hash has what can't be changed in place: a new one is there before the old one goes."""
@@ -92,31 +93,22 @@ def facts_in(view: ClusterView) -> Facts:
     return view.facts
 
 
-def target_nodes(build: Build) -> list[str]:
-    """Return the instances that get traffic. Those that are known not to run can't be registered.
+def _target_rule(build: Build) -> MemberRule:
+    """Return which instances get traffic. Those that are known not to run can't be registered.
 
     Where AWS takes fewer than there are, some are left out: with externalTrafficPolicy Cluster any node serves all pods.
     """
     wanted = build.notes.pairs(AWS + "target-node-labels").items()
-    zones = {instance_id(node): zone_of(node) for node in build.view.nodes if wanted <= (node["metadata"].get("labels") or {}).items()}
-    machines = build.facts.machines
-    found = sorted(each for each in zones if each and (each not in machines or machines[each].running))
-    if build.service["spec"].get("externalTrafficPolicy") == "Local":
-        return found
-    across = build.attributes.get("load_balancing.cross_zone.enabled") == "true"
-    return sorted(few_per_zone(found, {} if across else zones, MOST_TARGETS // max(len(build.listeners), 1), build.identity))
+    machines, local = build.facts.machines, build.service["spec"].get("externalTrafficPolicy") == "Local"
+    across = local or build.attributes.get("load_balancing.cross_zone.enabled") == "true"
 
+    def member_of(node: Object) -> Member | None:
+        name = instance_id(node)
+        if name and wanted <= (node["metadata"].get("labels") or {}).items() and (name not in machines or machines[name].running):
+            return Member(name, "" if across else zone_of(node))
+        return None
 
-def few_per_zone(instances: Sequence[str], zones: Mapping[str, str], most: int, seed: object) -> list[str]:
-    """Return at most `most` instances of each zone. Another instance that comes or goes changes one of them at most."""
-    by_zone: dict[str, list[str]] = {}
-    for each in instances:
-        by_zone.setdefault(zones.get(each, ""), []).append(each)
-
-    def rank(instance: str) -> bytes:
-        return hashlib.sha256(f"{seed} {instance}".encode()).digest()
-
-    return [each for found in by_zone.values() for each in (found if len(found) <= most else sorted(found, key=rank)[:most])]
+    return MemberRule("targets", member_of, None if local else MOST_TARGETS // max(len(build.listeners), 1), f"{build.identity} ")
 
 
 def _target_group(build: Build, listener: Listener) -> Resource:
@@ -126,7 +118,7 @@ def _target_group(build: Build, listener: Listener) -> Resource:
     name = name_of(*build.words, facts=[*build.identity, build.name, *fixed.values()], limit=LIMIT)
     health = health_check(build.service, build.notes, udp_only=listener.target == "UDP")
     rest = {"health": health, "attributes": _target_attributes(build, listener), "targets": build.targets, "tags": build.tags}
-    return Resource(TARGETS, name, build.stack, {**fixed, **rest})
+    return Resource(TARGETS, name, build.stack, {**fixed, **rest}, build.target_rule)
 
 
 def _security_groups(build: Build) -> tuple[dict[str, Any], list[Resource]]:

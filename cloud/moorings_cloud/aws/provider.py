@@ -15,7 +15,7 @@ from moorings_core.ports.objects import Object
 from .annotations import warnings
 from .client import Api
 from .facts import Facts
-from .instances import instance_of
+from .instances import instance_id, instance_of
 from .load_balancer_calls import LoadBalancers
 from .network import Network
 from .network_load_balancer import LBC_CLASS, facts_in, load_balancer
@@ -77,6 +77,11 @@ class AwsProvider:
     def sharing_key(self, service: Object) -> Hashable:
         """Return what a Service needs of the shared groups: most Services have the same few ports."""
         return needs(service, self._node_ports)
+
+    def node_kind(self, node: Object, view: ClusterView) -> Hashable:
+        """Return a node's security groups: one of them has to let load balancers in."""
+        machine = facts_in(view).machines.get(instance_id(node))
+        return tuple(machine.groups) if machine else None
 
     def routes(self, nodes: Sequence[Object], view: ClusterView) -> Sequence[Resource]:
         """Return the routes to the pods of nodes."""

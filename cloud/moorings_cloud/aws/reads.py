@@ -83,6 +83,14 @@ class Remembered(Generic[T]):
             self._changes[key] = self._change
             self._known[key] = (value, self._clock())
 
+    def edit(self, key: str, change: Callable[[T], None]) -> None:
+        """Change in place what is known of something. It is read again as early as without the change."""
+        with self._lock:
+            self._change += 1
+            self._changes[key] = self._change
+            if key in self._known:
+                change(self._known[key][0])
+
     def drop(self, key: str) -> None:
         """Forget something: it is being changed, or gone."""
         with self._lock:

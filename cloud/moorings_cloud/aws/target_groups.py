@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from moorings_cloud.engine.errors import CloudError, InvalidConfiguration, ResourceNotFound
+from moorings_cloud.engine.members import MemberChange
 from moorings_cloud.engine.model import Observed, Resource
 
 from .client import Api
@@ -26,7 +27,7 @@ class TargetGroups:
 
     def __init__(self, api: Api, owner: Owner) -> None:
         self._api, self._common = api, Balancing(api, owner, "target_group")
-        self._targets: Remembered[Sequence[str]] = Remembered(self._read_targets)
+        self._targets: Remembered[set[str]] = Remembered(self._read_targets)
 
     def list(self) -> Sequence[Observed]:
         """Return this cluster's groups. The targets of each are read once, later those of one a minute."""
@@ -83,19 +84,33 @@ class TargetGroups:
             self._register(arn, wanted["targets"], observed.spec["targets"])
         return Observed(resource.type, resource.name, resource.stack, {**observed.spec, **wanted}, observed.outputs)
 
+    def change_members(self, name: str, outputs: Mapping[str, str], change: MemberChange, token: str) -> None:
+        """Register and deregister some targets."""
+        arn = outputs["id"]
+        try:
+            self._change(arn, change.added, change.removed)
+        except CloudError:
+            self._targets.drop(arn)
+            raise
+        self._targets.edit(arn, lambda known: known.update(change.added))
+        self._targets.edit(arn, lambda known: known.difference_update(change.removed))
+
     def delete(self, observed: Observed, token: str) -> None:
         """Delete a group. Raises ResourceInUse while a listener refers to it."""
         self._api.call("elbv2", "delete_target_group", TargetGroupArn=observed.outputs["id"])
 
     def _register(self, arn: str, wanted: Sequence[str], before: Sequence[str]) -> None:
-        """Add targets, then remove others. Machines that don't run can't be added: they are named once the rest is done."""
         self._targets.drop(arn)
-        refused = [each for chunk in _chunks(set(wanted) - set(before)) for each in self._add(arn, chunk)]
-        for chunk in _chunks(set(before) - set(wanted)):
+        self._change(arn, set(wanted) - set(before), set(before) - set(wanted))
+        self._targets.put(arn, set(wanted))
+
+    def _change(self, arn: str, added: Iterable[str], removed: Iterable[str]) -> None:
+        """Add targets, then remove others. Machines that don't run can't be added: they are named once the rest is done."""
+        refused = [each for chunk in _chunks(added) for each in self._add(arn, chunk)]
+        for chunk in _chunks(removed):
             self._remove(arn, chunk)
         if refused:
             raise CloudError(f"instances that do not run can't get traffic: {', '.join(refused)}")
-        self._targets.put(arn, sorted(wanted))
 
     def _add(self, arn: str, targets: Sequence[str]) -> Sequence[str]:
         """Register targets and return those that AWS refuses: one of them fails the call for all."""
@@ -119,14 +134,14 @@ class TargetGroups:
             if left:
                 self._api.call("elbv2", "deregister_targets", TargetGroupArn=arn, Targets=[{"Id": each} for each in left])
 
-    def _read_targets(self, arns: Sequence[str]) -> Mapping[str, Sequence[str]]:
+    def _read_targets(self, arns: Sequence[str]) -> Mapping[str, set[str]]:
         answer = self._api.call("elbv2", "describe_target_health", TargetGroupArn=arns[0])["TargetHealthDescriptions"]
         leaving = {"Target.DeregistrationInProgress", "Target.NotRegistered"}
         kept = [each["Target"]["Id"] for each in answer if each["TargetHealth"].get("Reason") not in leaving]
-        return {arns[0]: sorted(set(kept))}
+        return {arns[0]: set(kept)}
 
     def _observed(
-        self, given: Mapping[str, Any], tags: Mapping[str, str], targets: Sequence[str], attributes: Mapping[str, str], owned: bool = True
+        self, given: Mapping[str, Any], tags: Mapping[str, str], targets: Iterable[str], attributes: Mapping[str, str], owned: bool = True
     ) -> Observed:
         spec = {
             "protocol": given.get("Protocol", ""),
@@ -135,7 +150,7 @@ class TargetGroups:
             "ipType": given.get("IpAddressType", "ipv4"),
             "health": _health_of(given),
             "attributes": attributes,
-            "targets": targets,
+            "targets": sorted(targets),
             "tags": managed("tags", tags, tags),
         }
         outputs = {"id": given["TargetGroupArn"]}
@@ -169,6 +184,6 @@ def _health_of(given: Mapping[str, Any]) -> dict[str, Any]:
     }
 
 
-def _chunks(targets: set[str]) -> list[list[str]]:
+def _chunks(targets: Iterable[str]) -> list[list[str]]:
     found = sorted(targets)
     return [found[start : start + CHUNK] for start in range(0, len(found), CHUNK)]

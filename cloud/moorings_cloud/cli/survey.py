@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
 from moorings_cloud.controller.context import Cloud
+from moorings_cloud.controller.member_lists import MemberLists
 from moorings_cloud.controller.nodes import Facts, balanced_facts, routed_facts
 from moorings_cloud.controller.route_controller import ROUTES
 from moorings_cloud.controller.services import classes_of, stack_of, wants_load_balancer
@@ -54,7 +55,7 @@ async def survey(cloud: Cloud, *, routes: bool) -> Survey:
 
 def _desired(cloud: Cloud, services: Sequence[Object], view: ClusterView) -> dict[str, Callable[[], Sequence[Resource]]]:
     """Return what builds each stack: that of shared resources first, () for Services that are to have no load balancer."""
-    shared = SharedResources(cloud.provider, cloud.stacks, lambda: view, lambda error: None)
+    shared = SharedResources(cloud.provider, cloud.stacks, MemberLists(cloud.stacks), lambda: view, lambda error: None)
     found: dict[str, Callable[[], Sequence[Resource]]] = {CLUSTER: shared.desired}
     for service in services:
         stack = stack_of(service)

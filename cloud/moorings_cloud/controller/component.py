@@ -139,6 +139,7 @@ class CloudController:
                 services.take_facts(await cloud.stacks.call(cloud.provider.read_facts))
                 for stack in await cloud.stacks.refresh() - {ROUTES}:
                     services.drifted(stack)
+                services.check_members()
                 routes.look_again()
                 await cloud.intents.clear()
             except TEMPORARY as error:

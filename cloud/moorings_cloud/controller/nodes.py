@@ -84,6 +84,8 @@ class NodeSet:
         if before != after:
             self._changes.update(node["metadata"]["name"] for node in (old, new) if node is not None)
             self._wait()
+        elif old and new and after is not None and old["metadata"].get("labels") != new["metadata"].get("labels"):
+            self._changes.add(new["metadata"]["name"])  # member lists may select by label, and follow with the next change
 
     def _wait(self) -> None:
         loop = asyncio.get_running_loop()

@@ -1,7 +1,8 @@
 """Service controller: load balancers for Services of type LoadBalancer, in any cloud.
 
-A change of a Service costs one plan, whatever the number of others. Changes of nodes are taken in together and cost one plan for each
-stack that names nodes. What exists is read at the start and every few minutes, so that what was changed by hand is mended.
+A change of a Service costs one plan, whatever the number of others. Changes of nodes are taken in together and cost single members, or
+a plan for each stack that names nodes.
+What exists is read at the start and every few minutes, so that what was changed by hand is mended.
 """
 
 from __future__ import annotations
@@ -12,15 +13,16 @@ from functools import partial
 from typing import Any
 
 from moorings_cloud.engine.errors import CloudError
-from moorings_cloud.engine.provider import BalancesToGroups, ClusterView
+from moorings_cloud.engine.provider import MembersByNode
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import SERVICES
 from moorings_core.log import get_logger
 from moorings_core.ports.objects import Object
 
+from .balanced_nodes import BalancedNodes
 from .context import Cloud
-from .nodes import NodeSet, balanced_facts
+from .member_lists import MemberLists
 from .service_sync import LatestServices, ServiceSync
 from .services import classes_of, ingress_of, is_changed, needs_cleanup, stack_of, wants_load_balancer, with_mode
 from .shared_resources import CLUSTER, SharedResources
@@ -40,12 +42,12 @@ class ServiceController:
         self._classes = classes_of(cloud.provider)
         self._services = Informer(cloud.client, SERVICES)
         self._events = EventRecorder(cloud.client, "service-controller")
-        self._nodes = NodeSet(cloud.nodes, balanced_facts(cloud.provider.name), self._nodes_changed, cloud.timing.pause)
-        self._built: ClusterView | None = None
+        self._members = MemberLists(cloud.stacks)
+        self._nodes = BalancedNodes(cloud, facts, self._members, self._nodes_changed)
         self.queue = StackQueue(self._handle, cloud.timing.retry)
-        self._shared = SharedResources(cloud.provider, cloud.stacks, self._view, partial(self.queue.back_off, CLUSTER))
+        self._shared = SharedResources(cloud.provider, cloud.stacks, self._members, self._nodes.view, partial(self.queue.back_off, CLUSTER))
         self._latest = LatestServices(self._services)
-        self.sync = ServiceSync(cloud, self._shared, self._latest, self._events, self._view)
+        self.sync = ServiceSync(cloud, self._shared, self._members, self._latest, self._events, self._nodes.view)
         self._failed: dict[str, None] = {}
         self._cleaned: dict[str, None] = {}
         """Stacks that were deleted here: what turns up of them later is deleted, too"""
@@ -74,24 +76,30 @@ class ServiceController:
 
     def replan(self) -> None:
         """Look at all load balancers again: the nodes or the cloud's facts have changed."""
-        self._built = None
+        self._nodes.reset(self.facts)
         self._replan(self._shared.users)
 
-    def _nodes_changed(self) -> None:
-        self._nodes.take_changes()  # unused here, and they would pile up
-        before, self._built = self._built, None
-        self._replan(self.sync.unfinished if self._has_same_groups(before) else self._shared.users)
+    def check_members(self) -> None:
+        """Compare the whole lists of stacks that have followed nodes by single members."""
+        for stack in self._members.unchecked:
+            self._plan(stack)
 
-    def _has_same_groups(self, before: ClusterView | None) -> bool:
-        provider = self._cloud.provider
-        if before is None or not self._shared.users or not isinstance(provider, BalancesToGroups):
-            return False
-        return bool(self._view().nodes) and provider.groups_key(before) == provider.groups_key(self._view())
+    def _nodes_changed(self) -> None:
+        if self._nodes.settle(used=bool(self._shared.users)):
+            self._replan(self._shared.users)
+        elif self._shared.error or not isinstance(self._cloud.provider, MembersByNode):
+            self._replan(())
+        for stack in [*self._members.due(), *self.sync.unfinished]:
+            self.queue.add(stack)
+
+    def _plan(self, stack: str, *, deletes: bool = False) -> None:
+        self._members.invalidate(stack)
+        self.queue.add(stack, deletes=deletes)
 
     def _replan(self, stacks: Iterable[str]) -> None:
         self._shared.touch()
         for stack in [CLUSTER, *stacks]:
-            self.queue.add(stack)
+            self._plan(stack)
 
     def take_facts(self, facts: Any) -> None:
         """Take in what the provider has read of the cloud."""
@@ -102,16 +110,11 @@ class ServiceController:
     def drifted(self, stack: str) -> None:
         """Look at a stack again of which something is not as it was known."""
         if stack in self._shared.users or stack == CLUSTER:
-            self.queue.add(stack)
+            self._plan(stack)
         elif stack in self._cleaned or self._latest.get(stack) is not None:
-            self.queue.add(stack, deletes=True)
+            self._plan(stack, deletes=True)
         else:
             log.warning("cloud resources without a Service, see `moorings cloud sweep`", stack=stack)
-
-    def _view(self) -> ClusterView:
-        """Return the view, built on demand: a cluster without load balancers never sorts its nodes."""
-        self._built = self._built or ClusterView(self._cloud.cluster, self._cloud.name, self._nodes.nodes, self.facts)
-        return self._built
 
     def _changed(self, old: Object | None, new: Object | None) -> None:
         service = new or old
@@ -121,7 +124,7 @@ class ServiceController:
             self._shared.use(stack, new)
             self._cleaned.pop(stack, None)
             if old is None or is_changed(old, new) or self._is_foreign_status(stack, old, new):
-                self.queue.add(stack)
+                self._plan(stack)
             return
         if new is None:
             self._latest.forget(stack)
@@ -129,7 +132,7 @@ class ServiceController:
         if exists and new is not None and new["spec"].get("type") == "LoadBalancer":
             self._shared.use(stack, new)  # what it shares stays until it is gone
         if exists or stack in self._shared.users or (new is not None and self._waits_for_end(stack, new)):
-            self.queue.add(stack, deletes=True)
+            self._plan(stack, deletes=True)
 
     def _waits_for_end(self, stack: str, service: Object) -> bool:
         """Whether a Service waits for the end of its load balancer.
@@ -159,9 +162,9 @@ class ServiceController:
             if len(self._cleaned) > REMEMBERED:
                 del self._cleaned[next(iter(self._cleaned))]
             if self._failed:  # it may have waited for what was given back
-                self.queue.add(next(iter(self._failed)))
+                self._plan(next(iter(self._failed)))
         if not self._shared.is_planned:
-            self.queue.add(CLUSTER)
+            self._plan(CLUSTER)
         return delay
 
     async def _handle_shared(self) -> None:
@@ -169,4 +172,4 @@ class ServiceController:
         was_missing = self._shared.error is not None
         await self._shared.sync()
         for stack in list(self._failed) if was_missing else ():
-            self.queue.add(stack)
+            self._plan(stack)

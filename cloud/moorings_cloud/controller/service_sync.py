@@ -21,6 +21,7 @@ from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.objects import Object
 
 from .context import Cloud
+from .member_lists import MemberLists
 from .service_status import PENDING, READY, Readiness, failure, status_patch
 from .services import (
     FINALIZER,
@@ -83,10 +84,17 @@ class ServiceSync:
     """What is done for one Service. view: returns the cluster as load balancers are built from it."""
 
     def __init__(
-        self, cloud: Cloud, shared: SharedResources, services: LatestServices, events: EventRecorder, view: Callable[[], ClusterView]
+        self,
+        cloud: Cloud,
+        shared: SharedResources,
+        members: MemberLists,
+        services: LatestServices,
+        events: EventRecorder,
+        view: Callable[[], ClusterView],
     ) -> None:
         self._client, self._provider, self._stacks = cloud.client, cloud.provider, cloud.stacks
         self._shared, self._services, self._events, self._view = shared, services, events, view
+        self._members = members
         self._done: dict[str, Object] = {}
         """Services as they were when their load balancers were last as they should be"""
         self.given: dict[str, Sequence[Object]] = {}
@@ -101,11 +109,22 @@ class ServiceSync:
 
     async def sync(self, stack: str) -> float | None:
         """Do what is due, return in how many seconds to look again. Raises CloudError, ApiError: try again later."""
+        if await self._followed(stack):
+            return None
         service = self._services.get(stack)
         if service is not None and wants_load_balancer(service, self._classes):
             return await self._ensure(stack, service)
+        self._members.forget(stack)
         await self._clean(stack, service)
         return None
+
+    async def _followed(self, stack: str) -> bool:
+        """Change single members of a load balancer that serves; return whether that was all."""
+        if stack in self.unfinished or self._starting.get(stack):
+            return False
+        if changed := await self._members.follow(stack):
+            self._events.event(self._done[stack], "Normal", "UpdatedLoadBalancer", "Updated load balancer with new hosts")
+        return changed is not None
 
     async def _ensure(self, stack: str, service: Object) -> float | None:
         view = self._view()
@@ -115,6 +134,10 @@ class ServiceSync:
         except InvalidConfiguration as error:
             await self._failed(service, error)
             return None  # what serves already goes on
+        with self._members.applying(stack, desired, view.nodes):
+            return await self._apply(stack, service, desired, view)
+
+    async def _apply(self, stack: str, service: Object, desired: Sequence[Resource], view: ClusterView) -> float | None:
         if not has_finalizer(service):
             service = await self._patch(service, {"metadata": {"finalizers": [FINALIZER]}})
         await self._shared.ready()

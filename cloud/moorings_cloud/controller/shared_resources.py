@@ -15,6 +15,7 @@ from moorings_cloud.engine.provider import ClusterView, Provider, SharesByKind
 from moorings_cloud.engine.stacks import Stacks
 from moorings_core.ports.objects import Object
 
+from .member_lists import MemberLists
 from .services import is_changed
 
 CLUSTER = "cluster"
@@ -24,9 +25,17 @@ CLUSTER = "cluster"
 class SharedResources:
     """Follows which Services have load balancers, and keeps what these share."""
 
-    def __init__(self, provider: Provider, stacks: Stacks, view: Callable[[], ClusterView], failed: Callable[[CloudError], None]) -> None:
+    def __init__(
+        self,
+        provider: Provider,
+        stacks: Stacks,
+        members: MemberLists,
+        view: Callable[[], ClusterView],
+        failed: Callable[[CloudError], None],
+    ) -> None:
         """failed: called where a plan fails that `ready` has made: `sync` is to be called later."""
         self._provider, self._stacks, self._view, self._tell_failure = provider, stacks, view, failed
+        self._members = members
         self._users: dict[Hashable, dict[str, Object]] = {}
         """Services by what they need, then by stack"""
         self._keys: dict[str, Hashable] = {}
@@ -83,14 +92,17 @@ class SharedResources:
                         self._tell_failure(error)
 
     async def sync(self) -> None:
-        """Plan and apply. Raises CloudError."""
+        """Change single members if that is all, else plan and apply. Raises CloudError."""
         async with self._planning:
-            await self._apply()
+            if self.error or not self.is_planned or await self._members.follow(CLUSTER) is None:
+                await self._apply()
 
     async def _apply(self) -> None:
         version = self._version
         try:
-            await self._stacks.apply(CLUSTER, self.desired())
+            desired = self.desired()
+            with self._members.applying(CLUSTER, desired, self._view().nodes if desired else ()):
+                await self._stacks.apply(CLUSTER, desired)
             self.error = None
         except CloudError as error:
             self.error = error

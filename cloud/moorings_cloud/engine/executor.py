@@ -18,9 +18,10 @@ from moorings_core.log import get_logger
 from .errors import CloudError, ForeignResource, OutcomeUnknown, ResourceExists, ResourceNotFound
 from .intents import Intent, IntentLog
 from .inventory import Inventory
-from .model import Observed, Resource, references, resolve
+from .members import MemberChange
+from .model import Observed, Resource, ResourceKey, references, resolve
 from .plan import Step
-from .provider import ResourceType
+from .provider import ChangesMembers, ResourceType
 
 log = get_logger(__name__)
 T = TypeVar("T")
@@ -73,6 +74,24 @@ class Executor:
                 tasks.append(group.create_task(self._do(step, intent.token, needed)))
         await self._intents.remove(intents)
         return [task.result() for task in tasks]
+
+    async def change_members(self, changes: Sequence[tuple[ResourceKey, str, MemberChange]]) -> None:
+        """Change the lists in these fields of resources. Raises CloudError once all calls have ended, ApiError."""
+        intents = [Intent("update", *key, uuid.uuid4().hex) for key, _, _ in changes]
+        await self._intents.note(intents)
+        calls = (self._change_members(*each, str(uuid.UUID(intent.token))) for each, intent in zip(changes, intents, strict=True))
+        errors = await asyncio.gather(*calls, return_exceptions=True)
+        await self._intents.remove(intents)
+        if error := next(filter(None, errors), None):
+            raise error
+
+    async def _change_members(self, key: ResourceKey, field: str, change: MemberChange, token: str) -> None:
+        kind, outputs = self._types[key.type], self._inventory.outputs(key)
+        if outputs is None or not isinstance(kind, ChangesMembers):
+            raise CloudError(f"{key} is gone or takes no single members")
+        await self.call(partial(kind.change_members, key.name, outputs, change, token))
+        self._inventory.put_members(key, field, change)
+        log.info("cloud resource changed", verb="update", resource=str(key), reason=f"{field} differs")
 
     async def _do(self, step: Step, token: str, needed: Sequence[asyncio.Task[Result]]) -> Result:
         before = [await task for task in needed]

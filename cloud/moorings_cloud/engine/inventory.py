@@ -8,7 +8,9 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from dataclasses import replace
 
+from .members import MemberChange
 from .model import Observed, Reference, ResourceKey
 
 GRACE = 60.0
@@ -25,6 +27,8 @@ class Inventory:
         self._written: dict[ResourceKey, float] = {}
         """When resources were created or changed here"""
         self._deleted: dict[ResourceKey, float] = {}
+        self._members: dict[ResourceKey, tuple[str, dict[str, bool]]] = {}
+        """A field, and the members that it has gained or lost. The list is rebuilt only when it is read"""
 
     @property
     def stacks(self) -> Collection[str]:
@@ -34,11 +38,15 @@ class Inventory:
     def stack(self, name: str, only: Collection[ResourceKey] | None = None) -> Sequence[Observed]:
         """Return the resources of a stack, or only those with these keys."""
         keys = self._stacks.get(name, set())
-        return [self._found[key] for key in sorted(keys if only is None else keys.intersection(only))]
+        return [self._current(key) for key in sorted(keys if only is None else keys.intersection(only))]
 
     def get(self, key: ResourceKey) -> Observed | None:
         """Return a resource."""
-        return self._found.get(key)
+        return self._current(key) if key in self._found else None
+
+    def outputs(self, key: ResourceKey) -> Mapping[str, str] | None:
+        """Return the outputs of a resource."""
+        return self._found[key].outputs if key in self._found else None
 
     def output(self, reference: Reference) -> str | None:
         """Return what a reference stands for, None where there is no such resource."""
@@ -50,6 +58,13 @@ class Inventory:
         self._written[observed.key] = self._clock()
         self._deleted.pop(observed.key, None)
         self._store(observed)
+
+    def put_members(self, key: ResourceKey, field: str, change: MemberChange) -> None:
+        """Note that members were added and removed."""
+        if key in self._found:
+            self._written[key] = self._clock()
+            _, members = self._members.setdefault(key, (field, {}))
+            members.update(dict.fromkeys(change.added, True) | dict.fromkeys(change.removed, False))
 
     def drop(self, key: ResourceKey) -> None:
         """Note that a resource was deleted."""
@@ -68,7 +83,7 @@ class Inventory:
                 changed.add(self._found[key].stack)
                 self._forget(key)
         for key, observed in fresh.items():
-            known = self._found.get(key)
+            known = self.get(key)
             news = self._written.get(key, since) <= since and now - self._deleted.get(key, now - GRACE) >= GRACE
             if news and known != observed:
                 changed |= {observed.stack} if known is None else {observed.stack, known.stack}
@@ -82,12 +97,20 @@ class Inventory:
         """The present time of the inventory's clock."""
         return self._clock()
 
+    def _current(self, key: ResourceKey) -> Observed:
+        if key in self._members:
+            found, (field, changed) = self._found[key], self._members.pop(key)
+            members = sorted(name for name in {*found.spec[field], *changed} if changed.get(name, True))
+            self._found[key] = replace(found, spec={**found.spec, field: members})
+        return self._found[key]
+
     def _store(self, observed: Observed) -> None:
         self._forget(observed.key)
         self._found[observed.key] = observed
         self._stacks.setdefault(observed.stack, set()).add(observed.key)
 
     def _forget(self, key: ResourceKey) -> None:
+        self._members.pop(key, None)
         old = self._found.pop(key, None)
         if old is not None:
             keys = self._stacks[old.stack]

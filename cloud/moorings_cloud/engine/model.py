@@ -6,6 +6,8 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
+from .members import MemberRule
+
 Spec = Mapping[str, Any]
 """The fields of a resource that are managed, as JSON values. Lists that have no order are sorted by the provider."""
 
@@ -38,12 +40,16 @@ class Reference(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Resource:
-    """A resource as it should be. stack: the Service that it is made for, as "namespace/name", or a name for what several share."""
+    """A resource as it should be. stack: the Service that it is made for, as "namespace/name", or a name for what several share.
+
+    members: the rule of a field that lists nodes, see `provider.MembersByNode`.
+    """
 
     type: str
     name: str
     stack: str
     spec: Spec
+    members: MemberRule | None = field(default=None, compare=False, repr=False)
 
     @property
     def key(self) -> ResourceKey:

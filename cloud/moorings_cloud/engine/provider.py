@@ -13,6 +13,7 @@ from typing import Any, Literal, NamedTuple, Protocol, runtime_checkable
 from moorings_core.ports.objects import Object
 
 from .intents import Intent
+from .members import MemberChange
 from .model import Observed, Resource
 
 
@@ -162,3 +163,22 @@ class BalancesToGroups(Protocol):
 
     def groups_key(self, view: ClusterView) -> Hashable:
         """Return all that `load_balancer` takes from `view.nodes`, such as the names of the groups. Pure."""
+
+
+@runtime_checkable
+class MembersByNode(Protocol):
+    """A provider whose resources list nodes only by `Resource.members`. Without it whole lists are compared when a node changes."""
+
+    def node_kind(self, node: Object, view: ClusterView) -> Hashable:
+        """Return what else `load_balancer` and `shared` take from a node, such as its zone, or None. `view.nodes` is empty. Pure.
+
+        They are planned again when the first node of a kind comes or the last one goes.
+        """
+
+
+@runtime_checkable
+class ChangesMembers(Protocol):
+    """The type of resources that have `Resource.members`."""
+
+    def change_members(self, name: str, outputs: Mapping[str, str], change: MemberChange, token: str) -> None:
+        """Add members, then remove others. After a CloudError the whole list goes to `update`."""

@@ -44,7 +44,7 @@ class Stacks:
         self._deleting = ThreadPoolExecutor(DELETING_THREADS, thread_name_prefix=f"cloud-{provider.name}-deletes")
         self.inventory = Inventory()
         self._executor = Executor(provider.types, self.inventory, intents, self._threads, self._deleting)
-        self.call = self._executor.call
+        self.call, self.change_members = self._executor.call, self._executor.change_members
         self._read_at: dict[str, float] = {}
         self._reading: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
         self._doubtful: dict[str, dict[ResourceKey, float]] = {}

@@ -5,17 +5,20 @@ In the engine a group is named "ZONE/NAME": names are unique within a zone only.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from moorings_cloud.engine.errors import CloudError, InvalidConfiguration, OutcomeUnknown, ResourceExists, ResourceNotFound
+from moorings_cloud.engine.members import MemberChange
 from moorings_cloud.engine.model import Observed, Resource
 
 from .api import Api, Request
+from .instances import filters_for
 from .paths import Json, Mark, created, last, mark_of, path_of, url_of
 from .resources import OURS
 
 SERVICE = "instance_groups"
+NAMES_A_FILTER = 50
 
 
 class InstanceGroups:
@@ -63,6 +66,12 @@ class InstanceGroups:
             self._match(resource.name, wanted, self._instances(resource.name), request)
         return replace(self._made(resource), spec={"instances": sorted(wanted)})
 
+    def change_members(self, name: str, outputs: Mapping[str, str], change: MemberChange, token: str) -> None:
+        """Add and remove some instances. A machine that was deleted has left its groups: to name it would be an error."""
+        request = Request(token)
+        self._change("add_instances", name, change.added, request)
+        self._change("remove_instances", name, self._existing(name, change.removed), request)
+
     def delete(self, observed: Observed, token: str) -> None:
         """Delete a group; its instances stay."""
         self._api.write(SERVICE, "delete", Request(token), **self._named(observed.name))
@@ -84,8 +93,13 @@ class InstanceGroups:
         found = self._api.list_all(SERVICE, "list_instances", **self._named(name), **every)
         return {last(each["instance"]) for each in found}
 
-    def _machines(self, name: str) -> set[str]:
-        return {each["name"] for each in self._api.list_all("instances", zone=name.partition("/")[0])}
+    def _existing(self, name: str, instances: Sequence[str]) -> Sequence[str]:
+        """Source: ListInstancesRequest.filter of google-cloud-compute."""
+        chunks = (instances[start : start + NAMES_A_FILTER] for start in range(0, len(instances), NAMES_A_FILTER))
+        return sorted(each for chunk in chunks for text in filters_for(chunk, ()) for each in self._machines(name, filter=text) & {*chunk})
+
+    def _machines(self, name: str, **query: str) -> set[str]:
+        return {each["name"] for each in self._api.list_all("instances", zone=name.partition("/")[0], **query)}
 
     def _named(self, name: str) -> dict[str, str]:
         zone, _, group = name.partition("/")

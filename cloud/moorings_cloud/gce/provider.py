@@ -24,7 +24,7 @@ from .paths import Json
 from .resources import JsonResources
 from .routes import build_routes
 from .settings import Settings
-from .shared import build_shared, families_of, group_references, unusual_port
+from .shared import build_shared, families_of, member_of, unusual_port
 
 log = get_logger(__name__)
 COUNTED = frozenset(
@@ -88,9 +88,10 @@ class GceProvider:
         """Return what `shared` needs to know of a Service."""
         return (*sorted(families_of(service)), unusual_port(service))
 
-    def groups_key(self, view: ClusterView) -> Hashable:
-        """Return the instance groups, one for each zone with nodes."""
-        return tuple(group_references(self._settings, view.nodes, view.cluster))
+    def node_kind(self, node: Object, view: ClusterView) -> Hashable:
+        """Return a node's zone: load balancers name an instance group for each."""
+        member = member_of(self._settings, node)
+        return member.zone if member else None
 
     def routes(self, nodes: Sequence[Object], view: ClusterView) -> Sequence[Resource]:
         """Return a route or an alias range for each pod range."""

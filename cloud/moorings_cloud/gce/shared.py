@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import hashlib
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
-from functools import lru_cache
+from collections.abc import Iterable, Sequence
+from functools import lru_cache, partial
 
+from moorings_cloud.engine.members import Member, MemberRule
 from moorings_cloud.engine.model import Reference, Resource
 from moorings_cloud.engine.names import name_of
 from moorings_core.ports.objects import Object
@@ -33,7 +33,7 @@ def build_shared(settings: Settings, services: Sequence[Object], nodes: Sequence
     """Return the shared resources, none without Services."""
     if not services:
         return ()
-    groups = [Resource("instance-group", name, STACK, {"instances": names}) for name, names in _groups(settings, nodes, cluster).items()]
+    groups = _groups(settings, nodes, cluster)
     check = Resource("health-check", _name(cluster, "nodes"), STACK, CHECK | {"port": NODE_PORT, "path": NODE_PATH})
     families = sorted({family for service in services for family in families_of(service)}) if settings.firewalls else ()
     return [
@@ -45,7 +45,7 @@ def build_shared(settings: Settings, services: Sequence[Object], nodes: Sequence
 
 def group_references(settings: Settings, nodes: Sequence[Object], cluster: str) -> list[Reference]:
     """Return the groups of machines."""
-    return [Reference("instance-group", name) for name in _groups(settings, nodes, cluster)]
+    return [Reference(*each.key) for each in _groups(settings, nodes, cluster)]
 
 
 def node_check(cluster: str) -> Reference:
@@ -77,28 +77,37 @@ class _Nodes:
         return isinstance(other, _Nodes) and self.nodes is other.nodes
 
 
-def _groups(settings: Settings, nodes: Iterable[Object], cluster: str) -> Mapping[str, Sequence[str]]:
-    """Return the names of machines by group. Of too many in a zone the same ones are left out, whatever comes and goes."""
+def _groups(settings: Settings, nodes: Iterable[Object], cluster: str) -> Sequence[Resource]:
+    """Return the groups. Of too many machines in a zone the same ones are left out, whatever comes and goes."""
     return _grouped(settings, _Nodes(nodes), cluster)
 
 
 @lru_cache(maxsize=2)
-def _grouped(settings: Settings, given: _Nodes, cluster: str) -> Mapping[str, Sequence[str]]:
-    """Return the same, once for all Services: there may be thousands of them, and of nodes.
-
-    A load balancer takes machines of its own region only: one from elsewhere would keep all others out.
-    """
-    zones = defaultdict[str, set[str]](set)
+def _grouped(settings: Settings, given: _Nodes, cluster: str) -> Sequence[Resource]:
+    """Return the same, once for all Services: there may be thousands of them, and of nodes."""
+    zones = defaultdict[str, list[Object]](list)
     for node in given.nodes:
-        machine = machine_of(node["spec"].get("providerID") or "")
-        if machine and machine.project == settings.project and machine.zone.rpartition("-")[0] == settings.region:
-            zones[machine.zone].add(machine.name)
-    chosen = {zone: sorted(sorted(names, key=_digest)[:MOST]) if len(names) > MOST else sorted(names) for zone, names in zones.items()}
-    return {f"{zone}/{_name(cluster, 'nodes')}": chosen[zone] for zone in sorted(chosen)}
+        if member := member_of(settings, node):
+            zones[member.zone].append(node)
+    return [_group(settings, zone, zones[zone], cluster) for zone in sorted(zones)]
 
 
-def _digest(name: str) -> bytes:
-    return hashlib.sha256(name.encode()).digest()
+def _group(settings: Settings, zone: str, nodes: Sequence[Object], cluster: str) -> Resource:
+    rule = MemberRule("instances", partial(_member_in, settings, zone), MOST)
+    return Resource("instance-group", f"{zone}/{_name(cluster, 'nodes')}", STACK, {"instances": rule.select(nodes)}, rule)
+
+
+def member_of(settings: Settings, node: Object) -> Member | None:
+    """Return a node's machine. A load balancer takes those of its own region only: one from elsewhere would keep all others out."""
+    machine = machine_of(node["spec"].get("providerID") or "")
+    if machine and machine.project == settings.project and machine.zone.rpartition("-")[0] == settings.region:
+        return Member(machine.name, machine.zone)
+    return None
+
+
+def _member_in(settings: Settings, zone: str, node: Object) -> Member | None:
+    member = member_of(settings, node)
+    return member if member and member.zone == zone else None
 
 
 def _name(cluster: str, *words: str) -> str:

@@ -14,9 +14,10 @@ from moorings_cloud.controller import component, node_controller
 from moorings_cloud.controller.context import Timing
 from moorings_cloud.engine import executor
 from moorings_cloud.engine.provider import Instance
-from moorings_core.client.resources import NODES, ROLE_BINDINGS
+from moorings_core.client.resources import NODES, ROLE_BINDINGS, SERVICES
 from moorings_gateway.controller import main, writer
 from tests.unit.cloud.memory_cloud import IncrementalCloud
+from tests.unit.cloud.vendor_clouds import VendorCloud
 
 from . import changes, cluster
 from .agents import Measure, measure_rows
@@ -87,6 +88,32 @@ async def _cloud(api: FakeApi, measure: Measure) -> None:
         await measure(CHANGES | {"node arrives": partial(_arrival, cloud), "node is lost": partial(_loss, cloud)})
 
 
+def _member(cloud: VendorCloud, arrives: bool, api: FakeApi, number: int) -> Iterator[None]:
+    number += api.size.nodes
+    if arrives:
+        api.put(NODES, {**cluster.node(number), "spec": {"providerID": cloud.provider_id(number)}})
+    else:
+        api.remove(NODES, f"n{number}")
+    yield from RESTS
+    is_member = any(f"i-{number:04}" in each for each in cloud.groups.members.values())
+    assert is_member == arrives or (arrives and api.size.nodes > 2000)  # full groups leave some out
+
+
+@patch.object(executor.Executor, "call", _without_thread)
+@patch.object(executor, "log", SimpleNamespace(info=lambda *_, **__: None))
+async def _load_balancers(vendor: str, api: FakeApi, measure: Measure) -> None:
+    """Two Services have load balancers, one for each traffic policy."""
+    cloud, policies = VendorCloud(vendor), ("Cluster", "Local")
+    for number in range(api.size.nodes):
+        api.change(NODES, f"n{number}", {"spec": {"providerID": cloud.provider_id(number)}})
+    spec = {"type": "LoadBalancer", "ports": [{"port": 80, "protocol": "TCP", "nodePort": 30080}], "healthCheckNodePort": 30081}
+    for policy in policies:
+        api.put(SERVICES, cluster.made(SERVICES, policy.lower(), spec=spec | {"externalTrafficPolicy": policy}, status={}))
+    async with running(component.CloudController(api, lambda _: cloud, "test", timing=Timing(NEVER, NEVER, pause=0)).run()):
+        await rest(lambda: all(api.read(SERVICES, policy.lower())["status"].get("loadBalancer") for policy in policies))
+        await measure(CHANGES | {"node arrives": partial(_member, cloud, True), "node is lost": partial(_member, cloud, False)})
+
+
 async def _gateway(api: FakeApi, measure: Measure) -> None:
     """A third of the nodes are selected, so the binding for fragments is made from them. Writes are dropped."""
     part, apply = main.GatewayController(api, {"nodeSelector": {cluster.ZONE: "z0"}}), AsyncMock()
@@ -96,7 +123,11 @@ async def _gateway(api: FakeApi, measure: Measure) -> None:
             await measure(CHANGES)
 
 
-ROWS = {"cloud controllers": _cloud, "gateway controller": _gateway}
+ROWS = {
+    "cloud controllers": _cloud,
+    **{f"cloud controllers, load balancers of {vendor}": partial(_load_balancers, vendor) for vendor in ("gce", "aws")},
+    "gateway controller": _gateway,
+}
 
 
 def rows() -> list[str]:

@@ -11,6 +11,7 @@ from tests.unit.cloud.aws_objects import port, service
 
 from moorings_cloud import aws
 from moorings_cloud.engine.errors import ForeignResource, InvalidConfiguration, OutcomeUnknown, QuotaExceeded, ResourceInUse
+from moorings_cloud.engine.members import MemberChange
 from moorings_cloud.engine.stacks import StackError
 from moorings_core.config import load_text
 from moorings_core.ports.server import ServerContext
@@ -390,3 +391,13 @@ def test_boto3_is_imported_once_the_backend_is_chosen():
     code = "import sys, moorings_cloud.aws.network_load_balancer; sys.exit('boto3' in sys.modules or 'botocore' in sys.modules)"
     assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 0
     assert boto3
+
+
+async def test_single_members_change_without_a_read_of_the_group(cluster, account):
+    await cluster.serve(service(), nodes=account.nodes()[:1])
+    groups = cluster.provider.types["target-group"]
+    (group,), other = groups.list(), account.machines[1]
+    cluster.calls.clear()
+    await cluster.stacks.change_members([(group.key, "targets", MemberChange([other], group.spec["targets"]))])
+    assert cluster.calls == ["register_targets", "deregister_targets"]
+    assert groups.list()[0].spec["targets"] == groups.find(group.name).spec["targets"] == [other]

@@ -61,5 +61,5 @@ def test_a_machine_is_found_alone_by_its_id_and_by_each_of_its_names(double):
 def test_the_groups_of_load_balancers_change_with_a_new_zone_but_not_with_a_new_node(double):
     provider = create_provider({"project": PROJECT, "region": REGION, "endpoint": double.url}, cluster="uid-1")
     nodes = [node(f"n{number}", providerID=f"gce://{PROJECT}/{REGION}-{zone}/n{number}") for number, zone in enumerate("aab")]
-    one, two, three = (provider.groups_key(ClusterView("uid-1", "test", nodes[:count])) for count in (1, 2, 3))
+    one, two, three = (provider.node_kind(each, ClusterView("uid-1", "test", ())) for each in nodes)
     assert one == two != three

@@ -11,6 +11,7 @@ from tests.cloud_doubles.gce import FOREVER, GceDouble, GceError
 
 from moorings_cloud.engine.errors import AccessDenied, CloudError, ForeignResource, InvalidConfiguration, OutcomeUnknown, QuotaExceeded
 from moorings_cloud.engine.intents import Intent, NoIntents
+from moorings_cloud.engine.members import MemberChange
 from moorings_cloud.engine.model import Resource
 from moorings_cloud.engine.stacks import StackError, Stacks
 from moorings_cloud.gce import create_provider
@@ -534,3 +535,15 @@ def test_services_are_not_changed_by_building(double):
     before = copy.deepcopy(obj)
     Cluster(double).provider.load_balancer(obj, view())
     assert obj == before
+
+
+@pytest.mark.parametrize("deleted", [False, True])
+async def test_single_members_change_without_a_read_of_the_group(double, cluster, deleted):
+    await cluster.apply(service())
+    (group,) = [each for each in cluster.stacks.inventory.stack("cluster") if each.name.startswith(ZONE)]
+    if deleted:
+        double.remove(f"zones/{ZONE}/instances/n1")
+    await cluster.stacks.change_members([(group.key, "instances", MemberChange(["n3"], ["n1"]))])
+    assert not count(double, "instanceGroups.listInstances")
+    assert cluster.provider.types[group.type].find(group.name).spec == {"instances": ["n3"]}
+    assert count(double, "instanceGroups.listInstances")
