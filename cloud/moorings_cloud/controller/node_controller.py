@@ -25,6 +25,8 @@ from .node_plan import Machines, WrongAddress, address_patch, fate, is_believabl
 log = get_logger(__name__)
 SOON = 5.0
 """Seconds until the next lookup while a node waits for its machine, or may have lost it; they double up to the usual period"""
+EARLY_LIST = 3
+"""Times SOON: the least time from a list to one that stands in for failed or doubtful lookups, however many nodes change"""
 
 
 class NodeController:
@@ -36,7 +38,7 @@ class NodeController:
         self._machines = Machines()
         self._missing: set[str] = set()
         """UIDs of nodes that were not in the last list: lists lag, so a machine is gone when it is in neither of two"""
-        self._lookup, self._list_at = MachineLookup(cloud), 0.0
+        self._lookup, self._listed, self._list_at = MachineLookup(cloud), 0.0, 0.0
         self._due: set[str] = set()
         """Names of nodes that have changed or lack their machine"""
         self._woken = asyncio.Event()
@@ -50,8 +52,8 @@ class NodeController:
             tasks.create_task(self._events.run())
             while True:
                 self._woken.clear()
-                waits = await self._looked()
-                delay = self._delay(soon if waits else self._cloud.timing.instances)
+                waits = await self._looked(soon)
+                delay = min(soon if waits else self._cloud.timing.instances, self._list_at - time.monotonic())
                 soon = soon * 2 if waits else SOON
                 if await self._is_woken(delay):
                     soon = SOON
@@ -59,14 +61,22 @@ class NodeController:
 
     async def look(self) -> bool:
         """List the machines, bring all Nodes up to date; return whether a node lacks its machine. Raises CloudError, ApiError."""
-        machines = Machines(await self._cloud.stacks.call(self._cloud.provider.instances))
+        try:
+            machines = Machines(await self._cloud.stacks.call(self._cloud.provider.instances))
+        finally:
+            self._listed = time.monotonic()
+            self._list_at = self._listed + self._cloud.timing.instances
         nodes = list(self._cloud.nodes.items.values())
-        self._list_at = time.monotonic() + self._cloud.timing.instances
+        self._missing &= {node["metadata"]["uid"] for node in nodes}
         return await self._sync(machines, nodes, believed=is_believable(machines, nodes, self._cloud.provider.name))
 
-    async def _look_at(self, names: Collection[str]) -> bool:
+    async def _look_at(self, names: Collection[str], soon: float) -> bool:
         found = await self._lookup.find(names) if names and time.monotonic() < self._list_at else None
-        return await self.look() if found is None else await self._sync(*found, believed=True)
+        if found is None:
+            return await self.look()
+        if found.doubtful:
+            self._list_early(found.doubtful, soon)
+        return await self._sync(found.machines, found.nodes, believed=True) or bool(found.doubtful)
 
     async def _sync(self, machines: Machines, nodes: Sequence[Object], *, believed: bool) -> bool:
         self._machines = machines
@@ -77,16 +87,17 @@ class NodeController:
         self._due |= waiting
         return bool(waiting)
 
-    def _delay(self, most: float) -> float:
-        """Return the seconds until the next pass. Lookups never put off the list of all."""
-        return min(most, self._list_at - time.monotonic() if self._list_at else self._cloud.timing.instances)
+    def _list_early(self, names: Collection[str], soon: float) -> None:
+        """Bring the next list forward; until then these nodes are looked up again."""
+        self._due.update(names)
+        self._list_at = min(self._list_at, self._listed + max(EARLY_LIST * SOON, soon))
 
-    async def _looked(self) -> bool:
+    async def _looked(self, soon: float) -> bool:
         names, self._due = self._due, set()
         try:
-            return await self._look_at(names)
+            return await self._look_at(names, soon)
         except (CloudError, ApiError, OSError, TimeoutError) as error:
-            self._list_at = 0.0  # the next pass lists all, and so covers these names
+            self._list_early(names, soon)
             log.warning("reading the cloud's machines failed, retrying", error=str(error) or type(error).__name__)
             return True
 
@@ -156,7 +167,8 @@ class NodeController:
                     writes.append(Patch(NODES, "", name, shutdown_patch(node, shut_down=True)))
                 case "started":
                     writes.append(Patch(NODES, "", name, shutdown_patch(node, shut_down=False)))
-        self._missing = missing
+        self._missing.difference_update(node["metadata"]["uid"] for node in nodes)
+        self._missing |= missing
         await self._commit([*writes, *(await self._deletions(gone))])
 
     async def _deletions(self, nodes: Sequence[Object]) -> list[Delete]:

@@ -19,6 +19,8 @@ from .controlled import FAST, controlled, machine_node, reason
 from .memory_cloud import IncrementalCloud
 from .test_node_controller import TAINT, machine
 
+USELESS = pytest.mark.parametrize("answer", [{"side_effect": CloudError("invalid filter")}, {"return_value": []}])
+UNREADY = {"status": {"conditions": [{"type": "Ready", "status": "False"}]}}
 LIST, LOOKUP = ("instances", "", ""), ("lookup", "", "")
 
 
@@ -40,7 +42,7 @@ async def test_a_node_waits_for_its_machine_and_ends_with_it_without_a_list(api,
         cloud.machines.append(machine("new"))
         await reason(api, "Synced", "new")
         cloud.machines.pop()
-        await api.client.patch(NODES, "new", "", {"status": {"conditions": [{"type": "Ready", "status": "False"}]}}, subresource="status")
+        await api.client.patch(NODES, "new", "", UNREADY, subresource="status")
         await reason(api, "DeletingNode", "new")
     assert LIST not in cloud.calls
 
@@ -63,17 +65,36 @@ def lookup(cloud, nodes):
 
 
 async def test_a_machine_is_missing_only_in_an_answer_that_has_a_ready_nodes_machine(lookup, cloud):
-    assert await lookup.find(["down"]) is not None
+    assert len((await lookup.find(["down"])).nodes) == 1
     cloud.machines.clear()
-    assert await lookup.find(["down"]) is None
+    assert (await lookup.find(["down"]))[1:] == ([], {"down"})
 
 
 async def test_an_answer_does_not_count_for_a_node_that_was_replaced_during_the_call(lookup, cloud, nodes):
     cloud.instances_of = lambda *_: nodes.update(down=node("down", providerID="memory://other", ready=False)) or cloud.machines
-    assert await lookup.find(["down"]) is None
+    assert (await lookup.find(["down"]))[1:] == ([], {"down"})
 
 
-async def test_many_nodes_and_a_refused_lookup_are_left_to_the_list(lookup, cloud):
+async def test_many_nodes_are_left_to_the_list(lookup):
     assert await lookup.find([f"n{number}" for number in range(MOST_NODES + 1)]) is None
-    cloud.instances_of = Mock(side_effect=CloudError("invalid filter"))
-    assert await lookup.find(["well"]) is None
+
+
+@USELESS
+async def test_useless_lookups_cost_neither_a_list_each_nor_a_node(api, cloud, monkeypatch, answer):
+    monkeypatch.setattr(node_controller, "EARLY_LIST", 10_000)
+    cloud.instances_of = Mock(**answer)
+    await api.create(node("well", taints=[TAINT]), machine_node("down"))
+    async with controlled(api, cloud):
+        await reason(api, "Synced", "well")
+        await api.client.patch(NODES, "down", "", UNREADY, subresource="status")
+        await until(lambda: cloud.instances_of.call_count > 3)
+    assert cloud.calls.count(LIST) == 1 and await api.client.get(NODES, "down")
+
+
+@USELESS
+async def test_early_lists_stand_in_for_useless_lookups(api, cloud, answer):
+    cloud.instances_of = Mock(**answer)
+    await api.create(machine_node("well"), machine_node("down", ready=False))
+    async with controlled(api, cloud):
+        await reason(api, "DeletingNode", "down")
+    assert cloud.calls.count(LIST) >= 2
