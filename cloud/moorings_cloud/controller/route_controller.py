@@ -6,13 +6,15 @@ Source: k8s.io/cloud-provider/controllers/route, whose condition NetworkUnavaila
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Mapping, Sequence
+from collections import OrderedDict
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
+from itertools import islice
 from typing import Any
 
 from moorings_cloud.engine.errors import CloudError
-from moorings_cloud.engine.model import Resource
+from moorings_cloud.engine.model import Resource, ResourceKey
 from moorings_cloud.engine.provider import ClusterView, RoutesByNode
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import NODES
@@ -23,12 +25,14 @@ from moorings_core.ports.objects import Object
 
 from .context import Cloud
 from .nodes import NodeSet, routed_facts
-from .route_index import RouteIndex
+from .route_index import Claim, RouteIndex
 from .stack_queue import StackQueue
 
 log = get_logger(__name__)
 ROUTES = "routes"
 """The stack of all routes"""
+CHANGED, FAILED = "routes of changed nodes", "routes that failed"
+"""Parts of it. Each has its own entry in the queue, so that a change of a node ends no back-off"""
 CREATED = ("False", "RouteCreated", "RouteController created a route")
 MISSING = ("True", "NoRouteCreated", "RouteController failed to create a route")
 
@@ -40,10 +44,12 @@ class RouteController:
         self._cloud, self._facts, self._wanted = cloud, facts, wanted
         self._events = EventRecorder(cloud.client, "route_controller")
         self.queue = StackQueue(self._sync, cloud.timing.retry)
-        self._nodes = NodeSet(cloud.nodes, routed_facts(cloud.provider.name), lambda: self.queue.add(ROUTES), cloud.timing.pause)
+        self._nodes = NodeSet(cloud.nodes, routed_facts(cloud.provider.name), lambda: self.queue.add(CHANGED), cloud.timing.pause)
         self._index: RouteIndex | None = None
-        """Present only after a pass that succeeded"""
-        self._all_due = True
+        self._syncing = asyncio.Lock()
+        self._failed: set[Claim] = set()
+        self._unrouted = OrderedDict[str, None]()
+        """Names of nodes that lack a route"""
 
     async def run(self) -> None:
         """Serve until cancelled. The informer of nodes has synced."""
@@ -58,73 +64,100 @@ class RouteController:
 
     def look_again(self) -> None:
         """Compare all routes."""
-        self._all_due = True
         self.queue.add(ROUTES)
 
-    async def _sync(self, stack: str) -> None:
-        index = None if self._all_due else self._index
-        self._index, self._all_due = None, False
-        if index is not None and index.view.facts is self._facts() and await self._sync_some(index, self._nodes.take_changes()):
-            self._index = index
-            return
+    async def _sync(self, what: str) -> None:
+        async with self._syncing:
+            if what == ROUTES:
+                await self._sync_all()
+            elif not self._wanted:
+                self._nodes.take_changes()  # they would pile up
+            elif self._index is None or self._index.view.facts is not self._facts():
+                self.look_again()
+            elif what == CHANGED:
+                await self._sync_changed(self._index)
+            else:
+                await self._sync_part(self._index, self._failed)
+                self._failed.clear()
+
+    async def _sync_all(self) -> None:
         self._nodes.take_changes()
+        self._index, self._failed, self._unrouted = None, set(), OrderedDict()
         view = ClusterView(self._cloud.cluster, self._cloud.name, self._nodes.nodes if self._wanted else (), self._facts())
-        await self._sync_all(stack, view.nodes, view)
-        if self._wanted and isinstance(self._cloud.provider, RoutesByNode):
+        if isinstance(self._cloud.provider, RoutesByNode):
             self._index = RouteIndex(self._cloud.provider, view)
+        desired = self._desired(view)
+        if self._cloud.stacks.is_settled(ROUTES, desired):
+            await self._tell([node for node in view.nodes if _condition(node)[:1] != CREATED[:1]], view, None)
+        else:
+            await self._make(view, desired, None)
 
-    async def _sync_some(self, index: RouteIndex, changed: Mapping[str, Object | None]) -> bool:
-        """Make and delete the routes of changed nodes; return whether that was enough."""
+    async def _sync_changed(self, index: RouteIndex) -> None:
+        claims = self._take_changes(index)
         try:
-            if (change := index.change(changed)) is None:
-                return False
-            await self._cloud.stacks.apply(ROUTES, change.desired, only=change.keys)
-        except CloudError:
-            return False  # the pass over all makes room, and reports the error
-        nodes = [node for node in changed.values() if node is not None]
-        await self._tell(nodes, replace(index.view, nodes=nodes), None)
-        return True
+            await self._sync_part(index, claims)
+        except Exception as error:  # whatever it is, the changes are taken and must not be lost
+            if not self._failed:
+                self.queue.back_off(FAILED, error)
+            self._failed |= claims
 
-    async def _sync_all(self, stack: str, nodes: Sequence[Object], view: ClusterView) -> None:
+    def _take_changes(self, index: RouteIndex) -> set[Claim]:
+        """Return the claims of changed nodes. Each that goes may leave room for one that lacks its route."""
+        changed, was_invalid = self._nodes.take_changes(), bool(index.invalid)
+        claims = index.change(changed)
+        if was_invalid and not index.invalid:
+            self.look_again()  # one such node fails every plan that it is part of
+        for name in changed:
+            self._unrouted.pop(name, None)
+        return claims | index.claims_of(islice(self._unrouted, sum(node is None for node in changed.values())))
+
+    async def _sync_part(self, index: RouteIndex, claims: Collection[Claim]) -> None:
+        if claims:
+            part = index.part(claims)
+            view = replace(index.view, nodes=part.nodes)
+            await self._make(view, self._desired(view), part.keys)
+
+    def _desired(self, view: ClusterView) -> Sequence[Resource]:
         try:
-            desired = self._cloud.provider.routes(nodes, view) if nodes else ()
+            return self._cloud.provider.routes(view.nodes, view) if view.nodes else ()
         except CloudError as error:
-            for node in nodes:
+            for node in view.nodes:
                 self._complain(node, error)
             raise
-        if self._cloud.stacks.is_settled(stack, desired):
-            await self._tell([node for node in nodes if _condition(node)[:1] != CREATED[:1]], view, None)
-            return
-        try:
-            await self._apply(stack, desired)
-        except CloudError as error:
-            await self._tell(nodes, view, error)
-            raise
-        await self._tell(nodes, view, None)
 
-    async def _apply(self, stack: str, desired: Sequence[Resource]) -> None:
+    async def _make(self, view: ClusterView, desired: Sequence[Resource], only: Collection[ResourceKey] | None) -> None:
+        try:
+            await self._apply(desired, only)
+        except CloudError as error:
+            await self._tell(view.nodes, view, error)
+            raise
+        await self._tell(view.nodes, view, None)
+
+    async def _apply(self, desired: Sequence[Resource], only: Collection[ResourceKey] | None) -> None:
         """Make routes. Where that fails, those that nobody needs go first: the new ones may lack their room, or their range."""
         stacks, wanted = self._cloud.stacks, {each.key for each in desired}
         try:
-            await stacks.apply(stack, desired)
+            await stacks.apply(ROUTES, desired, only)
         except CloudError:
-            present = stacks.inventory.stack(stack)
-            kept = [Resource(each.type, each.name, stack, each.spec) for each in present if each.key in wanted]
+            present = stacks.inventory.stack(ROUTES, only)
+            kept = [Resource(each.type, each.name, ROUTES, each.spec) for each in present if each.key in wanted]
             if len(kept) == len(present):
                 raise
-            await stacks.apply(stack, kept)
-            await stacks.apply(stack, desired)
+            await stacks.apply(ROUTES, kept, only)
+            await stacks.apply(ROUTES, desired, only)
 
     async def _tell(self, nodes: Sequence[Object], view: ClusterView, error: CloudError | None) -> None:
         """Write the condition of nodes where it is another one. Nodes that need no route have none."""
         patches = []
         for node in nodes:
-            own = self._cloud.provider.routes([node], view)
+            name, own = node["metadata"]["name"], self._cloud.provider.routes([node], view)
             exists = all(self._cloud.stacks.inventory.get(route.key) is not None for route in own)
             wanted = CREATED if exists else MISSING
-            if own and _condition(node)[:2] != wanted[:2]:
-                patches.append(Patch(NODES, "", node["metadata"]["name"], _patch(*wanted), "strategic", "status"))
+            if own and _condition(self._cloud.nodes.get(name) or node)[:2] != wanted[:2]:
+                patches.append(Patch(NODES, "", name, _patch(*wanted), "strategic", "status"))
+            self._unrouted.pop(name, None)
             if not exists and error is not None:
+                self._unrouted[name] = None
                 self._complain(node, error)
         for patch, result in zip(patches, await self._cloud.client.commit(patches) if patches else (), strict=True):
             if isinstance(result, ApiError) and not isinstance(result, NotFound):

@@ -154,7 +154,7 @@ class RoutesByNode(Protocol):
     """A provider whose routes each depend on one node. Without it all routes are planned when a node changes."""
 
     def routes_of(self, node: Object, view: ClusterView) -> Sequence[Resource]:
-        """Return a node's part of `routes`. `view.nodes` may lack any other node. Pure."""
+        """Return a node's part of `routes`. `view.nodes` may lack any other node, there too. Pure."""
 
 
 @runtime_checkable

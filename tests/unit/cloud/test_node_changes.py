@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import random
 from dataclasses import replace
 
 import pytest
 
 from moorings_cloud.controller.route_index import RouteIndex
-from moorings_cloud.engine.errors import InvalidConfiguration
+from moorings_cloud.engine.errors import InvalidConfiguration, QuotaExceeded
 from moorings_cloud.engine.model import Resource
 from moorings_cloud.engine.provider import ClusterView
 from moorings_core.client.resources import NODES
@@ -50,7 +51,7 @@ async def test_routes_of_other_nodes_are_neither_planned_nor_touched(api, cloud)
         await api.client.delete(NODES, "n2")
         await api.create(ranged("n3", C))
         await cloud.has({A: "n1", C: "n3"})
-    assert set(cloud.built) == {"n3"}
+    assert "n1" not in cloud.built
 
 
 async def test_a_route_stays_while_another_node_has_its_range(api, cloud):
@@ -63,10 +64,44 @@ async def test_a_route_stays_while_another_node_has_its_range(api, cloud):
 
 
 @pytest.mark.parametrize("second", [ranged("n2", A), ranged("n2", B, machine="n1")])
-def test_a_node_with_anothers_range_or_machine_is_not_planned_alone(cloud, second):
-    index = RouteIndex(cloud, ClusterView("uid", "test", [ranged("n1", A)]))
-    assert [index.change({"n2": each}) for each in (second, None)] == [None, None]
-    assert index.change({"n1": None}) == ([], {("route", A)})
+def test_a_node_is_planned_with_those_that_have_its_range_or_machine(cloud, second):
+    first = ranged("n1", A)
+    index = RouteIndex(cloud, ClusterView("uid", "test", [first, ranged("n3", C)]))
+    assert [index.part(index.change({"n2": each})).nodes for each in (second, None)] == [[first, second], [first]]
+    assert index.part(index.change({"n1": None})) == ([], {("route", A)})
+
+
+def test_the_plans_of_parts_add_up_to_the_plan_of_all(cloud):
+    draw, index, nodes, routes = random.Random(1), RouteIndex(cloud, ClusterView("uid", "test", ())), {}, {}
+    for _ in range(500):
+        name = f"n{draw.randrange(12)}"
+        nodes[name] = ranged(name, f"10.0.{draw.randrange(12)}.0/24", f"m{draw.randrange(12)}") if draw.random() < 0.7 else None
+        part = index.part(index.change({name: nodes[name]}))
+        routes = {key: routes[key] for key in routes.keys() - part.keys} | {each.key: each for each in cloud.routes(part.nodes, None)}
+        assert routes == {each.key: each for each in cloud.routes([nodes[each] for each in sorted(nodes) if nodes[each]], None)}
+
+
+@pytest.mark.parametrize("remedy", ["a node goes", "the quota is raised"])
+async def test_a_route_that_failed_is_made_without_a_plan_of_all(api, cloud, remedy):
+    def full(verb, name, when):
+        if (verb, when) == ("create", "before") and cloud.count("route") >= cloud.most:
+            raise QuotaExceeded("routes")
+
+    cloud.fail, cloud.most = full, 2
+    await api.create(ranged("n1", A))
+    async with controlled(api, cloud, replace(FAST, retry=60) if remedy == "a node goes" else FAST, routes=True):
+        await cloud.has({A: "n1"})
+        await api.create(ranged("n2", B))
+        await cloud.has({A: "n1", B: "n2"})
+        cloud.built.clear()
+        await api.create(ranged("n3", C))
+        await reason(api, "FailedToCreateRoute", "n3")
+        if remedy == "a node goes":
+            await api.client.delete(NODES, "n2")
+        else:
+            cloud.most = 3
+        await until(lambda: ("route", C) in cloud.resources)
+    assert "n1" not in cloud.built
 
 
 async def test_a_start_and_the_timed_pass_delete_routes_of_no_node(api, cloud):
