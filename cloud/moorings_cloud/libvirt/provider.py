@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from concurrent.futures import TimeoutError as FutureTimeout
+from contextlib import contextmanager
+from functools import partial
 from ipaddress import ip_address
 from typing import Any
 
@@ -17,7 +19,7 @@ from moorings_cloud.metal.pools import Pool
 from moorings_core.log import RepeatFilter, get_logger
 from moorings_core.ports.objects import Object
 
-from .connection import Hypervisor, Hypervisors, Unreachable
+from .connection import Hypervisors, Unreachable
 from .domains import Domain, parse_domain
 
 log = get_logger(__name__)
@@ -37,8 +39,9 @@ class LibvirtProvider:
     def __init__(self, libvirt: Hypervisors, pools: Sequence[Pool] = (), patience: float = 10.0) -> None:
         self._libvirt, self._pools, self._patience = libvirt, pools, patience
         self._threads = ThreadPoolExecutor(len(libvirt.names), thread_name_prefix=NAME)
-        self._reading: dict[str, Future[Sequence[Instance]]] = {}
-        self._known: dict[str, Sequence[Instance]] = {}
+        self._reading: dict[str, Future[None]] = {}
+        self._known: dict[str, dict[str, Instance]] = {}
+        """By hypervisor and providerID. Lookups count, too: else a new machine would be gone once its hypervisor is silent"""
         self._complain = RepeatFilter(log.warning)
 
     def instances(self) -> Sequence[Instance]:
@@ -46,38 +49,57 @@ class LibvirtProvider:
 
         Raises Unreachable where nothing is known of one: its machines would count as deleted.
         """
-        for each in self._libvirt:
-            if each.name not in self._reading:
-                self._reading[each.name] = self._threads.submit(self._list, each)
-        end = time.monotonic() + self._patience
-        return [instance for name in self._libvirt.names for instance in self._of(name, end)]
+        self._ask(self._libvirt.names, self._list)
+        return [each for host in self._libvirt.names for each in list(self._known[host].values())]
 
-    def _of(self, host: str, end: float) -> Sequence[Instance]:
-        """Return the machines of a hypervisor. A call that has no answer by `end` goes on, and the next list takes what it brings."""
+    def instances_of(self, provider_ids: Sequence[str], names: Sequence[str]) -> Sequence[Instance]:
+        """Return some of `instances`. A providerID is looked up on its hypervisor, a name on all."""
+        hosts = [host for host in self._libvirt.names if names or host in map(_host_of, provider_ids)]
+        self._ask(hosts, partial(self._look_up, provider_ids, set(names)))
+        known = [self._known[host] for host in hosts]
+        named = [each for some in known if names for each in list(some.values()) if each.names.intersection(names)]
+        return [*named, *filter(None, (some.get(each) for some in known for each in provider_ids))]
+
+    def _ask(self, hosts: Sequence[str], read: Callable[[str, Any], None]) -> None:
+        """Update what is known. A call without an answer in time goes on, and its hypervisor gets no other meanwhile."""
+        for host in hosts:
+            if host not in self._reading or self._reading[host].done():
+                work = partial(read if host in self._known else self._list, host)
+                self._reading[host] = self._threads.submit(self._libvirt.of(host).call, work)
+        end = time.monotonic() + self._patience
+        for host in hosts:
+            self._wait(host, end)
+
+    def _wait(self, host: str, end: float) -> None:
         try:
-            self._known[host] = self._reading[host].result(max(end - time.monotonic(), 0))
+            self._reading[host].result(max(end - time.monotonic(), 0))
         except (Unreachable, FutureTimeout) as error:
             reason = str(error) or f"{host}: no answer for {self._patience:g} s"
             if host not in self._known:
                 raise Unreachable(reason) from error
             self._complain("a hypervisor does not answer, keeping what is known of its machines", error=reason)
-        finally:
-            if self._reading[host].done():
-                del self._reading[host]
-        return self._known[host]
 
-    def _list(self, hypervisor: Hypervisor) -> Sequence[Instance]:
-        return hypervisor.call(lambda connection: list(self._read(hypervisor.name, connection)))
+    def _list(self, host: str, connection: Any) -> None:
+        self._known[host] = self._read(host, connection.listAllDomains())
 
-    def _read(self, host: str, connection: Any) -> Iterator[Instance]:
-        import libvirt
+    def _look_up(self, provider_ids: Sequence[str], names: set[str], host: str, connection: Any) -> None:
+        """Names are compared here, as a Node has its machine's name in lower case. Source: virDomainLookupByUUIDString."""
+        domains = [each for each in connection.listAllDomains() if names & {each.name(), each.name().lower()}] if names else []
+        for provider_id in (each for each in provider_ids if _host_of(each) == host):
+            with _unless_deleted():
+                domains.append(connection.lookupByUUIDString(provider_id.rpartition("/")[2]))
+        known, found = self._known[host], self._read(host, domains)
+        named = [each.provider_id for each in known.values() if names & each.names] if names else []
+        known.update(found)
+        for gone in {*provider_ids, *named} - found.keys():
+            known.pop(gone, None)
 
-        for each in connection.listAllDomains():
-            try:
-                yield self._instance(host, each)
-            except libvirt.libvirtError as error:
-                if error.get_error_code() != libvirt.VIR_ERR_NO_DOMAIN:  # it was deleted meanwhile
-                    raise
+    def _read(self, host: str, domains: Collection[Any]) -> dict[str, Instance]:
+        found = list[Instance]()
+        for each in domains:
+            with _unless_deleted():
+                found.append(self._instance(host, each))
+        return {each.provider_id: each for each in found}
 
     def _instance(self, host: str, found: Any) -> Instance:
         import libvirt
@@ -156,6 +178,21 @@ class LibvirtProvider:
     def quotas(self) -> Sequence[Quota]:
         """Return nothing: hypervisors have none."""
         return ()
+
+
+def _host_of(provider_id: str) -> str:
+    return provider_id.removeprefix(f"{NAME}://").rpartition("/")[0]
+
+
+@contextmanager
+def _unless_deleted() -> Iterator[None]:
+    import libvirt
+
+    try:
+        yield
+    except libvirt.libvirtError as error:
+        if error.get_error_code() != libvirt.VIR_ERR_NO_DOMAIN:
+            raise
 
 
 def own_addresses(interfaces: Mapping[str, Any], macs: frozenset[str], pools: Sequence[Pool]) -> Sequence[str]:

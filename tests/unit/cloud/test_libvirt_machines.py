@@ -54,6 +54,27 @@ def test_machines_have_type_zone_and_state(connection, provider):
     assert (one.type, one.zone, one.state, two.state) == ("2cpu-4Gi", "host-1", "running", "stopped")
 
 
+def test_a_lookup_reads_only_its_machines(connection, provider, monkeypatch):
+    one, two = sorted(provider.instances(), key=lambda each: min(each.names))
+    read, describe = [], libvirt.virDomain.XMLDesc
+    monkeypatch.setattr(libvirt.virDomain, "XMLDesc", lambda domain: read.append(domain.name()) or describe(domain))
+    assert provider.instances_of([], ["node-1", "unknown"]) == [one]
+    connection.lookupByName("node-2").undefine()
+    assert provider.instances_of([one.provider_id, two.provider_id, "libvirt://other/x", "gce://a/b/c"], []) == [one]
+    assert read == ["node-1"] * 2
+
+
+def test_a_machine_that_only_a_lookup_has_seen_stays_while_its_hypervisor_is_silent(connection, tmp_path):
+    known = Hypervisors({"host-1": URI})
+    provider = LibvirtProvider(known)
+    provider.instances()
+    connection.defineXML("<domain type='test'><name>New</name><memory>1024</memory><os><type>hvm</type></os></domain>")
+    (new,) = provider.instances_of([], ["new"])
+    known.close()
+    known.of("host-1").uri = f"qemu+unix:///system?socket={tmp_path}/none"
+    assert provider.instances_of([new.provider_id], []) == [new] and new in provider.instances()
+
+
 def test_a_machine_is_powered_off_once(provider):
     machine = next(each.provider_id for each in provider.instances() if each.state == "running")
     assert provider.power_off(machine)
