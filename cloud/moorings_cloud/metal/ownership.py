@@ -14,7 +14,7 @@ on as it is, and a node that alone has lost it is relieved when it is `LAG` seco
 from __future__ import annotations
 
 import hashlib
-from collections import deque
+from collections import OrderedDict, deque
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
@@ -57,7 +57,10 @@ class Ownership:
         self._holders: dict[str, str] = {}
         self._claimants: dict[str, dict[str, _Peer]] = {}
         self._left: dict[str, str] = {}
-        self._peers: dict[str, _Peer] = {}
+        self._peers = OrderedDict[str, _Peer]()
+        """The one that was heard longest ago first"""
+        self._just_heard: dict[str, _Peer] = {}
+        """Peers heard since the last tick. Only these are checked for lag: the others send within a beat, or expire"""
         self._due: dict[str, float] = {}
         self._quiet_until = now + LISTEN
         self._looked = now
@@ -105,7 +108,8 @@ class Ownership:
 
         changed: what has changed in `claims`, if that is the same mapping as the last time.
         """
-        peer = self._peers.setdefault(node, _Peer(now))
+        peer = self._just_heard[node] = self._peers.setdefault(node, _Peer(now))
+        self._peers.move_to_end(node)
         peer.heard, peer.seen = now, seen
         before, peer.claims = peer.claims, claims
         for address in changed if claims is before else before.keys() | claims.keys():
@@ -165,16 +169,8 @@ class Ownership:
             self._history.append((now, self.seen))
         while len(self._history) > 1 and self._history[1][0] <= now - LAG:
             self._history.popleft()
-        for node, peer in tuple(self._peers.items()):
-            if peer.heard < now - SILENCE:
-                del self._peers[node]
-                for address in peer.claims:
-                    self._leave(address, node, now)
-                self._doubted = min(self._doubted, peer.heard + 2 * BEAT)
-            elif peer.seen < self._history[0][1]:
-                self._relieve(peer, now)
-            else:
-                peer.relieved = False
+        self._expire(now)
+        self._check_lag(now)
         if heard > self._doubted:
             self._believe(now)
         taken = [address for address, when in self._due.items() if when <= now and not self.doubts and is_ready(address, when)]
@@ -184,6 +180,22 @@ class Ownership:
             for peer in self._claimants.get(address, {}).values():
                 peer.contested.add(address)
         return taken
+
+    def _expire(self, now: float) -> None:
+        while self._peers and next(iter(self._peers.values())).heard < now - SILENCE:
+            node, peer = self._peers.popitem(last=False)
+            self._just_heard.pop(node, None)
+            for address in peer.claims:
+                self._leave(address, node, now)
+            self._doubted = min(self._doubted, peer.heard + 2 * BEAT)
+
+    def _check_lag(self, now: float) -> None:
+        for peer in self._just_heard.values():
+            if peer.seen < self._history[0][1]:
+                self._relieve(peer, now)
+            else:
+                peer.relieved = False
+        self._just_heard.clear()
 
     def _believe(self, now: float) -> None:
         """Go on once the link is known to be alive; after a longer time others may have what is due."""
