@@ -58,6 +58,7 @@ def growing(rows, meter=WorkMeter, sizes=SIZES):
 def test_no_work_at_a_change_grows_with_the_cluster(monkeypatch):
     monkeypatch.setattr("moorings_core.controllers.endpoints.MAX_ADDRESSES", 50)  # reached at both sizes
     monkeypatch.setattr("moorings_core.controllers.endpointslice_plan.MAX_ENDPOINTS", 10)
+    monkeypatch.setattr("moorings_gateway.controller.shards.MAX_NODES", 5)
     monkeypatch.setattr("moorings_proxy.service_entries.LARGE", 2)
     monkeypatch.setattr("moorings_proxy.endpoint_slots.PAGE", 16)
     monkeypatch.setattr("tests.bench.growth.proxies.PODS_A_SERVICE", 2)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from typing import Any
@@ -18,7 +19,8 @@ from moorings_gateway.parameters import selects
 from .backends import policy_targets
 from .classes import IS_DEFAULT
 from .listeners import parent_of
-from .load_balancer import MANAGED_BY, shard_of
+from .load_balancer import MANAGED_BY
+from .node_access import NODE_USER
 from .ownership import OWNER
 
 PAGE = 200
@@ -35,7 +37,7 @@ INDEXES: Mapping[Resource, Mapping[str, Callable[[Object], Iterable[str]]]] = {
     own.BACKEND_TLS_POLICIES: {"target": lambda obj: set(policy_targets(obj))},
     own.INGRESSES: {"host": lambda obj: {each.get("host", "") for each in obj["spec"].get("rules") or ()}},
     own.INGRESS_CLASSES: {"default": lambda obj: [obj["metadata"]["annotations"].get(IS_DEFAULT, "")]},
-    NODES: {"shard": lambda obj: [str(shard_of(obj))] if obj["selected"] else [], "selected": lambda obj: ["true"] * obj["selected"]},
+    NODES: {"selected": lambda obj: ["true"] * obj["selected"]},
 }
 
 
@@ -52,6 +54,7 @@ def informers(client: Client, parameters: Mapping[str, Any]) -> dict[Resource, I
     for resource, indexes in INDEXES.items():
         for name, function in indexes.items():
             found[resource].add_index(name, function)
+    found[SERVICES].add_index("owned", lambda obj: ["true"] * (OWNER in obj["metadata"]["annotations"]))
     return found
 
 
@@ -71,6 +74,10 @@ def _trimmed(resource: Resource, obj: Object) -> Object:
         metadata["labels"] = given.get("labels") or {}
     elif resource in (SECRETS, CONFIG_MAPS):
         kept["data"] = {name: value for name, value in (obj.get("data") or {}).items() if name in DATA}
+    elif resource == ENDPOINT_SLICES:
+        kept["nodes"] = {sys.intern(each.get("nodeName") or "") for each in obj.get("endpoints") or ()}
+    elif resource == ROLE_BINDINGS:
+        kept["nodes"] = {each["name"].removeprefix(NODE_USER) for each in obj.get("subjects") or ()}
     else:
         kept |= {"spec": obj.get("spec") or {}, "status": obj.get("status") or {}}
     return kept

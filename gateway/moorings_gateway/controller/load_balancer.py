@@ -6,10 +6,10 @@ Its traffic policy is Local, so the data plane sees the clients' addresses.
 from __future__ import annotations
 
 import hashlib
-import zlib
 from collections.abc import Iterator, Sequence
+from functools import partial
 
-from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SERVICES
+from moorings_core.client.resources import ENDPOINT_SLICES, SERVICES
 from moorings_core.ports.dns import SERVICE_NAME
 from moorings_core.ports.objects import Key, Object, key_of
 from moorings_gateway.model import Frontend, is_udp
@@ -19,8 +19,6 @@ from .conditions import status_of
 from .ownership import OWNER
 from .view import Outcome, View
 
-SHARDS = 8
-"""Nodes are spread over so many slices of each port; a slice holds 1,000"""
 MAX_NAME = 63
 MANAGED_BY = "endpointslice.kubernetes.io/managed-by", "gateway.moorings.dev"
 
@@ -70,20 +68,13 @@ def addresses(view: View, key: Key) -> list[Object]:
     ]
 
 
-def shard_of(node: Object) -> int:
-    """Return which of a port's slices has a node."""
-    return zlib.crc32(node["metadata"]["name"].encode()) % SHARDS
-
-
 def reconcile_slices(shard: int, view: View, key: Key) -> Outcome:
     """Return one shard of the EndpointSlices of one of this controller's Services."""
     found, outcome = _own_service(view, key), Outcome()
     if found is None:
         return outcome
-    nodes = view.select(NODES, "shard", str(shard))
     for port in found["spec"]["ports"]:
-        serving = [node for node in nodes if port["targetPort"] in node["ports"]]
-        for piece in _slices(found, port, serving, shard):
+        for piece in _slices(view, found, port, shard):
             outcome.objects.append((ENDPOINT_SLICES, piece))
             outcome.counts.add((("served", key), port["targetPort"]))
     return outcome
@@ -94,16 +85,20 @@ def _own_service(view: View, key: Key) -> Object | None:
     return found if found is not None and OWNER in found["metadata"]["annotations"] else None
 
 
-def _slices(found: Object, port: Object, nodes: Sequence[Object], shard: int) -> Iterator[Object]:
-    namespace, name = key_of(found)
-    labels = dict([(SERVICE_NAME, name), MANAGED_BY])
+def _slice_key(service: Key, port: Object, family: str, shard: int) -> Key:
+    return Key(service.namespace, f"{service.name}-{port['name']}-{family.lower()}-{shard}")
+
+
+def _slices(view: View, found: Object, port: Object, shard: int) -> Iterator[Object]:
+    labels = dict([(SERVICE_NAME, found["metadata"]["name"]), MANAGED_BY])
     for family in found["spec"]["ipFamilies"]:
+        key_of_shard = partial(_slice_key, key_of(found), port, family)
         endpoints = [
             {"addresses": [node[family]], "nodeName": node["metadata"]["name"], "conditions": {"ready": node["reachable"]}}
-            for node in nodes
-            if node[family]
+            for node in view.shard(shard, ENDPOINT_SLICES, key_of_shard)
+            if node[family] and port["targetPort"] in node["ports"]
         ]
-        metadata = {"namespace": namespace, "name": f"{name}-{port['name']}-{family.lower()}-{shard}", "labels": labels}
+        metadata = {**key_of_shard(shard)._asdict(), "labels": labels}
         ports = [{"name": port["name"], "protocol": port["protocol"], "port": port["targetPort"]}]
         if endpoints:
             yield {

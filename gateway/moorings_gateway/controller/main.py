@@ -12,22 +12,22 @@ import orjson
 
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.keyed_worker import KeyedWorker
-from moorings_core.client.resources import SECRETS, SERVICES
+from moorings_core.client.resources import NODES, SECRETS, SERVICES
 from moorings_core.ports.client import Client
 from moorings_core.ports.gateway import CONTROLLER, NAMESPACE
 from moorings_core.ports.objects import Key, Object, Resource, key_of
 from moorings_gateway import resources
 
-from . import backends, classes, gateways, ingresses, load_balancer, local_issuer, node_access, routes, writer
+from . import backends, classes, gateways, ingresses, load_balancer, local_issuer, node_access, routes, shard_work, writer
 from .conditions import Problem
 from .informers import INDEXES, OWNED, essence, informers
 from .install import install
 from .listeners import parent_of
-from .ownership import NODE_PORTS, owner_of
+from .ownership import NODE_PORTS, SINGLE_KEY, owner_of
+from .shard_work import BINDING, SLICES
 from .view import Cache, Outcome, View, Work
 
 Reconciler = Callable[[View, Key], Outcome]
-SLICES = {f"EndpointSlices{shard}": partial(load_balancer.reconcile_slices, shard) for shard in range(load_balancer.SHARDS)}
 OF_OBJECTS: Mapping[Resource, Reconciler] = {
     **{resource: partial(routes.reconcile_route, resource) for resource in resources.ROUTES},
     resources.INGRESSES: ingresses.reconcile_ingress,
@@ -41,14 +41,15 @@ SINGLE: Mapping[str, Reconciler] = {
     "IngressFrontends": classes.reconcile_ingress_frontends,
 }
 CERTIFICATE = "LocalCertificate"
-RECONCILERS: Mapping[str, Reconciler] = {
+RECONCILERS: Mapping[str, Callable[..., Outcome]] = {
     **SINGLE,
-    **SLICES,
+    BINDING: node_access.reconcile_binding,
+    SLICES: load_balancer.reconcile_slices,
     **{resource.kind: reconciler for resource, reconciler in OF_OBJECTS.items()},
     CERTIFICATE: local_issuer.reconcile_certificate,
 }
-"""In the order of a start: one whose outcome adds to a counter comes before those that read it"""
-SINGLE_KEY = Key("", "moorings")
+"""In the order of a start: one whose outcome adds to a counter comes before those that read it. Those of shards take theirs first"""
+WITHOUT_OBJECT = {*SINGLE, BINDING}
 SYNC_SECONDS = 600
 
 
@@ -80,30 +81,38 @@ class GatewayController:
             owner, ports = owner_of(secret), secret["metadata"]["annotations"].get(NODE_PORTS)
             if owner and ports and secret["metadata"]["namespace"] == NAMESPACE:
                 self._cache.node_ports.restore(str(owner), orjson.loads(ports))
-        found = {Work(kind, SINGLE_KEY) for kind in SINGLE}
+        found = {Work(kind, SINGLE_KEY) for kind in SINGLE} | set(shard_work.restore(self._cache))
         for resource, informer in self._informers.items():
-            found.update(work for obj in informer.items.values() for work in _works(resource, obj))
+            found.update(work for obj in informer.items.values() for work in _works(self._cache, resource, obj))
             informer.on_change(partial(self._changed, resource), known=False)
         rank = {kind: number for number, kind in enumerate(RECONCILERS)}
-        for work in sorted(found, key=lambda each: rank[each.kind]):
+        for work in sorted(found, key=lambda each: rank[each.reconciler]):
             self._queue.add(work)
 
     def _changed(self, resource: Resource, old: Object | None, new: Object | None) -> None:
         states = [obj for obj in (old, new) if obj is not None]
-        for work in {work for obj in states for work in _works(resource, obj)}:
+        for work in {work for obj in states for work in _works(self._cache, resource, obj)}:
             self._queue.add(work)
         if essence(resource, old) != essence(resource, new):
             self._cache.invalidate((resource, key_of(states[0])))
+            for work in shard_work.node_changed(self._cache, key_of(states[0]).name, new) if resource == NODES else ():
+                self._queue.add(work)
             for name, function in INDEXES.get(resource, {}).items():
                 for value in {value for obj in states for value in function(obj)}:
                     self._cache.invalidate((resource, name, value))
 
     async def _reconcile(self, work: Work) -> float | None:
         await asyncio.sleep(0)  # work without writes would never let the server's other tasks run
-        outcome = RECONCILERS[work.kind](self._cache.view(work, datetime.now(UTC)), work.key)
+        shard = () if work.shard is None else (work.shard,)
+        outcome = RECONCILERS[work.reconciler](*shard, self._cache.view(work, datetime.now(UTC)), work.key)
         self._queue_certificates(self._cache.count(work, outcome.counts))
         source = self._source(work)
-        if source is None and work.kind not in SINGLE and not outcome.objects and not self._cache.counters.get(("issue", work.key)):
+        if (
+            source is None
+            and work.reconciler not in WITHOUT_OBJECT
+            and not outcome.objects
+            and not self._cache.counters.get(("issue", work.key))
+        ):
             self._cache.release(work)
         try:
             writes = writer.plan(work, outcome, self._informers)
@@ -116,7 +125,7 @@ class GatewayController:
         return outcome.again
 
     def _source(self, work: Work) -> Object | None:
-        resource = SERVICES if work.kind in SLICES else next((each for each in OF_OBJECTS if each.kind == work.kind), None)
+        resource = SERVICES if work.reconciler == SLICES else next((each for each in OF_OBJECTS if each.kind == work.kind), None)
         return self._informers[resource].items.get(work.key) if resource else None
 
     def _queue_certificates(self, topics: set[Hashable]) -> None:
@@ -134,7 +143,7 @@ class GatewayController:
             self._warned[work] = {(reason, message) for _, reason, message in warnings}
 
 
-def _works(resource: Resource, obj: Object) -> Iterator[Work]:
+def _works(cache: Cache, resource: Resource, obj: Object) -> Iterator[Work]:
     """Yield the reconcilers that write an object or its status."""
     if resource in OF_OBJECTS:
         yield Work(resource.kind, key_of(obj))
@@ -143,9 +152,9 @@ def _works(resource: Resource, obj: Object) -> Iterator[Work]:
     elif (
         resource in OWNED
         and (owner := owner_of(obj))
-        and owner.kind in RECONCILERS
-        and (owner.kind not in SINGLE or owner.key == SINGLE_KEY)
+        and owner.reconciler in RECONCILERS
+        and (owner.reconciler not in WITHOUT_OBJECT or owner.key == SINGLE_KEY)
     ):
         yield owner
         if resource == SERVICES:
-            yield from (Work(kind, key_of(obj)) for kind in SLICES)
+            yield from shard_work.of_service(cache, key_of(obj))

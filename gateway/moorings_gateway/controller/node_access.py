@@ -2,26 +2,46 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from moorings_core.client.resources import NODES, ROLE_BINDINGS
 from moorings_core.ports.gateway import NAMESPACE
-from moorings_core.ports.objects import Key
+from moorings_core.ports.objects import Key, Object, Resource
 from moorings_gateway.resources import ROLES
 
 from .view import Outcome, View
 
-NAME = "fragments"
+NAME, NODE_USER, ALL_NODES = "fragments", "system:node:", "system:nodes"
+KEY = Key(NAMESPACE, NAME)
 
 
 def reconcile_access(view: View, key: Key) -> Outcome:
-    """Return the Role that reads fragments, and its binding."""
-    metadata = {"namespace": NAMESPACE, "name": NAME}
-    subjects = [("Group", "system:nodes")]
-    if view.parameters.get("nodeSelector"):
-        subjects = [("User", f"system:node:{node['metadata']['name']}") for node in view.select(NODES, "selected", "true")]
-    role = {"metadata": metadata, "rules": [{"apiGroups": [""], "resources": ["secrets"], "verbs": ["list", "watch"]}]}
-    binding = {
-        "metadata": metadata,
-        "roleRef": {"apiGroup": ROLES.group, "kind": "Role", "name": NAME},
-        "subjects": [{"apiGroup": ROLES.group, "kind": kind, "name": name} for kind, name in subjects],
-    }
-    return Outcome(objects=[(ROLES, role), (ROLE_BINDINGS, binding)])
+    """Return the Role that reads fragments, and its binding. With a nodeSelector that lasts only until the shards have theirs."""
+    role = {"metadata": KEY._asdict(), "rules": [{"apiGroups": [""], "resources": ["secrets"], "verbs": ["list", "watch"]}]}
+    if not view.parameters.get("nodeSelector"):
+        return Outcome(objects=[(ROLES, role), *_binding(KEY, "Group", [ALL_NODES])])
+    selected = view.select(NODES, "selected", "true") if view.get(ROLE_BINDINGS, KEY) else ()
+    waiting = [node for node in selected if not view.is_in_place(node["metadata"]["name"], ROLE_BINDINGS, _key)]
+    return Outcome(objects=[(ROLES, role), *_binding(KEY, "User", _users(waiting))])
+
+
+def reconcile_binding(shard: int, view: View, key: Key) -> Outcome:
+    """Return the binding of one shard. Without a nodeSelector it lasts only until all nodes have theirs."""
+    needed = view.parameters.get("nodeSelector") or (
+        view.get(ROLE_BINDINGS, _key(shard)) and ALL_NODES not in view.listed(ROLE_BINDINGS, KEY)
+    )
+    return Outcome(objects=_binding(_key(shard), "User", _users(view.shard(shard, ROLE_BINDINGS, _key))) if needed else [])
+
+
+def _key(shard: int) -> Key:
+    return Key(NAMESPACE, f"{NAME}-{shard}")
+
+
+def _users(nodes: Sequence[Object]) -> list[str]:
+    return [NODE_USER + node["metadata"]["name"] for node in nodes]
+
+
+def _binding(key: Key, kind: str, names: Sequence[str]) -> list[tuple[Resource, Object]]:
+    role = {"apiGroup": ROLES.group, "kind": "Role", "name": NAME}
+    subjects = [{"apiGroup": ROLES.group, "kind": kind, "name": name} for name in names]
+    return [(ROLE_BINDINGS, {"metadata": key._asdict(), "roleRef": role, "subjects": subjects})] if names else []

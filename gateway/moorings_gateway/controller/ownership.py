@@ -7,6 +7,8 @@ from moorings_gateway.resources import PREFIX
 
 from .view import Work
 
+SINGLE_KEY = Key("", "moorings")
+"""Of reconcilers that have no object"""
 OWNER = f"{PREFIX}owner"
 """The reconciler that wants an object"""
 DIGEST = f"{PREFIX}digest"
@@ -18,4 +20,4 @@ NODE_PORTS = f"{PREFIX}node-ports"
 def owner_of(obj: Object) -> Work | None:
     """Return the reconciler that an object belongs to."""
     parts = obj["metadata"]["annotations"].get(OWNER, "").split("/")
-    return Work(parts[0], Key(*parts[1:])) if len(parts) == 3 else None
+    return Work(parts[0], Key(*parts[1:])) if len(parts) == 3 and "#" not in parts[0] else None

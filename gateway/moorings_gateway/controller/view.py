@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Callable, Collection, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -9,12 +10,15 @@ from datetime import datetime
 from typing import Any, NamedTuple, TypeVar
 
 from moorings_core.client.informer import Informer
+from moorings_core.client.resources import NODES
 from moorings_core.ports.objects import Key, Object, Resource
 from moorings_gateway.model import Fragment
 
 from .node_ports import NodePorts
+from .shards import Shards
 
 T = TypeVar("T")
+SHARD = re.compile(r"(0|[1-9][0-9]{0,5})$")
 Count = tuple[Hashable, Hashable]
 """A topic and an item of it, such as a Gateway and one of its listeners"""
 
@@ -27,6 +31,16 @@ class Work(NamedTuple):
 
     def __str__(self) -> str:
         return f"{self.kind}/{self.key.namespace}/{self.key.name}"
+
+    @property
+    def shard(self) -> int | None:
+        """The shard of nodes that it is for: the number at the end of its kind."""
+        return int(found[0]) if (found := SHARD.search(self.kind)) else None
+
+    @property
+    def reconciler(self) -> str:
+        """Its kind, with "#" for the number of a shard."""
+        return SHARD.sub("#", self.kind)
 
 
 class Derived(NamedTuple):
@@ -58,6 +72,7 @@ class Cache:
     def __init__(self, informers: Mapping[Resource, Informer], parameters: Mapping[str, Any], enqueue: Callable[[Work], None]) -> None:
         self.informers, self.parameters, self._enqueue = informers, parameters, enqueue
         self.node_ports = NodePorts.of(parameters)
+        self.shards = Shards()
         self.derived: dict[Derived, Any] = {}
         self.counters: dict[Hashable, Counter[Any]] = {}
         self._counts: dict[Work, Collection[Count]] = {}
@@ -131,6 +146,25 @@ class View:
         """Return the objects with a value in an index (see `informers.INDEXES`), the oldest first."""
         self._cache.note(self._reader, (resource, index, value))
         return sorted(self._cache.informers[resource].by_index(index, value), key=age)
+
+    def listed(self, resource: Resource, key: Key) -> Collection[str]:
+        """Return the names of the nodes in an EndpointSlice or a RoleBinding."""
+        found = self.get(resource, key)
+        return found["nodes"] if found else ()
+
+    def is_in_place(self, name: str, resource: Resource, key_of_shard: Callable[[int], Key]) -> bool:
+        """Whether a node is listed in the object of its own shard, or has no shard."""
+        self._cache.note(self._reader, (NODES, Key("", name)))
+        shard = self._cache.shards.of.get(name)
+        return shard is None or name in self.listed(resource, key_of_shard(shard))
+
+    def shard(self, shard: int, resource: Resource, key_of_shard: Callable[[int], Key]) -> Sequence[Object]:
+        """Return the nodes for a shard's object, by name. One that moves to another shard stays until it is listed there."""
+        self._cache.note(self._reader, ("shard", shard))
+        own = self._cache.shards.nodes.get(shard, set())
+        others = set(self.listed(resource, key_of_shard(shard))) - own
+        moving = {name for name in others if not self.is_in_place(name, resource, key_of_shard)}
+        return [node for name in sorted(own | moving) if (node := self._cache.informers[NODES].get(name))]
 
     def counts(self, topic: Hashable) -> Counter[Any]:
         """Return how many reconcilers have each item of a topic in their outcome."""

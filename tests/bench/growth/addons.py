@@ -1,10 +1,8 @@
-"""Rows of the controllers of a cloud and of the gateway.
-
-What a node's arrival or loss costs load balancers and the gateway is in docs/performance.md.
-"""
+"""Rows of the controllers of a cloud and of the gateway."""
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterator
 from functools import partial
 from types import SimpleNamespace
@@ -14,10 +12,13 @@ from moorings_cloud.controller import component, node_controller
 from moorings_cloud.controller.context import Timing
 from moorings_cloud.engine import executor
 from moorings_cloud.engine.provider import Instance
-from moorings_core.client.resources import NODES, ROLE_BINDINGS, SERVICES
+from moorings_core.client.resources import ENDPOINT_SLICES, NODES, ROLE_BINDINGS, SERVICES
+from moorings_core.ports.client import Delete, Write
 from moorings_gateway.controller import main, writer
+from moorings_gateway.resources import SERVED_PORTS
 from tests.unit.cloud.memory_cloud import IncrementalCloud
 from tests.unit.cloud.vendor_clouds import VendorCloud
+from tests.unit.controllers.simulator import merge
 
 from . import changes, cluster
 from .agents import Measure, measure_rows
@@ -28,6 +29,7 @@ from .running import rest, running
 
 CHANGES = changes.OF_PODS | {name: changes.OF_NODES[name] for name in ("node's heartbeat", "node's label")}
 ROUTED = {"type": "NetworkUnavailable", "status": "False", "reason": "RouteCreated"}
+SERVING = {"metadata": {"annotations": {SERVED_PORTS: "28000,28001"}}}
 RESTS = [None] * 5
 """A change passes the node controller, the API and the route controller, which takes more than one rest"""
 
@@ -114,13 +116,35 @@ async def _load_balancers(vendor: str, api: FakeApi, measure: Measure) -> None:
         await measure(CHANGES | {"node arrives": partial(_member, cloud, True), "node is lost": partial(_member, cloud, False)})
 
 
+async def _store(api: FakeApi, write: Write) -> None:
+    """Stands in for server-side apply. Only what depends on nodes is written."""
+    if isinstance(write, Delete):
+        await api.commit([write])
+    elif write.resource in (SERVICES, ENDPOINT_SLICES, ROLE_BINDINGS):
+        defaults = {"spec": {"ipFamilies": ["IPv4"]}} if write.resource == SERVICES else {}
+        api.put(write.resource, merge(write.patch, {"metadata": {"uid": write.name}, **defaults}))
+
+
+def _serving(arrives: bool, api: FakeApi, number: int) -> Iterator[None]:
+    node = merge(cluster.node(3 * (api.size.nodes + number)), SERVING)
+    api.changes.clear()
+    if arrives:
+        api.put(NODES, node)
+    else:
+        api.remove(NODES, node["metadata"]["name"])
+    yield from RESTS
+    assert Counter(resource for resource, *_ in api.changes) == {NODES: 1, ENDPOINT_SLICES: 2, ROLE_BINDINGS: 1}
+
+
 async def _gateway(api: FakeApi, measure: Measure) -> None:
-    """A third of the nodes are selected, so the binding for fragments is made from them. Writes are dropped."""
-    part, apply = main.GatewayController(api, {"nodeSelector": {cluster.ZONE: "z0"}}), AsyncMock()
-    with patch.object(main, "install", AsyncMock(return_value="standard")), patch.object(writer, "apply", apply):
+    """A third of the nodes are selected, and serve the two ports of Ingresses."""
+    for _, name in list(api.objects[NODES]):
+        api.change(NODES, name, SERVING)
+    part = main.GatewayController(api, {"nodeSelector": {cluster.ZONE: "z0"}, "nodePorts": "28000-28001"})
+    with patch.object(main, "install", AsyncMock(return_value="standard")), patch.object(writer, "apply", _store):
         async with running(part.run()):
-            await rest(lambda: any(call.args[1].resource == ROLE_BINDINGS for call in apply.call_args_list))
-            await measure(CHANGES)
+            await rest(lambda: api.objects[ENDPOINT_SLICES] and not (part._queue._queue or part._queue._running))
+            await measure(CHANGES | {"node arrives": partial(_serving, True), "node is lost": partial(_serving, False)})
 
 
 ROWS = {
