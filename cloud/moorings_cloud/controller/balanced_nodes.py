@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Mapping
 from typing import Any
 
-from moorings_cloud.engine.provider import BalancesToGroups, ClusterView, MembersByNode
+from moorings_cloud.engine.provider import ClusterView, MembersByNode
 from moorings_core.ports.objects import Object
 
 from .context import Cloud
@@ -40,16 +40,11 @@ class BalancedNodes:
         self._count({node["metadata"]["name"]: node for node in self._nodes.nodes})
         self._kinds_changed = False
 
-    def settle(self, *, used: bool) -> bool:
-        """Take in the changes of nodes; return whether all load balancers have to be planned. used: whether there are any."""
+    def settle(self) -> bool:
+        """Take in the changes of nodes; return whether all load balancers have to be planned."""
         self._take_changes()
-        provider, before, changed = self._cloud.provider, self._built, self._kinds_changed
-        self._built, self._kinds_changed = None, False
-        if isinstance(provider, MembersByNode):
-            return changed
-        if before is None or not used or not isinstance(provider, BalancesToGroups):
-            return True
-        return not self.view().nodes or provider.groups_key(before) != provider.groups_key(self.view())
+        changed, self._kinds_changed, self._built = self._kinds_changed, False, None
+        return changed or not isinstance(self._cloud.provider, MembersByNode)
 
     def _take_changes(self) -> None:
         changes, before = self._nodes.take_changes(), self._summary()

@@ -13,7 +13,6 @@ from functools import partial
 from typing import Any
 
 from moorings_cloud.engine.errors import CloudError
-from moorings_cloud.engine.provider import MembersByNode
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import SERVICES
@@ -85,9 +84,9 @@ class ServiceController:
             self._plan(stack)
 
     def _nodes_changed(self) -> None:
-        if self._nodes.settle(used=bool(self._shared.users)):
+        if self._nodes.settle():
             self._replan(self._shared.users)
-        elif self._shared.error or not isinstance(self._cloud.provider, MembersByNode):
+        elif self._shared.error:
             self._replan(())
         for stack in [*self._members.due(), *self.sync.unfinished]:
             self.queue.add(stack)

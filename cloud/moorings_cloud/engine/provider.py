@@ -158,14 +158,6 @@ class RoutesByNode(Protocol):
 
 
 @runtime_checkable
-class BalancesToGroups(Protocol):
-    """A provider whose load balancers reach nodes through shared groups. Without it all are planned when a node changes."""
-
-    def groups_key(self, view: ClusterView) -> Hashable:
-        """Return all that `load_balancer` takes from `view.nodes`, such as the names of the groups. Pure."""
-
-
-@runtime_checkable
 class MembersByNode(Protocol):
     """A provider whose resources list nodes only by `Resource.members`. Without it whole lists are compared when a node changes."""
 

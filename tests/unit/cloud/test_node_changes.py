@@ -114,12 +114,12 @@ async def test_a_start_and_the_timed_pass_delete_routes_of_no_node(api, cloud):
         await cloud.has({A: "n1"})
 
 
-async def test_load_balancers_are_planned_only_if_their_groups_change_or_they_failed(api, cloud):
+async def test_load_balancers_are_planned_only_for_a_new_kind_of_node_or_if_they_failed(api, cloud):
     def refuse(verb, name, when):
         if name.startswith("refused"):
             raise InvalidConfiguration("the group is too small")
 
-    cloud.fail, cloud.groups_key = refuse, lambda view: len(view.nodes) > 2
+    cloud.fail, cloud.node_kind = refuse, lambda node, view: node["metadata"]["name"] == "n3"
     await api.create(machine_node("n1"), balanced())
     async with controlled(api, cloud):
         await reason(api, "EnsuredLoadBalancer")
@@ -128,6 +128,6 @@ async def test_load_balancers_are_planned_only_if_their_groups_change_or_they_fa
         cloud.fail, cloud.built = lambda *_: None, []
         await api.create(machine_node("n2"))
         await given(api, "refused")
-        assert len(cloud.resources["group", "nodes"].spec["members"]) == 2 and "default/web" not in cloud.built
+        assert "default/web" not in cloud.built
         await api.create(machine_node("n3"))
         await until(lambda: "default/web" in cloud.built)
