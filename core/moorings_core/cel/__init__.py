@@ -9,7 +9,7 @@ expression against an OpenAPI schema. Source: k8s.io/apiserver/pkg/cel; cel.dev.
 
 from .errors import CelError, CompileError, EvaluationError, OutOfBudget
 from .library.authorization import Attributes, Decision
-from .program import AUTHORIZER, BOOL, DYN, INT, RESOURCE_CHECK, STRING, Program, compile
+from .program import AUTHORIZER, BOOL, DYN, INT, RESOURCE_CHECK, STRING, Extension, Program, compile
 from .runtime_cost import Budget
 from .type_checker import as_values, check
 
@@ -26,6 +26,7 @@ __all__ = [
     "CompileError",
     "Decision",
     "EvaluationError",
+    "Extension",
     "OutOfBudget",
     "Program",
     "as_values",

@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import json
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Any
 
 from cel_expr_python import cel
@@ -37,15 +38,26 @@ def new_pool() -> descriptor_pool.DescriptorPool:
 
 
 @functools.lru_cache(maxsize=256)
-def environment(variables: tuple[tuple[str, str], ...]) -> Any:
-    """Return an environment for variables of types that are named in CEL."""
-    return build(new_pool(), {name: _type(text) for name, text in variables})
+def environment(variables: tuple[tuple[str, str], ...], extra: tuple[Overload, ...] = ()) -> Any:
+    """Return an environment for variables of types that are named in CEL. extra: functions beside Kubernetes' own."""
+    return build(new_pool(), {name: _type(text) for name, text in variables}, extra)
 
 
-def build(pool: descriptor_pool.DescriptorPool, variables: dict[str, Any]) -> Any:
+@functools.lru_cache(maxsize=8)
+def compiler(variables: tuple[tuple[str, str], ...], extra: tuple[Overload, ...]) -> Any:
+    """Return what compiles for an `environment` with extra overloads.
+
+    The library evaluates further overloads of an operator, but does not compile with them: here such an operator takes any operands.
+    """
+    operators = {each.name: replace(each, parameters=("dyn",) * len(each.parameters), gives="dyn") for each in extra if each.is_operator}
+    config = _config((*(each for each in extra if not each.is_operator), *operators.values()), tuple(operators))
+    return cel.NewEnv(new_pool(), config=config, variables={name: _type(text) for name, text in variables})
+
+
+def build(pool: descriptor_pool.DescriptorPool, variables: dict[str, Any], extra: tuple[Overload, ...] = ()) -> Any:
     """Return an environment over a pool of message types."""
-    implementations = {overload.id: metered(overload) for overload in (*declared, *hidden()) if not overload.gives.startswith(OPTIONAL)}
-    return cel.NewEnv(pool, config=_config(), variables=variables, function_impls=implementations)
+    implementations = {each.id: metered(each) for each in (*declared, *hidden(), *extra) if not each.gives.startswith(OPTIONAL)}
+    return cel.NewEnv(pool, config=_config(extra), variables=variables, function_impls=implementations)
 
 
 def checking(pool: descriptor_pool.DescriptorPool, variables: dict[str, Described], extensions: Sequence[str] = ()) -> Any:
@@ -91,10 +103,11 @@ def _order(name: str, left: str, right: str) -> dict[str, Any]:
 
 
 @functools.cache
-def _config() -> Any:
-    functions = _functions((*declared, *hidden()))
+def _config(extra: tuple[Overload, ...], excluded: tuple[str, ...] = ()) -> Any:
+    functions = _functions((*declared, *hidden(), *extra))
     document = {"name": "kubernetes", "extensions": [{"name": name} for name in EXTENSIONS], "functions": functions}
-    return cel.NewEnvConfigFromYaml(json.dumps(document))
+    standard = {"stdlib": {"exclude_functions": [{"name": name} for name in excluded]}} if excluded else {}
+    return cel.NewEnvConfigFromYaml(json.dumps(document | standard))
 
 
 def _functions(known: Sequence[Overload]) -> list[dict[str, Any]]:

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import functools
 import time
-from collections.abc import Mapping
-from typing import Any
+from collections.abc import Callable, Mapping
+from typing import Any, NamedTuple
 
 from cel_expr_python import cel
 
@@ -13,14 +13,24 @@ from moorings_core.histogram import compilations
 
 from . import list_comprehensions, loop_splitting, optionals
 from .ast_rewriting import MutableAst
-from .environment import environment
+from .environment import compiler, environment
 from .errors import EXCEEDED, EXHAUSTED, EvaluationError, OutOfBudget, TooManyIterations, compile_error, evaluation_error
 from .library.authorization import Ask, asking
-from .library.declare import AUTHORIZER, RESOURCE_CHECK
+from .library.declare import AUTHORIZER, RESOURCE_CHECK, Overload
 from .runtime_cost import Budget, CostTracker, running
 
 DYN, BOOL, INT, STRING = "dyn", "bool", "int", "string"
 MAX_CHARACTERS = 50_000
+
+
+class Extension(NamedTuple):
+    """What one caller adds to the language, and no other sees. rewrite: changes an expression after its check."""
+
+    overloads: tuple[Overload, ...] = ()
+    rewrite: Callable[[MutableAst], None] | None = None
+
+
+NO_EXTENSION = Extension()
 
 
 class Program:
@@ -85,31 +95,34 @@ def _run(compiled: Any, values: Mapping[str, Any]) -> Any:
         raise found from error
 
 
-def compile(expression: str, variables: Mapping[str, str]) -> Program:
+def compile(expression: str, variables: Mapping[str, str], extension: Extension = NO_EXTENSION) -> Program:
     """Compile an expression over variables of the given types. Raises CompileError."""
-    return _compile(expression, tuple(sorted(variables.items())))
+    return _compile(expression, tuple(sorted(variables.items())), extension)
 
 
 @functools.lru_cache(maxsize=4096)
-def _compile(expression: str, variables: tuple[tuple[str, str], ...]) -> Program:
-    known, begun = environment(variables), time.perf_counter()
+def _compile(expression: str, variables: tuple[tuple[str, str], ...], extension: Extension) -> Program:
+    known, begun = environment(variables, extension.overloads), time.perf_counter()
+    checker = compiler(variables, extension.overloads) if extension.overloads else known
     try:
-        compiled = known.compile(expression)
+        compiled = checker.compile(expression)
         if _type_name(compiled.return_type()).startswith("optional"):  # such a value does not come out of the evaluator
-            compiled = known.compile(f"({expression}).optMap(value, dyn(value)).orValue(dyn(null))")
-        return Program(expression, _evaluable(known, compiled, expression), known)
+            compiled = checker.compile(f"({expression}).optMap(value, dyn(value)).orValue(dyn(null))")
+        return Program(expression, _evaluable(known, compiled, expression, extension), known)
     except RuntimeError as error:
         raise compile_error(error) from error
     finally:
         compilations.observe(time.perf_counter() - begun)
 
 
-def _evaluable(known: Any, compiled: Any, expression: str) -> Any:
+def _evaluable(known: Any, compiled: Any, expression: str, extension: Extension) -> Any:
     """Return an expression as the evaluator can run it, and does so quickly; most are left as they are."""
     calls, gathers = (any(word in expression for word in module.WORDS) for module in (optionals, list_comprehensions))
-    if not (calls or gathers):
+    if not (calls or gathers or extension != NO_EXTENSION):
         return compiled
     checked = MutableAst(compiled)
+    if extension.rewrite:
+        extension.rewrite(checked)
     if calls:
         optionals.rewrite(checked)
     if gathers:
@@ -121,4 +134,4 @@ def _type_name(found: Any) -> str:
     return str(found.name()).lower()
 
 
-__all__ = ["AUTHORIZER", "BOOL", "DYN", "INT", "RESOURCE_CHECK", "STRING", "Program", "compile"]
+__all__ = ["AUTHORIZER", "BOOL", "DYN", "INT", "RESOURCE_CHECK", "STRING", "Extension", "Program", "compile"]

@@ -37,11 +37,18 @@ class Overload:
     gives: str
     receiver: bool
     run: Callable[..., Any]
+    suffix: str = ""
+    """Tells a method from a function with the same name and parameters"""
+
+    @property
+    def is_operator(self) -> bool:
+        """Whether its name is that of an operator, such as `_+_`."""
+        return self.name.endswith("_")
 
     @property
     def id(self) -> str:
         """The name of the overload."""
-        return f"{self.name}_{'_'.join(self.parameters)}".replace(".", "_").replace(" ", "_")
+        return f"{self.name}_{'_'.join(self.parameters)}{self.suffix}".replace(".", "_").replace(" ", "_")
 
 
 declared: list[Overload] = []

@@ -58,10 +58,10 @@ def _text(value: Any) -> str | None:
     return str(value).lower() if isinstance(value, int) else value if isinstance(value, str) else None
 
 
-def requirement(entry: Fields) -> Requirement:
+def requirement(entry: Fields, kind: str) -> Requirement:
     """Read an entry of matchExpressions. Raises StageError."""
     if "cel" in entry:
-        return Requirement(cel_query(entry, "condition"), "In", frozenset({"true"}))
+        return Requirement(cel_query(entry, "condition", kind), "In", frozenset({"true"}))
     fields = entry.inner("jq", "key", "operator", "values") if "jq" in entry else entry
     operator, values = fields.choice("operator", "", "In", "NotIn", "Exists", "DoesNotExist"), fields.get("values", list[Any]())
     if bool(values) != operator.endswith("In") or not all(isinstance(each, str) for each in values):
@@ -69,11 +69,11 @@ def requirement(entry: Fields) -> Requirement:
     return Requirement(_query(fields, "key"), operator, frozenset(values))
 
 
-def query_from(parent: Fields, name: str, purpose: Purpose) -> Query:
+def query_from(parent: Fields, name: str, purpose: Purpose, kind: str) -> Query:
     """Read a field such as weightFrom; "" where it is absent. Raises StageError."""
     fields = parent.inner(name, "cel", "jq", "expressionFrom")
     if "cel" in fields:
-        return cel_query(fields, purpose)
+        return cel_query(fields, purpose, kind)
     if "jq" in fields:
         return _query(fields.inner("jq", "expression"), "expression")
     return _query(fields, "expressionFrom") if name in parent else ""

@@ -101,9 +101,10 @@ def parse_stage(document: Any, where: str) -> Stage:
     spec = Fields(document.get("spec"), f"{where}: stage {name}: spec", *SPEC)
     resource, delay = _resource(spec), spec.inner("delay", *DELAY)
     spec.get("immediateNextStage", False)  # every next stage is immediate: the watch brings the change at once
-    waits = _wait(delay, "duration", 0), _wait(delay, "jitterDuration", None)
-    weights = spec.get("weight", 0), query_from(spec, "weightFrom", "weight")
-    return Stage(name, resource, _selector(spec), *weights, *waits, actions(spec, resource.kind))
+    kind = resource.kind
+    waits = _wait(delay, "duration", 0, kind), _wait(delay, "jitterDuration", None, kind)
+    weights = spec.get("weight", 0), query_from(spec, "weightFrom", "weight", kind)
+    return Stage(name, resource, _selector(spec, kind), *weights, *waits, actions(spec, kind))
 
 
 def _resource(spec: Fields) -> Resource:
@@ -114,12 +115,12 @@ def _resource(spec: Fields) -> Resource:
     return resources()[version, kind]
 
 
-def _selector(spec: Fields) -> Selector | None:
+def _selector(spec: Fields, kind: str) -> Selector | None:
     fields = spec.inner("selector", "matchLabels", "matchAnnotations", "matchExpressions")
-    requirements = [requirement(each) for each in fields.each("matchExpressions", "cel", "jq", "key", "operator", "values")]
+    requirements = [requirement(each, kind) for each in fields.each("matchExpressions", "cel", "jq", "key", "operator", "values")]
     return Selector(fields.strings("matchLabels"), fields.strings("matchAnnotations"), requirements) if "selector" in spec else None
 
 
-def _wait(delay: Fields, name: str, default: float | None) -> Wait:
+def _wait(delay: Fields, name: str, default: float | None, kind: str) -> Wait:
     field = f"{name}Milliseconds"
-    return Wait(delay.get(field, 0) / 1000 if field in delay else default, query_from(delay, f"{name}From", "duration"))
+    return Wait(delay.get(field, 0) / 1000 if field in delay else default, query_from(delay, f"{name}From", "duration", kind))
