@@ -28,6 +28,7 @@ from moorings_core.api.identity_lease import IdentityLease, identity_of
 from moorings_core.api.server import ApiServer, ServerOptions
 from moorings_core.api.watch_cache import store_key
 from moorings_core.client.events import EventRecorder
+from moorings_core.client.http import HttpClient
 from moorings_core.client.kubeconfig import Credentials, Pem
 from moorings_core.client.leader_election import LeaderElector
 from moorings_core.client.resources import LEASES
@@ -60,6 +61,7 @@ from .backup_schedule import BackupSchedule
 from .ca_rotation_follower import CaRotationFollower
 from .cloud_swap import CloudSwap
 from .server_certificates import ServerCertificates, prepare_pki
+from .stage_access import SIMULATOR, StageToken
 
 log = get_logger(__name__)
 ISSUER = "https://kubernetes.default.svc.cluster.local"
@@ -140,8 +142,8 @@ async def serve(config: ClusterConfig, text: str, paths: Paths, advertise: str, 
     front_proxy = ProxyIdentity.load_or_create(paths.pki / "front-proxy", (paths.pki / "ca.crt").read_bytes())
     certificates = ServerCertificates(paths.pki)
     audit = audit_log(config.server.audit, paths.data)
-    addon_tokens = AddonTokens.create(config)
-    tokens = static_tokens(paths.pki) | addon_tokens.users
+    addon_tokens, stage_token = AddonTokens.create(config), StageToken(config)
+    tokens = static_tokens(paths.pki) | addon_tokens.users | stage_token.users
     options = ServerOptions(config, text, signer, advertise, certificates.serving, certificates.to_agents, tokens, audit, front_proxy)
     server = ApiServer(options, store)
     server.register_metrics(certificates)
@@ -169,6 +171,7 @@ async def serve(config: ClusterConfig, text: str, paths: Paths, advertise: str, 
         "store": keeper.run,
         "passwords": partial(keep_passwords, server.client("system:apiserver")),
         **components(server, config, controllers, election),
+        **simulated_nodes(server, config, election, partial(stage_token.client, own)),
         **addon_components(server, config, election, partial(addon_tokens.client, server=own)),
     }
     if config.server.backups.to:
@@ -297,7 +300,7 @@ def controller_manager(server: ApiServer, config: ClusterConfig, pki: Path, cert
 
 
 def components(server: ApiServer, config: ClusterConfig, controllers: Run, turn: ComponentElection) -> dict[str, Run]:
-    """Return controllers, scheduler and simulated nodes by name; each runs in one server at a time."""
+    """Return controllers and scheduler by name; each runs in one server at a time."""
     found: dict[str, Run] = {}
     if "controllers" in config.server.run:
         found["controllers"] = turn.of(server.client("system:kube-controller-manager"), "kube-controller-manager", controllers)
@@ -308,12 +311,17 @@ def components(server: ApiServer, config: ClusterConfig, controllers: Run, turn:
         client = server.client("system:kube-scheduler")
         scheduler = Scheduler(client, configuration(config.server.scheduler), gangs=config.server.has_gate(GENERIC_WORKLOAD))
         found["scheduler"] = turn.of(client, "kube-scheduler", scheduler.run)
-    if "controllers" in config.server.run and config.lab.simulated:
-        from moorings_core.simulated_nodes.simulator import simulate
-
-        client = server.client("system:simulated-nodes")
-        found["simulated nodes"] = turn.of(client, "moorings-simulated-nodes", partial(simulate, client, config))
     return found
+
+
+def simulated_nodes(server: ApiServer, config: ClusterConfig, turn: ComponentElection, https: Callable[[], HttpClient]) -> dict[str, Run]:
+    """Return the simulator by name, if there are nodes for it; it runs in one server at a time. https: returns the client for stages."""
+    if "controllers" not in config.server.run or not config.lab.simulated:
+        return {}
+    from moorings_core.simulated_nodes.simulator import simulate
+
+    client = server.client(SIMULATOR.name)
+    return {"simulated nodes": turn.of(client, "moorings-simulated-nodes", partial(simulate, client, config, https()))}
 
 
 def addon_components(

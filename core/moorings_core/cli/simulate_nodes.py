@@ -8,10 +8,10 @@ from pathlib import Path
 
 import click
 
+from moorings_core.client.http import HttpClient
 from moorings_core.config import read
 from moorings_core.config.validation import validate
 from moorings_core.log import setup_logging
-from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.simulated_nodes.simulator import simulate
 from moorings_core.supervise import until_stopped
@@ -36,5 +36,5 @@ def command(config_file: Path, stages: tuple[str, ...], kubeconfig: Path, log_le
     with_client(kubeconfig, partial(_run, replace(config, lab=replace(config.lab, simulation=simulation))))
 
 
-async def _run(config: ClusterConfig, client: Client) -> None:
-    await until_stopped(simulate(client, config))
+async def _run(config: ClusterConfig, client: HttpClient) -> None:
+    await until_stopped(simulate(client, config, https=client))

@@ -7,6 +7,7 @@ is ServiceUnavailable, a wait over `timeout` ServerTimeout. A write is never rep
 from __future__ import annotations
 
 import asyncio
+import copy
 import random
 import ssl
 from collections.abc import AsyncGenerator, AsyncIterator, Callable, Mapping, Sequence
@@ -37,7 +38,7 @@ from moorings_core.ports.objects import Object, Resource
 
 from . import kubeconfig
 from .kubeconfig import Credentials
-from .transport import BaseResponse, ConnectionBroken, Endpoint, InvalidRequest, Pool, Upgraded
+from .transport import BaseResponse, ConnectionBroken, Endpoint, InvalidRequest, Pool, Upgraded, as_sent
 
 if TYPE_CHECKING:
     from .http2_pool import Http2Pool
@@ -204,6 +205,14 @@ class HttpClient:
         """Do independent writes concurrently, as many at once as there are pooled connections."""
         return await asyncio.gather(*(self._write(write) for write in writes))
 
+    async def commit_as(self, user: str, writes: Sequence[Write]) -> Sequence[Object | ApiError]:
+        """Do as `commit`, impersonating a user, on the same connections."""
+        if not is_user_name(user):
+            return [BadRequest(f"invalid user name {user!r}")] * len(writes)
+        acting = copy.copy(self)
+        acting._options = replace(self._options, headers={**self._options.headers, "Impersonate-User": as_sent(user)})
+        return await acting.commit(writes)
+
     async def document(self, path: str, query: Mapping[str, str]) -> Object:
         """Return the response of an aggregated API server. Raises NotFound where none does."""
         return await self._call("GET", path, query)
@@ -361,6 +370,11 @@ class HttpClient:
         if protocol not in self._contexts:
             self._contexts[protocol] = kubeconfig.tls_context(self.credentials, protocol)
         return self._contexts[protocol]
+
+
+def is_user_name(text: str) -> bool:
+    """Whether a header carries a name unchanged: servers strip spaces, and take an empty name for no impersonation."""
+    return bool(text) and text.isprintable() and text == text.strip()
 
 
 async def _lines(response: BaseResponse) -> AsyncIterator[bytes]:

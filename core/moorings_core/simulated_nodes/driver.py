@@ -6,10 +6,10 @@ import asyncio
 import heapq
 import time
 from collections.abc import Callable, Mapping, Sequence
-from typing import NamedTuple
+from typing import NamedTuple, Protocol
 
 from moorings_core.log import get_logger
-from moorings_core.ports.client import Client, Write
+from moorings_core.ports.client import Write
 from moorings_core.ports.errors import AlreadyExists, ApiError, Conflict, MooringsError, NotFound
 from moorings_core.ports.objects import Key, Object
 from moorings_core.time_slice import TimeSlice
@@ -46,10 +46,19 @@ Lifecycle = Callable[[Object, float], Step | None]
 """lifecycle(object, Unix time) -> its next step; None: it stays as it is"""
 
 
+class Committer(Protocol):
+    """What a driver needs of a client."""
+
+    async def commit(self, writes: Sequence[Write]) -> Sequence[Object | ApiError]:
+        """Do independent writes; each has its own result or error, in order."""
+
+
 class Driver:
     """Runs a lifecycle on the objects of a cache. failed(object, reason): reports a step that can't be made."""
 
-    def __init__(self, client: Client, objects: Mapping[Key, Object], lifecycle: Lifecycle, failed: Callable[[Object, str], None]) -> None:
+    def __init__(
+        self, client: Committer, objects: Mapping[Key, Object], lifecycle: Lifecycle, failed: Callable[[Object, str], None]
+    ) -> None:
         self._client, self._objects, self._lifecycle, self._failed = client, objects, lifecycle, failed
         self._changed: dict[Key, None] = {}
         self._waiting: dict[Key, tuple[float, str]] = {}

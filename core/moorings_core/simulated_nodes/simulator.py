@@ -10,6 +10,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from moorings_core.client.events import EventRecorder
+from moorings_core.client.http import HttpClient
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NODES, PODS
 from moorings_core.ports.client import Client, Update, Write
@@ -27,6 +28,7 @@ from .outages import reach
 from .pod_rules import ENDED, PodRules
 from .pod_status import is_true
 from .registration import Registration
+from .routing import Router
 from .stage_loading import load_stages
 
 if TYPE_CHECKING:
@@ -44,27 +46,31 @@ class _Host:
     reachable: bool = False
 
 
-async def simulate(client: Client, config: ClusterConfig) -> None:
-    """Simulate the nodes of a cluster file until cancelled, taking over nodes and pods as they are. Raises StageError."""
+async def simulate(client: Client, config: ClusterConfig, https: HttpClient | None = None) -> None:
+    """Simulate the nodes of a cluster file until cancelled, taking over nodes and pods as they are. Raises StageError.
+
+    https: for what stages can't do in process (see `routing`).
+    """
     stages = await asyncio.to_thread(load_stages, config.lab.simulation.stages)
-    await Simulator(client, config, stages).run()
+    await Simulator(client, config, stages, https).run()
 
 
 class Simulator:
     """One run of a simulation."""
 
-    def __init__(self, client: Client, config: ClusterConfig, stages: Sequence[Stage]) -> None:
+    def __init__(self, client: Client, config: ClusterConfig, stages: Sequence[Stage], https: HttpClient | None) -> None:
         self._simulation, self._events = config.lab.simulation, EventRecorder(client, "simulated-kubelet")
         self._nodes = Informer(client, NODES, labels=SIMULATED, page=PAGE)
         self._pods = Informer(client, PODS, fields="spec.nodeName!=", page=PAGE)
         self._hosts: dict[str, _Host] = {}
+        self._router = Router(client, https)
         staged = self._staged(stages) if stages else {}
         self._of_pods = staged.get(PODS) or PodRules(self._simulation.pods, self._addresses)
         self._of_nodes = staged.get(NODES) or _stay_ready
         self._registration = Registration(client, config, self._nodes.items, ready=NODES not in staged)
         self._leases = Leases(client, period_of(config))
-        self._pod_driver = Driver(client, self._pods.items, self._pod_step, self._failed)
-        self._node_driver = Driver(client, self._nodes.items, self._node_step, self._failed)
+        self._pod_driver = Driver(self._router if stages else client, self._pods.items, self._pod_step, self._failed)
+        self._node_driver = Driver(self._router if stages else client, self._nodes.items, self._node_step, self._failed)
         self._outage_driver = Driver(client, self._nodes.items, self._outage_step, self._failed)
         self._other_kinds = {
             f"{r.api_version} {r.plural}": partial(self._drive, client, r, staged[r]) for r in staged.keys() - {PODS, NODES}
@@ -85,7 +91,7 @@ class Simulator:
     async def _drive(self, client: Client, resource: Resource, lifecycle: Lifecycle) -> None:
         """Run the stages of a kind that is on no node."""
         informer = Informer(client, resource, page=PAGE)
-        driver = Driver(client, informer.items, lifecycle, self._failed)
+        driver = Driver(self._router, informer.items, lifecycle, self._failed)
         informer.on_change(lambda old, new: driver.touch(key_of(new or old or {})))
         async with asyncio.TaskGroup() as tasks:
             tasks.create_task(informer.run())

@@ -7,7 +7,7 @@ from contextlib import asynccontextmanager
 
 import yaml
 
-from moorings_core.client.resources import PODS
+from moorings_core.client.resources import EVENTS, PODS
 from moorings_core.config import load_text
 from moorings_core.simulated_nodes.pod_status import is_true
 from moorings_core.simulated_nodes.simulator import simulate
@@ -22,7 +22,7 @@ def config(*groups, owner="moorings", **simulation):
 @asynccontextmanager
 async def simulating(api, *groups, **simulation):
     async with asyncio.TaskGroup() as tasks:
-        task = tasks.create_task(simulate(api.client, config(*groups, **simulation)))
+        task = tasks.create_task(simulate(api.client, config(*groups, **simulation), getattr(api, "https", None)))
         yield
         task.cancel()
 
@@ -43,6 +43,15 @@ async def in_phase(api, name, phase):
 
 async def ready(api, name, resource=PODS):
     return await seen(api, resource, name, lambda obj: is_true(obj, "Ready"))
+
+
+async def failure(api, words):
+    """Wait for an event SimulationFailed with these words."""
+
+    async def look():
+        return any(each["reason"] == "SimulationFailed" and words in each["message"] for each in (await api.client.list(EVENTS)).items)
+
+    await until(look, f"an event with {words}", timeout=10)
 
 
 async def names(api, resource):

@@ -140,6 +140,7 @@ async def test_an_apply_step_creates_or_patches_an_object_that_another_stage_sel
     [
         ({"selector": all_of("self.metadata.labels.absent == ''")}, "with has()"),
         ({"selector": all_of("self.metadata.name")}, "cel.expression: expected a condition, got 'a'"),
+        ({"steps": [config_map(impersonation={"username": "ann"})]}, "needs a client over HTTPS"),
         ({"steps": [{"apply": {"template": "kind: Pod"}}]}, "steps[0].apply: expected an object of a built-in kind"),
         ({"steps": [{"apply": {"template": "{apiVersion: v1, kind: Pod, metadata: {name: 1}}"}}]}, "with Quote"),
         ({"steps": [{"apply": {"template": "{apiVersion: v1, kind: Pod, metadata: {name: x}}", "subresource": "status"}}]}, "not found"),
@@ -175,7 +176,8 @@ async def test_a_stage_that_fails_on_a_pod_says_so_in_an_event(api, template, wo
         (stage(resourceRef={"kind": "Job"}), "spec.resourceRef: expected a built-in kind with its version"),
         (stage(selector=all_of("Random() < 0.5")), "matchExpressions[0].cel.expression: expected CEL"),
         (stage(steps=[{"apply": {"type": "json"}}]), "steps[0].apply.type: expected one of"),
-        (stage(next={"statusPatchAs": {"username": "x"}}), "impersonation is not supported"),
+        (stage(next={"statusTemplate": "{}", "statusPatchAs": {"username": " "}}), "statusPatchAs.username: expected printable"),
+        (stage(steps=[config_map(impersonation={"username": "a\r\nb"})]), "apply.impersonation.username: expected printable"),
         (stage(wieght=1), "did you mean 'weight'"),
         (stage(weight="1"), "spec.weight: expected a whole number"),
         (stage(selector=where(".a |", "Exists")), "jq.key: expected a jq program"),

@@ -5,15 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, TypeVar
 
+from moorings_core.client.http import is_user_name
 from moorings_core.config.yaml_reader import suggest
 from moorings_core.simulated_nodes.errors import StageError
 
 T = TypeVar("T")
 TYPES: Mapping[type, str] = {str: "a string", int: "a whole number", bool: "true or false", list: "a list", dict: "a mapping"}
-UNSUPPORTED = {
-    "impersonation": "impersonation is not supported",
-    "statusPatchAs": "impersonation is not supported",
-}
 
 
 class Fields:
@@ -26,7 +23,7 @@ class Fields:
         self._value = {name: each for name, each in value.items() if each is not None}
         for name in self._value:
             if name not in known:
-                raise self.fail(name, UNSUPPORTED.get(name) or f"no such field; {suggest(str(name), known)}")
+                raise self.fail(name, f"no such field; {suggest(str(name), known)}")
 
     def __contains__(self, name: str) -> bool:
         return name in self._value
@@ -53,6 +50,13 @@ class Fields:
         found = self.get(name, dict[str, Any]())
         if not all(isinstance(each, str) for each in (*found, *found.values())):
             raise self.fail(name, "expected strings: write true and numbers in quotes")
+        return found
+
+    def user(self, name: str) -> str:
+        """Return the user that a field impersonates, "" for none."""
+        fields = self.inner(name, "username")
+        if (found := fields.get("username", "")) and not is_user_name(found):
+            raise fields.fail("username", f"expected printable characters without spaces at the ends, got {found!r:.60}")
         return found
 
     def inner(self, name: str, *known: str) -> Fields:

@@ -5,11 +5,12 @@ from __future__ import annotations
 from functools import cache
 from typing import NamedTuple, cast
 
-from moorings_core.ports.client import Create, Patch, PatchType
+from moorings_core.ports.client import PatchType
 from moorings_core.ports.objects import Resource
 from moorings_core.scheme.kinds import built_in
 from moorings_core.simulated_nodes.driver import OtherWrite
 from moorings_core.simulated_nodes.errors import StageError
+from moorings_core.simulated_nodes.routing import CreateAs, PatchAs
 
 from .fields import Fields
 from .templates import Subject, Template
@@ -22,11 +23,12 @@ def resources() -> dict[tuple[str, str], Resource]:
 
 
 class Applying(NamedTuple):
-    """An object that is created, or patched if it exists. path: the step's field, for errors."""
+    """An object that is created, or patched if it exists. user: who is impersonated. path: the step's field, for errors."""
 
     template: Template
     type: PatchType
     subresource: str
+    user: str
     path: str
 
     def write(self, subject: Subject) -> OtherWrite:
@@ -41,12 +43,12 @@ class Applying(NamedTuple):
         namespace, name = metadata["namespace"] if resource.namespaced else "", metadata.get("name", "")
         if not isinstance(name, str) or not isinstance(namespace, str):
             raise StageError(f"{self.path}: expected a name and a namespace that are strings: write them with Quote")
-        patch = Patch(resource, namespace, name, obj, self.type, self.subresource)
-        return OtherWrite(patch) if self.subresource else OtherWrite(Create(resource, obj), patch if name else None)
+        patch = PatchAs(resource, namespace, name, obj, self.type, self.subresource, self.user)
+        return OtherWrite(patch) if self.subresource else OtherWrite(CreateAs(resource, obj, user=self.user), patch if name else None)
 
 
 def applying(step: Fields, kind: str) -> Applying:
     """Read the field `apply`. Raises StageError."""
-    fields = step.inner("apply", "template", "type", "subresource")
+    fields = step.inner("apply", "template", "type", "subresource", "impersonation")
     how = cast("PatchType", fields.choice("type", "apply", "apply", "merge", "strategic"))
-    return Applying(Template(fields, "template", kind), how, fields.get("subresource", ""), fields.path)
+    return Applying(Template(fields, "template", kind), how, fields.get("subresource", ""), fields.user("impersonation"), fields.path)

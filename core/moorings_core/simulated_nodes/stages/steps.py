@@ -12,13 +12,15 @@ from moorings_core.ports.client import Delete, Patch, PatchType, Write
 from moorings_core.ports.objects import Object, Resource, key_of
 from moorings_core.simulated_nodes.driver import OtherWrite
 from moorings_core.simulated_nodes.errors import StageError
+from moorings_core.simulated_nodes.routing import PatchAs
 
 from .fields import Fields
 from .other_objects import Applying, applying
 from .templates import Subject, Template
 
 ON_NODES = (PODS.kind, NODES.kind)
-PATCH_FIELDS = ("subresource", "root", "template", "type")
+PATCH_FIELDS = ("subresource", "root", "template", "type", "impersonation")
+NEXT_FIELDS = ("event", "finalizers", "delete", "patches", "statusTemplate", "statusSubresource", "statusPatchAs")
 
 
 class Event(NamedTuple):
@@ -38,12 +40,13 @@ class Finalizers(NamedTuple):
 
 
 class Patching(NamedTuple):
-    """A patch of the object. root: the field below which the template's result stands."""
+    """A patch of the object. root: the field below which the template's result stands. user: who is impersonated."""
 
     template: Template
     type: PatchType
     root: str
     subresource: str
+    user: str
 
 
 class Deletion(NamedTuple):
@@ -57,7 +60,7 @@ def actions(spec: Fields, kind: str) -> list[Action]:
     """Read `steps`, or else `next`, which is the older form. Raises StageError."""
     if steps := spec.each("steps", "event", "finalizers", "delete", "patch", "apply"):
         return [action for step in steps for action in _of_step(step, kind)]
-    return list(_of_next(spec.inner("next", "event", "finalizers", "delete", "patches", "statusTemplate", "statusSubresource"), kind))
+    return list(_of_next(spec.inner("next", *NEXT_FIELDS), kind))
 
 
 def _of_step(step: Fields, kind: str) -> Iterator[Action]:
@@ -76,7 +79,7 @@ def _of_next(fields: Fields, kind: str) -> Iterator[Action]:
         yield from (_patching(patch, kind) for patch in patches)
     elif fields.get("statusTemplate", ""):
         template = Template(fields, "statusTemplate", kind)
-        yield Patching(template, _default_type(kind), "status", fields.get("statusSubresource", "status"))
+        yield Patching(template, _default_type(kind), "status", fields.get("statusSubresource", "status"), fields.user("statusPatchAs"))
     if fields.get("delete", False):
         yield Deletion()
 
@@ -99,7 +102,8 @@ def _default_type(kind: str) -> PatchType:
 
 def _patching(fields: Fields, kind: str) -> Patching:
     how = cast("PatchType", fields.choice("type", _default_type(kind), "json", "merge", "strategic"))
-    return Patching(Template(fields, "template", kind), how, fields.get("root", ""), fields.get("subresource", ""))
+    template = Template(fields, "template", kind)
+    return Patching(template, how, fields.get("root", ""), fields.get("subresource", ""), fields.user("impersonation"))
 
 
 def writes(all_actions: Sequence[Action], subject: Subject, resource: Resource) -> list[Write | OtherWrite]:
@@ -115,7 +119,7 @@ def writes(all_actions: Sequence[Action], subject: Subject, resource: Resource) 
             found.append(Patch(resource, namespace, name, _replacing(finalizers, changed), "json"))
             finalizers = changed
         elif isinstance(action, Patching) and (patch := _rendered(action, subject)):
-            found.append(Patch(resource, namespace, name, patch, action.type, action.subresource))
+            found.append(PatchAs(resource, namespace, name, patch, action.type, action.subresource, action.user))
         elif isinstance(action, Applying):
             found.append(action.write(subject))
     first = next((each for each in found if not isinstance(each, OtherWrite)), None)
