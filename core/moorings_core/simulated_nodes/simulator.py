@@ -6,24 +6,25 @@ import asyncio
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from functools import partial
 from typing import TYPE_CHECKING
 
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.http import HttpClient
 from moorings_core.client.informer import Informer
-from moorings_core.client.resources import NODES, PODS
+from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS, NODES, PODS
 from moorings_core.ports.client import Client, Update, Write
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.ports.objects import Key, Object, Resource, key_of
+from moorings_core.ports.objects import Key, Object, key_of
 from moorings_core.ports.simulation import SIMULATED
 from moorings_core.supervise import run_all
 
 from .addresses import NodeAddresses
 from .clock import stamp
-from .driver import Driver, Lifecycle, Step
+from .driver import Driver, Step
+from .kinds import Kinds
 from .leases import Leases, period_of
 from .node_objects import with_ready
+from .other_kinds import OtherKinds
 from .outages import reach
 from .pod_rules import ENDED, PodRules
 from .pod_status import is_true
@@ -32,6 +33,7 @@ from .routing import Router
 from .stage_loading import load_stages
 
 if TYPE_CHECKING:
+    from .stages.lifecycle import StagedLifecycle
     from .stages.stage import Stage
 
 PAGE = 500
@@ -63,45 +65,41 @@ class Simulator:
         self._nodes = Informer(client, NODES, labels=SIMULATED, page=PAGE)
         self._pods = Informer(client, PODS, fields="spec.nodeName!=", page=PAGE)
         self._hosts: dict[str, _Host] = {}
-        self._router = Router(client, https)
+        self._router, self._kinds = Router(client, https), Kinds()
         staged = self._staged(stages) if stages else {}
-        self._of_pods = staged.get(PODS) or PodRules(self._simulation.pods, self._addresses)
-        self._of_nodes = staged.get(NODES) or _stay_ready
-        self._registration = Registration(client, config, self._nodes.items, ready=NODES not in staged)
+        self._of_pods = staged.get(PODS.kind) or PodRules(self._simulation.pods, self._addresses)
+        self._of_nodes = staged.get(NODES.kind) or _stay_ready
+        self._registration = Registration(client, config, self._nodes.items, ready=NODES.kind not in staged)
         self._leases = Leases(client, period_of(config))
         self._pod_driver = Driver(self._router if stages else client, self._pods.items, self._pod_step, self._failed)
         self._node_driver = Driver(self._router if stages else client, self._nodes.items, self._node_step, self._failed)
         self._outage_driver = Driver(client, self._nodes.items, self._outage_step, self._failed)
-        self._other_kinds = {
-            f"{r.api_version} {r.plural}": partial(self._drive, client, r, staged[r]) for r in staged.keys() - {PODS, NODES}
-        }
+        self._other_kinds = OtherKinds(self._router, [staged[kind] for kind in staged.keys() - {PODS.kind, NODES.kind}], self._failed)
+        self._definitions = [self._watch_definitions(client)] if any(stage.needs_definitions() for stage in stages) else []
 
     async def run(self) -> None:
         """Work until cancelled. Nothing is written before all pods are known: they have addresses."""
         self._nodes.on_change(self._node_changed)
         self._pods.on_change(self._pod_changed)
         async with asyncio.TaskGroup() as tasks:
-            for informer in (self._nodes, self._pods):
+            for informer in (self._nodes, self._pods, *self._definitions):
                 tasks.create_task(informer.run())
                 await informer.synced(math.inf)
             drivers = {"pods": self._pod_driver.run, "nodes": self._node_driver.run, "outages": self._outage_driver.run}
             others = {"registration": self._registration.run, "leases": self._leases.run, "events": self._events.run}
-            await run_all({f"simulated {name}": run for name, run in (drivers | others | self._other_kinds).items()})
+            await run_all({f"simulated {name}": run for name, run in (drivers | others | {"kinds": self._other_kinds.run}).items()})
 
-    async def _drive(self, client: Client, resource: Resource, lifecycle: Lifecycle) -> None:
-        """Run the stages of a kind that is on no node."""
-        informer = Informer(client, resource, page=PAGE)
-        driver = Driver(self._router, informer.items, lifecycle, self._failed)
-        informer.on_change(lambda old, new: driver.touch(key_of(new or old or {})))
-        async with asyncio.TaskGroup() as tasks:
-            tasks.create_task(informer.run())
-            await driver.run()
+    def _watch_definitions(self, client: Client) -> Informer:
+        informer = Informer(client, CUSTOM_RESOURCE_DEFINITIONS, page=PAGE)
+        informer.on_change(self._kinds.observe)
+        informer.on_change(self._other_kinds.wake)
+        return informer
 
-    def _staged(self, stages: Sequence[Stage]) -> dict[Resource, Lifecycle]:
+    def _staged(self, stages: Sequence[Stage]) -> dict[str, StagedLifecycle]:
         from .stages.lifecycle import StagedLifecycle
 
-        kinds = {stage.resource for stage in stages}
-        return {kind: StagedLifecycle([each for each in stages if each.resource == kind], self._addresses, self._events) for kind in kinds}
+        by_kind = {stage.kind: [each for each in stages if each.kind == stage.kind] for stage in stages}
+        return {kind: StagedLifecycle(own, self._kinds, self._addresses, self._events) for kind, own in by_kind.items()}
 
     def _addresses(self, name: str) -> NodeAddresses:
         return self._hosts[name].addresses or NodeAddresses(())

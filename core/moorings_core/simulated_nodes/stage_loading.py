@@ -34,7 +34,7 @@ def load_stages(sources: Sequence[Object | str]) -> Sequence[Stage]:
     if len(found) > MOST_STAGES:
         raise StageError(f"expected at most {MOST_STAGES} stages, got {len(found)}")
     stages = [parse_stage(document, where) for where, document in found]
-    return list({(stage.resource, stage.name): stage for stage in stages}.values())  # a later one replaces one of its name
+    return list({(stage.kind, stage.name): stage for stage in stages}.values())  # a later one replaces one of its name
 
 
 def _documents(source: Object | str, where: str) -> Iterator[tuple[str, Any]]:

@@ -141,8 +141,9 @@ async def test_an_apply_step_creates_or_patches_an_object_that_another_stage_sel
         ({"selector": all_of("self.metadata.labels.absent == ''")}, "with has()"),
         ({"selector": all_of("self.metadata.name")}, "cel.expression: expected a condition, got 'a'"),
         ({"steps": [config_map(impersonation={"username": "ann"})]}, "needs a client over HTTPS"),
-        ({"steps": [{"apply": {"template": "kind: Pod"}}]}, "steps[0].apply: expected an object of a built-in kind"),
+        ({"steps": [{"apply": {"template": "kind: Pod"}}]}, "steps[0].apply: expected apiVersion, kind and metadata"),
         ({"steps": [{"apply": {"template": "{apiVersion: v1, kind: Pod, metadata: {name: 1}}"}}]}, "with Quote"),
+        ({"steps": [{"apply": {"template": "{apiVersion: v1, kind: Pod, metadata: {namespace: a/b}}"}}]}, "a valid name and namespace"),
         ({"steps": [{"apply": {"template": "{apiVersion: v1, kind: Pod, metadata: {name: x}}", "subresource": "status"}}]}, "not found"),
     ],
 )
@@ -173,7 +174,9 @@ async def test_a_stage_that_fails_on_a_pod_says_so_in_an_event(api, template, wo
     [
         ({"kind": "Metric"}, "kind Stage"),
         ("/does/not/exist.yaml", "No such file"),
-        (stage(resourceRef={"kind": "Job"}), "spec.resourceRef: expected a built-in kind with its version"),
+        (stage(resourceRef={"kind": "Job"}), "got v1 Job; did you mean batch/v1 Job?"),
+        (stage(resourceRef={"apiGroup": "networking.k8s.io/v1", "kind": "Ingres"}), "did you mean networking.k8s.io/v1 Ingress?"),
+        (stage(resourceRef={"apiGroup": "example.org", "kind": "Widget"}), "spec.resourceRef: expected a built-in or custom kind with its"),
         (stage(selector=all_of("Random() < 0.5")), "matchExpressions[0].cel.expression: expected CEL"),
         (stage(steps=[{"apply": {"type": "json"}}]), "steps[0].apply.type: expected one of"),
         (stage(next={"statusTemplate": "{}", "statusPatchAs": {"username": " "}}), "statusPatchAs.username: expected printable"),

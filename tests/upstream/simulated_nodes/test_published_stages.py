@@ -12,6 +12,7 @@ from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PERS
 from moorings_core.ports.client import Delete
 from moorings_core.simulated_nodes.addresses import NodeAddresses
 from moorings_core.simulated_nodes.driver import OtherWrite
+from moorings_core.simulated_nodes.kinds import Kinds, built_in_kinds
 from moorings_core.simulated_nodes.pod_status import is_true
 from moorings_core.simulated_nodes.stage_loading import load_stages
 from moorings_core.simulated_nodes.stages import steps, templates
@@ -46,7 +47,9 @@ def described(write):
 
 def outcome(stage, obj, answers):
     found = [{"kind": "event", **action._asdict()} for action in stage.actions if isinstance(action, steps.Event)]
-    found += map(described, steps.writes(stage.actions, templates.Subject(obj, NodeAddresses(()), KWOKS_NOW), stage.resource))
+    found += map(
+        described, steps.writes(stage.actions, templates.Subject(obj, NodeAddresses(()), KWOKS_NOW), built_in_kinds()[stage.kind], Kinds())
+    )
     return stage.name, stage.weight(answers), sorted({seconds * 1e9 for seconds in stage.delay(answers, KWOKS_NOW)}), comparable(found)
 
 
@@ -77,11 +80,7 @@ def test_stages_give_what_kwok_expects_of_them(directory, monkeypatch):
             yaml.load(each.read_text(), templates._Loader) for each in (file, file.with_name(file.name.replace(".input", ".output")))
         )
         answers = queries.answers(obj)
-        found = [
-            outcome(stage, obj, answers)
-            for stage in stages
-            if stage.resource.kind == obj["kind"] and stage.selects(obj["metadata"], answers)
-        ]
+        found = [outcome(stage, obj, answers) for stage in stages if stage.kind == obj["kind"] and stage.selects(obj["metadata"], answers)]
         assert found == [(each["stage"], each["weight"], each.get("delay", [0]), comparable(each["next"])) for each in wanted["stages"]], (
             file
         )

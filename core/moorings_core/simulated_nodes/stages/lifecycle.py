@@ -8,10 +8,11 @@ from itertools import accumulate
 
 from moorings_core.client.events import EventRecorder
 from moorings_core.ports.client import Write
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, Resource
 from moorings_core.simulated_nodes.addresses import NodeAddresses
 from moorings_core.simulated_nodes.clock import chance, draw
 from moorings_core.simulated_nodes.driver import OtherWrite, Step
+from moorings_core.simulated_nodes.kinds import Kinds
 
 from . import steps
 from .queries import Answers, Queries
@@ -22,9 +23,10 @@ from .templates import Subject
 class StagedLifecycle:
     """A `driver.Lifecycle`. stages: all of one kind. addresses: returns those of a node, by its name."""
 
-    def __init__(self, stages: Sequence[Stage], addresses: Callable[[str], NodeAddresses], events: EventRecorder) -> None:
+    def __init__(self, stages: Sequence[Stage], kinds: Kinds, addresses: Callable[[str], NodeAddresses], events: EventRecorder) -> None:
         self._stages, self._addresses, self._events = stages, addresses, events
-        is_simulated = stages[0].resource.kind in steps.ON_NODES  # of other kinds all objects are seen, not only those that a stage is for
+        self.first, self._kinds = stages[0], kinds
+        is_simulated = self.first.kind in steps.ON_NODES  # of other kinds all objects are seen, not only those that a stage is for
         self._queries = Queries((query for stage in stages for query in stage.queries()), strict=is_simulated)
 
     def __call__(self, obj: Object, now: float) -> Step | None:
@@ -37,12 +39,22 @@ class StagedLifecycle:
         stage = selecting[0] if len(selecting) == 1 else choose(selecting, answers, chance(*version, "stage"))
         return Step(stage.name, draw(stage.delay(answers, now), *version), partial(self._play, stage))
 
+    def resource(self) -> Resource:
+        """Return the resource of its kind. Raises StageError while the API does not serve that."""
+        return self._kinds.resource(self.first.kind, f"{self.first.path}.resourceRef")
+
+    def _check_subresources(self, stage: Stage) -> None:
+        for action in stage.actions:
+            if isinstance(action, steps.Patching):
+                self._kinds.resource(stage.kind, stage.path, action.subresource)
+
     def _play(self, stage: Stage, obj: Object, now: float) -> Sequence[Write | OtherWrite]:
-        kind = stage.resource.kind
+        self._check_subresources(stage)
+        kind, resource = stage.kind, self.resource()
         node = obj["spec"]["nodeName"] if kind == "Pod" else obj["metadata"]["name"]
         addresses = self._addresses(node) if kind in steps.ON_NODES else NodeAddresses(())
-        typed = obj | {"apiVersion": stage.resource.api_version, "kind": kind}  # items of a list have neither
-        writes = steps.writes(stage.actions, Subject(typed, addresses, now), stage.resource)
+        typed = obj | {"apiVersion": resource.api_version, "kind": resource.kind}  # items of a list have neither
+        writes = steps.writes(stage.actions, Subject(typed, addresses, now), resource, self._kinds)
         for action in stage.actions:
             if isinstance(action, steps.Event):
                 self._events.event(obj, *action)

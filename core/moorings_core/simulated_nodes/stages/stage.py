@@ -8,14 +8,15 @@ from typing import Any, NamedTuple
 
 from goduration import Duration
 
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import Span
 from moorings_core.simulated_nodes.clock import unix_time
 from moorings_core.simulated_nodes.errors import StageError
+from moorings_core.simulated_nodes.kinds import built_in_kinds, kind_name, may_be_custom, suggestion
 from moorings_core.simulated_nodes.pod_rules import has_labels
 
 from .fields import Fields
-from .other_objects import resources
+from .other_objects import Applying
 from .queries import Answers, Query, Requirement, query_from, requirement
 from .steps import Action, actions
 
@@ -50,16 +51,25 @@ class Wait(NamedTuple):
 
 
 class Stage(NamedTuple):
-    """A compiled Stage. selector None: it selects nothing."""
+    """A compiled Stage. kind: a `kind_name`. path: its spec, for errors. selector None: it selects nothing."""
 
     name: str
-    resource: Resource
+    kind: str
+    path: str
     selector: Selector | None
     default_weight: int
     weight_query: Query
     wait: Wait
     jitter: Wait
     actions: Sequence[Action]
+
+    def reference(self) -> Object:
+        """Return what an event about it refers to."""
+        return {"apiVersion": API_VERSION, "kind": "Stage", "metadata": {"name": self.name}}
+
+    def needs_definitions(self) -> bool:
+        """Whether it may concern a custom kind: that of an `apply` is known only when the template is rendered."""
+        return self.kind not in built_in_kinds() or any(isinstance(action, Applying) for action in self.actions)
 
     def queries(self) -> Iterator[Query]:
         """Yield its jq programs and CEL expressions."""
@@ -99,20 +109,21 @@ def parse_stage(document: Any, where: str) -> Stage:
     if not isinstance(name, str) or not name:
         raise StageError(f"{where}: expected a field metadata.name")
     spec = Fields(document.get("spec"), f"{where}: stage {name}: spec", *SPEC)
-    resource, delay = _resource(spec), spec.inner("delay", *DELAY)
+    kind, delay = _kind(spec), spec.inner("delay", *DELAY)
     spec.get("immediateNextStage", False)  # every next stage is immediate: the watch brings the change at once
-    kind = resource.kind
     waits = _wait(delay, "duration", 0, kind), _wait(delay, "jitterDuration", None, kind)
     weights = spec.get("weight", 0), query_from(spec, "weightFrom", "weight", kind)
-    return Stage(name, resource, _selector(spec, kind), *weights, *waits, actions(spec, kind))
+    return Stage(name, kind, spec.path, _selector(spec, kind), *weights, *waits, actions(spec, kind))
 
 
-def _resource(spec: Fields) -> Resource:
+def _kind(spec: Fields) -> str:
     reference = spec.inner("resourceRef", "apiGroup", "kind")
     version, kind = reference.get("apiGroup", "") or "v1", reference.get("kind", "")
-    if (version, kind) not in resources():
-        raise spec.fail("resourceRef", f"expected a built-in kind with its version, such as v1 Pod or batch/v1 Job, got {version} {kind}")
-    return resources()[version, kind]
+    name = kind_name(version, kind)
+    if name in built_in_kinds() or (kind and may_be_custom(version)):
+        return name
+    expected = "a built-in or custom kind with its version, such as batch/v1 Job or example.org/v1 Widget"
+    raise spec.fail("resourceRef", f"expected {expected}, got {version} {kind}{suggestion(name)}")
 
 
 def _selector(spec: Fields, kind: str) -> Selector | None:

@@ -12,6 +12,7 @@ from moorings_core.ports.client import Delete, Patch, PatchType, Write
 from moorings_core.ports.objects import Object, Resource, key_of
 from moorings_core.simulated_nodes.driver import OtherWrite
 from moorings_core.simulated_nodes.errors import StageError
+from moorings_core.simulated_nodes.kinds import Kinds
 from moorings_core.simulated_nodes.routing import PatchAs
 
 from .fields import Fields
@@ -106,7 +107,7 @@ def _patching(fields: Fields, kind: str) -> Patching:
     return Patching(template, how, fields.get("root", ""), fields.get("subresource", ""), fields.user("impersonation"))
 
 
-def writes(all_actions: Sequence[Action], subject: Subject, resource: Resource) -> list[Write | OtherWrite]:
+def writes(all_actions: Sequence[Action], subject: Subject, resource: Resource, kinds: Kinds) -> list[Write | OtherWrite]:
     """Return the writes of a stage. The object's first is for this version only, so that none is made twice. Raises StageError."""
     (namespace, name), metadata = key_of(subject.object), subject.object["metadata"]
     finalizers: list[str] = metadata.get("finalizers") or []
@@ -121,7 +122,7 @@ def writes(all_actions: Sequence[Action], subject: Subject, resource: Resource) 
         elif isinstance(action, Patching) and (patch := _rendered(action, subject)):
             found.append(PatchAs(resource, namespace, name, patch, action.type, action.subresource, action.user))
         elif isinstance(action, Applying):
-            found.append(action.write(subject))
+            found.append(action.write(subject, kinds))
     first = next((each for each in found if not isinstance(each, OtherWrite)), None)
     return [_only_for(first, metadata) if first is not None and each is first else each for each in found]
 
