@@ -13,8 +13,6 @@ from fractions import Fraction
 from functools import lru_cache, partial
 from typing import Any
 
-from moorings_core.cel.ast_rewriting import MutableAst, copied
-from moorings_core.cel.checked_ast import nodes
 from moorings_core.cel.library.declare import QUANTITY, Overload, box, unbox
 from moorings_core.ports.objects import Object
 from moorings_core.simulated_nodes.clock import unix_time
@@ -33,18 +31,8 @@ def quantity(text: str | float) -> Any:
 
 
 def _since_second(obj: Object) -> float:
-    created = obj["creationTimestamp"]
+    created = obj["metadata"]["creationTimestamp"]
     return time.time() - (unix_time(created) if isinstance(created, str) else datetime.timestamp(created))
-
-
-def narrow_arguments(checked: MutableAst) -> None:
-    """Give SinceSecond only the field that it reads: cel-expr-python 0.1.3 copies the arguments of a function, and never frees them."""
-    for call in [node.call for node in nodes(checked.root) if node.call.function == "SinceSecond"]:
-        argument = call.args[0] if call.args else call.target
-        metadata = {"id": checked.new_id(), "select": {"operand": copied(argument), "field": "metadata"}}
-        value = {"id": checked.new_id(), "select": {"operand": metadata, "field": "creationTimestamp"}}
-        key = {"id": checked.new_id(), "constant": {"text": "creationTimestamp"}}
-        argument.CopyFrom(type(argument)(id=checked.new_id(), struct={"entries": [{"key": key, "value": value}]}))
 
 
 def _of_values(operation: Operator, *quantities: Any) -> Any:

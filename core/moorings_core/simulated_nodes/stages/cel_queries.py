@@ -13,7 +13,7 @@ from moorings_core.scheme.schema import Schema, named
 from moorings_core.simulated_nodes.clock import chance
 from moorings_core.simulated_nodes.errors import StageError
 
-from .cel_functions import OVERLOADS, draws, narrow_arguments
+from .cel_functions import OVERLOADS, draws
 from .cel_structs import STRUCTS, typed
 from .fields import Fields
 
@@ -60,7 +60,7 @@ def cel_query(parent: Fields, purpose: Purpose, kind: str) -> CelQuery:
     fields = parent.inner("cel", "expression")
     text, struct = fields.get("expression", ""), named(DEFINITIONS[kind]) if kind in DEFINITIONS else None
     try:
-        program = cel.compile(text, {"self": cel.DYN}, STRUCTS if struct else cel.Extension(OVERLOADS, narrow_arguments))
+        program = cel.compile(text, {"self": cel.DYN}, STRUCTS if struct else cel.Extension(OVERLOADS))
     except cel.CompileError as error:
         raise fields.fail("expression", f"expected CEL with the functions of kwok and Kubernetes: {error}") from error
     return CelQuery(program, purpose, f"{fields.path}.expression", struct, frozenset(re.findall(r"\w+", text)))

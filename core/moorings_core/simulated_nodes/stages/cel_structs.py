@@ -15,7 +15,7 @@ from moorings_core.cel.library.declare import QUANTITY, Overload
 from moorings_core.ports.objects import Object
 from moorings_core.scheme.schema import Schema
 
-from .cel_functions import OVERLOADS, narrow_arguments, quantity
+from .cel_functions import OVERLOADS, quantity
 
 UNSET = "@unset "
 ZERO_TIME = "0001-01-01T00:00:00Z"
@@ -52,7 +52,6 @@ def _is_pointer(schema: Schema) -> bool:
 
 
 def _rewrite(checked: MutableAst) -> None:
-    narrow_arguments(checked)
     for node in list(nodes(checked.root)):
         if node.select.test:
             _test_the_mark(checked, node)
