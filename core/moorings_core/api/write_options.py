@@ -84,7 +84,7 @@ def decode_delete_options(body: Object, base: WriteOptions) -> WriteOptions:
 
 def agent(request: Request) -> str:
     """Return the client's program by its User-Agent: the default field manager."""
-    name = request.headers.get("user-agent", "").partition("/")[0] or UNKNOWN
+    name = request.text("user-agent").partition("/")[0] or UNKNOWN
     if name.isascii() and name.isprintable() and len(name) <= LONGEST:
         return name
     shown = "".join(filter(str.isprintable, name))

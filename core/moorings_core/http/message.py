@@ -79,6 +79,14 @@ class Request:
             self._path = unquote(raw) if "%" in raw else raw
         return self._path
 
+    def text(self, name: str) -> str:
+        """Return a header as the UTF-8 that Go clients send, "" for none. `headers` has a character for each byte."""
+        return _as_text(self.headers.get(name, ""))
+
+    def texts(self, name: str) -> tuple[str, ...]:
+        """Return all values of a header, each as `text` does."""
+        return tuple(map(_as_text, self.values(name)))
+
     def values(self, name: str) -> Sequence[str]:
         """Return all values of a header, in their order."""
         return self.repeated.get(name) or ([self.headers[name]] if name in self.headers else [])
@@ -174,3 +182,11 @@ def subject_of(certificate: Mapping[str, object] | None) -> Peer:
         for name, value in part:
             found[name] = (*found.get(name, ()), value)
     return found
+
+
+def _as_text(value: str) -> str:
+    """Python's clients send Latin-1, which is left as it is."""
+    try:
+        return value if value.isascii() else value.encode("latin-1").decode()
+    except UnicodeError:
+        return value

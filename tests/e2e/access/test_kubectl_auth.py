@@ -64,6 +64,12 @@ def test_an_impersonated_user_has_only_its_own_permissions(server):
 
 
 @pytest.mark.security(5)
+def test_an_impersonated_user_keeps_letters_beyond_ascii(server):
+    acting = ("--as=büro", "--as-group=开发", "--as-uid=é1")
+    shown = server.kubectl("auth", "whoami", *acting, "-o", "jsonpath={..username} {..groups[0]} {..uid}")
+    assert shown.stdout == "büro 开发 é1"
+
+
 def test_every_part_of_an_impersonation_must_be_allowed(server):
     users = {"apiGroups": [""], "resources": ["users"], "verbs": ["impersonate"], "resourceNames": ["carl"]}
     extra = {"apiGroups": ["authentication.k8s.io"], "resources": ["userextras/scopes"], "verbs": ["impersonate"], "resourceNames": ["a"]}

@@ -102,9 +102,9 @@ class Impersonation:
 
 
 def _wish(request: Request) -> ImpersonationRequest | None:
-    name, uid = request.headers.get("impersonate-user", ""), request.headers.get("impersonate-uid", "")
-    groups = tuple(request.values("impersonate-group"))
-    extra = {unquote(h[len(EXTRA) :]): tuple(request.values(h)) for h in request.headers if h.startswith(EXTRA)}
+    name, uid = request.text("impersonate-user"), request.text("impersonate-uid")
+    groups = request.texts("impersonate-group")
+    extra = {unquote(h[len(EXTRA) :]): request.texts(h) for h in request.headers if h.startswith(EXTRA)}
     if name:
         return ImpersonationRequest(name, groups, uid, extra)
     if groups or uid or extra:

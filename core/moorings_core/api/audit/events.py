@@ -214,7 +214,7 @@ def _cut(text: str, length: int) -> str:
 
 
 def _agent(request: Request) -> str:
-    return _cut(request.headers.get("user-agent", ""), MAX_AUDIT_USER_AGENT_LENGTH)
+    return _cut(request.text("user-agent"), MAX_AUDIT_USER_AGENT_LENGTH)
 
 
 def _user(user: User) -> orjson.Fragment:
