@@ -16,6 +16,8 @@ from .ranges import LIST, MAP, MESSAGE, NOTHING, SELECT, TRAVERSAL, UNKNOWN, Ran
 from .schema_size import SizeBound
 
 _ACCUMULATORS = ("__result__", "@result")
+_TARGET = "@target"
+"""The compiler binds the target of optMap and optFlatMap to this; cel-go repeats the target, and so counts it at each use"""
 _SCALAR = ("bool", "double", "duration", "int", "timestamp", "uint")
 _WORDS = {"int": "int64", "uint": "uint64"}
 _MATCHES = ("matches", "matches_string")
@@ -93,6 +95,7 @@ class _Estimator:
         self._sizes: dict[int, Range] = {}
         self._entries: dict[int, _Entries] = {}
         self._locals: dict[str, list[_Local]] = {}
+        self._target_costs: list[Range] = []
 
     def cost(self, node: Node) -> Range:
         """Return the cost of a node and its children."""
@@ -100,7 +103,7 @@ class _Estimator:
             case Ident(name=name):
                 local = self._local(name)
                 self._paths[node.id] = local.path if local is not None else _Path([name], 1)
-                return fixed(SELECT)
+                return self._target_costs[-1] if name == _TARGET else fixed(SELECT)
             case Select():
                 return self._select(node)
             case Call():
@@ -111,6 +114,8 @@ class _Estimator:
                 return self._mapped(node)
             case MessageLiteral(values=values):
                 return self._sum(values).plus(fixed(MESSAGE))
+            case Comprehension() if node.result_variable == _TARGET:
+                return self._with_target(node)
             case Comprehension():
                 return self._bind(node) if _is_bind(node) else self._loop(node)
         return Range()
@@ -145,6 +150,13 @@ class _Estimator:
             keys, values = keys.union(self._size_or_unknown(key)), values.union(self._size_or_unknown(value))
         self._entries[node.id] = _Entries("map", keys, values)
         return total.plus(fixed(MAP))
+
+    def _with_target(self, node: Comprehension) -> Range:
+        self._target_costs.append(self.cost(node.start))
+        total = self.cost(node.result)
+        self._target_costs.pop()
+        self._copy(node, node.result)
+        return total
 
     def _bind(self, node: Comprehension) -> Range:
         total = self.cost(node.over).plus(self.cost(node.start))

@@ -51,13 +51,18 @@ def compiler(variables: tuple[tuple[str, str], ...], extra: tuple[Overload, ...]
     """
     operators = {each.name: replace(each, parameters=("dyn",) * len(each.parameters), gives="dyn") for each in extra if each.is_operator}
     config = _config((*(each for each in extra if not each.is_operator), *operators.values()), tuple(operators))
-    return cel.NewEnv(new_pool(), config=config, variables={name: _type(text) for name, text in variables})
+    return _new_environment(new_pool(), config=config, variables={name: _type(text) for name, text in variables})
+
+
+def _new_environment(pool: descriptor_pool.DescriptorPool, **parts: Any) -> Any:
+    """The ANTLR parser words syntax errors as upstream does; the default one does not."""
+    return cel.NewEnv(pool, options=cel.Options(enable_pratt_parser=False), **parts)
 
 
 def build(pool: descriptor_pool.DescriptorPool, variables: dict[str, Any], extra: tuple[Overload, ...] = ()) -> Any:
     """Return an environment over a pool of message types."""
     implementations = {each.id: metered(each) for each in (*declared, *hidden(), *extra) if not each.gives.startswith(OPTIONAL)}
-    return cel.NewEnv(pool, config=_config(extra), variables=variables, function_impls=implementations)
+    return _new_environment(pool, config=_config(extra), variables=variables, function_impls=implementations)
 
 
 def checking(pool: descriptor_pool.DescriptorPool, variables: dict[str, Described], extensions: Sequence[str] = ()) -> Any:
@@ -67,7 +72,7 @@ def checking(pool: descriptor_pool.DescriptorPool, variables: dict[str, Describe
     """
     optional = [{"name": name, **kind} for name, kind in variables.items() if kind["type_name"] == OPTIONAL_TYPE]
     others = {name: _made(kind) for name, kind in variables.items() if kind["type_name"] != OPTIONAL_TYPE}
-    return cel.NewEnv(pool, config=_checking_config(tuple(extensions), json.dumps(optional)), variables=others)
+    return _new_environment(pool, config=_checking_config(tuple(extensions), json.dumps(optional)), variables=others)
 
 
 @functools.lru_cache(maxsize=32)

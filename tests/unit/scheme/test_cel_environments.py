@@ -89,7 +89,7 @@ def test_an_expression_that_takes_long_to_compile_is_refused(expression, said):
 
 def test_few_of_many_mistakes_are_shown():
     (error,) = errors(validations=[{"expression": "1 +* " * 1000}])
-    assert len(error.message) < 25_000
+    assert len(error.message) < 25_000 and "Syntax error: extraneous input '*' expecting" in error.message
     assert error.message.endswith("more errors were truncated")
 
 
