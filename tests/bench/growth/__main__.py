@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import asyncio
+import logging
 import re
 import sys
 
@@ -35,6 +36,7 @@ def main() -> None:
     chosen = table.rows(options.rows.pattern)
     if not chosen:
         parser.error(f"no row matches; there are: {', '.join(table.rows())}")
+    logging.getLogger().addHandler(logging.NullHandler())  # some rows cause warnings, which would bury the table
     measured = []
     for size in options.sizes:
         print(f"measuring {size} ...", file=sys.stderr)
