@@ -15,14 +15,14 @@ from .kinds import is_custom
 
 @dataclass(frozen=True, slots=True)
 class CreateAs(Create):
-    """A create for `Router.commit`. user: who is impersonated; "": nobody."""
+    """A create for `Router.commit`. user: the impersonated user, "" for none."""
 
     user: str = ""
 
 
 @dataclass(frozen=True, slots=True)
 class PatchAs(Patch):
-    """A patch for `Router.commit`. user: who is impersonated; "": nobody."""
+    """A patch for `Router.commit`. user: the impersonated user, "" for none."""
 
     user: str = ""
 

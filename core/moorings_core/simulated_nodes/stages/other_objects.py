@@ -16,7 +16,7 @@ from .templates import Subject, Template
 
 
 class Applying(NamedTuple):
-    """An object that is created, or patched if it exists. user: who is impersonated. path: the step's field, for errors."""
+    """An object that is created, or patched if it exists. user: the impersonated user. path: the step's field, for errors."""
 
     template: Template
     type: PatchType

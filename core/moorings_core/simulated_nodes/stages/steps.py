@@ -41,7 +41,7 @@ class Finalizers(NamedTuple):
 
 
 class Patching(NamedTuple):
-    """A patch of the object. root: the field below which the template's result stands. user: who is impersonated."""
+    """A patch of the object. root: the field below which the template's result stands. user: the impersonated user."""
 
     template: Template
     type: PatchType
