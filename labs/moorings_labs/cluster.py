@@ -12,6 +12,7 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from contextvars import ContextVar
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -22,6 +23,7 @@ from . import layout as layouts
 
 POLL_SECONDS = 0.1
 Done = subprocess.CompletedProcess[str]
+_is_polling = ContextVar("is_polling", default=False)
 
 
 class CommandFailed(MooringsError):
@@ -86,7 +88,12 @@ class Cluster:
         self.kubectl("apply", "-n", namespace, "-f", "-", stdin=text)
 
     def get(self, *words: str) -> Any:
-        """Return what `kubectl get WORDS -o json` prints."""
+        """Return what `kubectl get WORDS -o json` prints. While `wait_for` polls, simple forms are read without starting kubectl."""
+        if _is_polling.get() and type(self) is Cluster:  # a subclass may run kubectl with other arguments
+            from . import direct_get  # every pytest run imports this module
+
+            if (answer := direct_get.get(self.kubeconfig, words)) is not None:
+                return answer
         return json.loads(self.kubectl("get", *words, "-o", "json").stdout)
 
     def exec(self, pod: str, *command: str, namespace: str = "default", container: str = "", check: bool = True, stdin: str = "") -> Done:
@@ -102,12 +109,15 @@ class Cluster:
         """Call look until it returns something true; return that. Raises WaitTimeout."""
         end, seen = time.monotonic() + timeout, None
         while time.monotonic() < end:
+            token = _is_polling.set(True)
             try:
                 if found := look():
                     return found
                 seen = found
             except (CommandFailed, LookupError) as error:
                 seen = error
+            finally:
+                _is_polling.reset(token)
             time.sleep(POLL_SECONDS)
         events = self.kubectl("get", "events", "-A", "--sort-by=.metadata.creationTimestamp", check=False).stdout
         raise WaitTimeout(f"{what}: not after {timeout:g}s; last: {seen!r}\n" + "\n".join(events.splitlines()[-15:]))
