@@ -1,5 +1,9 @@
-"""Tests and measurements; the labs that they make leave the kubeconfig of whoever runs them alone."""
+"""Tests and measurements. Their labs have no route out of the machine and leave the user's kubeconfig alone.
+
+Python runs this file before tests/conftest.py and before every `python -m tests.NAME`.
+"""
 
 import os
 
 os.environ.setdefault("MOORINGS_UP_MERGE", "false")
+os.environ["MOORINGS_LAB_EGRESS"] = "closed"

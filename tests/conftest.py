@@ -1,7 +1,6 @@
 """For all tests: property tests are seeded, and never judged by time, which says more about the machine than about the code."""
 
 import inspect
-import os
 import signal
 
 import pytest
@@ -10,12 +9,13 @@ from hypothesis import settings
 from tests import packages
 from tests.etcd_process import Etcd
 
-os.environ.setdefault("MOORINGS_UP_MERGE", "false")  # labs of tests leave the user's kubeconfig alone
+pytest_plugins = ["tests.gates.skip_plugin"]
+
 if signal.getsignal(signal.SIGINT) == signal.SIG_IGN:  # as in a shell's background job; the programs that tests interrupt would inherit it
     signal.signal(signal.SIGINT, signal.default_int_handler)
 
 settings.register_profile("seeded", deadline=None, derandomize=True)
-settings.register_profile("quick", deadline=None, derandomize=True, max_examples=10)  # of `make unit`
+settings.register_profile("quick", deadline=None, derandomize=True, max_examples=10)  # of `make test` and `make unit`
 settings.register_profile("random", deadline=None, derandomize=False)
 settings.load_profile("seeded")
 

@@ -14,6 +14,8 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Protocol
 
+from tests.gates.rotation import every_nth
+
 from .fault_proxy import MARK, Fault, FaultProxy
 
 Scenario = Callable[[str], Awaitable[object]]
@@ -67,15 +69,17 @@ class CrashSearch:
 
     prepare: called for each new cloud before anything else, for machines and for the state that a client keeps elsewhere.
     differing: a regular expression for what differs between clouds though all is well, as hashes of UIDs in names.
-    every: tries each n-th crash only, for a quick look. recovery: how many more calls than without a crash a client may need after one.
+    every: tries each n-th crash only, starting at offset.
+    recovery: how many more calls than without a crash a client may need after one.
     """
 
     def __init__(
         self, double: Double, make: Scenario, delete: Scenario, *, prepare: Callable[[], Awaitable[object]] | None = None, every: int = 1,
-        recovery: int = 20, mark: str = MARK, differing: str = "",
+        recovery: int = 20, mark: str = MARK, differing: str = "", offset: int = 0,
     ) -> None:  # fmt: skip
         self._double, self._make, self._delete, self._prepare = double, make, delete, prepare
         self._every, self._recovery, self._mark, self._differing = every, recovery, mark, differing
+        self._offset = offset
         self._report, self._where = Report(), "no crash"
 
     async def run(self) -> Report:
@@ -102,7 +106,8 @@ class CrashSearch:
         return self._report
 
     def _crashes(self, life: FaultProxy) -> Sequence[Crash]:
-        return [Crash(when, each.operation, each.occurrence) for each in life.log for when in ("before", "after")][:: self._every]
+        crashes = [Crash(when, call.operation, call.occurrence) for call in life.log for when in ("before", "after")]
+        return every_nth(crashes, self._every, self._offset)
 
     async def _new_cloud(self) -> Mapping[str, Any]:
         self._double.reset()

@@ -1,7 +1,7 @@
 """`make conformance`: upstream's own conformance specs against a lab.
 
-Without arguments it runs the specs that passing.txt lists, all of which must pass; with `--landing` those of landing.txt, quick ones of
-that list, which run on every landing, and some of passing-more.txt at random, others at each commit. `--focus REGEX` runs others and says
+Without arguments it runs the specs that passing.txt lists, all of which must pass; with `--quick` those of quick.txt, quick ones of
+that list, which run in CI, and some of passing-more.txt at random, others at each commit. `--focus REGEX` runs others and says
 which pass; `--record` adds those to the list. `--more` is about upstream's specs that are not part of conformance (network policy, for
 one), and passing-more.txt; with `--untried` it runs those that are not in that list and that skip.txt has no reason against. `--storage`
 is about the specs that upstream has for any CSI driver, with the image driver as storage.yaml tells of it, and passing-storage.txt.
@@ -10,18 +10,19 @@ is about the specs that upstream has for any CSI driver, with the image driver a
 from __future__ import annotations
 
 import argparse
+import functools
 import os
 import re
-import subprocess
 import sys
 from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 
 from moorings_labs.cluster import Cluster, run
 from moorings_labs.pytest_plugin import Watchdog
+from tests.gates.rotation import Part, offset
 
-from . import suite
-from .lists import FOLDER, LAB, LANDING, MORE, PASSING, SLOW, SLOW_SECONDS, STORAGE, lab_of, lines, record, sample, untried
+from . import programs, suite
+from .lists import FOLDER, LAB, MORE, PASSING, QUICK, SLOW, SLOW_SECONDS, STORAGE, cost, lab_of, lines, record, sample, untried
 from .suite import NOT_RUN, RESULTS, Outcome
 
 DRIVER = FOLDER / "storage.yaml"
@@ -29,16 +30,19 @@ MOORINGS = [sys.executable, "-m", "moorings_core.cli"]
 
 
 def main() -> None:
-    """Run the specs and report; exit code 1 when a listed one did not pass."""
+    """Run the specs and report; exit code 1 when a listed one did not pass, or none passed."""
     options = _options()
     passing = STORAGE if options.storage else MORE if options.more else PASSING
-    listed = LANDING if options.landing else passing
+    listed = QUICK if options.quick else passing
+    programs.build(programs.ALWAYS)
     known = suite.storage_names(DRIVER) if options.storage else suite.names(more=options.more)
     wanted = untried(known, lines(passing)) if options.untried else chosen(known, options.focus, lines(listed))
-    if options.landing:
-        wanted += _sample(options.sample)
+    wanted = options.part.of(wanted, functools.partial(cost, slow=lines(SLOW)))
     if not wanted:
         sys.exit(f"no spec matches {options.focus!r}" if options.focus else f"{listed} lists no spec")
+    if options.quick:
+        wanted += _sample(options.sample)
+    programs.build(programs.additional(wanted))
     ended = _run(wanted, options)
     print("\n".join(told(ended, slowest=options.slowest)))
     if options.record:
@@ -46,24 +50,24 @@ def main() -> None:
         record(passing, set(passed))
         record(SLOW, {name for name, seconds in passed.items() if seconds > SLOW_SECONDS})
     failed = {name for name, outcome in ended.items() if not outcome.passed}
-    sys.exit(1 if failed & (lines(passing) | lines(MORE)) else 0)
+    sys.exit(1 if failed & (lines(passing) | lines(MORE)) or len(failed) == len(ended) else 0)
 
 
 def _sample(count: int) -> list[str]:
     """Return specs beside conformance that are known to pass, and quickly: others at each commit, so that all have their turn."""
-    commit = subprocess.run(["git", "rev-parse", "HEAD"], cwd=FOLDER, capture_output=True, text=True, check=False).stdout.strip()
-    return sample(lines(MORE) - lines(SLOW), count, commit)
+    return sample({name for name in lines(MORE) - lines(SLOW) if not programs.additional([name])}, count, str(offset()))
 
 
 def _options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python -m tests.conformance")
     which = parser.add_mutually_exclusive_group()
     which.add_argument("--focus", "--try", metavar="REGEX", default="", help="run the conformance specs whose names match")
-    which.add_argument("--landing", action="store_true", help="run the quick ones that landing.txt lists")
+    which.add_argument("--quick", "--landing", action="store_true", help="run the quick ones that quick.txt lists")
     parser.add_argument("--more", action="store_true", help="the specs that are not part of conformance, and passing-more.txt")
     parser.add_argument("--storage", action="store_true", help="the specs for a CSI driver, and passing-storage.txt")
     parser.add_argument("--untried", action="store_true", help="with --more: run the specs that a lab can run and no list has")
-    parser.add_argument("--sample", type=int, default=20, metavar="N", help="with --landing: how many others, at random")
+    parser.add_argument("--sample", type=int, default=20, metavar="N", help="with --quick: how many others, at random")
+    parser.add_argument("--part", type=Part.parse, default=Part(), metavar="I/N", help="run one of N parts of the specs")
     parser.add_argument("--record", action="store_true", help="add the specs that pass to the list")
     parser.add_argument("--procs", type=int, default=4, help="specs at once")
     parser.add_argument("--minutes", type=int, default=60, help="the bound of the run")

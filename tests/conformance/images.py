@@ -16,11 +16,9 @@ from moorings_core.pki.authority import Authority
 from moorings_labs import image_archive
 from moorings_labs.image_archive import Image
 
-from . import agnhost_registry, autoscaling, mock_driver
+from . import agnhost_registry, autoscaling, mock_driver, programs
 
 UPSTREAM = Path(__file__).parents[2] / "build" / "upstream"
-PROGRAMS = ("e2e.test", "agnhost", "nonewprivs", "ginkgo", "etcd", "sample-apiserver", "coredns", "regression-issue-74839")
-"""What scripts/upstream.sh builds for a run"""
 REGISTRY = "registry.k8s.io"
 TESTS = f"{REGISTRY}/e2e-test-images"
 AGNHOST = f"{TESTS}/agnhost:2.66.1"
@@ -48,7 +46,7 @@ def write(directory: Path, specs: Collection[str]) -> Iterator[Path]:
     more = mock_driver.images(UPSTREAM) if mock_driver.is_wanted(specs) else []
     if autoscaling.is_wanted(specs):
         more.append(autoscaling.image(UPSTREAM, _with_libraries({"usr/bin/stress": _program("stress")})))
-    for number, image in enumerate([*wanted(directory), *more]):
+    for number, image in enumerate([*wanted(directory, programs.additional(specs)), *more]):
         archive = directory / f"image-{number}.tar"
         image_archive.write_archive(archive, image)
         yield archive
@@ -59,13 +57,14 @@ def pulled(specs: Collection[str]) -> tuple[str, ...]:
     return (*PULLED, *mock_driver.PULLED) if mock_driver.is_wanted(specs) else PULLED
 
 
-def wanted(directory: Path) -> list[Image]:
-    """Return the images; small files that they hold are written into a directory."""
+def wanted(directory: Path, additional: Collection[str]) -> list[Image]:
+    """Return the images, with those additional programs that were built; small files that they hold are written into a directory."""
     certificate, key = Authority.create("agnhost").issue("localhost", hosts=("localhost",)).write(directory, "localhost")
     agnhost = {"agnhost": UPSTREAM / "agnhost", "agnhost-2": UPSTREAM / "agnhost"} | tools()
     agnhost |= {"localhost.crt": certificate, "localhost.key": key} | _with_libraries({"bin/bash": _program("bash")})
     agnhost |= {"var/tmp/.keep": _file(directory, "keep", "")}  # a spec's probe writes beside it
-    agnhost |= {"coredns": UPSTREAM / "coredns"} | agnhost_registry.files(directory, ("/bin/sh", "-c", PAUSE))
+    agnhost |= {"coredns": UPSTREAM / "coredns"} if "coredns" in additional else {}
+    agnhost |= agnhost_registry.files(directory, ("/bin/sh", "-c", PAUSE))
     agnhost |= {"etc/passwd": _file(directory, "passwd", USERS), "etc/group": _file(directory, "group", GROUPS)}
     conntrack = _with_libraries({"usr/sbin/conntrack": _program("conntrack")})
     boom = "regression-issue-74839"
@@ -75,6 +74,10 @@ def wanted(directory: Path) -> list[Image]:
         "usr/sbin/nginx": _file(directory, "nginx", NGINX),
         f"{HTML}/index.html": _file(directory, "index.html", "<h1>It works</h1>\n"),
     }
+    aggregated = [
+        Image((f"{TESTS}/sample-apiserver:1.29.2",), (), ("/sample-apiserver",), {"sample-apiserver": UPSTREAM / "sample-apiserver"}),
+        Image((f"{REGISTRY}/etcd:3.7.0-0",), ("/usr/local/bin/etcd",), (), {"usr/local/bin/etcd": UPSTREAM / "etcd"}),
+    ]
     return [
         Image((AGNHOST, f"{TESTS}/agnhost:2.55"), ("pause",), ("/agnhost",), agnhost),
         Image((f"{TESTS}/glibc-dns-testing:2.1.1",), files=tools()),
@@ -87,8 +90,7 @@ def wanted(directory: Path) -> list[Image]:
         Image((f"{TESTS}/nginx:1.28.0-2", f"{TESTS}/nginx:1.27.0-2"), ("/usr/sbin/nginx",), (), nginx),
         Image((f"{TESTS}/nautilus:1.8",), ("test-webserver",), ("/agnhost",), agnhost | nautilus),
         Image((KITTEN,), ("test-webserver",), ("/agnhost",), agnhost | kitten | base),
-        Image((f"{TESTS}/sample-apiserver:1.29.2",), (), ("/sample-apiserver",), {"sample-apiserver": UPSTREAM / "sample-apiserver"}),
-        Image((f"{REGISTRY}/etcd:3.7.0-0",), ("/usr/local/bin/etcd",), (), {"usr/local/bin/etcd": UPSTREAM / "etcd"}),
+        *(aggregated if "sample-apiserver" in additional else ()),
     ]
 
 

@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterable, Sequence
 from pathlib import Path
 
 FOLDER = Path(__file__).parent
-PASSING, LANDING, MORE, STORAGE = (FOLDER / f"{name}.txt" for name in ("passing", "landing", "passing-more", "passing-storage"))
+PASSING, QUICK, MORE, STORAGE = (FOLDER / f"{name}.txt" for name in ("passing", "quick", "passing-more", "passing-storage"))
 SKIP, SLOW = FOLDER / "skip.txt", FOLDER / "slow.txt"
 EXTERNAL = "External Storage "
 """How the names of specs begin that upstream has for any CSI driver"""
@@ -34,6 +34,11 @@ def lab_of(name: str) -> Path:
     if COREDNS in name or CREDENTIAL_PROVIDER in name:
         return ADDONS_LAB
     return WIDE_LAB if WIDE.search(name) else LAB
+
+
+def cost(name: str, slow: Collection[str]) -> int:
+    """Return a rough relative cost of a spec: a serial one keeps all four processes waiting."""
+    return (8 if name in slow else 1) * (4 if "[Serial]" in name else 1)
 
 
 def record(listed: Path, passed: Collection[str]) -> None:

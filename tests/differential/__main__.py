@@ -111,7 +111,7 @@ def main() -> None:
     print(
         f"{ran} cases, {len({line.split(' [')[0] for line in found})} differ; {len(new)} new differences, {len(gone)} listed ones are gone"
     )
-    sys.exit(1 if new or gone else 0)
+    sys.exit(1 if new or gone or not ran else 0)
 
 
 def _listed(known: set[str], words: str) -> set[str]:

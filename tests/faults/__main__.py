@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import argparse
 import os
 import sys
 import tempfile
@@ -13,6 +14,7 @@ from pathlib import Path
 from moorings_core.ports.errors import MooringsError
 from moorings_labs import pytest_plugin
 from moorings_labs.cluster import Cluster
+from tests.gates.rotation import Part
 
 from . import matrix
 from .cells import CELLS, SPLIT, Cell
@@ -25,7 +27,13 @@ LOGS = Path(__file__).parents[2] / "build" / "faults"
 
 def main() -> None:
     """After a failure the next cell gets a new lab; the logs of the old one are kept."""
-    left = [cell for cell in CELLS if not sys.argv[1:] or any(word in cell.name for word in sys.argv[1:])]
+    parser = argparse.ArgumentParser(prog="python -m tests.faults", description=__doc__)
+    parser.add_argument("words", nargs="*")
+    parser.add_argument("--part", type=Part.parse, default=Part(), metavar="I/N", help="run one of N parts of the cells")
+    options = parser.parse_args()
+    left = options.part.of([cell for cell in CELLS if not options.words or any(word in cell.name for word in options.words)])
+    if not left:
+        sys.exit(f"no cell matches; the cells are {', '.join(cell.name for cell in CELLS)}")
     results: dict[str, bool] = {}
     while left:
         is_split = left[0].target in SPLIT

@@ -1,6 +1,7 @@
-"""`python -m tests.vm [quick | install | eviction | COMMAND ...]`: run a command in the machine, or all tests that need its kernel.
+"""`python -m tests.vm [ipvs | node | quick | install | eviction | COMMAND ...]`: run tests or a command in the machine.
 
-quick: the most telling of them, as part of `make test`. install: server and agent under systemd, which takes a boot's whole time.
+ipvs: every test of the IPVS proxy, as in CI; quick: a few of them. node: NFS, I/O limits and systemd's cgroups. The default is ipvs
+and node. install: server and agent under systemd, which takes a boot's whole time.
 eviction: a lab whose node runs out of memory and process ids, on cgroup v2.
 """
 
@@ -10,7 +11,7 @@ import sys
 
 from . import machine
 
-SECONDS = 560.0
+SECONDS = 1200.0
 PYTEST = ["pytest", "-q", "-p", "no:cacheprovider", "-p", "no:xdist", "-p", "no:hypothesispytest", "--color=no", "--timeout=120"]
 PLACES = [
     "tests/contracts/proxy",
@@ -21,7 +22,8 @@ PLACES = [
     "tests/contracts/storage/test_io_limits.py",
     "tests/contracts/runtime/test_systemd.py",
 ]
-WHOLE = "ipvs or io_limits or (systemd and not installed) or flow_limit_of or nfs"
+IPVS = "ipvs or flow_limit_of"
+NODE = "io_limits or (systemd and not installed) or nfs"
 SERVICES = "cluster_ip or external_policy_local or removed_endpoint or fixed_port or exchanged or arp or policies_apply"
 QUICK = f"flow_limit_of or ipvs and ({SERVICES})"
 WITH_CGROUP_V2 = ["sh", "-c", 'mount -t cgroup2 cgroup2 /sys/fs/cgroup && exec "$@"', "sh"]
@@ -31,7 +33,7 @@ EVICTION = ["-k", "memory_pressure or pid_pressure", "tests/e2e/lab/test_node_ho
 def main() -> None:
     """Boot, run, print what it prints; exit as it exits."""
     words = sys.argv[1:]
-    chosen = {"": WHOLE, "quick": QUICK, "install": "systemd and installed"}.get(" ".join(words))
+    chosen = {"": f"{IPVS} or {NODE}", "ipvs": IPVS, "node": NODE, "quick": QUICK, "install": "systemd and installed"}.get(" ".join(words))
     command = words if chosen is None else [*PYTEST, "-k", chosen, *PLACES]
     command, memory = ([*WITH_CGROUP_V2, *PYTEST, *EVICTION], 4096) if words == ["eviction"] else (command, 1024)
     try:

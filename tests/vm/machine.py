@@ -1,6 +1,6 @@
 """Boots the machine and runs one command in it.
 
-The kernel and its modules are those of Debian's package, unpacked by `scripts/setup.sh tests` into build/vm/kernel. The root file system
+The kernel and its modules are those of Debian's package, unpacked by `scripts/setup.sh vm` into build/vm/kernel. The root file system
 is this machine's own, read-only through virtiofs, with a layer of memory over it: nothing has to be packed, and nothing comes back
 but the console's output and the exit code.
 """
@@ -69,7 +69,7 @@ def version() -> str:
     """Return the version of the kernel that set-up has brought. Raises MachineError."""
     found = sorted((KERNEL / "lib" / "modules").glob("*")) if KERNEL.is_dir() else []
     if not found:
-        raise MachineError(f"no kernel in {KERNEL}: scripts/setup.sh tests brings it")
+        raise MachineError(f"no kernel in {KERNEL}: scripts/setup.sh vm brings it")
     return found[-1].name
 
 
@@ -149,7 +149,9 @@ def _initramfs(scratch: Path, command: Sequence[str]) -> Path:
 
 def _script(command: Sequence[str]) -> str:
     """Return shell words that run the command in the repository, print its exit code and end the machine."""
-    environment = f"PATH={os.environ['PATH']}:/usr/sbin:/sbin HOME=/root PYTHONDONTWRITEBYTECODE=1 TEST_MACHINE=1"
+    environment = (
+        f"PATH={os.environ['PATH']}:/usr/sbin:/sbin HOME=/root PYTHONDONTWRITEBYTECODE=1 TEST_MACHINE=1 MOORINGS_LAB_EGRESS=closed"
+    )
     run = f"cd {ROOT} && env -i {environment} {shlex.join(command)}"
     return "-c " + shlex.quote(f'{run}; echo "{MARK}$?"; /bin/busybox poweroff -f')
 

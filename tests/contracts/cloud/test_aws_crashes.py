@@ -6,6 +6,7 @@ import os
 
 from tests.cloud_doubles.aws import AwsDouble
 from tests.cloud_doubles.crash_search import CrashSearch
+from tests.gates.rotation import offset
 from tests.unit.cloud.aws_objects import port, service
 
 from moorings_cloud.aws import network_load_balancer
@@ -53,7 +54,7 @@ async def test_a_crash_anywhere_leaves_nothing_behind(monkeypatch):
     monkeypatch.setattr(network_load_balancer, "name_of", same)
     with AwsDouble() as double:
         lives = Lives(double)
-        search = CrashSearch(double, lambda url: lives.live(url, SERVICE), lives.live, prepare=lives.prepare, every=EVERY)
+        search = CrashSearch(double, lambda url: lives.live(url, SERVICE), lives.live, prepare=lives.prepare, every=EVERY, offset=offset())
         report = await search.run()
     assert report.wrong == []
     assert report.crashes >= 4

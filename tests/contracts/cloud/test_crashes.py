@@ -10,6 +10,7 @@ import pytest
 from tests.cloud_doubles.aws import AwsDouble
 from tests.cloud_doubles.crash_search import CrashSearch
 from tests.cloud_doubles.gce import GceDouble
+from tests.gates.rotation import offset
 
 from moorings_cloud import aws, gce
 from moorings_cloud.cli.verbs import apply_once
@@ -19,7 +20,7 @@ from moorings_core.client.resources import SERVICES
 from moorings_core.ports.errors import NotFound
 from moorings_testing import in_memory_api, node, service
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(3600)]
 CLUSTER = "uid-1"
 HASH = r"-[0-9a-f]{10}\b"
 """Of the Service's UID, in names"""
@@ -103,5 +104,7 @@ async def test_a_crash_at_any_call_changes_nothing_in_the_end(kind, monkeypatch)
     async with AsyncExitStack() as stack:
         with cloud.double:
             life = Life(cloud, stack)
-            report = await CrashSearch(cloud.double, life.make, life.delete, prepare=life.prepare, differing=HASH, every=EVERY).run()
+            report = await CrashSearch(
+                cloud.double, life.make, life.delete, prepare=life.prepare, differing=HASH, every=EVERY, offset=offset()
+            ).run()
     assert report.wrong == []

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import statistics
+from collections import defaultdict
 from typing import NamedTuple
 
 import pytest
@@ -11,7 +13,8 @@ from .api_process import ApiProcess
 from .large_bodies import CORE, JSON, MAPS, MERGE, PATCH, PODS, REVIEWS, SPACE, YAML, Case, custom, many, named
 from .raw_client import Client
 
-STANDSTILL_SECONDS, TRIES = 0.05, 4
+STANDSTILL_SECONDS = 0.05
+SAMPLES = 3
 QUIETLY = f"{REVIEWS}?fieldValidation=Ignore"  # a warning for each key would be more headers than this client reads
 KEYS = b'"data":{' + many(b'"%(i)x":"x"', 60_000) + b"}"
 WORST = [
@@ -75,31 +78,26 @@ async def measured(tmp_path):
 
 @pytest.mark.security(15)
 async def test_expensive_bodies_of_one_client_do_not_block_others(measured):
-    """Processor time of the server between two turns of its loop is what an idle machine would show; the least of some tries counts."""
+    """Processor time of the server between two turns of its loop is what an idle machine would show. Every sample counts."""
     async with Client(measured) as greedy, Client(measured, anonymous=True) as modest:
         assert (await greedy("POST", MAPS, {"metadata": {"name": "large"}}))[0] == 201
         await greedy("POST", REVIEWS, b"{}")
-        late = {}
-        for case in WORST:
-            for _ in range(TRIES):
+        stalls = defaultdict(list)
+        for sample in range(SAMPLES):
+            for case in WORST:
                 await measured.longest_turn()
                 asked = asyncio.create_task(greedy(case.method, case.path, case.body, {"Content-Type": case.type}))
-                answered = 0
                 while not asked.done():
                     assert (await modest("GET", "/readyz"))[0] == 200
-                    answered += 1
                 assert (await asked)[0] < 500, case.name
-                late[case.name] = min(await measured.longest_turn(), late.get(case.name, 1e9))
-                if late[case.name] < STANDSTILL_SECONDS:
-                    break
-        for name, worked in WORKED_ON.items():
-            for attempt in range(TRIES):
+                stalls[case.name].append(await measured.longest_turn())
+            for name, worked in WORKED_ON.items():
                 await measured.longest_turn()
-                await _work_on(greedy, f"{name}-{attempt}", worked)
-                late[name] = min(await measured.longest_turn(), late.get(name, 1e9))
-                if late[name] < STANDSTILL_SECONDS:
-                    break
-        assert {name: seconds for name, seconds in late.items() if seconds >= STANDSTILL_SECONDS} == {}
+                await _work_on(greedy, f"{name}-{sample}", worked)
+                stalls[name].append(await measured.longest_turn())
+    print({name: [round(seconds, 3) for seconds in samples] for name, samples in stalls.items()})
+    assert {name: samples for name, samples in stalls.items() if statistics.median(samples) >= STANDSTILL_SECONDS} == {}
+    assert {name: samples for name, samples in stalls.items() if max(samples) >= 4 * STANDSTILL_SECONDS} == {}
 
 
 async def _work_on(client, name, worked):

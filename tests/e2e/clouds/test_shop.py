@@ -16,7 +16,7 @@ ORDER = "/cgi-bin/order?apples"
 COLUMNS = "topology.kubernetes.io/zone,node.kubernetes.io/instance-type"
 SWAP_SECONDS = 200
 PLACES = [pytest.param(each, id=each.name, marks=[] if each is GceLike else pytest.mark.cloud_labs) for each in KINDS]
-"""A landing runs one of them"""
+"""`make test` runs the one without a marker"""
 
 
 @pytest.fixture(scope="module", params=PLACES)

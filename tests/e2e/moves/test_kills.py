@@ -1,6 +1,6 @@
 """Copier, agent, server and node are killed in each phase of a move to another node: it completes, and no acknowledged write is lost.
 
-A landing kills each in one phase; with MOORINGS_EVERY_CRASH=1 all are killed in all.
+By default every seventh combination runs, starting at one that depends on the commit; `make test-all AREA=crashes` runs all.
 """
 
 import asyncio
@@ -15,12 +15,12 @@ from moorings_core.client.resources import VOLUME_MOVES
 from moorings_labs import leak_check
 from tests.e2e.lab import places
 from tests.e2e.lab.test_faults_server import server_process, wait_server
+from tests.gates.rotation import every_nth, offset
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(300)]
 VICTIMS = ("copiers", "source agent", "target agent", "server", "source node", "target node")
 PHASES = ("Provisioning", "Copying", "Holding", "Switching", "Resuming")
-SOME = [("copiers", "Holding"), ("source agent", "Holding"), ("server", "Switching"), ("target node", "Holding")]
-KILLS = list(itertools.product(VICTIMS, PHASES)) if os.environ.get("MOORINGS_EVERY_CRASH") == "1" else SOME
+KILLS = every_nth(list(itertools.product(VICTIMS, PHASES)), int(os.environ.get("MOORINGS_EVERY_CRASH", "7")), offset())
 
 
 async def reached(db, phase, then):

@@ -1,5 +1,6 @@
 """NetworkPolicy with real packets: truth tables, the first packet, agents that die, connections that are no longer allowed."""
 
+import json
 import socket
 import subprocess
 
@@ -39,6 +40,20 @@ def world(fabric):
     made = World(fabric(six=True))
     yield made
     made.close()
+
+
+def test_rules_do_not_depend_on_pods_or_policies(world):
+    def listed(node, kind):
+        entries = json.loads(node.sh("nft", "-s", "-j", "list", "table", "inet", "moorings_policy"))["nftables"]
+        return [{**entry[kind], "handle": 0} for entry in entries if kind in entry]
+
+    first, second = world.fabric.nodes[:2]
+    world.obey(("x", DENY))
+    rules = listed(first, "rule")
+    sets = listed(first, "set")
+    world.obey(*CASES["to a named port, a range and a protocol"])
+    assert listed(first, "set") != sets
+    assert listed(first, "rule") == listed(second, "rule") == rules != []
 
 
 @pytest.mark.security(12)

@@ -115,6 +115,7 @@ def test_wrong_parameters_are_told(parameters, wrong):
         validate(f"cloud: {{backend: libvirt, parameters: {{{parameters}}}}}", "cluster.yaml")
 
 
+@pytest.mark.libvirt
 def test_right_parameters_are_taken():
     text = "{hypervisors: {a: 'qemu:///system'}, pools: [192.0.2.1-192.0.2.9], machines: {image: debian.qcow2, cpus: 4, memory: 8Gi}}"
     found = validate(f"cloud: {{backend: libvirt, parameters: {text}}}", "cluster.yaml")

@@ -164,8 +164,7 @@ def test_a_peer_that_comes_costs_one_element_and_a_policy_nothing_that_no_pod_he
     assert compiler.changes().count == 0
 
 
-def test_rules_do_not_depend_on_pods_or_policies():
-    assert static_rules.text() == static_rules.text()
+def test_the_number_of_rules_is_fixed():
     assert static_rules.text().count("add rule") == 69
 
 

@@ -8,13 +8,13 @@ import pytest
 from tests.conformance import autoscaling, mock_driver
 from tests.conformance.__main__ import _sample, chosen, told
 from tests.conformance.images import PROGRAMS, PULLED, pulled
-from tests.conformance.lists import LAB, LANDING, MORE, PASSING, SKIP, SLOW, WIDE_LAB, lab_of, lines, sample, skipped, skips, untried
+from tests.conformance.lists import LAB, MORE, PASSING, QUICK, SKIP, SLOW, WIDE_LAB, lab_of, lines, sample, skipped, skips, untried
 from tests.conformance.suite import Outcome
 
 
-def test_every_landing_runs_specs_that_are_known_to_pass():
-    assert lines(LANDING)
-    assert lines(LANDING) <= lines(PASSING)
+def test_ci_runs_specs_that_are_known_to_pass():
+    assert lines(QUICK)
+    assert lines(QUICK) <= lines(PASSING)
 
 
 def test_groups_that_pass_whole_stay_whole():
@@ -58,7 +58,7 @@ def test_specs_for_several_nodes_a_zone_have_a_lab_with_them():
     wide = ["correctly between pods on multiple nodes when using PreferClose", "to an endpoint on the same node or fall back to same zone"]
     assert {lab_of(f"{zones} {which}") for which in wide} == {WIDE_LAB}
     assert lab_of(f"{zones} to an endpoint in the same zone when using PreferClose") == LAB
-    assert not [name for name in lines(LANDING) if lab_of(name) != LAB], "a landing has time for one lab"
+    assert not [name for name in lines(QUICK) if lab_of(name) != LAB], "CI has time for one lab"
 
 
 def test_a_sample_has_quick_specs_and_is_the_same_for_one_commit():
@@ -67,7 +67,7 @@ def test_a_sample_has_quick_specs_and_is_the_same_for_one_commit():
     assert set(sample(names, 1000, "a")) == {name for name in names if "[" not in name}
 
 
-def test_no_landing_samples_a_spec_that_took_more_than_a_minute():
+def test_ci_samples_no_spec_that_took_more_than_a_minute():
     assert lines(SLOW) <= lines(MORE) | lines(PASSING)
     drawn = set(_sample(len(lines(MORE))))
     assert drawn

@@ -19,6 +19,7 @@ def undescribed(value):
 
 
 @pytest.mark.parametrize("channel", ["standard", "experimental"])
+@pytest.mark.full_setup
 def test_definitions_are_upstream_s_without_descriptions(channel):
     folder = module(f"{generate.MODULE}@{generate.VERSION}") / "config/crd" / channel
     documents = [each for file in sorted(folder.glob(f"{GROUP}_*.yaml")) for each in yaml.load_all(file.read_text(), yaml.CSafeLoader)]

@@ -17,6 +17,7 @@ def refused(name, unsafe=(), **spec):
     return found and found[1]
 
 
+@pytest.mark.full_setup
 def test_the_safe_ones_are_upstreams():
     cache = subprocess.run(["go", "env", "GOMODCACHE"], capture_output=True, text=True, check=False).stdout.strip() if which("go") else ""
     source = Path(cache) / "k8s.io/kubernetes@v1.37.2/pkg/kubelet/sysctl/safe_sysctls.go"

@@ -101,6 +101,7 @@ def packed(name: str, kind: str, rest: list[str]) -> tuple[str, int, int, bytes]
 
 
 @pytest.mark.parametrize(("name", "kind", "rcode", "answers"), cases())
+@pytest.mark.full_setup
 def test_we_answer_as_coredns_does(name: str, kind: str, rcode: str, answers: set[tuple[str, str]]) -> None:
     zone = Zone("cluster.local", Objects(), [ipaddress.ip_network("10.0.0.0/8")])
     found = zone.lookup(name.rstrip(".").lower(), getattr(wire, kind))

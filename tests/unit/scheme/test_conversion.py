@@ -15,6 +15,7 @@ def example(name):
     return json.loads((module("k8s.io/api@v0.37.2") / f"testdata/HEAD/{name}.json").read_text())
 
 
+@pytest.mark.full_setup
 def test_an_event_has_the_same_fields_in_both_apis_by_other_names():
     old, new = example("core.v1.Event"), example("events.k8s.io.v1.Event")
     shown = events.from_core(old)
@@ -33,6 +34,7 @@ def test_an_event_is_normalized_when_it_is_converted_to_its_storage_version():
     assert conversion.to_served_version(events.NEW, kept)["note"] == "hello"
 
 
+@pytest.mark.full_setup
 def test_an_object_in_the_requested_version_is_not_copied():
     old = example("core.v1.Event")
     assert conversion.to_storage_version(old) is old and conversion.to_served_version(events.CORE, old) is old

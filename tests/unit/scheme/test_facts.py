@@ -29,6 +29,7 @@ def test_every_stable_kind_is_served(scheme):
     assert scheme.by_kind("batch", "v1", "Job").resource.plural == "jobs"
 
 
+@pytest.mark.full_setup
 def test_aggregated_discovery_is_upstream_s(scheme):
     upstream = json.loads((module("k8s.io/kubernetes@v1.37.2") / "api/discovery/aggregated_v2.json").read_text())
     ours = {g["metadata"]["name"]: g for g in json.loads(Discovery(scheme).apis(aggregated=True).body)["items"]}
@@ -43,6 +44,7 @@ def test_aggregated_discovery_is_upstream_s(scheme):
     assert compared >= 20
 
 
+@pytest.mark.full_setup
 def test_protobuf_bodies_of_upstream_decode_to_its_json_and_back_to_the_byte():
     folder = module("k8s.io/api@v0.37.2") / "testdata/HEAD"
     files = [f for f in folder.glob("*.pb") if re.search(r"\.v\d+\.\w+\.pb$", f.name) and "WatchEvent" not in f.name]

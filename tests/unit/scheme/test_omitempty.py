@@ -76,6 +76,7 @@ def test_an_applied_configuration_keeps_its_zeros():
     assert prune(given, named(API + "core.v1.NodeSpec"), zeros=True) == given
 
 
+@pytest.mark.full_setup
 def test_upstream_s_own_examples_are_complete():
     """Every example has every field, so that filling it may add none."""
     folder = module("k8s.io/api@v0.37.2") / "testdata/HEAD"

@@ -7,6 +7,7 @@ import os
 
 import pytest
 from tests.cloud_doubles.crash_search import CrashSearch
+from tests.gates.rotation import offset
 
 from moorings_core.ports.disks import DiskRequest
 
@@ -47,7 +48,7 @@ class Life:
 
 async def search(double, disks, nodes, every):
     life = Life(disks, nodes)
-    return await CrashSearch(double, life.make, life.delete, prepare=life.prepare, every=every, recovery=40).run()
+    return await CrashSearch(double, life.make, life.delete, prepare=life.prepare, every=every, offset=offset(), recovery=40).run()
 
 
 @pytest.mark.slow

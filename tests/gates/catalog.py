@@ -1,0 +1,94 @@
+"""Every suite of `make test-all`."""
+
+from .suite import PYTEST, Suite
+
+PARALLEL = f"{PYTEST} -n 2 --dist loadfile"
+ON_LOOPBACK = f"""unshare --net sh -c 'ip link set lo up && exec "$@"' sh {PYTEST}"""
+EVERY_CRASH = f"env MOORINGS_EVERY_CRASH={{parts}} MOORINGS_TEST_OFFSET={{part}} {PYTEST} --timeout=3600"
+WITH_LIBVIRT = f"env MOORINGS_TEST_LIBVIRT=1 {PYTEST}"
+WITH_NODE_IMAGE = """sh -c '[ -e build/node-image/image.qcow2 ] || scripts/node-image.sh && exec "$@"' sh"""
+SPECS = "python -m tests.conformance --part {part}/{parts}"
+
+RUNTIME_TESTS = "tests/contracts/runtime tests/e2e/lab/test_node_housekeeping.py tests/e2e/lab/test_registry.py"
+CLOUD_CRASHES = "contracts/cloud/test_crashes.py contracts/cloud/test_aws_crashes.py contracts/cloud/disks/test_crashes.py"
+LIBVIRT_TESTS = "unit/cloud/test_libvirt_machines.py contracts/cloud/test_libvirt_machines.py contracts/cloud/disks/test_libvirt.py"
+LIBVIRT_AMONG_OTHERS = "tests/unit/cloud/test_libvirt_documents.py tests/contracts/cloud/test_cloud.py"
+DIFFERENTIAL_CASES = ("mutated", "mixed", "gangs", "mutated updates", "populated", "published", "drawn")
+
+API_SERVER = "etcd kube-apiserver"
+CONTROL_PLANE = f"{API_SERVER} kube-controller-manager kube-scheduler"
+
+
+def _upstream(name: str, paths: str, programs: str, area: str = "upstream", command: str = PYTEST) -> Suite:
+    return Suite(area, name, " ".join(f"upstream/{path}" for path in paths.split()), command, setup="go", programs=programs)
+
+
+def _differential(name: str, words: str) -> Suite:
+    return Suite("differential", name, command=f"python -m tests.differential {words}", setup="go", programs=API_SERVER)
+
+
+def _runtime(name: str) -> Suite:
+    command = f'env PATH="$PWD/build/upstream/{name}:$PATH" pytest -q {RUNTIME_TESTS}'
+    return Suite("runtimes", name, command=command, setup="go", programs=name)
+
+
+def _specs(area: str, flags: str, parts: int) -> Suite:
+    return Suite(area, "specs", command=f"{SPECS} {flags}", parts=parts, setup="go")
+
+
+UNIT = Suite("unit", "all", "unit interface", PARALLEL, parts=3)
+SUITES = (
+    Suite("e2e", "clients", "e2e/clients e2e/controllers", PARALLEL, setup="quick"),
+    UNIT,
+    Suite("e2e", "lab", "e2e/lab", parts=8),
+    Suite("contracts", "all", "contracts", PARALLEL, parts=2, programs="etcd"),
+    Suite("netns", "all", "netns", PARALLEL, parts=2),
+    Suite(
+        "conformance-gateway",
+        "specs",
+        command="python -m tests.conformance_gateway",
+        setup="go",
+        programs="gateway-conformance.test echo-basic coredns",
+    ),
+    Suite("e2e", "api", "e2e/api e2e/access", parts=3),
+    Suite("e2e", "storage", "e2e/storage e2e/store", PARALLEL, parts=2),
+    Suite("e2e", "moves", "e2e/moves", setup="quick"),
+    Suite("e2e", "hosts", "e2e/hosts", parts=3),
+    Suite("e2e", "egress", "e2e/egress"),
+    Suite("install", "all", "e2e/install", parts=2),
+    Suite("e2e", "others", "e2e", parts=3),
+    Suite("upgrades", "lab", command="python -m tests.upgrades", setup="quick"),
+    Suite("faults", "matrix", command="python -m tests.faults --part {part}/{parts}", parts=10),
+    Suite("clouds", "labs", "e2e/clouds", parts=2, setup="quick"),
+    _upstream("aws", "clouds/test_aws.py", "aws-cloud-controller-manager aws-ebs-csi-driver", "clouds", ON_LOOPBACK),
+    _upstream("gce", "clouds", "gce-controller-manager gce-pd-csi-driver", "clouds", ON_LOOPBACK),
+    Suite("crashes", "moves", "e2e/moves/test_kills.py", EVERY_CRASH, parts=4, setup="quick"),
+    Suite("crashes", "clouds", CLOUD_CRASHES, EVERY_CRASH, parts=7, setup="quick"),
+    Suite("vm", "ipvs", command="python -m tests.vm ipvs", setup="vm"),
+    *(Suite("vm", name, command=f"python -m tests.vm {name}") for name in ("node", "install", "eviction")),
+    _specs("conformance", "", 10),
+    _specs("conformance-storage", "--storage", 6),
+    _specs("conformance-more", "--more --minutes 240", 48),
+    _upstream("clients", "clients", "informer operator mock-csi dra-test-driver"),
+    _upstream("helm", "clients/test_helm.py", "helm"),
+    _upstream(
+        "metrics", "clients/test_metrics_server.py clients/charts/test_metrics_server.py", "helm metrics-server metrics-server-chart"
+    ),
+    _upstream("charts", "clients/charts", "helm sealed-secrets kubeseal local-path-provisioner"),
+    _upstream("metallb", "clients/charts/test_metallb.py", "helm metallb-controller metallb-speaker"),
+    Suite("upstream", "cert-manager", "upstream/clients/charts/test_cert_manager.py", programs="helm cert-manager"),
+    Suite("upstream", "postgresql", "upstream/clients/charts/test_cloudnative_pg.py", programs="cloudnative-pg"),
+    _upstream("sidecars", "deploy", "csi-provisioner csi-attacher csi-resizer csi-snapshotter kube-controller-manager"),
+    _upstream("control-plane", "control_plane clients/test_http2.py", CONTROL_PLANE),
+    _upstream("backends", "cni proxy", CONTROL_PLANE),
+    Suite("upstream", "scheduler", "upstream/scheduler e2e/cli/test_what_if.py", setup="go", programs=CONTROL_PLANE),
+    _upstream("simulated-nodes", "simulated_nodes", f"{CONTROL_PLANE} kwok"),
+    _upstream("coredns", "coredns", f"{API_SERVER} coredns"),
+    _upstream("devices", "devices", "device-allocator"),
+    _differential("requests", ""),
+    *(_differential(cases.replace(" ", "-"), f"'{cases}:'") for cases in DIFFERENTIAL_CASES),
+    _runtime("containerd-1.7"),
+    _runtime("containerd-2"),
+    Suite("libvirt", "contracts", LIBVIRT_TESTS, f"{WITH_LIBVIRT} {LIBVIRT_AMONG_OTHERS}", setup="quick libvirt"),
+    Suite("libvirt", "nodes", "e2e/hosts/test_machines_of_libvirt.py", f"{WITH_NODE_IMAGE} {WITH_LIBVIRT}", setup="quick libvirt"),
+)

@@ -1,0 +1,61 @@
+"""The lanes of `make test`: commands that run side by side, so that unit tests use the CPU while labs wait.
+
+Each lane is one pytest process that collects only its own files; every worker of pytest-xdist would collect all of them. A test
+belongs here if it needs only `scripts/setup.sh quick` and passes on a busy machine beside other labs.
+"""
+
+from .catalog import SUITES, UNIT
+from .suite import Share
+
+MARKERS = "not (slow or long or full_setup or libvirt or cloud_labs)"
+PYTEST = ("pytest", "-q", "-p", "no:cacheprovider", "--hypothesis-profile=quick", "-m", MARKERS)
+UNIT_LANES = 2
+SELECTED = {
+    "contracts and kernel": """
+        contracts/cloud/test_cloud.py
+        contracts/disks/test_file_disks.py
+        contracts/dns/test_builtin.py
+        contracts/gateway/test_ingress.py
+        contracts/network/test_transport.py
+        contracts/proxy/test_nftables.py
+        contracts/runtime/test_runtime.py
+        contracts/storage/test_drivers.py
+        contracts/store/test_store.py
+        contracts/volume_copy/test_trees.py
+        netns/cni/test_connectivity.py
+        netns/cni/test_network_policy.py::test_rules_do_not_depend_on_pods_or_policies
+        netns/cni/test_verbs.py
+        netns/dns
+        netns/nftables
+    """,
+    "shared lab": """
+        e2e/lab/test_smoke.py
+        e2e/lab/test_direct_get.py
+        e2e/lab/test_network.py::test_all_connections_work_with_the_labs_transport
+        e2e/lab/test_dns.py::test_pods_find_services_and_each_other_by_name
+        e2e/lab/test_cloud_swap.py
+        e2e/lab/test_each_swap.py
+        e2e/store/test_stores.py::test_the_store_is_swapped_under_load_and_stays_swapped_after_a_crash
+    """,
+    "own labs": """
+        e2e/clouds/test_shop.py::test_every_pod_sees_the_addresses_of_clients_outside
+        e2e/clouds/test_shop.py::test_kubectl_shows_addresses_volumes_zones_and_types
+        e2e/gateway/test_lab.py
+    """,
+    "egress and install": """
+        e2e/egress
+        e2e/install
+    """,
+}
+"""Folders, files and node ids below tests/. pytest fails if one of them does not exist."""
+
+
+def unit_lanes() -> dict[str, list[str]]:
+    """Return the commands that run the quick unit and interface tests."""
+    return {f"unit {part}": [*PYTEST, *Share(UNIT, part, UNIT_LANES).files(SUITES)] for part in range(1, UNIT_LANES + 1)}
+
+
+def lanes() -> dict[str, list[str]]:
+    """Return all commands of `make test`, by name."""
+    selected = {name: [*PYTEST, *(f"tests/{test}" for test in tests.split())] for name, tests in SELECTED.items()}
+    return {"lint": ["make", "--no-print-directory", "lint"], **unit_lanes(), **selected}

@@ -1,0 +1,24 @@
+"""A pytest plugin that turns a skip into a failure unless `expected_skips.py` lists it."""
+
+import pytest
+
+from .expected_skips import is_expected
+
+
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_runtest_makereport():
+    return _judged((yield))
+
+
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_make_collect_report():
+    return _judged((yield))
+
+
+def _judged(report):
+    if report.skipped and not hasattr(report, "wasxfail"):
+        reason = report.longrepr[2].removeprefix("Skipped: ")
+        if not is_expected(report.nodeid, reason):
+            report.outcome = "failed"
+            report.longrepr = f"unexpected skip: {reason}\nProvide what the test needs, or list the skip in tests/gates/expected_skips.py."
+    return report

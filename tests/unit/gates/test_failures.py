@@ -1,0 +1,164 @@
+"""Each gate fails when it should, and passes otherwise."""
+
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from tests.conformance import __main__ as conformance
+from tests.conformance import lists
+from tests.conformance.suite import Outcome
+from tests.gates import __main__ as runner
+from tests.gates.expected_skips import is_expected
+from tests.gates.suite import ROOT, Suite
+from tests.vm import machine
+
+from moorings_core.kernel import ipvs
+
+PROJECT = """
+[tool.mypy]
+files = ["shop"]
+[tool.importlinter]
+root_package = "shop"
+contracts = [{name = "layers", type = "layers", layers = ["shop.high", "shop.low"]}]
+"""
+CI_STEPS = [
+    "tests.gates quick",
+    "tests.gates all vm/ipvs",
+    "tests.conformance.programs",
+    "tests.conformance --quick",
+    "tests.gates share 7",
+]
+
+
+def run(*command, cwd, **variables):
+    environment = {"PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}", **variables}
+    return subprocess.run(command, cwd=cwd, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+
+
+def script(file, text):
+    file.parent.mkdir(parents=True, exist_ok=True)
+    file.write_text(f"#!/bin/sh\n{text}\n")
+    file.chmod(0o755)
+
+
+def fails(monkeypatch, main, *words):
+    monkeypatch.setattr(sys, "argv", ["runner", *words])
+    try:
+        main()
+    except SystemExit as end:
+        return bool(end.code)
+    return False
+
+
+@pytest.fixture(scope="module")
+def project(tmp_path_factory):
+    root = tmp_path_factory.mktemp("project")
+    (root / "pyproject.toml").write_text(PROJECT)
+    (root / "shop").mkdir()
+    (root / "shop/__init__.py").touch()
+    (root / "shop/high.py").touch()
+    return root
+
+
+@pytest.mark.parametrize(
+    ("source", "code", "message"),
+    [
+        pytest.param("x = 1\n", 0, "1 kept", id="clean"),
+        pytest.param("import os\n", 2, "F401", id="ruff"),
+        pytest.param("x  =  1\n", 2, "reformat", id="format"),
+        pytest.param('x: int = ""\n', 2, "[assignment]", id="mypy"),
+        pytest.param("from shop import high\n\nx = high\n", 2, "1 broken", id="import-linter"),
+    ],
+)
+def test_make_lint(project, source, code, message):
+    (project / "shop/low.py").write_text(source)
+    result = run("make", "-f", ROOT / "Makefile", "lint", cwd=project)
+    assert (result.returncode, message in result.stdout) == (code, True), result.stdout
+
+
+@pytest.mark.parametrize("broken_step", [*CI_STEPS, "nothing"])
+def test_ci_fails_with_each_of_its_steps(tmp_path, broken_step):
+    shutil.copy(ROOT / "Makefile", tmp_path)
+    shutil.copytree(ROOT / ".ci", tmp_path / ".ci")
+    (tmp_path / ".ci/share").write_text("7\n")
+    script(tmp_path / "scripts/setup.sh", "")
+    script(tmp_path / ".venv/bin/python", f'echo "$MOORINGS_LAB_EGRESS $*"; case "$*" in *"{broken_step}"*) exit 1; esac')
+    result = run(".ci/run", cwd=tmp_path, PATH=f"{tmp_path}/.venv/bin:{os.environ['PATH']}", MOORINGS_LAB_EGRESS="open")
+    assert (result.returncode == 0) == (broken_step == "nothing"), result.stdout
+    assert all(f"closed -m {step}" in result.stdout for step in CI_STEPS if broken_step in (step, "nothing"))
+
+
+def test_every_runner_closes_its_labs():
+    program = "import os, tests.vm; print(os.environ['MOORINGS_LAB_EGRESS'])"
+    assert run(sys.executable, "-c", program, cwd=ROOT, MOORINGS_LAB_EGRESS="open").stdout == "closed\n"
+
+
+@pytest.mark.parametrize(
+    ("source", "failure"),
+    [
+        ("def test(): pass", ""),
+        ("def test(): pytest.skip('the temporary directory is on btrfs')", ""),
+        ("def test(): assert False", "1 failed"),
+        ("def test(): pytest.skip('no tool')", "unexpected skip: no tool"),
+        ("@pytest.mark.skip('no tool')\ndef test(): pass", "unexpected skip: no tool"),
+        ("pytest.importorskip('absent')", "unexpected skip: could not import"),
+        ("", "no tests ran"),
+    ],
+)
+def test_a_lane_of_pytest(tmp_path, monkeypatch, capsys, source, failure):
+    (tmp_path / "test_validation.py").write_text(f"import pytest\n{source}\n")
+    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
+    command = [sys.executable, "-m", "pytest", "-p", "tests.gates.skip_plugin", f"--rootdir={tmp_path}", str(tmp_path)]
+    monkeypatch.setattr(runner.quick, "unit_lanes", lambda: {"first": command, "last": ["true"]})
+    assert fails(monkeypatch, runner.main, "unit") == bool(failure)
+    assert failure in capsys.readouterr().out
+
+
+def test_this_run_checks_its_skips(pytestconfig):
+    assert pytestconfig.pluginmanager.has_plugin("tests.gates.skip_plugin")
+
+
+def test_a_backend_can_not_excuse_itself_from_its_contract(monkeypatch):
+    assert not is_expected("tests/contracts/proxy/test_nftables.py::TestNftables::test", "the proxy backend nftables can't work here")
+    assert not is_expected("tests/contracts/storage/test_drivers.py::TestBtrfs::test", "the driver does not offer CREATE_DELETE_SNAPSHOT")
+    monkeypatch.setattr(machine, "is_inside", lambda: True)
+    assert not is_expected("tests/contracts/proxy/test_ipvs.py::TestIpvs::test", ipvs.MISSING)
+
+
+@pytest.mark.parametrize(
+    ("words", "is_failure"),
+    [("share 0", False), ("share 1", True), ("share 2", False), ("all", True), ("all good", False), ("all misspelled", True)],
+)
+def test_shares_and_areas(monkeypatch, words, is_failure):
+    monkeypatch.setattr(runner, "SUITES", [Suite("good", "a", command="true", setup=""), Suite("bad", "a", command="false", setup="")])
+    assert fails(monkeypatch, runner.main, *words.split()) == is_failure
+
+
+def test_a_lane_that_hangs_fails(monkeypatch):
+    monkeypatch.setattr(runner, "HANG_SECONDS", 0.1)
+    assert runner.run_lanes({"hanging": ["sleep", "60"]}) == ["hanging"]
+
+
+@pytest.mark.parametrize(
+    ("first", "others", "is_failure"),
+    [("passed", "passed", False), ("failed", "passed", True), ("not run", "passed", True), ("not run", "not run", True)],
+)
+def test_the_quick_conformance_specs(monkeypatch, tmp_path, first, others, is_failure):
+    monkeypatch.setattr(conformance.programs, "build", lambda _: None)
+    monkeypatch.setattr(conformance.suite, "names", lambda more: sorted(lists.lines(lists.PASSING)))
+    monkeypatch.setattr(conformance, "_run", lambda specs, _: dict.fromkeys(specs, Outcome(others)) | {specs[0]: Outcome(first)})
+    assert fails(monkeypatch, conformance.main, "--quick") == is_failure
+    (tmp_path / "empty.txt").touch()
+    monkeypatch.setattr(conformance, "QUICK", tmp_path / "empty.txt")
+    assert fails(monkeypatch, conformance.main, "--quick")
+
+
+@pytest.mark.full_setup
+@pytest.mark.timeout(300)
+@pytest.mark.parametrize(("command", "code"), [("exit 0", 0), ("exit 3", 3), ("busybox poweroff -f", 1)])
+def test_the_virtual_machine_fails_with_its_command_and_when_it_ends_early(command, code):
+    result = run(sys.executable, "-m", "tests.vm", "sh", "-c", f"grep -q {machine.WORD} /proc/cmdline && {command}", cwd=ROOT)
+    assert result.returncode == code, result.stdout
