@@ -7,11 +7,12 @@ RFC 6604 (codes of aliases).
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import Protocol
 
 from . import upstream_answers, wire
 from .forward import Forwarder, NoUpstreamAnswer
 from .round_robin import RotatedAddresses, RotatedTargets, addresses, rotated
-from .service_records import LookupResult, Zone
+from .service_records import LookupResult
 from .wire import Query, Record, WireError
 
 MAX_CACHED_ANSWERS, READY_BYTES = 8192, 4 << 20
@@ -24,10 +25,20 @@ Ready = bytes | RotatedAddresses | RotatedTargets
 """An answer without its id, or what makes one"""
 
 
+class Authority(Protocol):
+    """The names that a resolver answers by itself, as `service_records.Zone` has them."""
+
+    def lookup(self, name: str, kind: int) -> LookupResult | None:
+        """Return the answer, None for a name outside of the zone."""
+
+    def soa(self, name: str = "") -> Record:
+        """Return the SOA record for a negative answer."""
+
+
 class Resolver:
     """Answers from the zone, and from upstream what is not in it. Answers from the zone are kept as bytes until it changes."""
 
-    def __init__(self, zone: Zone, forwarder: Forwarder) -> None:
+    def __init__(self, zone: Authority, forwarder: Forwarder) -> None:
         self._zone, self._forwarder = zone, forwarder
         self._ready: dict[tuple[bytes, int | None], Ready] = {}
         self._bytes = 0
