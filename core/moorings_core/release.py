@@ -13,7 +13,10 @@ from moorings_core import atomic_files
 from moorings_core.ports.errors import MooringsError
 
 VERSION, FIRST_VERSION = "0.2.0", "0.1.0"
-FORMATS = dict.fromkeys(("sqlite", "etcd", "backup", "pki", "cni", "csi", "dra", "lab", "gateway"), 1)
+CLUSTER_FORMATS = dict.fromkeys(("sqlite", "etcd", "backup", "pki", "cni", "csi", "dra", "gateway"), 1)
+"""What servers and agents store"""
+LAB_FORMATS = {"lab": 2}
+FORMATS = CLUSTER_FORMATS | LAB_FORMATS
 FORMAT_FILE = "format"
 
 

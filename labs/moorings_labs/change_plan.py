@@ -30,7 +30,7 @@ class ApplyMethod(IntEnum):
     NODE = 5
     """at the node's next start, which is up to the user"""
     PORTS = 6
-    """when this machine's ports are opened and closed, at the end of `up`"""
+    """when `up` and `apply` open and close this machine's ports and the lab's way out"""
     NEVER = 7
     """only in a new lab"""
     MEMBER = 8
@@ -62,6 +62,7 @@ FIXED = (
     (r"services\.dns\.domain", "running pods have it in their resolv.conf"),
     (r"runtime\.backend", "running containers belong to the runtime"),
     (r"lab\.simulation\.podCIDRs", "simulated nodes and pods have their addresses from it"),
+    (r"lab\.subnet", "nodes have their addresses from it"),
     (r"lab\.profile", "all nodes' leases and timers follow it"),
     (r"lab\.nodes\[[^]]+\]\.roles", "the store is on the server's disk"),
 )
@@ -77,7 +78,7 @@ RULES: Sequence[tuple[str, ApplyMethod, str]] = (
     (r"storage\[[^]]+\]\.default", ApplyMethod.OBJECT, ""),
     (r"storage\[[^]]+\](\..*)?", ApplyMethod.SWAP, ""),
     (r"lab\.nodes\[[^]]+\]\.labels(\..*)?", ApplyMethod.OBJECT, ""),
-    (r"lab\.nodes\[[^]]+\]\.ports", ApplyMethod.PORTS, ""),
+    (r"lab\.nodes\[[^]]+\]\.ports|lab\.(egress|hostPorts)", ApplyMethod.PORTS, ""),
     (
         r"lab\.nodes\[([^]]+)\]\.(cpu|memory)",
         ApplyMethod.NODE,

@@ -5,9 +5,9 @@ from __future__ import annotations
 import hashlib
 import json
 import os
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 from dataclasses import asdict, dataclass
-from ipaddress import IPv4Network, IPv6Address
+from ipaddress import IPv4Address, IPv4Network, IPv6Address
 from pathlib import Path
 
 from moorings_core import atomic_files, release
@@ -17,6 +17,10 @@ from moorings_core.ports.errors import MooringsError
 ROOT = "MOORINGS_LAB_ROOT"
 PREFIX = "moor"
 SUBNETS = 200
+"""Labs of state format 1 are numbered up to this, within FORMAT_1_RANGE"""
+FORMAT_1_RANGE = IPv4Network("100.64.0.0/16")
+DEFAULT_RANGES = ("198.19.128.0/17", "10.213.0.0/16", "172.27.0.0/16")
+"""Tried in order. The first is reserved for tests (RFC 2544), so it hides no LAN. Tailscale drops all sources in 100.64.0.0/10"""
 FIRST_NODE, MAX_NODES = 10, 190
 """The first node's place in the lab's subnet, and how many there are before those of balancers (see `load_balancer_pool`)"""
 
@@ -39,7 +43,7 @@ class BrokenState(MooringsError):
 
 @dataclass(frozen=True, slots=True)
 class Layout:
-    """Where a lab is. number chooses its subnet 100.64.NUMBER.0/24."""
+    """Where a lab is. number: the first 24 bits of its subnet; up to SUBNETS it stands for 100.64.NUMBER.0/24."""
 
     name: str
     number: int
@@ -117,11 +121,12 @@ class Layout:
 
     def address(self, position: int) -> str:
         """Return the address at a position: 1 the switch, 254 the machine, nodes from 10 on."""
-        return f"100.64.{self.number}.{position}"
+        base = FORMAT_1_RANGE.network_address if self.number <= SUBNETS else IPv4Address(0)
+        return str(base + (self.number << 8) + position)
 
     def address6(self, address: str) -> str:
         """Return the IPv6 address that goes with an IPv4 address of the lab; it is in a /64 of its own (RFC 4193)."""
-        return str(IPv6Address(f"fd6d:6f6f:7200:{self.number:x}::{int(address.rpartition('.')[2]):x}"))
+        return str(IPv6Address("fd6d:6f6f:7200::") + (self.number << 64) + int(address.rpartition(".")[2]))
 
     def mac(self, address: str) -> str:
         """Return the MAC of the node with an address: the same after every power-off, so that neighbours keep what they know."""
@@ -145,10 +150,13 @@ class State:
     """whether `up` was given no name: verbs without a name mean this lab"""
     incomplete: bool = False
     """whether no `up` has come to its end yet"""
+    open_by_default: bool = False
+    """whether the lab is open while its cluster file has no `lab.egress`"""
 
     def save(self, layout: Layout) -> None:
-        """Make the intent durable."""
-        atomic_files.write(layout.root / "state.json", json.dumps(asdict(self) | {"format": release.FORMATS["lab"]}).encode())
+        """Make the intent durable. A lab of format 1 stays readable for the release that made it."""
+        version = 1 if self.number <= SUBNETS else release.FORMATS["lab"]
+        atomic_files.write(layout.root / "state.json", json.dumps(asdict(self) | {"format": version}).encode())
 
 
 def load(name: str) -> State | None:
@@ -160,7 +168,8 @@ def load(name: str) -> State | None:
         raw = json.loads(file.read_text())
         release.require_format("lab", raw.get("format"), file)
         nodes = tuple((n, a) for n, a in raw["nodes"])
-        state = State(raw["name"], raw["number"], nodes, raw.get("unnamed", False), raw.get("incomplete", False))
+        flags = {flag: raw.get(flag, False) for flag in ("unnamed", "incomplete", "open_by_default")}
+        state = State(raw["name"], raw["number"], nodes, **flags)
     except (FileNotFoundError, NotADirectoryError):
         return None
     except PermissionError:
@@ -208,22 +217,36 @@ def find(name: str) -> Layout:
     return Layout(state.name, state.number)
 
 
-def choose(name: str, nodes: tuple[LabNode, ...], used: Collection[IPv4Network] = ()) -> State:
+def choose(name: str, nodes: tuple[LabNode, ...], used: Collection[IPv4Network] = (), within: str = "") -> State:
     """Return the state of a new lab on a subnet that no other lab here has, nor anything else that uses networks of this machine.
 
-    Raises NoSubnet, NameTaken.
+    within: the range to take it from, instead of DEFAULT_RANGES. Raises NoSubnet, NameTaken.
     """
     labs = all_labs()
-    taken = {other.number for other in labs}
+    taken = [*(Layout(other.name, other.number).subnet for other in labs), *used]
     if same := next((other.name for other in labs if Layout(other.name, 0).id == Layout(name, 0).id), None):
         raise NameTaken(f"lab {name!r} would have the id of lab {same!r}, {Layout(name, 0).id}: choose another name")
     if len(nodes) > MAX_NODES:
         raise NoSubnet(f"{len(nodes)} nodes do not fit into a lab's subnet: at most {MAX_NODES}")
-    start = int(hashlib.sha256(name.encode()).hexdigest(), 16) % SUBNETS
-    numbers = ((start + i) % SUBNETS + 1 for i in range(SUBNETS))
-    free = (n for n in numbers if n not in taken and not any(Layout(name, n).subnet.overlaps(other) for other in used))
-    number = next(free, None)
-    if number is None:
-        raise NoSubnet("no subnet of 100.64.0.0/16 is free: take a lab down, or look at `ip route`")
-    layout = Layout(name, number)
-    return State(name, number, tuple((n.name, layout.address(FIRST_NODE + i)) for i, n in enumerate(nodes)))
+    ranges = [IPv4Network(cidr) for cidr in ([within] if within else DEFAULT_RANGES)]
+    for cidr in ranges:
+        for layout in _free_in(cidr, name, taken):
+            return State(name, layout.number, tuple((n.name, layout.address(FIRST_NODE + i)) for i, n in enumerate(nodes)))
+    obstacles = sorted({other for other in taken if any(other.overlaps(cidr) for cidr in ranges)}, key=lambda other: other.prefixlen)
+    raise NoSubnet(
+        f"no subnet of {', '.join(map(str, ranges))} is free: {', '.join(map(str, obstacles[:5]))} is in use by another lab, "
+        "by pods or Services, or in `ip route show table all`. Set lab.subnet to another range, or take a lab down"
+    )
+
+
+def _free_in(cidr: IPv4Network, name: str, taken: Collection[IPv4Network]) -> Iterator[Layout]:
+    """Yield the free /24s of a range. The name decides which is first, so that a lab that is made again has the same addresses."""
+    obstacles = [other for other in taken if other.overlaps(cidr)]
+    if any(other.supernet_of(cidr) for other in obstacles):
+        return
+    count = cidr.num_addresses >> 8
+    start = int(hashlib.sha256(name.encode()).hexdigest(), 16)
+    for offset in range(count):
+        layout = Layout(name, (int(cidr.network_address) >> 8) + (start + offset) % count)
+        if not any(map(layout.subnet.overlaps, obstacles)):
+            yield layout

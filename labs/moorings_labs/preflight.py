@@ -76,7 +76,7 @@ def choose(name: str, config: ClusterConfig, used: list[IPv4Network]) -> State:
     services = [IPv4Network(cidr) for cidr in config.services.cidrs if ":" not in cidr]
     pods = [IPv4Network(cidr) for cidr in config.network.pod_cidrs if ":" not in cidr]
     try:
-        return layouts.choose(name, nodes, [*used, *services, *pods])
+        return layouts.choose(name, nodes, [*used, *services, *pods], config.lab.subnet)
     except layouts.NoSubnet:
         first = [part for part in node_ranges(config, 2 * len(nodes)) if isinstance(part, IPv4Network)]
-        return layouts.choose(name, nodes, [*used, *first])
+        return layouts.choose(name, nodes, [*used, *services, *first], config.lab.subnet)

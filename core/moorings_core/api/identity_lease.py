@@ -43,7 +43,7 @@ class IdentityLease:
 
     def __init__(self, client: Client, name: str, address: str) -> None:
         self._client, self.name, self.address = client, name, address
-        self._status: dict[str, Any] = {"version": release.VERSION, "formats": release.FORMATS}
+        self._status: dict[str, Any] = {"version": release.VERSION, "formats": release.CLUSTER_FORMATS}
         self._changed = asyncio.Event()
 
     def report(self, **status: Any) -> None:

@@ -14,7 +14,7 @@ from moorings_core.kubelet import sysctls
 from moorings_core.ports import network
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.objects import Object, key_of
-from moorings_core.release import FIRST_VERSION, FORMATS, VERSION
+from moorings_core.release import FIRST_VERSION, FORMATS, LAB_FORMATS, VERSION
 
 from .cluster_findings import Finding, some, version_of
 
@@ -36,7 +36,8 @@ def versions(servers: Sequence[Object], nodes: Sequence[Object]) -> Iterator[Fin
 
 def formats(servers: Sequence[Object]) -> Iterator[Finding]:
     """Yield the stored formats that would change."""
-    stored = {(name, number) for lease in servers for name, number in status_of(lease)["formats"].items() if number != FORMATS.get(name)}
+    reported = {(name, number) for lease in servers for name, number in status_of(lease)["formats"].items() if name not in LAB_FORMATS}
+    stored = {(name, number) for name, number in reported if number != FORMATS.get(name)}
     for name, number in sorted(stored):
         if number > FORMATS.get(name, 0):
             yield Finding("formats", f"{name} has the version {number}, which this release can't read", "install a later release")

@@ -40,7 +40,7 @@ from moorings_core.ports.feature_gates import FEATURE_GATES
 from moorings_core.ports.simulation import SimulatedGroup
 from moorings_core.values.quantity import to_int
 
-from . import published_ports, simulation_section
+from . import lab_network, published_ports, simulation_section
 from .backends import UnknownBackend, installed
 from .errors import ConfigError
 from .kubelet_section import for_lab, kubelet
@@ -427,6 +427,7 @@ _LAB = record(
         "profile": ("profile", choice("fast", "default")),
         "nodes": ("nodes", _lab_nodes),
         "simulation": ("simulation", simulation_section.simulation),
+        **lab_network.FIELDS,
     },
 )
 _ROOT: dict[str, tuple[str, Parser[Any]]] = {

@@ -281,12 +281,19 @@ class LabNode:
 
 @dataclass(frozen=True, slots=True)
 class LabConfig:
-    """Only for `moorings up`: the machines to make and the pace of their timers ("fast", "default"); the nodes that are simulated."""
+    """Only for `moorings up`: the machines to make and the pace of their timers ("fast", "default"); the nodes that are simulated.
+
+    subnet: the range from which a new lab takes a free /24. egress: "open", "closed", or "" where the file leaves it to the lab's maker.
+    host_ports: the TCP ports of the machine's loopback that an open lab reaches.
+    """
 
     profile: str = "fast"
     nodes: tuple[LabNode, ...] = ()
     simulated: tuple[SimulatedGroup, ...] = ()
     simulation: SimulationConfig = field(default_factory=SimulationConfig)
+    subnet: str = ""
+    egress: str = ""
+    host_ports: tuple[int, ...] = (5000,)
 
     @property
     def crowd(self) -> int:

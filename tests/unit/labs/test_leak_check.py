@@ -54,7 +54,7 @@ def test_a_subnet_that_the_machine_uses_otherwise_is_left_alone():
     second = layout.choose("demo", (), [Layout("demo", first.number).subnet])
     assert second.number != first.number
     with pytest.raises(layout.NoSubnet):
-        layout.choose("demo", (), [IPv4Network("100.64.0.0/10")])
+        layout.choose("demo", (), [IPv4Network(cidr) for cidr in layout.DEFAULT_RANGES])
 
 
 def test_two_labs_never_have_the_same_subnet_and_a_lab_keeps_its_own():
