@@ -18,6 +18,8 @@ from pathlib import Path
 
 from moorings_core.kernel.pid_limit import pid_limit
 
+from . import netns_exec
+
 ROOT = Path("/sys/fs/cgroup")
 SYSTEM = "system"
 CPU_PERIOD = 100_000
@@ -152,6 +154,7 @@ def _remove_tree(group: str) -> int:
 
 def _hierarchies() -> list[Path]:
     """Return the one tree of v2, or the trees of v1 (on a hybrid machine with the empty tree of v2), each once."""
+    netns_exec.restore_cgroups()
     if (ROOT / "cgroup.controllers").exists():
         return [ROOT]
     return sorted({path.resolve() for path in ROOT.iterdir() if path.is_dir()})

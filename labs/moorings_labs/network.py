@@ -7,6 +7,7 @@ lab costs. A lab whose `up` was killed anywhere is finished by the next one.
 from __future__ import annotations
 
 import asyncio
+import os
 import socket
 import subprocess
 from collections.abc import Collection, Mapping, Sequence
@@ -16,17 +17,19 @@ from ipaddress import IPv4Address, IPv4Network
 from pathlib import Path
 
 from moorings_cni.transports.underlay import send_gratuitous_arp
-from moorings_core.kernel.namespaces import call_in
+from moorings_core.kernel.namespaces import call_in, is_netns
 from moorings_core.kernel.rtnetlink import connect
 from moorings_core.ports.errors import MooringsError
 
+from . import netns_exec
 from .layout import FIRST_NODE, Layout, State
 
 NETNS = Path("/run/netns")
 ROUTE_6 = "route replace ::/0 dev eth0"
 """Without a route to a Service's address, a process on the node is refused before the service proxy sees its packets"""
 MACHINE = ""
-"""Stands for the machine's own network namespace."""
+"""Stands for the machine's own network namespace: the one in which `up` runs."""
+ALL_TABLES = range(1 << 32)
 
 
 class NetworkError(MooringsError):
@@ -52,7 +55,9 @@ class Batch:
 async def make(layout: Layout, state: State, nodes: Collection[str], *, six: bool = False) -> None:
     """Create what is missing of the switch and of these nodes' links; six: with IPv6 addresses in addition. Raises NetworkError."""
     actual = await asyncio.to_thread(read, layout, state)
-    batches = plan(layout, state, nodes, actual, six=six)
+    if "access" in actual.get(layout.switch, View()).links and layout.access_link not in actual[MACHINE].links:
+        raise NetworkError(f"lab {layout.name} was started in another network namespace: run the command there, or take the lab down")
+    batches = plan(layout, state, nodes, actual, six=six, machine_pid=os.getpid())
     for batch in (each for each in batches if each.namespace in (MACHINE, layout.switch)):
         await _apply(batch)
     await asyncio.gather(*(_apply(each) for each in batches if each.namespace not in (MACHINE, layout.switch)))
@@ -74,15 +79,19 @@ def _announce(layout: Layout, nodes: Mapping[str, str]) -> None:
 
 async def remove(layout: Layout, state: State) -> None:
     """Remove the lab's namespaces; links go with them."""
-    if (Path("/sys/class/net") / layout.access_link).exists():
+    if layout.access_link in (await asyncio.to_thread(_view, None)).links:
         await _apply(Batch(MACHINE, (f"link delete {layout.access_link}",)))
+    await _remove_link(layout, "access")  # of a lab that was started in another network namespace
     await remove_namespaces(layout.switch, *(layout.namespace(node) for node, _ in state.nodes))
 
 
 async def remove_port(layout: Layout, address: str) -> None:
     """Remove the link to a node at once; with its namespace alone it would go a little later."""
-    port = port_name(address)
-    if (NETNS / layout.switch).exists() and port in (await asyncio.to_thread(_view, str(NETNS / layout.switch))).links:
+    await _remove_link(layout, port_name(address))
+
+
+async def _remove_link(layout: Layout, port: str) -> None:
+    if is_netns(str(NETNS / layout.switch)) and port in (await asyncio.to_thread(_view, str(NETNS / layout.switch))).links:
         await _apply(Batch(layout.switch, (f"link delete {port}",)))
 
 
@@ -93,9 +102,10 @@ async def remove_namespaces(*names: str) -> None:
 
 
 def used() -> list[IPv4Network]:
-    """Return the networks that this machine has routes to, the default route left out."""
+    """Return the networks that this machine has routes to, in any table. Default routes are left out, as are a VPN's halves of one."""
     with connect() as connection:
-        return [d for r in connection.routes(socket.AF_INET) if isinstance(d := r.destination, IPv4Network) and d.prefixlen]
+        destinations = [route.destination for route in connection.routes(socket.AF_INET, tables=ALL_TABLES)]
+    return [destination for destination in destinations if isinstance(destination, IPv4Network) and destination.prefixlen >= 8]
 
 
 def read(layout: Layout, state: State) -> dict[str, View]:
@@ -105,12 +115,17 @@ def read(layout: Layout, state: State) -> dict[str, View]:
     return {MACHINE: _view(None), **found}
 
 
-def plan(layout: Layout, state: State, nodes: Collection[str], actual: Mapping[str, View], *, six: bool = False) -> list[Batch]:
-    """Return what to run so that the switch and the nodes named are there and joined; nothing when they are."""
+def plan(
+    layout: Layout, state: State, nodes: Collection[str], actual: Mapping[str, View], *, six: bool = False, machine_pid: int = 1
+) -> list[Batch]:
+    """Return what to run so that the switch and the nodes named are there and joined; nothing when they are.
+
+    machine_pid: a process in the machine's network namespace.
+    """
     wanted = [(position(address), node, address) for node, address in state.nodes if node in nodes]
     names = [layout.switch, *(layout.namespace(node) for _, node, _ in wanted)]
     batches = [Batch(MACHINE, tuple(f"netns add {name}" for name in names if name not in actual))]
-    batches.append(Batch(layout.switch, _switch(layout, wanted, actual)))
+    batches.append(Batch(layout.switch, _switch(layout, wanted, actual, machine_pid)))
     machine = f"{layout.address(254)}/24"
     if machine not in actual[MACHINE].addresses:
         batches.append(Batch(MACHINE, (f"link set {layout.access_link} up", f"address replace {machine} dev {layout.access_link}")))
@@ -133,7 +148,7 @@ def position(address: str) -> int:
     return int(address.rpartition(".")[2]) - FIRST_NODE
 
 
-def _switch(layout: Layout, wanted: Sequence[tuple[int, str, str]], actual: Mapping[str, View]) -> tuple[str, ...]:
+def _switch(layout: Layout, wanted: Sequence[tuple[int, str, str]], actual: Mapping[str, View], machine_pid: int) -> tuple[str, ...]:
     have = actual.get(layout.switch, View())
     lines: list[str] = []
     if "br0" not in have.links:
@@ -141,7 +156,7 @@ def _switch(layout: Layout, wanted: Sequence[tuple[int, str, str]], actual: Mapp
     if f"{layout.address(1)}/24" not in have.addresses:
         lines.append(f"address add {layout.address(1)}/24 dev br0")
     if "access" not in have.links:
-        lines.append(f"link add access type veth peer name {layout.access_link} netns 1")
+        lines.append(f"link add access type veth peer name {layout.access_link} netns {machine_pid}")
         lines.append("link set access master br0 up")
     for position, node, address in wanted:
         if f"p{position}" not in have.links:
@@ -167,8 +182,15 @@ def _view(netns: str | None) -> View:
 
 
 async def _apply(batch: Batch) -> None:
+    await asyncio.to_thread(run, batch)
+
+
+def run(batch: Batch) -> None:
+    """Run a batch. Raises NetworkError. Blocks."""
     command = ["ip", *(["-n", batch.namespace] if batch.namespace else []), "-batch", "-"]
+    if outer := netns_exec.outer_mount_namespace():  # a namespace's name is a mount, which has to outlast this command
+        command = ["nsenter", f"--mount={outer}", *command]
     text = "\n".join(batch.lines)
-    done = await asyncio.to_thread(subprocess.run, command, input=text, capture_output=True, text=True, check=False, timeout=30)
+    done = subprocess.run(command, input=text, capture_output=True, text=True, check=False, timeout=30)
     if done.returncode != 0:
         raise NetworkError(f"{batch.namespace or 'this machine'}: {done.stderr.strip()}")

@@ -9,6 +9,7 @@ import ctypes
 import os
 import re
 from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from enum import IntFlag
 from pathlib import Path
@@ -43,6 +44,15 @@ _OPTION_FLAGS = {
 _IGNORED_OPTIONS = {"rw", "defaults"}
 DETACH = 2
 """MNT_DETACH: the mount leaves the name space at once and the file system when its last user does."""
+_OPEN_TREE = 428
+_MOVE_MOUNT = 429
+"""System calls since Linux 5.2, with the same numbers on amd64 and arm64. Source: include/uapi/linux/mount.h, asm-generic/unistd.h"""
+_AT_FDCWD = -100
+_CLONE_TREE = 0x8001
+"""OPEN_TREE_CLONE | AT_RECURSIVE"""
+_FROM_DESCRIPTOR = 4
+"""MOVE_MOUNT_F_EMPTY_PATH"""
+_CLONE_FS = 0x200
 
 
 @dataclass(frozen=True, slots=True)
@@ -152,6 +162,29 @@ def bind(source: str | Path, target: str | Path, *, read_only: bool = False, rec
     except OSError:
         unmount(target)
         raise
+
+
+def bind_from(namespace: str, path: Path) -> None:
+    """Mount at a path what another mount namespace has at and below it. Raises OSError."""
+
+    def checked(result: int) -> int:
+        if result < 0:
+            raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()), str(path))
+        return result
+
+    def clone() -> int:
+        checked(_libc.unshare(_CLONE_FS))  # setns(2) refuses a thread that shares its root with others
+        with open(namespace, "rb") as file:
+            checked(_libc.setns(file.fileno(), 0))
+        return checked(_libc.syscall(_OPEN_TREE, _AT_FDCWD, os.fsencode(path), _CLONE_TREE | os.O_CLOEXEC))
+
+    with ThreadPoolExecutor(1, "mntns") as thread:
+        tree = thread.submit(clone).result()
+    try:
+        checked(_libc.syscall(_MOVE_MOUNT, tree, b"", _AT_FDCWD, os.fsencode(path), _FROM_DESCRIPTOR))
+    finally:
+        os.close(tree)
+    set_propagation(path, MountFlag.SLAVE | MountFlag.RECURSIVE)  # else an unmount here would reach the other namespace
 
 
 def remount_bind(target: str | Path, options: Sequence[str]) -> None:
