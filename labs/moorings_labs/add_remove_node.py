@@ -27,6 +27,7 @@ from . import (
     node_processes,
     volume_loops,
 )
+from .egress import control as egress
 from .lab import Lab, LabError, find_lab, has_ipv6, need_server
 from .layout import FIRST_NODE, MAX_NODES, Layout, NoSubnet, State
 from .locks import locked
@@ -104,6 +105,7 @@ async def _join(lab: Lab, node: str, timeout: float) -> None:
     plan = lab.plan(node)
     with step(f"making {node}"):
         await network.make(lab.layout, lab.state, {node}, six=has_ipv6(lab.config))
+        await egress.resume(lab, timeout)
         await asyncio.to_thread(certificates.make, lab.layout, lab.state, lab.config)
         prepared = await asyncio.to_thread(golden_image.directory)
         await asyncio.to_thread(lab_lifecycle.start_machine, plan, prepared)

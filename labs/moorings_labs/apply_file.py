@@ -23,6 +23,8 @@ from moorings_core.ports.cluster import ClusterConfig
 from . import add_remove_node, apply_changes, change_plan, lab_argument, lab_lifecycle, node_overrides, preflight
 from .apply_changes import ApplyOptions
 from .change_plan import ApplyMethod, NotChangeable, PlannedChange
+from .egress import control as egress
+from .egress import settings
 from .lab import find_lab, need_server
 from .load_balancer_pool import with_pools
 from .locks import locked
@@ -50,6 +52,7 @@ async def to_lab(name: str | None, text: str, source: str, options: ApplyOptions
     need_server(lab)
     preflight.check(name, text, source)
     text = with_pools(with_lab(text), lab.layout)
+    way_out = egress.plan(load_text(text), settings.load(lab.layout).variables, open_by_default=lab.state.open_by_default)
     async with _connected(lab.layout.kubeconfig) as client:
         steps = change_plan.plan(await _live(client), load_text(text), name, dict(lab.state.nodes))
         # The restarts of an interrupted change are still to do, though the cluster has its file.
@@ -60,6 +63,7 @@ async def to_lab(name: str | None, text: str, source: str, options: ApplyOptions
             return
         await _change_members(name, load_text(text), steps, options.timeout)
         with locked(name):
+            await egress.apply(find_lab(name), way_out, options.timeout)
             moves = await apply_changes.apply(find_lab(name), text, steps, options)
             node_overrides.save(lab.layout, node_overrides.load(lab.layout).beside(load_text(text).lab.nodes))
             await asyncio.to_thread(lab_lifecycle.publish_ports, find_lab(name))

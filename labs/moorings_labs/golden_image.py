@@ -55,7 +55,7 @@ disabled_plugins = ["io.containerd.internal.v1.opt", "io.containerd.snapshotter.
         SystemdCgroup = false
         BinaryName = "{program}"
   [plugins."io.containerd.grpc.v1.cri".registry]
-    config_path = "{registries}:/etc/containerd/certs.d"
+    config_path = "{registries}"
   [plugins."io.containerd.grpc.v1.cri".cni]
     bin_dir = "{agent}/cni/bin"
     conf_dir = "{agent}/cni/conf.d"
@@ -68,17 +68,26 @@ class GoldenImageError(MooringsError):
 
 
 def configuration(
-    root: Path, run: Path, agent: Path, registries: Path, program: str = "runc", snapshotter: str = OVERLAY, *, shared_shim: bool = False
+    root: Path,
+    run: Path,
+    agent: Path,
+    registries: Path,
+    program: str = "runc",
+    snapshotter: str = OVERLAY,
+    *,
+    shared_shim: bool = False,
+    last_registries: Path | None = None,
 ) -> str:
     """Return containerd's configuration for a node: its directory, its sockets' directory, the agent's, and that of its registries.
 
     What containerd keeps of running containers is in memory, as /run is meant to be: they end with the node, and on some machines /run is
     on a disk, whose file system takes longer for a new file the more were deleted lately.
     registries holds a directory for each registry, with the hosts.toml that says where its images come from; what it does not say, the
-    machine's own /etc/containerd/certs.d does. program: makes the containers. snapshotter: see `snapshotter`.
+    machine's own /etc/containerd/certs.d does, and then last_registries. program: makes the containers. snapshotter: see `snapshotter`.
     shared_shim: let the agent run all pods under one shim. Source: containerd's docs/hosts.md.
     """
-    places = {"root": root, "run": run, "state": STATE, "agent": agent, "registries": registries}
+    search = ":".join(str(path) for path in (registries, "/etc/containerd/certs.d", last_registries) if path)
+    places = {"root": root, "run": run, "state": STATE, "agent": agent, "registries": search}
     more = {"restricted": _restricted(), "pause": PAUSE, "disabled": "", "annotations": [SHIM_GROUP] if shared_shim else []}
     return CONTAINERD.format(**places, **more, program=program, snapshotter=snapshotter)
 

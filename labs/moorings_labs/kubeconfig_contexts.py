@@ -19,6 +19,7 @@ from pathlib import Path
 from moorings_core import atomic_files
 from moorings_core.ports.errors import MooringsError
 
+from . import api_port
 from . import layout as layouts
 from .kubeconfig_file import BadKubeconfig, merged, without
 from .layout import Layout
@@ -78,7 +79,7 @@ def add(layout: Layout, wanted: list[KubeconfigTarget], *, switch: bool = False)
     atomic_files.write(
         layout.root / "contexts.json", json.dumps([asdict(p) for p in dict.fromkeys([*_recorded(layout), *wanted])]).encode()
     )
-    own, name = layout.kubeconfig.read_text(), name_of(layout.name)
+    own, name = api_port.kubeconfig(layout), name_of(layout.name)
     return _change_all(wanted, lambda text: merged(text, own, name, switch=switch))
 
 

@@ -22,6 +22,7 @@ from moorings_core.ports.errors import ApiError, MooringsError
 from moorings_core.ports.simulation import REAL_NODES
 
 from . import (
+    api_port,
     certificates,
     cgroups,
     golden_image,
@@ -35,10 +36,15 @@ from . import (
     node_processes,
     port_publishing,
     preflight,
+    reachability,
     removal,
     volume_loops,
 )
 from . import layout as layouts
+from .egress import control as egress
+from .egress.mode import is_forced_closed
+from .egress.places import DAEMON
+from .egress.settings import machine_variables
 from .lab import Lab, LabError, LabTimeout, find_lab, has_ipv6, need_server, no_such_lab
 from .lab_status import is_ready
 from .layout import Layout
@@ -79,7 +85,9 @@ async def up(
     """
     text = with_lab(text)
     config = load_text(text)
-    if layouts.load(name) is None:
+    state = layouts.load(name)
+    way_out = egress.plan(config, machine_variables(), open_by_default=state is None or state.open_by_default)
+    if state is None:
         name_validation.check_lab(name)
         port_publishing.probe(
             Layout(name, 0),
@@ -89,18 +97,21 @@ async def up(
         if begun is not None and layouts.load(name) is None:
             begun(name)
         lab = _prepare(name, text, config, unnamed=unnamed)
-        port_publishing.probe(
-            lab.layout, port_publishing.ports_of_lab(lab.layout, node_overrides.apply(lab.layout, config).lab.nodes, publish)
-        )
+        changed = replace(lab, config=node_overrides.apply(lab.layout, config))
+        port_publishing.probe(lab.layout, port_publishing.ports_of_lab(lab.layout, changed.config.lab.nodes, publish))
         port_publishing.save(lab.layout, publish)
         with step("network"):
             await network.make(lab.layout, lab.state, dict(lab.state.nodes), six=has_ipv6(config))
+            reachability.require_route(lab)
+            await egress.apply(lab, way_out, timeout)
         with step("certificates and images"):
             await asyncio.to_thread(certificates.make, lab.layout, lab.state, config)
             prepared = await asyncio.to_thread(golden_image.directory)
         with step("machines"):
             await _start_machines(lab.plans, prepared)
         with step("API"):
+            api_port.reserve(lab)
+            await _publish_api(changed)
             await _api(lab, timeout)
         with step("nodes ready"):
             await ready(lab, {plan.node.name for plan in lab.plans if plan.is_node}, timeout)
@@ -119,8 +130,14 @@ async def up(
 
 def publish_ports(lab: Lab) -> None:
     """Open the published ports, and close those that are no longer published."""
-    found = port_publishing.ports_of_lab(lab.layout, lab.config.lab.nodes)
-    port_publishing.publish(lab.layout, port_publishing.plan(found, lab.config.lab.nodes, lab.state))
+    ports = [*port_publishing.ports_of_lab(lab.layout, lab.config.lab.nodes), *api_port.published(lab)]
+    port_publishing.publish(lab.layout, port_publishing.plan(ports, lab.config.lab.nodes, lab.state))
+
+
+async def _publish_api(lab: Lab) -> None:
+    """Open the ports early where the kubeconfig may name one of them."""
+    if api_port.published(lab):
+        await asyncio.to_thread(publish_ports, lab)
 
 
 async def _change(lab: Lab, text: str, timeout: float) -> None:
@@ -148,7 +165,7 @@ async def down(name: str) -> None:
         await asyncio.to_thread(removal.check, layout)
         for path, problem in kubeconfig_contexts.remove(layout).items():
             say(f"the context {kubeconfig_contexts.name_of(name)} stays in {path}: {problem}")
-        nodes = (*dict(state.nodes), port_publishing.FORWARDER)
+        nodes = (*dict(state.nodes), port_publishing.FORWARDER, DAEMON)
         await asyncio.gather(*(node_processes.kill(layout, node, len(nodes)) for node in nodes))
         await network.remove(layout, state)
         await asyncio.gather(*(asyncio.to_thread(volume_loops.release, node_root) for node_root in layout.root.glob("nodes/*")))
@@ -186,7 +203,9 @@ async def start(lab: Lab, node: str, timeout: float) -> None:
         need_server(lab)
     with locked(lab.state.name):
         await network.make(lab.layout, lab.state, {node}, six=has_ipv6(lab.config))
+        await egress.resume(lab, timeout)
         await asyncio.to_thread(node_namespaces.start, plan)
+        await _publish_api(lab)
         await _api(lab, timeout)
         if plan.is_node:
             await ready(lab, {node}, timeout)
@@ -225,7 +244,8 @@ def _prepare(name: str, text: str, config: ClusterConfig, *, unnamed: bool) -> L
         if other := leak_check.labs_under_other_roots().get(Layout(name, 0).id):
             raise layouts.NameTaken(f"lab {name!r} would share its id with a running lab in {other}: choose another name")
         with numbering():
-            state = replace(preflight.choose(name, config, network.used()), unnamed=unnamed, incomplete=True)
+            state = preflight.choose(name, config, network.used())
+            state = replace(state, unnamed=unnamed, incomplete=True, open_by_default=not is_forced_closed())
             layout = Layout(state.name, state.number)
             layout.root.mkdir(parents=True, exist_ok=True, mode=0o700)
             atomic_files.write(layout.cluster_file, with_pools(text, layout).encode())
@@ -254,6 +274,7 @@ async def _api(lab: Lab, timeout: float) -> None:
                         raise LabError(f"the server exits during start; its last lines:\n{last}") from None
                     await asyncio.sleep(POLL_SECONDS)
     except TimeoutError:
+        await asyncio.to_thread(reachability.require_unfiltered, lab)
         last = node_files.last_lines(lab.layout, lab.server, "server")
         raise LabTimeout(f"the server does not answer after {timeout:g}s; its last lines:\n{last}\nNext: moorings logs server") from None
     finally:

@@ -15,6 +15,7 @@ from moorings_core.ports.objects import Object
 
 from . import kubeconfig_contexts, node_processes, port_publishing
 from . import layout as layouts
+from .egress import control as egress
 from .lab import Lab, find_lab
 from .layout import Layout, State
 from .locks import is_changing
@@ -38,6 +39,7 @@ def listing() -> list[dict[str, str | int]]:
                 "context": kubeconfig_contexts.name_of(state.name) if kubeconfig_contexts.is_added(layout) else "-",
                 "ports": _published(layout),
                 "subnet": str(layout.subnet),
+                "egress": egress.condition(layout),
                 "kubeconfig": str(layout.kubeconfig),
             }
         )

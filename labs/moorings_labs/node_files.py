@@ -12,6 +12,7 @@ from moorings_core.ports import dns
 from moorings_core.ports.cluster import LabNode
 
 from . import golden_image, oci_runtime, snapshotter
+from .egress import places as egress
 from .layout import Layout
 
 PRIVATE = ("/run/containerd", "/var/lib/cni", "/run/cdi")
@@ -83,9 +84,10 @@ def write_files(plan: NodePlan) -> None:
         directory.mkdir(parents=True, exist_ok=True)
     if plan.is_node:
         places = (plan.root / "containerd", plan.run, plan.root / "agent", plan.registries)
-        text = golden_image.configuration(*places, oci_runtime.PLACE, snapshotter.snapshotter(), shared_shim=plan.crowded)
+        text = golden_image.configuration(
+            *places, oci_runtime.PLACE, snapshotter.snapshotter(), shared_shim=plan.crowded, last_registries=egress.registries(plan.layout)
+        )
         atomic_files.write(plan.root / "containerd.toml", text.encode())
-        atomic_files.write(plan.root / "resolv.conf", b"")
     config = {
         "hostname": plan.node.name,
         "tmpfs": PRIVATE,
@@ -94,6 +96,7 @@ def write_files(plan: NodePlan) -> None:
             [str(plan.root / "logs"), VAR_LOG],
             *([[str(plan.root / "agent"), KUBELET]] if plan.is_node else []),
         ],
+        "covers": [[str(egress.resolv_conf(plan.layout)), "/etc/resolv.conf"]],
         "fixed": oci_runtime.fixed(),
         "hidden": oci_runtime.hidden(),
         "sysctls": {"/proc/sys/net/ipv4/ip_forward": "1"},
@@ -143,4 +146,5 @@ def _children(plan: NodePlan) -> list[dict[str, object]]:
         found.append(
             {"name": "agent", "command": [*program, "agent", *options], "log": str(logs / "agent.log"), "sockets": sockets, "nice": FIRST}
         )
-    return [child | {"environment_file": str(plan.environment_file(str(child["name"])))} for child in found]
+    of_lab = {"lab_environment_file": str(egress.environment(plan.layout))}
+    return [child | of_lab | {"environment_file": str(plan.environment_file(str(child["name"])))} for child in found]

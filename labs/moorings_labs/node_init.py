@@ -22,6 +22,7 @@ RESTART_FIRST, RESTART_MOST = 0.1, 5.0
 STABLE_SECONDS = 10.0
 MS_RDONLY, MS_REMOUNT, MS_BIND, MS_REC, MS_PRIVATE, MS_SHARED = 1, 32, 4096, 16384, 1 << 18, 1 << 20
 STOP_SECONDS = 10.0
+COVER_SECONDS = 1.0
 FIRST_HELD, BACKLOG = 100, 64
 SO_RCVBUFFORCE, WAITING_BYTES = 33, 4 << 20
 """Receive buffer for datagrams that arrive while their program restarts: Linux's default is full after some 270. Source: socket(7)"""
@@ -64,6 +65,19 @@ def prepare(config: dict[str, Any]) -> None:
             file.write(value)
 
 
+def cover(files: list[list[str]]) -> None:
+    """Mount the lab's files over the machine's, unless they are there.
+
+    Such a mount ends when the machine replaces its file, as NetworkManager does with resolv.conf. Source: mount_namespaces(7).
+    """
+    for source, target in files:
+        try:
+            if not os.path.samefile(source, target):
+                mount(source, target, "", MS_BIND)
+        except FileNotFoundError:
+            pass  # the machine has no such file at the moment
+
+
 def listen(kind: str, address: str, port: int) -> int:
     """Return a descriptor, above those that programs are given, of a socket ("udp" or "tcp") at a place."""
     family = _socket.AF_INET6 if ":" in address else _socket.AF_INET
@@ -90,6 +104,7 @@ class Child:
         self.nice = spec.get("nice", 0)
         self.environment = dict(os.environ, **spec.get("environment", {}))
         self.environment_file = spec.get("environment_file", "")
+        self.lab_environment_file = spec.get("lab_environment_file", "")
         sockets = spec.get("sockets", [])
         self.held = [listen(*place) for _, *place in sockets]
         if self.held:
@@ -111,12 +126,15 @@ class Child:
         return os.posix_spawnp(self.command[0], self.command, self.variables(), file_actions=actions, setsigmask=())
 
     def variables(self) -> dict[str, str]:
-        """Return the environment of the next start."""
-        try:
-            with open(self.environment_file) as file:
-                return dict(self.environment, **json.load(file))
-        except FileNotFoundError:
-            return self.environment
+        """Return the environment of the next start. In the files, null removes a variable."""
+        variables = dict(self.environment)
+        for path in (self.lab_environment_file, self.environment_file):
+            try:
+                with open(path) as file:
+                    variables |= json.load(file)
+            except FileNotFoundError:
+                continue
+        return {name: value for name, value in variables.items() if value is not None}
 
     def ended(self, status: int) -> None:
         """Say how it ended and plan the next start."""
@@ -143,12 +161,13 @@ def run(config: dict[str, Any], kinds: dict[str, type[Child]]) -> None:
     children = [kinds.get(spec["name"], Child)(spec) for spec in config["children"]]
     stopping = False
     while not stopping:
+        cover(config.get("covers", []))
         now = time.monotonic()
         for child in children:
             if not child.pid and child.due <= now:
                 child.start()
         waits = [child.due - now for child in children if not child.pid]
-        received = signal.sigtimedwait(signals, max(min(waits, default=60.0), 0.01))
+        received = signal.sigtimedwait(signals, max(min([*waits, COVER_SECONDS]), 0.01))
         reap(children)
         stopping = received is not None and received.si_signo in (signal.SIGTERM, signal.SIGINT)
     for child in children:

@@ -5,7 +5,9 @@ from __future__ import annotations
 import asyncio
 import os
 import signal
+import subprocess
 import time
+from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -26,6 +28,16 @@ def end_unknown(layout: Layout, node: str) -> list[int]:
         cgroups.thaw_containers(layout.cgroup, node)
         time.sleep(0.005)
     return left
+
+
+def start_beside_nodes(layout: Layout, name: str, command: Sequence[str]) -> None:
+    """Start a process of the lab on the machine, with a directory and a cgroup as if it were a node. name: begins with a dot."""
+    logs = layout.node_root(name) / "logs"
+    logs.mkdir(parents=True, exist_ok=True)
+    joined = cgroups.joined(cgroups.make(layout.cgroup, name), command)
+    with (logs / f"{name.lstrip('.')}.log").open("ab") as log:
+        process = subprocess.Popen(joined, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+    write_pid(layout, name, process.pid)
 
 
 def write_pid(layout: Layout, node: str, pid: int) -> None:
@@ -66,6 +78,11 @@ def program_of(layout: Layout, node: str, program: str) -> int:
 def command_line(pid: int | None) -> bytes:
     """Return the arguments of a process, each ended by a NUL; nothing if it has ended."""
     return _read(f"/proc/{pid}/cmdline")
+
+
+def environment(pid: int) -> list[bytes]:
+    """Return the NAME=VALUE entries with which a process was started."""
+    return _read(f"/proc/{pid}/environ").split(b"\0")
 
 
 def _read(file: str) -> bytes:

@@ -55,6 +55,7 @@ class ForkedAgent(node_init.Child):
         for number, descriptor in enumerate(descriptors, 1):
             os.dup2(descriptor, number)
         os.closerange(len(descriptors) + 1, max(descriptors) + 1)
+        os.environ.clear()
         os.environ.update(self.variables(), LISTEN_PID=str(os.getpid()))
         os.setpriority(os.PRIO_PROCESS, 0, self.nice)  # its first threads may start before PID 1 runs again
         signal.pthread_sigmask(signal.SIG_SETMASK, ())

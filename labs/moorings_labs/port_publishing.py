@@ -10,7 +10,6 @@ import json
 import os
 import signal
 import socket
-import subprocess
 import sys
 import time
 from collections.abc import Iterable, Sequence
@@ -22,7 +21,7 @@ from moorings_core.config import published_ports
 from moorings_core.ports.cluster import LabNode, PublishedPort
 from moorings_core.ports.errors import MooringsError
 
-from . import cgroups, node_processes
+from . import node_processes
 from .layout import Layout, State
 
 FORWARDER = ".ports"
@@ -84,7 +83,8 @@ def probe(layout: Layout, ports: Iterable[PublishedPort]) -> None:
     own = {(entry["protocol"], entry["ip"], entry["port"]) for entry in json.loads(_done(layout).get("text", "[]"))}
     running = bool(node_processes.pid_of(layout, FORWARDER))
     for port in ports:
-        if running and (port.protocol, port.host_ip, port.host_port) in own:
+        place = f"{port.host_ip}:{port.host_port}/{port.protocol}"
+        if running and (port.protocol, port.host_ip, port.host_port) in own and place not in _done(layout).get("problems", ()):
             continue
         family = socket.AF_INET6 if ":" in port.host_ip else socket.AF_INET
         kind = socket.SOCK_STREAM if port.protocol == "tcp" else socket.SOCK_DGRAM
@@ -93,7 +93,7 @@ def probe(layout: Layout, ports: Iterable[PublishedPort]) -> None:
             try:
                 sock.bind((port.host_ip, port.host_port))
             except OSError as error:
-                raise _taken(f"{port.host_ip}:{port.host_port}/{port.protocol}", error.errno, error.strerror) from error
+                raise _taken(place, error.errno, error.strerror) from error
 
 
 def save(layout: Layout, added: Iterable[PublishedPort]) -> None:
@@ -117,7 +117,7 @@ def publish(layout: Layout, text: str) -> None:
     if running:
         os.kill(running, signal.SIGHUP)
     else:
-        _start(layout, root)
+        node_processes.start_beside_nodes(layout, FORWARDER, [sys.executable, "-I", "-S", str(PROGRAM), str(_file(layout))])
     end = time.monotonic() + OPEN_SECONDS
     while (done := _done(layout)).get("text") != text:
         if time.monotonic() > end or not node_processes.pid_of(layout, FORWARDER):
@@ -125,14 +125,6 @@ def publish(layout: Layout, text: str) -> None:
         time.sleep(POLL_SECONDS)
     for place, reason in done["problems"].items():
         raise _taken(place, 0, reason)
-
-
-def _start(layout: Layout, root: Path) -> None:
-    groups = cgroups.make(layout.cgroup, FORWARDER)
-    command = cgroups.joined(groups, [sys.executable, "-I", "-S", str(PROGRAM), str(_file(layout))])
-    with (root / "logs" / "ports.log").open("ab") as log:
-        process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
-    node_processes.write_pid(layout, FORWARDER, process.pid)
 
 
 def _file(layout: Layout) -> Path:

@@ -4,6 +4,7 @@
     namespace      a Kubernetes namespace of that lab for one test, deleted afterwards
     make_lab       a function that makes further labs from a cluster file, removed after the test, with a leak check
 
+These labs are closed: they reach nothing beyond this machine unless their cluster file has `lab.egress: open`.
 With pytest-xdist each worker has its own session, and so makes a lab of its own: `--lab-reuse` shares one.
 A watchdog process takes labs down when pytest itself is killed.
 """
@@ -17,7 +18,7 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any
 
@@ -76,10 +77,11 @@ class Watchdog:
 
 def make(name: str, file: Path) -> Watchdog:
     """Bring a lab up with a watchdog. Raises CommandFailed; then, and when it is interrupted, nothing of the lab is left."""
+    environment = _environment(file)
     watchdog = Watchdog(name)
     command = [*MOORINGS, "up", "-f", str(file), "--name", name, "--no-merge"]
     with tempfile.TemporaryFile("w+") as words:  # no pipe: `up` must be able to write while it undoes its work after our end
-        up = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=words, stderr=words, start_new_session=True)
+        up = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=words, stderr=words, start_new_session=True, env=environment)
         try:
             up.wait(UP_SECONDS)
         except BaseException:
@@ -92,6 +94,19 @@ def make(name: str, file: Path) -> Watchdog:
             words.seek(0)
             raise CommandFailed(subprocess.CompletedProcess(command, up.returncode, "", words.read()))
     return watchdog
+
+
+def _environment(file: Path) -> dict[str, str]:
+    """Return the environment of `up`, which closes the lab unless its file asks for a way out."""
+    from moorings_core.config import load_file
+    from moorings_core.ports.errors import MooringsError
+
+    from .egress import mode
+
+    with suppress(MooringsError, OSError):  # `up` reports it
+        if load_file(file).lab.egress == mode.OPEN:
+            return dict(os.environ)
+    return {**os.environ, mode.VARIABLE: mode.CLOSED}
 
 
 def finish(name: str, watchdog: Watchdog) -> None:

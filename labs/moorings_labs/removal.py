@@ -15,7 +15,18 @@ from moorings_core.ports.errors import MooringsError
 
 from .layout import Layout, has_own_directory
 
-FILES = ("cluster.yaml", "cluster.before.yaml", "kubeconfig", "contexts.json", "members.json", "ports.json", "pki", "nodes", "shared")
+FILES = (
+    "cluster.yaml",
+    "cluster.before.yaml",
+    "kubeconfig",
+    "contexts.json",
+    "members.json",
+    "ports.json",
+    "api-port",
+    "pki",
+    "nodes",
+    "shared",
+)
 """Content of a lab's directory besides its state"""
 THREADS = 32
 """Nodes' disks that are deleted at once: with the mount option `discard` each file waits for the device"""

@@ -16,7 +16,7 @@ def list_command(output: str) -> None:
     from moorings_labs.progress import say
 
     rows = lab_status.listing()
-    columns = ["name", "state", "nodes", "context", *(["ports", "subnet", "kubeconfig"] if output == "wide" else [])]
+    columns = ["name", "state", "nodes", "context", *(["ports", "subnet", "kubeconfig", "egress"] if output == "wide" else [])]
     show(output, {"labs": rows}, rows, columns)
     if not rows:
         say("no labs on this machine: `moorings up` creates one")

@@ -14,7 +14,7 @@ from moorings_labs.signals import become
 @click.option("-f", "--follow", is_flag=True)
 @click.option("--tail", default=200, show_default=True)
 def logs(what: str, name: str | None, follow: bool, tail: int) -> None:
-    """Show the logs of a node (all its programs) or of a component (server, agent, containerd, init).
+    """Show the logs of a node (all its programs) or of a component (server, agent, containerd, init, egress).
 
     Example: moorings logs node-1
     """

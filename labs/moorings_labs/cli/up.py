@@ -35,7 +35,8 @@ def up(
     """Create a lab, or complete an existing one. After a reboot `moorings up LAB` starts all of its nodes.
 
     It returns when the nodes are Ready and their storage can be used. The name is the cluster file's metadata.name unless you give one.
-    The context moorings-LAB is added to your kubeconfig.
+    The context moorings-LAB is added to your kubeconfig. The lab reaches what this machine reaches, unless the file has
+    `lab.egress: closed` or MOORINGS_LAB_EGRESS is `closed`.
 
     Example: moorings up -f cluster.yaml -p 8080:30080
     """

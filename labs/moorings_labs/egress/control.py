@@ -1,0 +1,94 @@
+"""Opens and closes a lab. Every step is idempotent, so the next `up` finishes one that was interrupted."""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+from dataclasses import replace
+
+from moorings_core.ports.cluster import ClusterConfig
+from moorings_labs import node_files, node_processes
+from moorings_labs.lab import Lab, LabError, LabTimeout
+from moorings_labs.layout import Layout
+from moorings_labs.progress import say
+
+from . import http_proxy, mode, node_settings, places, registry_hosts, settings, uplink
+from .settings import Settings
+
+POLL_SECONDS = 0.02
+
+
+def plan(config: ClusterConfig, variables: dict[str, str], *, open_by_default: bool) -> Settings:
+    """Return the settings for a cluster file on this machine. Raises BadEgress.
+
+    A file that does not ask for a way out also works on a machine that can't give one.
+    """
+    closed = Settings(variables=variables)
+    if not mode.is_open(config, by_default=open_by_default):
+        return closed
+    if obstacle := mode.obstacle():
+        if config.lab.egress:
+            raise mode.BadEgress(f"lab.egress is open, but {obstacle}")
+        say(f"warning: the lab is closed and can't pull images, because {obstacle}; then repeat `moorings up`")
+        return closed
+    http_proxy.on_loopback(variables)  # refuses a malformed URL
+    return Settings(True, list(config.lab.host_ports), variables)
+
+
+async def apply(lab: Lab, wanted: Settings, timeout: float) -> None:
+    """Bring a lab whose switch exists to some settings. Raises LabError, NetworkError."""
+    layout = lab.layout
+    if wanted.is_open:
+        node_settings.require_current_nodes(lab)
+    settings.save(layout, wanted)
+    node_settings.write(lab, wanted)
+    registry_hosts.write(layout, wanted)
+    if not _serves(layout, wanted):
+        await node_processes.kill(layout, places.DAEMON)
+        places.served(layout).unlink(missing_ok=True)
+    if not wanted.is_open:
+        await asyncio.to_thread(uplink.remove, layout)
+        return
+    await asyncio.to_thread(uplink.make, layout, node_settings.cluster_ranges(lab), wanted.relays())
+    await _start_daemon(layout, wanted, timeout)
+    await node_settings.restart_runtimes(lab, timeout)
+
+
+async def resume(lab: Lab, timeout: float) -> None:
+    """Apply the recorded settings, as before a single node starts. Raises as `apply`, and BadEgress."""
+    recorded = settings.load(lab.layout)
+    await apply(lab, replace(recorded, is_open=False) if mode.is_forced_closed() else recorded, timeout)
+
+
+def condition(layout: Layout) -> str:
+    """Return "open", "closed", or "down" for an open lab whose daemon does not serve."""
+    recorded = settings.load(layout)
+    if recorded.is_open:
+        return mode.OPEN if _serves(layout, recorded) else "down"
+    return mode.OPEN if node_processes.pid_of(layout, places.DAEMON) else mode.CLOSED
+
+
+def _serves(layout: Layout, wanted: Settings) -> bool:
+    try:
+        return bool(node_processes.pid_of(layout, places.DAEMON)) and places.served(layout).read_text() == wanted.text()
+    except FileNotFoundError:
+        return False
+
+
+async def _start_daemon(layout: Layout, wanted: Settings, timeout: float) -> None:
+    if not node_processes.pid_of(layout, places.DAEMON):
+        command = [sys.executable, "-P", "-m", f"{__package__}.daemon", layout.name]
+        node_processes.start_beside_nodes(layout, places.DAEMON, command)
+    try:
+        async with asyncio.timeout(timeout):
+            while not _serves(layout, wanted):
+                if not node_processes.pid_of(layout, places.DAEMON):
+                    raise LabError(_failure(layout, "does not start"))
+                await asyncio.sleep(POLL_SECONDS)
+    except TimeoutError:
+        raise LabTimeout(_failure(layout, f"has not started after {timeout:g}s")) from None
+
+
+def _failure(layout: Layout, problem: str) -> str:
+    last = node_files.last_lines(layout, places.DAEMON, "egress")
+    return f"the lab's way out {problem}; its last lines:\n{last}\nA lab with `lab.egress: closed` works without it"

@@ -1,0 +1,93 @@
+"""What the nodes read of a lab's way out: their resolv.conf, and the proxy variables of their programs."""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+import json
+import os
+import signal
+import socket
+from pathlib import Path
+
+from moorings_core import atomic_files
+from moorings_core.kubelet.dns_config import read_resolv_conf
+from moorings_labs import node_processes
+from moorings_labs.lab import Lab, LabError, LabTimeout
+from moorings_labs.node_files import NodePlan
+
+from . import http_proxy, places
+from .settings import Settings
+
+FINGERPRINT = "MOORINGS_LAB_ENVIRONMENT"
+"""Shows with which variables and CA certificates a running containerd was started: it reads both only once"""
+CA_BUNDLES = ("/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem")
+"""Source: Go, crypto/x509/root_linux.go"""
+POLL_SECONDS = 0.05
+
+
+def cluster_ranges(lab: Lab) -> list[str]:
+    """Return the ranges of pods and Services."""
+    return [*lab.config.network.pod_cidrs, *lab.config.services.cidrs]
+
+
+def write(lab: Lab, settings: Settings) -> None:
+    """Write the files that nodes read."""
+    searches = read_resolv_conf(Path("/etc/resolv.conf"))[1] if settings.is_open else ()
+    text = f"nameserver {places.gateway(lab.layout)}\n" + (f"search {' '.join(searches)}\n" if searches else "")
+    file = places.resolv_conf(lab.layout)
+    if not file.exists() or file.read_text() != text:
+        file.write_text(text)  # in place: running nodes have this inode mounted
+    file.chmod(0o644)
+    atomic_files.write(places.environment(lab.layout), json.dumps(environment(lab, settings)).encode())
+
+
+def environment(lab: Lab, settings: Settings) -> dict[str, str | None]:
+    """Return the variables of the nodes' programs; None for those that they must not inherit."""
+    variables: dict[str, str | None] = dict.fromkeys(http_proxy.VARIABLES)
+    if not settings.is_open:
+        return variables | {name: settings.variables.get(name) for name in http_proxy.TRUST}
+    layout = lab.layout
+    subnets = [str(layout.subnet), f"{layout.address6(layout.address(0))}/64"]
+    machine = [places.host(layout), layout.address(254)]  # Python's clients do not match ranges
+    domains = [".svc", f".{lab.config.services.dns.domain}", f".{places.DOMAIN}"]
+    variables |= http_proxy.for_nodes(settings.variables, places.host(layout), [*subnets, *machine, *cluster_ranges(lab), *domains])
+    digest = hashlib.sha256(json.dumps(variables, sort_keys=True).encode())
+    for bundle in map(Path, (*CA_BUNDLES, settings.variables.get("SSL_CERT_FILE", ""))):
+        digest.update(bundle.read_bytes() if bundle.is_file() else b"")
+    return variables | {FINGERPRINT: digest.hexdigest()}
+
+
+def require_current_nodes(lab: Lab) -> None:
+    """Raise LabError where running nodes do not read these files."""
+    running = [plan for plan in lab.plans if node_processes.pid_of(lab.layout, plan.node.name)]
+    if names := [plan.node.name for plan in running if "covers" not in json.loads((plan.root / "init.json").read_text())]:
+        raise LabError(
+            f"lab.egress: an earlier release started {', '.join(names)}. "
+            f"Run `moorings node poweroff {lab.state.name}/NODE` for each, then `moorings up -f FILE --name {lab.state.name}`"
+        )
+
+
+async def restart_runtimes(lab: Lab, timeout: float) -> None:
+    """Restart each containerd that runs with another proxy or CA; its containers keep running. Raises LabTimeout."""
+    mark = os.fsencode(f"{FINGERPRINT}={json.loads(places.environment(lab.layout).read_text())[FINGERPRINT]}")
+    await asyncio.gather(*(_restart(plan, mark, timeout) for plan in lab.plans))
+
+
+async def _restart(plan: NodePlan, mark: bytes, timeout: float) -> None:
+    node = plan.node.name
+    former = node_processes.program_of(plan.layout, node, "containerd")
+    if not former or mark in node_processes.environment(former):
+        return
+    node_processes.send(former, signal.SIGTERM)
+    try:
+        async with asyncio.timeout(timeout):
+            while node_processes.program_of(plan.layout, node, "containerd") in (0, former) or not _accepts(plan.socket):
+                await asyncio.sleep(POLL_SECONDS)
+    except TimeoutError:
+        raise LabTimeout(f"{node}: containerd has not restarted after {timeout:g}s. Next: moorings logs {node}") from None
+
+
+def _accepts(path: Path) -> bool:
+    with socket.socket(socket.AF_UNIX) as client:
+        return client.connect_ex(str(path)) == 0

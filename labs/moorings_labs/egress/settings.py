@@ -1,0 +1,56 @@
+"""What a lab's way out follows. `up` records it, so that a node which is started from another shell gets the same."""
+
+from __future__ import annotations
+
+import json
+import os
+from dataclasses import asdict, dataclass, field
+from pathlib import Path
+
+from moorings_core import atomic_files
+from moorings_labs.layout import Layout
+
+from . import http_proxy, places
+
+
+@dataclass(frozen=True, slots=True)
+class Settings:
+    """The default is a closed lab."""
+
+    is_open: bool = False
+    host_ports: list[int] = field(default_factory=list)
+    variables: dict[str, str] = field(default_factory=dict)
+    """The machine's proxy and CA variables"""
+
+    def text(self) -> str:
+        """Return the settings as JSON."""
+        return json.dumps(asdict(self), sort_keys=True)
+
+    def relays(self) -> dict[int, list[str]]:
+        """Return the ports of the machine's loopback that the lab reaches, each with the hosts to try. Raises BadEgress."""
+        proxies = {port: [host] for port, host in http_proxy.on_loopback(self.variables).items()}
+        return {port: ["127.0.0.1", "::1"] for port in self.host_ports} | proxies
+
+
+def machine_variables() -> dict[str, str]:
+    """Return this process's proxy and CA variables, with absolute paths."""
+    variables = {name: os.environ[name] for name in http_proxy.VARIABLES if os.environ.get(name)}
+    for name in variables.keys() & http_proxy.TRUST:
+        variables[name] = os.pathsep.join(map(os.path.abspath, variables[name].split(os.pathsep)))
+    return variables
+
+
+def load(layout: Layout) -> Settings:
+    """Return the settings of a lab; one without any is closed."""
+    file = _file(layout)
+    return Settings(**json.loads(file.read_text())) if file.exists() else Settings(variables=machine_variables())
+
+
+def save(layout: Layout, settings: Settings) -> None:
+    """Record the settings, for root alone: a proxy's URL may hold a password."""
+    places.directory(layout).mkdir(parents=True, exist_ok=True)
+    atomic_files.write(_file(layout), settings.text().encode())
+
+
+def _file(layout: Layout) -> Path:
+    return places.directory(layout) / "settings.json"

@@ -1,0 +1,93 @@
+"""The switch as a router: a tap device that slirp4netns serves, and address translation towards it. All in the switch's namespace.
+
+Source: slirp4netns(1) (its gateway is the range's address 2, the guest usually 100); nft(8).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from contextlib import suppress
+from ipaddress import IPv4Network
+
+from moorings_core import programs
+from moorings_core.kernel import sysctl
+from moorings_core.kernel.namespaces import call_in
+from moorings_core.kernel.nftables import libnftables
+from moorings_core.kernel.rtnetlink import connect
+from moorings_labs import network
+from moorings_labs.layout import Layout
+
+from . import places
+
+TAP = "uplink"
+TABLE = "ip egress"
+NO_TABLE = f"add table {TABLE}\ndelete table {TABLE}\n"
+LINK_LOCAL = "169.254.0.0/16"
+"""Not forwarded: a cloud's metadata service hands out the machine's credentials there"""
+TRANSIT = IPv4Network("169.254.77.0/24")
+"""slirp4netns' default, 10.0.2.0/24, would hide the LAN of a machine in VirtualBox or QEMU"""
+
+
+def namespace(layout: Layout) -> str:
+    """Return the path of the switch's network namespace."""
+    return str(network.NETNS / layout.switch)
+
+
+def slirp_command(layout: Layout, ready: int) -> list[str]:
+    """Return the command that serves the tap device until its standard input ends. ready: the descriptor that gets a byte once it does."""
+    confinement = ["--disable-host-loopback", "--disable-dns", "--enable-sandbox", "--enable-seccomp"]
+    options = [f"--cidr={TRANSIT}", f"--ready-fd={ready}", "--exit-fd=0", "--netns-type=path"]
+    return [programs.find("slirp4netns") or "slirp4netns", *confinement, *options, namespace(layout), TAP]
+
+
+def ruleset(layout: Layout, cluster_ranges: Collection[str], relayed_ports: Collection[int]) -> str:
+    """Return the switch's rules. Addresses of pods and Services that no node has claimed must not reach the machine's network. Pure."""
+    lines = [
+        f"add table {TABLE}",
+        f"add chain {TABLE} machine {{ type nat hook prerouting priority -100; }}",
+        *(f"add rule {TABLE} machine tcp dport {port} accept" for port in relayed_ports),
+        f"add rule {TABLE} machine ip daddr {places.host(layout)} meta l4proto {{ tcp, udp }} dnat to {layout.address(254)}",
+        f"add chain {TABLE} forward {{ type filter hook forward priority 0; }}",
+        *(f"add rule {TABLE} forward oifname {TAP} ip daddr {cidr} drop" for cidr in (LINK_LOCAL, *cluster_ranges) if ":" not in cidr),
+        f"insert rule {TABLE} forward ip daddr {layout.address(254)} accept",
+        f"add chain {TABLE} source {{ type nat hook postrouting priority 100; }}",
+        f"add rule {TABLE} source oifname {TAP} snat to {TRANSIT[100]}",
+    ]
+    return NO_TABLE + "\n".join(lines)
+
+
+def make(layout: Layout, cluster_ranges: Collection[str], relayed_ports: Collection[int]) -> None:
+    """Create what is missing of the uplink. Raises NetworkError. Blocks."""
+    call_in(namespace(layout), _forward)
+    lines = [
+        *([] if _exists(layout) else [f"tuntap add {TAP} mode tap"]),
+        f"link set {TAP} up",
+        f"address replace {TRANSIT[100]}/{TRANSIT.prefixlen} dev {TAP}",
+        f"address replace {places.host(layout)}/32 dev {TAP}",
+        f"route replace default via {TRANSIT[2]}",
+        f"route replace {layout.address(254)} via {TRANSIT[2]}",
+    ]
+    libnftables.run_sync(ruleset(layout, cluster_ranges, relayed_ports), netns=namespace(layout))
+    network.run(network.Batch(layout.switch, tuple(lines)))
+
+
+def remove(layout: Layout) -> None:
+    """Remove the uplink, if there is one; its addresses and routes go with it. Raises NetworkError. Blocks."""
+    if _exists(layout):
+        network.run(network.Batch(layout.switch, (f"link delete {TAP}",)))
+        libnftables.run_sync(NO_TABLE, netns=namespace(layout))
+
+
+def _exists(layout: Layout) -> bool:
+    with connect(namespace(layout)) as connection:
+        return connection.link(TAP) is not None
+
+
+def _forward() -> None:
+    """A new namespace inherits the machine's IPv4 settings, so each one that matters is set. Source: ip-sysctl.rst."""
+    sysctl.ensure("net/ipv4/ip_forward", 1)
+    for link in ("all", "br0"):
+        sysctl.ensure(f"net/ipv4/conf/{link}/arp_ignore", 0)
+        sysctl.ensure(f"net/ipv4/conf/{link}/proxy_arp", 0)
+    with suppress(FileNotFoundError):  # with br_netfilter, the rules would have all traffic between nodes tracked and reassembled
+        sysctl.ensure("net/bridge/bridge-nf-call-iptables", 0)
