@@ -23,7 +23,7 @@ missing_rows() {
 
 # Prints the folders of build/ that are missing. Each holds whole packages, which tests run without installing them.
 missing_trees() {
-    for entry in quick:bind quick:podman vm:nfs vm:vm tests:docker tests:postgresql tests:ufw; do
+    for entry in vm:nfs vm:vm tests:bind tests:podman tests:docker tests:postgresql tests:ufw; do
         if wanted "${entry%:*}" && [ ! -d "build/${entry#*:}" ]; then echo "${entry#*:}"; fi
     done
 }
