@@ -15,6 +15,7 @@ from typing import Any
 import yaml
 
 from moorings_core.config import ConfigError, read
+from moorings_core.kernel.anonymous_files import anonymous_file
 from moorings_core.ports.errors import MooringsError
 from moorings_core.text_files import UnreadableText, pem
 
@@ -124,12 +125,8 @@ def tls_context(credentials: Credentials, protocol: str = "http/1.1") -> ssl.SSL
 
 def _load_chain(context: ssl.SSLContext, pem: bytes) -> None:
     """OpenSSL's binding reads chains from files only; an anonymous one keeps the key off every disk (memfd_create(2))."""
-    descriptor = os.memfd_create("client-certificate")
-    try:
-        os.write(descriptor, pem)
-        context.load_cert_chain(f"/proc/self/fd/{descriptor}")
-    finally:
-        os.close(descriptor)
+    with anonymous_file("client-certificate", pem) as path:
+        context.load_cert_chain(path)
 
 
 def _named(path: Path, config: dict[str, Any], plural: str, name: str, field: str) -> dict[str, Any]:

@@ -5,13 +5,14 @@ One certificate that the data plane refuses would keep it from starting, for eve
 
 from __future__ import annotations
 
-import os
 import ssl
 from functools import lru_cache
 
 from cryptography import x509
 from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives import serialization
+
+from moorings_core.kernel.anonymous_files import anonymous_file
 
 MAX_CHAIN_BYTES, MAX_BUNDLE_BYTES = 64 * 1024, 512 * 1024
 PEM = serialization.Encoding.PEM
@@ -46,10 +47,8 @@ def bundle(data: bytes) -> str:
 
 def _load(pem: str) -> None:
     """Python's contexts have OpenSSL's security level 2, as Debian's programs do."""
-    with os.fdopen(os.memfd_create("certificate"), "w") as file:
-        file.write(pem)
-        file.flush()
+    with anonymous_file("certificate", pem.encode()) as path:
         try:
-            ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).load_cert_chain(f"/proc/self/fd/{file.fileno()}")
+            ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).load_cert_chain(path)
         except ssl.SSLError as error:
             raise ValueError(f"OpenSSL refuses certificate and key: {error.reason or error}") from error
