@@ -17,7 +17,9 @@ from typing import IO
 
 from moorings_core.ports.errors import MooringsError
 
-BUSYBOX = Path("/bin/busybox")
+from . import busybox, image_architecture
+
+BUSYBOX = busybox.PATH
 PAUSE, DEMO = "moorings.dev/pause:1", "moorings.dev/busybox:1"
 PACKED = {
     "gzip": (b"\x1f\x8b", "gzip"),
@@ -53,12 +55,12 @@ def busybox_archive(path: Path, names: tuple[str, ...] = (PAUSE, DEMO)) -> None:
 def write_archive(path: Path, image: Image) -> None:
     """Write an image as a docker archive. Raises ImageError, OSError."""
     fingerprint()
-    layer = _layer(image.files)
+    layer = _layer({**busybox.libraries(BUSYBOX), **image.files})
     digest = hashlib.sha256(layer).hexdigest()
     settings = {"Cmd": list(image.command), "Env": ["PATH=/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin"], "WorkingDir": "/"}
     settings |= {"User": image.user} if image.user else {}
     config = {
-        "architecture": "amd64",
+        "architecture": image_architecture.native(),
         "os": "linux",
         "config": {**settings, "Entrypoint": list(image.entrypoint)} if image.entrypoint else settings,
         "rootfs": {"type": "layers", "diff_ids": [f"sha256:{digest}"]},
@@ -76,10 +78,11 @@ def write_archive(path: Path, image: Image) -> None:
 
 
 def fingerprint() -> bytes:
-    """Return what changes when the archive would: busybox, and this file. Raises ImageError."""
-    if not BUSYBOX.exists():
-        raise ImageError(f"{BUSYBOX} is missing: `make setup`, or apt-get install busybox-static")
-    return hashlib.sha256(BUSYBOX.read_bytes() + Path(__file__).read_bytes()).digest()
+    """Return what changes when the archive would: busybox, its libraries, and this file. Raises ImageError."""
+    if problem := busybox.problem(BUSYBOX):
+        raise ImageError(problem)
+    sources = [BUSYBOX, *busybox.libraries(BUSYBOX).values(), Path(__file__)]
+    return hashlib.sha256(b"".join(source.read_bytes() for source in sources)).digest()
 
 
 def _layer(files: Mapping[str, Path]) -> bytes:
@@ -113,6 +116,20 @@ def _add(archive: tarfile.TarFile, name: str, data: bytes, mode: int = 0o644) ->
 def is_archive(path: Path) -> bool:
     """Whether a file looks like an image archive: tar, as it is or packed."""
     return _packer(path) == "zstd" or tarfile.is_tarfile(path)  # Python's tarfile knows the others
+
+
+def check_architecture(path: Path, name: str) -> None:
+    """Raise ImageError where an archive has only images that this machine can't run. name: what the user called it."""
+    with unpacked(path) as file:
+        try:
+            architectures = image_architecture.foreign(file)
+        except tarfile.TarError:
+            return  # containerd reports what is wrong with the file
+    if architectures:
+        native = image_architecture.native()
+        raise ImageError(
+            f"{name} is built for {', '.join(architectures)}, but this machine is {native}: pull or build it with --platform linux/{native}"
+        )
 
 
 @contextmanager

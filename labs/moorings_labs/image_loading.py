@@ -35,23 +35,24 @@ def words(given: tuple[str, ...], name: str | None) -> tuple[tuple[str, ...], st
 
 
 async def load(lab: Lab, images: Sequence[str]) -> dict[str, bool]:
-    """Import images into every node that runs; return which nodes have them. Raises LabError, NoSuchImage, NotSaved."""
+    """Import images into every node that runs; return which nodes have them. Raises ImageError, LabError, NoSuchImage, NotSaved."""
     found: dict[str, bool] = {}
     for image in images:
         if Path(image).is_file():
-            found = await _load_archive(lab, Path(image))
+            found = await _load_archive(lab, Path(image), image)
             continue
         with tempfile.TemporaryDirectory(prefix="moorings-load-") as directory:
             archive = Path(directory) / "image.tar"
             await asyncio.to_thread(host_images.save, image, archive)
-            found = await _load_archive(lab, archive)
+            found = await _load_archive(lab, archive, image)
     return found
 
 
-async def _load_archive(lab: Lab, archive: Path) -> dict[str, bool]:
-    """Import an image archive into every node that runs; return which nodes have it. Raises LabError."""
+async def _load_archive(lab: Lab, archive: Path, name: str) -> dict[str, bool]:
+    """Import an image archive into every node that runs; return which nodes have it. Raises ImageError, LabError."""
     if not image_archive.is_archive(archive):
         raise LabError(f"{archive} is not an image archive: create one with `docker save` or `ctr image export`")
+    await asyncio.to_thread(image_archive.check_architecture, archive, name)
     running = [p for p in lab.plans if p.is_node and node_processes.pid_of(lab.layout, p.node.name)]
     await asyncio.gather(*(_import(plan, archive) for plan in running))
     return {plan.node.name: plan in running for plan in lab.plans if plan.is_node}
