@@ -39,7 +39,7 @@ MACHINE = "<type arch='x86_64' machine='q35'>hvm</type>"
 
 def needed() -> None:
     """Skip a test where something is missing for it."""
-    pytest.importorskip("libvirt", reason='the binding is missing: scripts/setup.sh libvirt, or pip install "moorings[libvirt]"')
+    pytest.importorskip("libvirt", reason="the binding is missing: scripts/setup.sh libvirt")
     if os.geteuid() != 0:
         pytest.skip("namespaces for an own libvirt daemon need root")
     for program, package in PROGRAMS.items():

@@ -1,5 +1,5 @@
 # In place of upstream's cloud-controller-manager. Apply rbac.yaml first, and start the kubelets with --cloud-provider=external.
-# moorings-cloud:1 is an image of this distribution with the extra of your cloud (`pip install moorings[gce]`), whose entry point is `moorings`.
+# moorings-cloud:1 is an image of this distribution with the extra of your cloud (`pip install '.[gce]'` in a clone), whose entry point is `moorings`.
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: moorings-cloud, namespace: kube-system}

@@ -1,11 +1,12 @@
-"""Finds installed programs. Debian has daemons in sbin, which a user's PATH lacks."""
+"""Finds installed programs. Debian has daemons in sbin, which a user's PATH lacks; set-up links some next to Python."""
 
 from __future__ import annotations
 
 import os
 import shutil
+import sys
 
-SEARCH = os.pathsep.join((os.environ.get("PATH", os.defpath), "/usr/sbin", "/usr/local/sbin"))
+SEARCH = os.pathsep.join((os.environ.get("PATH", os.defpath), "/usr/sbin", "/usr/local/sbin", os.path.dirname(sys.executable)))
 
 
 def find(name: str) -> str | None:

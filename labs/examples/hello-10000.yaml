@@ -1,4 +1,4 @@
-# Borg's hello_world: 10,000 replicas with ram, disk and cpu, for the simulated nodes of labs/topologies/thousands.yaml.
+# Borg's hello_world: 10,000 replicas with ram, disk and cpu, for the simulated nodes of `moorings up -f thousands`.
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: hello-world}

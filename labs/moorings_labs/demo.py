@@ -1,4 +1,4 @@
-"""`make demo`: a tour of a cluster with real requests. Every statement on the screen is checked; a false one ends the demo.
+"""`moorings demo`: a tour of a cluster with real requests. Every statement on the screen is checked; a false one ends the demo.
 
 It leaves the lab up for its user to try; run again, it does everything again on the lab that is there.
 """
@@ -12,6 +12,7 @@ from pathlib import Path
 
 from moorings_core.ports.errors import MooringsError
 
+from . import kubectl_program
 from .bundled_files import place
 from .cluster import Cluster
 from .progress import say, step
@@ -31,21 +32,27 @@ class NotShown(MooringsError):
     """The cluster does not do what the demo says it does."""
 
 
-def main() -> None:
+class NotUp(NotShown):
+    """The lab could not be created."""
+
+
+def main(name: str = NAME) -> None:
     """Run the demo; exit code 1 where something does not hold."""
     try:
-        demo(Cluster(NAME))
+        demo(Cluster(name))
     except MooringsError as error:
-        say(f"\n{error}\nNext: moorings logs node-1 --name {NAME}")
+        has_logs = not isinstance(error, NotUp | kubectl_program.NoKubectl)
+        say(f"\n{error}\nNext: moorings {f'logs node-1 --name {name}' if has_logs else 'doctor -f demo'}")
         sys.exit(1)
 
 
 def demo(lab: Cluster) -> None:
     """Make the lab and show what it does."""
-    command = [sys.executable, "-m", "moorings_core.cli", "up", "-f", str(place("topologies") / "demo.yaml"), "--name", NAME]
+    kubectl_program.require()
+    command = [sys.executable, "-m", "moorings_core.cli", "up", "-f", str(place("topologies") / "demo.yaml"), "--name", lab.name]
     if subprocess.run(command, check=False).returncode != 0:
-        raise NotShown("the lab did not come up")
-    with step("kubectl apply -f labs/examples/hello/, and wait"):
+        raise NotUp("the lab did not come up")
+    with step("kubectl apply of the example hello, and wait"):
         lab.kubectl("apply", "-f", str(place("examples") / "hello"))
         lab.kubectl("rollout", "status", "deployment/hello", "--timeout=60s")
         lab.wait_ready("writer")
@@ -56,8 +63,9 @@ def demo(lab: Cluster) -> None:
     _rolling_update(lab)
     say("\nThe lab is yours. Try:")
     say(f"  export PATH={Path(sys.executable).parent}:$PATH KUBECONFIG={lab.kubeconfig}")
-    say(f"  kubectl get pods -o wide\n  moorings status --name {NAME}\n  moorings swap network routed --name {NAME}")
-    say(f"and when you are done:\n  moorings down {NAME}")
+    say(f"  kubectl get pods -o wide\n  moorings status --name {lab.name}\n  moorings swap network routed --name {lab.name}")
+    say("  moorings examples")
+    say(f"and when you are done:\n  moorings down {lab.name}")
 
 
 def _pods(lab: Cluster) -> None:

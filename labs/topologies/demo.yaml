@@ -1,4 +1,4 @@
-# One server and three nodes on one switch: what `make demo` shows.
+# One server and three nodes on one switch: what `moorings demo` shows.
 apiVersion: moorings/v1
 kind: Cluster
 metadata: {name: demo}

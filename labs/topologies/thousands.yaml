@@ -1,4 +1,4 @@
-# A server, three real nodes, and 5,000 simulated ones in three zones. labs/examples/hello-10000.yaml is a job for them.
+# A server, three real nodes, and 5,000 simulated ones in three zones. `moorings examples hello-10000` copies a job for them.
 apiVersion: moorings/v1
 kind: Cluster
 metadata: {name: thousands}

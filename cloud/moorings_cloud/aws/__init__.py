@@ -14,6 +14,7 @@ from moorings_cloud import controller
 from moorings_cloud.controller.backend import needs_routes
 from moorings_cloud.engine.errors import InvalidConfiguration
 from moorings_cloud.parameters import AWS
+from moorings_core import extras
 from moorings_core.ports.backend import Component
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.server import ServerContext
@@ -47,5 +48,5 @@ def create_provider(parameters: Mapping[str, Any], *, cluster: str) -> AwsProvid
     except ModuleNotFoundError as error:
         if error.name not in ("boto3", "botocore"):
             raise
-        raise InvalidConfiguration("the cloud backend aws needs boto3: pip install 'moorings[aws]'") from None
+        raise InvalidConfiguration(f"the cloud backend aws needs boto3: {extras.install_command('aws')}") from None
     return AwsProvider(parameters, cluster=cluster)

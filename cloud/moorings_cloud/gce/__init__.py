@@ -13,6 +13,7 @@ from typing import Any
 from moorings_cloud import controller
 from moorings_cloud.engine.provider import Provider
 from moorings_cloud.parameters import GCE
+from moorings_core import extras
 from moorings_core.ports.backend import Component
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.node import NodeContext
@@ -30,7 +31,7 @@ def create(context: NodeContext | ServerContext, parameters: Mapping[str, Any]) 
 def create_provider(parameters: Mapping[str, Any], *, cluster: str) -> Provider:
     """Return the provider. cluster: the UID of the namespace kube-system. Raises MooringsError."""
     if not _has_client():
-        raise MooringsError("the cloud gce needs Google's client of Compute Engine: pip install 'moorings[gce]'")
+        raise MooringsError(f"the cloud gce needs Google's client of Compute Engine: {extras.install_command('gce')}")
     return GceProvider(read_settings(parameters), cluster)
 
 

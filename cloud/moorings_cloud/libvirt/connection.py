@@ -11,6 +11,7 @@ from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
 from moorings_cloud.engine.errors import AccessDenied, CloudError, InvalidConfiguration, ResourceExists, ResourceInUse, ResourceNotFound
+from moorings_core import extras
 
 T = TypeVar("T")
 LOCAL = "qemu:///system"
@@ -27,7 +28,7 @@ class MissingBinding(InvalidConfiguration):
     exit_code = 2
 
     def __init__(self) -> None:
-        super().__init__('libvirt\'s Python binding is missing: pip install "moorings[libvirt]"')
+        super().__init__(f"libvirt's Python binding is missing: {extras.install_command('libvirt')}")
 
 
 class Unreachable(CloudError):

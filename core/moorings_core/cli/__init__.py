@@ -150,6 +150,7 @@ def main() -> None:
         if not package or package in sys.stdlib_module_names or package.startswith("moorings_"):
             raise
         sys.stderr.write(
-            f"moorings: this command needs the Python package {package}, which is not installed: `pip install moorings` brings it\n"
+            f"moorings: this command needs the Python package {package}, which is not installed: "
+            "repeat the installation from your clone, wheel or git URL without --no-deps\n"
         )
         sys.exit(1)

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import yaml
 
+from moorings_core import extras
 from moorings_core.ports.objects import Object
 from moorings_core.text_files import read_text
 
@@ -29,7 +30,7 @@ def load_stages(sources: Sequence[Object | str]) -> Sequence[Stage]:
     except ModuleNotFoundError as error:
         if error.name not in LIBRARIES:
             raise
-        raise StageError(f"stages need the Python package {error.name}: `pip install 'moorings[stages]'` brings it") from error
+        raise StageError(f"stages need the Python package {error.name}: {extras.install_command('stages')}") from error
     found = [each for i, source in enumerate(sources) for each in _documents(source, f"lab.simulation.stages[{i}]")]
     if len(found) > MOST_STAGES:
         raise StageError(f"expected at most {MOST_STAGES} stages, got {len(found)}")

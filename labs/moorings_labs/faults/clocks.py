@@ -10,17 +10,17 @@ import json
 from pathlib import Path
 
 from moorings_core import atomic_files
-from moorings_labs import node_processes
+from moorings_labs import doctor, node_processes
 from moorings_labs.lab import Lab, LabError
 
 from .processes import FaultError, kill, process_of, programs, require_running, wait_until
 
-LIBRARIES = ("lib/*/faketime", "lib*/faketime", "local/lib/faketime")
+LIBRARIES = doctor.FAKETIME_PLACES
 
 
 def shift(lab: Lab, node: str, seconds: int) -> None:
     """Restart a node's server and agent with a clock that is some seconds ahead, or behind."""
-    library = next((found for place in LIBRARIES for found in Path("/usr").glob(f"{place}/libfaketimeMT.so.1")), None)
+    library = doctor.faketime_library()
     if library is None:
         raise FaultError("libfaketime is not installed, and clock needs it: apt-get install libfaketime")
     require_running(lab, node)

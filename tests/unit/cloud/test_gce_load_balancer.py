@@ -304,7 +304,7 @@ def test_parameters_are_declared_with_checks(name, good, bad):
 
 def test_a_missing_client_is_an_error_that_says_what_to_install(monkeypatch):
     monkeypatch.setattr(gce, "find_spec", lambda name: None)
-    with pytest.raises(MooringsError, match=r"pip install 'moorings\[gce\]'"):
+    with pytest.raises(MooringsError, match=r"pip install .*google-cloud-compute"):
         gce.create_provider({"project": PROJECT, "region": REGION}, cluster=CLUSTER)
 
 

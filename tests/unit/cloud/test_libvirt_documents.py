@@ -118,7 +118,7 @@ def test_wrong_parameters_are_told(parameters, wrong):
 def test_right_parameters_are_taken():
     text = "{hypervisors: {a: 'qemu:///system'}, pools: [192.0.2.1-192.0.2.9], machines: {image: debian.qcow2, cpus: 4, memory: 8Gi}}"
     found = validate(f"cloud: {{backend: libvirt, parameters: {text}}}", "cluster.yaml")
-    pytest.importorskip("libvirt", reason='the binding is missing: pip install "moorings[libvirt]"')
+    pytest.importorskip("libvirt", reason="the binding is missing: scripts/setup.sh libvirt")
     check(found.config.cloud.parameters)
 
 

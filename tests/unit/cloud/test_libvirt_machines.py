@@ -21,7 +21,7 @@ from moorings_testing import node, until
 
 from .controlled import FAST, balanced, given
 
-libvirt = pytest.importorskip("libvirt", reason='the binding is missing: scripts/setup.sh libvirt, or pip install "moorings[libvirt]"')
+libvirt = pytest.importorskip("libvirt", reason="the binding is missing: scripts/setup.sh libvirt")
 URI = "test:///default"
 SHUTDOWN, OUT_OF_SERVICE = "node.cloudprovider.kubernetes.io/shutdown", "node.kubernetes.io/out-of-service"
 

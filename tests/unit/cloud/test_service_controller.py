@@ -261,7 +261,7 @@ async def test_an_answer_that_never_came_leaves_nothing_when_the_service_is_dele
 
 async def test_an_sdk_that_is_missing_is_reported_on_services_that_wait(api):
     def make(cluster):
-        raise InvalidConfiguration("the cloud backend needs its SDK: pip install 'moorings[sdk]'")
+        raise InvalidConfiguration("the cloud backend needs its SDK: pip install its-sdk")
 
     await api.create(balanced())
     with pytest.raises(InvalidConfiguration):

@@ -1,0 +1,37 @@
+"""`moorings examples`: the manifests and cluster files that come with moorings."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from .options import OUTPUT
+
+if TYPE_CHECKING:
+    from moorings_labs.output import Row
+
+
+@click.command()
+@click.argument("name", required=False)
+@click.argument("directory", default=".", type=click.Path(file_okay=False, path_type=Path))
+@OUTPUT
+def examples(name: str | None, directory: Path, output: str) -> None:
+    """List the examples and topologies, or copy one.
+
+    NAME is copied into DIRECTORY (default: the current one), and the copy's path is printed. Nothing is overwritten.
+
+    Example: moorings examples hello && kubectl apply -f hello
+    """
+    from moorings_labs import example_files
+    from moorings_labs.output import show
+
+    if name is not None:
+        click.echo(example_files.copy(name, directory))
+        return
+    rows: list[Row] = [
+        {"name": example.name, "kind": example.kind, "about": example.summary, "path": str(example.path)}
+        for example in example_files.catalog()
+    ]
+    show(output, {"examples": rows}, rows, ["name", "kind", "about", *(["path"] if output == "wide" else [])])

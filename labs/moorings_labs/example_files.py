@@ -1,0 +1,69 @@
+"""Lists and copies the bundled examples and topologies."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import tempfile
+from dataclasses import dataclass
+from pathlib import Path
+
+from moorings_core.ports.errors import MooringsError
+
+from .bundled_files import place
+
+KINDS = {"examples": "example", "topologies": "topology"}
+SUMMARIES = {
+    "hello": "the demo's Deployment, Service, Job and volume (kubectl apply -f)",
+    "hello-10000": "10,000 replicas for the topology thousands (kubectl apply -f)",
+    "shop": "a load balancer, volumes and a network policy (kubectl apply -f)",
+    "trace": "a day of jobs and machines (moorings simulate)",
+    "demo": "one server and three nodes (moorings up -f)",
+    "thousands": "three real nodes and 5,000 simulated ones (moorings up -f)",
+}
+
+
+class NoSuchExample(MooringsError):
+    """No example or topology has that name."""
+
+    exit_code = 4
+
+
+class TargetExists(MooringsError):
+    """Something is in the place of the copy; nothing was written."""
+
+
+@dataclass(frozen=True, slots=True)
+class Example:
+    """A bundled file or directory."""
+
+    name: str
+    kind: str
+    summary: str
+    path: Path
+
+
+def catalog() -> list[Example]:
+    """Return the examples, then the topologies."""
+    paths = [(kind, path) for folder, kind in KINDS.items() for path in sorted(place(folder).iterdir())]
+    return [Example(path.stem, kind, SUMMARIES.get(path.stem, ""), path) for kind, path in paths]
+
+
+def copy(name: str, directory: Path) -> Path:
+    """Copy an example into a directory, completely or not at all; return the copy. Raises NoSuchExample, TargetExists, OSError."""
+    sources = {example.name: example.path for example in catalog()}
+    if name not in sources:
+        raise NoSuchExample(f"no example or topology {name!r}; there are: {', '.join(sources)}")
+    source = sources[name]
+    target = directory / source.name
+    if os.path.lexists(target):
+        raise TargetExists(f"{target} already exists: move it away, or name another directory (moorings examples {name} DIRECTORY)")
+    directory.mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=directory, prefix=".moorings-") as scratch:
+        draft = Path(scratch, source.name)
+        if source.is_dir():
+            shutil.copytree(source, draft, copy_function=shutil.copyfile)
+        else:
+            shutil.copyfile(source, draft)
+        draft.rename(target)
+    return target
