@@ -9,6 +9,8 @@ import shlex
 import sys
 from importlib.util import find_spec
 
+from . import programs
+
 REQUIREMENTS = {
     "gce": ["google-cloud-compute>=1.57"],
     "aws": ["boto3>=1.44"],
@@ -26,5 +28,5 @@ def install_command(*extras: str) -> str:
     elif "/pipx/venvs/" in sys.prefix:
         installer = ["pipx", "runpip", sys.prefix.rpartition("/")[2], "install"]
     else:
-        installer = ["uv", "pip", "install", "--python", sys.executable]
+        installer = [programs.find("uv") or "uv", "pip", "install", "--python", sys.executable]
     return shlex.join([*installer, *(requirement for extra in extras for requirement in REQUIREMENTS[extra])])

@@ -111,7 +111,10 @@ def _program_check(name: str, package: str, costs: str, needed: bool = False) ->
 
 
 def _file_system_check(name: str, tool: str, package: str, costs: str) -> Check:
-    return Check(name, lambda: file_system(name) or program(tool, package), costs, packages=partial(_package_if_missing, tool, package))
+    def packages() -> list[str]:
+        return [] if file_system(name) else _package_if_missing(tool, package)
+
+    return Check(name, lambda: file_system(name) or program(tool, package), costs, packages=packages)
 
 
 def _package_if_missing(name: str, package: str) -> list[str]:

@@ -15,7 +15,6 @@ FEDORA_NAMES = {
     "mount": "util-linux",
     "nfs-common": "nfs-utils",
     "pkg-config": "pkgconf-pkg-config",
-    "procps": "procps-ng",
     "python3-dev": "python3-devel",
 }
 """By Debian's name, where they differ"""

@@ -24,6 +24,7 @@ from typing import Any
 
 import pytest
 
+from . import kubectl_program
 from .cluster import Cluster, CommandFailed, run
 
 MOORINGS = [sys.executable, "-m", "moorings_core.cli"]
@@ -151,6 +152,8 @@ def lab(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
         return
     if os.geteuid() != 0:
         pytest.skip("labs need root: nodes are network, mount and process namespaces")
+    if "namespace" in request.fixturenames:  # a test that only gives the kubeconfig to its own client needs no kubectl
+        kubectl_program.require()
     given = request.config.getoption("--lab-file")
     file = Path(str(given)) if given else tmp_path_factory.mktemp("lab") / "cluster.yaml"
     if not given:

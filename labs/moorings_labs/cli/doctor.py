@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import sys
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
+
+from moorings_labs.bundled_files import ClusterFile
 
 from .options import OUTPUT
 
@@ -14,15 +17,31 @@ if TYPE_CHECKING:
 
 
 @click.command("doctor")
+@click.option(
+    "-f", "--file", "file", type=ClusterFile(), help="also require what this cluster file needs; `-` for standard input, or `demo`"
+)
 @OUTPUT
-def doctor_command(output: str) -> None:
-    """Check what this machine lacks, and which features that disables. Exit code 1: no lab can run here."""
-    from moorings_labs import doctor
+def doctor_command(output: str, file: Path | None = None) -> None:
+    """Check what this machine lacks, and print the commands that install it.
+
+    Exit code 1: no lab can run here, or not the one of the cluster file. Example: moorings doctor -f cluster.yaml
+    """
+    from moorings_core.config import read
+    from moorings_labs import cluster_needs, doctor
     from moorings_labs.output import show
 
-    findings = doctor.examine([*doctor.CHECKS, *doctor.addon_checks()])
+    checks = [*(cluster_needs.checks(read(file), str(file)) if file else doctor.CHECKS), *doctor.addon_checks()]
+    findings = doctor.examine(checks)
+    failures = [check for check, finding in zip(checks, findings, strict=True) if finding.problem]
+    commands = {
+        "required": doctor.install_commands([check for check in failures if check.needed]),
+        "optional": doctor.install_commands([check for check in failures if not check.needed]),
+    }
     rows: list[Row] = [
         {"name": f.name, "verdict": f.verdict, "costs": f.costs if f.problem else "", "problem": f.problem} for f in findings
     ]
-    show(output, {"checks": rows}, rows, ["name", "verdict", "costs", "problem"])
+    show(output, {"checks": rows, "install": commands}, rows, ["name", "verdict", "costs", "problem"])
+    for kind, lines in commands.items():
+        if lines and output in ("table", "wide"):
+            click.echo("\n  ".join([f"\nTo install what is {kind}:", *lines]), err=True)
     sys.exit(1 if any(f.verdict == "FAILED" for f in findings) else 0)
