@@ -7,6 +7,7 @@ present() {
         *.pc) pkg-config --exists "${1%.pc}" ;;
         libfaketime) ls /usr/lib/*/faketime /usr/lib*/faketime /usr/local/lib/faketime | grep -q libfaketimeMT ;;
         ca-certificates) [ -s /etc/ssl/certs/ca-certificates.crt ] || [ -d /etc/pki/ca-trust ] ;;
+        static-busybox) [ -x build/bin/busybox ] || { command -v busybox && ! ldd "$(command -v busybox)"; } ;;
         venv) python3 -c 'import ensurepip' || { uv --version && python3 --version; } ;;
         systemd-resolved) command -v "$1" || [ -x "/usr/lib/systemd/$1" ] ;;
         # A build folder may come from another machine, without the libraries of its programs.
@@ -113,6 +114,7 @@ unpack_programs() {
     say "unpacking into build/bin, without installing: $*"
     extract "$scratch/programs" "$@"
     for program in $(selection '$2 == "unpack"' 1); do
+        program=${program#static-}
         file=$(find "$scratch/programs" -type f -name "$program" \( -path "*bin/$program" -o -path "*/lib/systemd/$program" \) | head -1)
         [ -n "$file" ] || fail "none of these packages contains $program: $*"
         mv "$file" build/bin/

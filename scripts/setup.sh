@@ -50,6 +50,7 @@ python_environment() {
     [ -d .venv ] || say "installing the Python packages of uv.lock into .venv"
     # shellcheck disable=SC2086
     UV_PROJECT_ENVIRONMENT=.venv "$uv" sync -q --frozen $extras
+    [ "$uv" = uv ] || ln -sf "../../$uv" .venv/bin/  # for the commands that `moorings doctor` prints
 }
 
 find_go() {

@@ -16,6 +16,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from moorings_labs import image_architecture
 from moorings_labs import layout as layouts
 from moorings_labs.cluster import Cluster
 
@@ -97,7 +98,7 @@ class Registry:
                 entry.size = size
                 archive.addfile(entry, zeros)
             packed, layers = gzip.compress(layer.getvalue(), 1), {"type": "layers", "diff_ids": [_digest(layer.getvalue())]}
-        config = json.dumps({"architecture": "amd64", "os": "linux", "config": {}, "rootfs": layers}).encode()
+        config = json.dumps({"architecture": image_architecture.native(), "os": "linux", "config": {}, "rootfs": layers}).encode()
         parts = {"config": self._push_blob(name, "config.v1+json", config), "layers": [self._push_blob(name, "layer.v1.tar+gzip", packed)]}
         manifest = json.dumps({"schemaVersion": 2, "mediaType": f"{OCI}.manifest.v1+json", **parts}).encode()
         _send("PUT", f"http://{self.address}/v2/{name}/manifests/1", manifest, f"{OCI}.manifest.v1+json")

@@ -18,6 +18,8 @@ import time
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+from tests.static_busybox import static_busybox
+
 ROOT = Path(__file__).parents[2]
 KERNEL = ROOT / "build" / "vm" / "kernel"
 VIRTIOFSD = Path("/usr/lib/qemu/virtiofsd")
@@ -128,7 +130,7 @@ def _initramfs(scratch: Path, command: Sequence[str]) -> Path:
     tree = scratch / "tree"
     for name in ("bin", "proc", "sys", "dev", "low", "up", "root"):
         (tree / name).mkdir(parents=True)
-    (tree / "bin" / "busybox").write_bytes(Path("/bin/busybox").read_bytes())
+    (tree / "bin" / "busybox").write_bytes(static_busybox().read_bytes())
     (tree / "bin" / "busybox").chmod(0o755)
     modules = _with_dependencies(EARLY)
     for module in modules:

@@ -2,6 +2,7 @@
 
 import json
 import os
+import platform
 import shutil
 import subprocess
 import time
@@ -13,7 +14,7 @@ from moorings_labs import golden_image, host_images, image_archive
 from moorings_labs.cluster import run
 
 BUILD = Path(__file__).parents[3] / "build"
-LIBRARIES = ("usr/lib/x86_64-linux-gnu", "lib/x86_64-linux-gnu")
+LIBRARIES = (f"usr/lib/{platform.machine()}-linux-gnu", f"lib/{platform.machine()}-linux-gnu")
 
 
 @pytest.fixture

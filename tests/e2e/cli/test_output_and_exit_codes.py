@@ -8,7 +8,7 @@ import sys
 import pytest
 import yaml
 
-from moorings_labs import image_archive
+from moorings_labs import image_architecture, image_archive
 from moorings_labs.cluster import run
 
 pytestmark = pytest.mark.lab
@@ -150,7 +150,7 @@ def test_an_archive_is_loaded_on_every_node_and_something_else_is_refused(lab, t
     assert {row["name"]: row["state"] for row in rows} == dict.fromkeys(("node-1", "node-2", "node-3"), "loaded")
     for node in ("node-1", "node-3"):
         status = lab.get("node", node)["status"]
-        assert status["nodeInfo"]["architecture"] == "amd64"
+        assert status["nodeInfo"]["architecture"] == image_architecture.native()
     wrong = tmp_path / "wrong.tar"
     wrong.write_text("not an archive")
     refused = lab.moorings("load", str(wrong), check=False)

@@ -22,7 +22,7 @@ import pytest
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.pki.authority import Authority
 from moorings_core.pki.node_credentials import NodeCredentials
-from moorings_labs import cgroups, node_processes
+from moorings_labs import cgroups, image_architecture, node_processes
 
 from . import places
 from .pods_support import container, pod, room, secret
@@ -229,7 +229,7 @@ def test_a_loaded_image_writes_nothing_outside_of_its_layers(lab, tmp_path, way)
     dots = [(f"{'../' * 20}{outside}/escaped", tarfile.REGTYPE, b"x")]
     layer = tar_of(*(dots if way == "dots" else [("link", tarfile.SYMTYPE, str(outside)), ("link/escaped", tarfile.REGTYPE, b"x")]))
     layers = {"type": "layers", "diff_ids": [f"sha256:{hashlib.sha256(layer).hexdigest()}"]}
-    config = json.dumps({"architecture": "amd64", "os": "linux", "config": {}, "rootfs": layers}).encode()
+    config = json.dumps({"architecture": image_architecture.native(), "os": "linux", "config": {}, "rootfs": layers}).encode()
     manifest = json.dumps([{"Config": "config.json", "RepoTags": [f"example.org/{way}:1"], "Layers": ["layer.tar"]}]).encode()
     files = {"config.json": config, "layer.tar": layer, "manifest.json": manifest}
     (tmp_path / "image.tar").write_bytes(tar_of(*((name, tarfile.REGTYPE, content) for name, content in files.items())))

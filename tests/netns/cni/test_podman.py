@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import platform
 import shutil
 import signal
 import subprocess
@@ -13,6 +14,7 @@ from pathlib import Path
 
 import pytest
 from cni_support import counter, sh, until
+from tests.static_busybox import static_busybox
 
 pytestmark = pytest.mark.netns
 TREE = Path(__file__).parents[3] / "build" / "podman"
@@ -51,7 +53,7 @@ class Host:
         sh("ip", "-n", self.name, "address", "add", "192.0.2.1/32", "dev", "lo")
         for name in ("bin", "conf", "rootfs/bin", "rootfs/www"):
             (directory / name).mkdir(parents=True)
-        shutil.copy("/bin/busybox", directory / "rootfs/bin/busybox")
+        shutil.copy(static_busybox(), directory / "rootfs/bin/busybox")
         (directory / "rootfs/www/index.html").write_text("here\n")
         runc = shutil.which("runc", path="/usr/sbin:/usr/bin:/sbin:/bin")
         (directory / "containers.conf").write_text(CONTAINERS.format(directory=directory, tree=TREE, runc=runc))
@@ -77,7 +79,9 @@ class Host:
 
     def podman(self, *words: str, check: bool = True) -> str:
         """Run podman on the machine."""
-        libraries = ":".join(str(TREE / part) for part in ("usr/lib/x86_64-linux-gnu", "lib/x86_64-linux-gnu"))
+        libraries = ":".join(
+            str(TREE / part) for part in (f"usr/lib/{platform.machine()}-linux-gnu", f"lib/{platform.machine()}-linux-gnu")
+        )
         files = {"CONTAINERS_CONF": "containers.conf", "CONTAINERS_STORAGE_CONF": "storage.conf"}
         environment = {**os.environ, "LD_LIBRARY_PATH": libraries} | {k: str(self.directory / v) for k, v in files.items()}
         where = ("--root", self.directory / "graph", "--runroot", self.run_root, "--tmpdir", self.run_root / "tmp")

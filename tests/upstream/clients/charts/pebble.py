@@ -10,6 +10,7 @@ import ssl
 from dataclasses import dataclass
 from pathlib import Path
 
+from moorings_core import programs
 from moorings_core.kernel.namespaces import call_in
 from moorings_labs.cluster import Cluster
 from moorings_labs.image_archive import Image
@@ -17,7 +18,7 @@ from tests.e2e.lab import places
 
 from .postgres_image import libraries
 
-PROGRAMS = [Path(__file__).parents[4] / "build" / "bin" / name for name in ("pebble", "pebble-challtestsrv")]
+PROGRAMS = [Path(programs.find(name) or Path(__file__).parents[4] / "build/bin" / name) for name in ("pebble", "pebble-challtestsrv")]
 NAMESPACE, HOST = "pebble", "pebble.pebble.svc"
 DIRECTORY, NAMESERVER = f"https://{HOST}:14000/dir", f"{HOST}:8053"
 MANIFESTS = """

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import platform
 import re
 import subprocess
 from collections.abc import Iterator
@@ -10,7 +11,8 @@ from pathlib import Path
 from moorings_labs.image_archive import USERS, Image
 
 PACKAGES = Path(__file__).parents[4] / "build" / "postgresql"
-HOME, SHARE, ZONES = "usr/lib/postgresql/15", "usr/share/postgresql/15", Path("/usr/share/zoneinfo")
+VERSION = next((path.name for path in PACKAGES.glob("usr/lib/postgresql/*")), "")
+HOME, SHARE, ZONES = f"usr/lib/postgresql/{VERSION}", f"usr/share/postgresql/{VERSION}", Path("/usr/share/zoneinfo")
 UNUSED = {"llvmjit.so", "llvmjit_types.bc", "bitcode", "man", "right", "posix"}
 USER = "postgres:x:26:26::/var/lib/postgresql:/bin/sh\n"
 """Source: CloudNativePG, "Container Image Requirements" and its default postgresUID"""
@@ -38,7 +40,7 @@ def _below(root: Path) -> Iterator[Path]:
 
 def libraries(programs: list[Path]) -> dict[str, Path]:
     """Return the libraries of programs, by their place in the image: those of the packages, and this machine's."""
-    own = PACKAGES / "usr/lib/x86_64-linux-gnu"
+    own = PACKAGES / f"usr/lib/{platform.machine()}-linux-gnu"
     command = ["ldd", *map(str, programs)]
     told = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60, env={"LD_LIBRARY_PATH": str(own)}).stdout
     found = re.findall(r"(?:=> |^\s+)(/\S+) \(0x", told, re.MULTILINE)
