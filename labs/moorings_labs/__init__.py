@@ -6,3 +6,5 @@
 Imports core, no backend. A cluster file comes in; namespaces, processes and a kubeconfig go out. Every name of a lab carries its
 id, so that taking one down touches nothing else.
 """
+
+__path__.append(f"{__path__[0]}/_released")  # module names of earlier releases
