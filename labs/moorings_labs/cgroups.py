@@ -124,11 +124,11 @@ def _write(group: Path | None, values: Mapping[str, str]) -> None:
             (group / name).write_text(value)
 
 
-def remove(lab: str, *nodes: str) -> None:
+def remove(lab: str, node: str | None = None, *nodes: str) -> None:
     """Remove nodes' cgroups once the processes that were killed have left them, and the lab's when no node is in it any more."""
     for hierarchy in _hierarchies():
-        for node in nodes:
-            _clear(hierarchy / lab / node)
+        for name in nodes if node is None else (node, *nodes):
+            _clear(hierarchy / lab / name)
         _remove(hierarchy / lab)
 
 

@@ -238,3 +238,8 @@ def _addon(name: str) -> str:
     except MooringsError as error:
         return str(error)
     return ""
+
+
+# For scripts of release 94d2a0b.
+Lacking = MissingRequirement
+need = require

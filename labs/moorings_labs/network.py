@@ -172,3 +172,8 @@ async def _apply(batch: Batch) -> None:
     done = await asyncio.to_thread(subprocess.run, command, input=text, capture_output=True, text=True, check=False, timeout=30)
     if done.returncode != 0:
         raise NetworkError(f"{batch.namespace or 'this machine'}: {done.stderr.strip()}")
+
+
+async def remove_namespace(name: str) -> None:
+    """Remove a network namespace if it exists. For scripts of release 94d2a0b."""
+    await remove_namespaces(name)

@@ -163,10 +163,10 @@ def namespace(lab: Cluster) -> Iterator[str]:
 def make_lab(tmp_path: Path) -> Iterator[Callable[[Source], Cluster]]:
     """Return a function that makes a lab from a cluster file: its text, its path, or a dict."""
 
-    def build(source: Source = "") -> Cluster:
+    def build(source: Source = "", *, text: str = "") -> Cluster:
         name = f"t{os.getpid()}-{next(counter)}"
         file = tmp_path / f"{name}.yaml"
-        file.write_text(text_of(source))
+        file.write_text(text or text_of(source))
         made.callback(finish, name, make(name, file))
         return Cluster(name)
 
