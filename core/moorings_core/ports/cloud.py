@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeVar, runtime_checkable
 
 from .objects import Key
-from .released import removed_types
+from .released import accept_released_order, removed_types
 
 M = TypeVar("M")
 UNINITIALIZED = "node.cloudprovider.kubernetes.io/uninitialized"
@@ -111,6 +111,8 @@ class LoadBalancer:
     """For each of `addresses` the name of the pool that it was allocated from"""
     version: str = field(default="", compare=False)
 
+
+accept_released_order(LoadBalancer, 7, str, "version")
 
 if not TYPE_CHECKING:
     __getattr__ = removed_types("Instance", "Route", "Disk", "Part", "CloudController", "CloudBackend")

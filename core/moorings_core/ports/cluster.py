@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from .released import accept_released_order
 from .simulation import SimulatedGroup, SimulationConfig
 
 UNCROWDED_NODES = 16
@@ -344,3 +345,6 @@ class ClusterConfig:
     timing: Timing = field(default_factory=Timing)
     kubelet: KubeletConfig = field(default_factory=KubeletConfig)
     gateway: GatewayConfig = field(default_factory=GatewayConfig)
+
+
+accept_released_order(ClusterConfig, 7, LabConfig, "lab", "timing")

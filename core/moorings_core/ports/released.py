@@ -1,8 +1,10 @@
-"""Names of types that the ports no longer have: packages with backends for an earlier release import them, and still can."""
+"""Keeps the ports usable for packages that were written for an earlier release: its types, and its order of arguments."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import wraps
+from importlib import import_module
 from typing import Any
 
 
@@ -16,12 +18,29 @@ class RemovedType:
         return cls
 
 
-def removed_types(*names: str) -> Callable[[str], type[RemovedType]]:
-    """Return the `__getattr__` of a module that had these types."""
+def removed_types(*names: str) -> Callable[[str], type]:
+    """Return the `__getattr__` of a module that offers these types of `released_types`."""
 
-    def find(name: str) -> type[RemovedType]:
+    def find(name: str) -> type:
         if name in names:
-            return RemovedType
+            return getattr(import_module(".released_types", __package__), name, RemovedType)
         raise AttributeError(f"no such name in this module: {name!r}")
 
     return find
+
+
+def accept_released_order(cls: Any, position: int, kind: type, *names: str) -> None:
+    """Let a dataclass also take the fields `names` from `position` on, where release 94d2a0b has them.
+
+    Later releases have a field of another type at that position, so an argument of `kind` shows which order the caller means.
+    """
+    constructor = cls.__init__
+
+    @wraps(constructor)
+    def construct(self: object, *values: Any, **fields: Any) -> None:
+        if position < len(values) <= position + len(names) and isinstance(values[position], kind):
+            constructor(self, *values[:position], **dict(zip(names, values[position:], strict=False)), **fields)
+        else:
+            constructor(self, *values, **fields)
+
+    cls.__init__ = construct

@@ -107,7 +107,7 @@ class UnfinishedCopy(StoreError):
     discard removes what is there, so that another copy can begin; None where a store cannot do that.
     """
 
-    def __init__(self, message: str, discard: Callable[[], Awaitable[None]] | None = None) -> None:
+    def __init__(self, message: str = "", discard: Callable[[], Awaitable[None]] | None = None) -> None:
         super().__init__(message)
         self.discard = discard
 
