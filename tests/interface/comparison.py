@@ -1,0 +1,58 @@
+"""Finds what breaks a program of a release. Any change of a fact is a break unless a rule here says that it is compatible."""
+
+import operator
+from pathlib import Path
+
+import griffe
+
+
+def _keeps_all(old, new):
+    return all(value in new for value in old)
+
+
+COMPATIBLE = {
+    "bases": _keeps_all,
+    "enum": _keeps_all,
+    "environment": _keeps_all,
+    "type": _keeps_all,
+    "required": lambda old, new: _keeps_all(new, old),
+    "minimum": operator.ge,
+    "minLength": operator.ge,
+    "maximum": operator.le,
+}
+MAY_GO = {"enum", "type", "required", "minimum", "minLength", "maximum", "pattern", "partial"}
+MAY_COME = {"default", "repeats"}
+
+
+def breaks(released, current):
+    """Return a line for each break."""
+    return [f"{item}: {problem}" for item, facts in released.items() for problem in _problems(facts, current.get(item))]
+
+
+def _problems(old, new):
+    if new is None:
+        yield "removed"
+    elif "error" in new:
+        yield f"can't be imported: {new['error']}"
+    else:
+        for fact in sorted(old.keys() | new.keys()):
+            if fact == "signature" and fact in old and fact in new:
+                yield from _signature_problems(old[fact], new[fact])
+            elif not _is_compatible(fact, old, new):
+                yield f"{fact} was {old.get(fact)!r}, is {new.get(fact)!r}"
+
+
+def _is_compatible(fact, old, new):
+    if fact not in new:
+        return fact in MAY_GO
+    if fact not in old:
+        return fact in MAY_COME or "partial" in old  # a partial record does not know all constraints of its release
+    return COMPATIBLE.get(fact, operator.eq)(old[fact], new[fact])
+
+
+def _signature_problems(old, new):
+    if old != new:
+        modules = [griffe.visit("module", Path("module.py"), f"def function{signature}: ...") for signature in (old, new)]
+        for breakage in griffe.find_breaking_changes(*modules):
+            parameter = breakage.old_value or breakage.new_value
+            yield f"{breakage.kind.value.lower()}: {parameter.name}"

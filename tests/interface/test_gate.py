@@ -1,0 +1,43 @@
+"""The gate: this tree offers everything that the released commits did."""
+
+import re
+import subprocess
+
+import pytest
+
+from tests.interface import comparison, snapshot
+from tests.interface.accepted import ACCEPTED
+from tests.interface.releases import RECORDS, RELEASES, released_names
+
+each_release = pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.commit)
+
+
+@pytest.fixture(scope="module")
+def current():
+    return snapshot.take(snapshot.ROOT, names=released_names())
+
+
+@each_release
+def test_the_released_interface_is_kept(release, current):
+    breaks = set(comparison.breaks(release.interface(), current))
+    accepted = ACCEPTED.get(release.commit, set())
+    if unexpected := sorted(breaks - accepted):
+        pytest.fail("\n".join([f"programs written for {release.commit} would break (docs/upgrading.md):", *unexpected]), pytrace=False)
+    assert accepted - breaks == set(), "these no longer occur: remove them from accepted.py"
+
+
+def test_every_record_is_in_the_gate():
+    assert set(RECORDS.iterdir()) == {release.file for release in RELEASES}
+
+
+@pytest.mark.long
+@each_release
+def test_the_record_matches_the_commit_and_covers_its_documentation(release):
+    if subprocess.run(["git", "cat-file", "-e", f"{release.commit}^{{commit}}"], cwd=snapshot.ROOT, capture_output=True).returncode:
+        pytest.skip("needs the repository's history: git fetch --unshallow")
+    assert release.record_from_history().splitlines() == release.file.read_text().splitlines()
+
+    pages = subprocess.check_output(["git", "grep", "-h", "moorings_", release.commit, "--", "*.md"], cwd=snapshot.ROOT, text=True)
+    documented = set(re.findall(r"moorings_[a-z]+(?:\.\w+)+", pages.replace(" import ", ".")))
+    recorded = {item.removeprefix("python ").replace(":", ".").rstrip(".") for item in release.interface()}
+    assert documented and documented - recorded == set()
