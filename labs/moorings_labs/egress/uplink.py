@@ -37,7 +37,9 @@ def slirp_command(layout: Layout, ready: int) -> list[str]:
     """Return the command that serves the tap device until its standard input ends. ready: the descriptor that gets a byte once it does."""
     confinement = ["--disable-host-loopback", "--disable-dns", "--enable-sandbox", "--enable-seccomp"]
     options = [f"--cidr={TRANSIT}", f"--ready-fd={ready}", "--exit-fd=0", "--netns-type=path"]
-    return [programs.find("slirp4netns") or "slirp4netns", *confinement, *options, namespace(layout), TAP]
+    # The sandbox unmounts its old root. Where mounts are shared, as under systemd, that would unmount the machine's /proc and /sys.
+    apart = ["unshare", "--mount", "--propagation=slave"]
+    return [*apart, programs.find("slirp4netns") or "slirp4netns", *confinement, *options, namespace(layout), TAP]
 
 
 def ruleset(layout: Layout, cluster_ranges: Collection[str], relayed_ports: Collection[int]) -> str:
