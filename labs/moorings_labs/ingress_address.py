@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 from contextlib import suppress
 
 from moorings_core import atomic_files
@@ -12,6 +13,7 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.gateway import INGRESS_SERVICE, LOCAL_CA, NAMESPACE
 
+from .egress import http_proxy
 from .layout import Layout
 
 SECONDS, POLL_SECONDS = 30.0, 0.05
@@ -30,9 +32,10 @@ async def how_to_reach(layout: Layout) -> str:
         return f"\nIngresses have no address yet: see `kubectl describe service -n {NAMESPACE} {INGRESS_SERVICE}` and the agents' logs"
     finally:
         await client.close()
+    direct = "--noproxy '*' " if http_proxy.is_set(os.environ) else ""
     return (
         f"\nIngresses are at {address}. For the host shop.example:\n"
-        f"  curl --connect-to ::{address}: {trust}https://shop.example/\n"
+        f"  curl --connect-to ::{address}: {trust}{direct}https://shop.example/\n"
         f"  or add to /etc/hosts: {address} shop.example"
     )
 

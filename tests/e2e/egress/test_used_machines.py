@@ -1,0 +1,110 @@
+"""Labs on machines that have a firewall, a VPN or a proxy, that change networks, and that reboot."""
+
+import re
+
+import pytest
+
+from tests.installed import ROOT
+
+from . import images
+from .machine import DOCKER_AND_TAILSCALE, LAN_ADDRESS, ROUTER
+
+pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.timeout(300)]
+UFW = f"""
+cp -a {ROOT}/build/ufw/etc/. /etc/; cp {ROOT}/build/ufw/usr/share/ufw/iptables/*.rules /etc/ufw/
+printf 'ENABLED=yes\\nLOGLEVEL=off\\n' >/etc/ufw/ufw.conf
+sed -i 's/^IPV6=.*/IPV6=no/; s/^IPT_SYSCTL=.*/IPT_SYSCTL=/' /etc/default/ufw
+set +e; . $(find {ROOT}/build/ufw/ -name ufw-init-functions -type f); ufw_start
+"""
+
+
+def test_beside_ufw_on_a_subnet_of_the_users_choice(machine, world):
+    world.page(machine.netns, ("0.0.0.0", 8000), "machine")
+    machine.run(UFW)
+    machine.run("echo 0 2147483647 >/proc/sys/net/ipv4/ping_group_range")  # systemd's default
+    machine.up(subnet="172.31.9.0/24", sections={"network": {"backend": "routed", "podCIDRs": ["10.200.0.0/16"]}})
+    machine.pod("client")
+    assert machine.output("kubectl get pod client -o jsonpath={.status.hostIP}") == "172.31.9.10"
+    assert machine.fetch("http://172.31.9.254:8000/", seconds=2) == "", "ufw is active"
+    hosts = ("wiki", "host.moorings.internal:8000", f"{LAN_ADDRESS}:8000")
+    assert [machine.fetch(f"http://{host}/") for host in hosts] == ["wiki", "machine", "machine"]
+    machine.run(f"kubectl exec client -- ping -c 1 {ROUTER}")
+
+
+@pytest.mark.parametrize("inside", ["ip netns exec inner", "nsenter --net=/run/netns/inner"])
+def test_inside_a_network_namespace(machine, world, inside):
+    machine.run("ip netns add inner; ip -n inner link set lo up; ip -n inner address add 192.0.2.80 dev lo")
+    world.page(str(machine.path("/run/netns/inner")), ("192.0.2.80", 80), "inner")
+    before = machine.state()
+    machine.up(inside)
+    machine.up(inside)
+    machine.run(f"""
+        {inside} kubectl run client --image=moorings.dev/busybox:1 -- sleep 999
+        {inside} kubectl wait --for=condition=Ready --timeout=60s pod/client
+    """)
+    assert machine.output(f"{inside} kubectl exec client -- wget -qO- http://192.0.2.80/") == "inner"
+    assert "moor-" not in machine.output("ip link")
+    assert "another network namespace" in machine.run("moorings up $LAB", check=False).stderr
+    cgroup = re.search(r"moor-\w+", machine.output("ip netns list"))[0]
+    machine.run(f"{inside} moorings down $LAB")
+    assert machine.state() == before
+    assert cgroup not in machine.output("ip -n inner link; ls /sys/fs/cgroup /sys/fs/cgroup/*")
+
+
+def test_a_lab_follows_its_machine_to_another_resolver_and_behind_a_proxy_on_loopback(machine, world):
+    world.start_registries()
+    machine.up()
+    machine.pod("client")
+    world.resolver("127.0.0.1")
+    machine.run("echo nameserver 127.0.0.1 >/run/new; mv /run/new /run/stub-resolv.conf")
+    assert machine.wait("moorings exec $LAB/node-1 -- curl http://wiki.corp.example/") == "wiki"
+    assert ("127.0.0.1", "wiki.corp.example") in world.questions
+
+    world.require_proxy()
+    world.push("library/app", images.busybox(b"app"))
+    machine.run(f"https_proxy={world.start_local_proxy()} SSL_CERT_FILE=corp-ca.crt moorings up $LAB")
+    machine.run("moorings node add --name $LAB")  # from a shell without the variables
+    for node in ("node-1", "node-2"):
+        machine.pod(node, "app", nodeName=node)
+    assert machine.output("kubectl get pod client -o jsonpath={..restartCount}") == "0"
+
+
+def test_after_a_reboot_the_way_out_comes_back_and_the_api_gets_a_free_port(machine, world):
+    machine.environment["HTTPS_PROXY"] = f"http://{ROUTER}:9"
+    machine.up()
+    port = int(machine.output("kubectl config view -o jsonpath={..server}").removeprefix("https://127.0.0.1:"))
+    machine.run("""
+        moorings node poweroff $LAB/node-1
+        for name in .egress .ports; do kill -9 $(cut -d' ' -f1 labs/$LAB/nodes/$name/pid); done
+        switch=$(ls /run/netns | grep switch); ip -n $switch link delete access; ip netns delete $switch
+    """)
+    assert machine.listed()["egress"] == "down"
+    machine.run(f"busybox httpd -p 127.0.0.1:{port}")
+    machine.run("moorings up $LAB")
+    machine.pod("client")
+    assert machine.fetch("http://wiki/") == "wiki"
+
+    machine.run("kill -9 $(ps -o pid= --ppid $(cut -d' ' -f1 labs/$LAB/nodes/.egress/pid))")
+    assert machine.wait(f"kubectl exec client -- timeout 3 wget -qO- http://{ROUTER}/") == "wiki", "slirp4netns is restarted"
+
+
+def test_under_sudo_the_users_context_passes_a_proxy_that_up_cannot_see(machine):
+    machine.up("SUDO_UID=0")
+    assert machine.output(f"HTTPS_PROXY=http://{ROUTER}:9 kubectl get nodes -o name") == "node/node-1"
+
+
+def test_a_vpn_that_takes_all_traffic_is_named_with_a_command_that_helps(machine):
+    machine.run(f"ip route add default via {ROUTER} table 52; ip rule add lookup 52 priority 5270")
+    machine.run(f"ip route add 0.0.0.0/1 via {ROUTER}; ip route add 128.0.0.0/1 via {ROUTER}")
+    machine.cluster_file()
+    refusal = machine.run("moorings up -f cluster.yaml --name $LAB", check=False).stderr
+    machine.run(re.search(r"`(ip rule add .*)`", refusal)[1])
+    machine.up()
+
+
+def test_a_firewall_that_drops_the_labs_subnet_is_named(machine):
+    machine.up(subnet="100.64.7.0/24")
+    machine.run(DOCKER_AND_TAILSCALE.split("ip route")[0])
+    done = machine.run("moorings up $LAB --wait 2", check=False)
+    assert done.returncode == 3
+    assert "a firewall or a fault drops 100.64.7.0/24" in done.stderr
