@@ -19,6 +19,7 @@ from typing import Any
 
 from moorings_core.ports.errors import MooringsError
 
+from . import kubectl_program
 from . import layout as layouts
 
 POLL_SECONDS = 0.1
@@ -79,9 +80,8 @@ class Cluster:
         return run([*self.kubectl_command(), *words], stdin=stdin, check=check, timeout=timeout)
 
     def kubectl_command(self) -> list[str]:
-        """Return the words that start kubectl for this cluster."""
-        beside = Path(sys.executable).with_name("kubectl")
-        return [str(beside) if beside.exists() else "kubectl", "--kubeconfig", str(self.kubeconfig)]
+        """Return the words that start kubectl for this cluster. Raises NoKubectl."""
+        return [kubectl_program.require(), "--kubeconfig", str(self.kubeconfig)]
 
     def apply(self, text: str, namespace: str = "default") -> None:
         """Apply manifests."""

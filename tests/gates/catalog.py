@@ -9,7 +9,9 @@ WITH_LIBVIRT = f"env MOORINGS_TEST_LIBVIRT=1 {PYTEST}"
 WITH_NODE_IMAGE = """sh -c '[ -e build/node-image/image.qcow2 ] || scripts/node-image.sh && exec "$@"' sh"""
 SPECS = "python -m tests.conformance --part {part}/{parts}"
 
-RUNTIME_TESTS = "tests/contracts/runtime tests/e2e/lab/test_node_housekeeping.py tests/e2e/lab/test_registry.py"
+RUNTIME_TESTS = (
+    "tests/contracts/runtime tests/e2e/lab/test_node_housekeeping.py tests/e2e/lab/test_registry.py tests/e2e/egress/test_pulls.py"
+)
 CLOUD_CRASHES = "contracts/cloud/test_crashes.py contracts/cloud/test_aws_crashes.py contracts/cloud/disks/test_crashes.py"
 LIBVIRT_TESTS = "unit/cloud/test_libvirt_machines.py contracts/cloud/test_libvirt_machines.py contracts/cloud/disks/test_libvirt.py"
 LIBVIRT_AMONG_OTHERS = "tests/unit/cloud/test_libvirt_documents.py tests/contracts/cloud/test_cloud.py"

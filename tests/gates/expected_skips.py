@@ -8,11 +8,14 @@ from __future__ import annotations
 
 import os
 import re
+import shutil
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
 from tests.vm import machine
+
+from .suite import ROOT
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,14 +44,18 @@ def _with_io_controller() -> bool:
     return controllers.exists() and "io" in controllers.read_text().split()
 
 
+def _without_history() -> bool:
+    return not (ROOT / ".git").exists() or (ROOT / ".git/shallow").exists()
+
+
 NOT_OFFERED_BY_THE_BACKEND = (
     Skip(r"test_cloud.py::TestNone::", "takes no parameters|is configured for 0 load balancers"),
     Skip(r"test_store.py::Test(Encrypted)?Memory::", "does not outlive its process|one server alone writes"),
     Skip(r"test_store.py::Test(Encrypted)?Sqlite::", "one server alone writes"),
     Skip(r"test_store.py::Test(Encrypted)?Etcd::", "files are not on this machine"),
     Skip(r"test_drivers.py::Test(Image|Hostpath)::", "does not offer CREATE_DELETE_SNAPSHOT"),
-    Skip(r"test_pool.py::.*\[hostpath\]", "the pool has no devices"),
-    Skip(r"test_pool.py::.*\[(image|hostpath)\]", "the driver offers no snapshots"),
+    Skip(r"test_pool.py::.*\[hostpath", "the pool has no devices"),
+    Skip(r"test_pool.py::.*\[(image(?!-xfs)|hostpath)", "the driver offers no snapshots"),
     Skip(r"test_csi_sanity.py::.*\[hostpath-block\]", "directories are no block devices"),
     Skip(r"disks/test_libvirt.py::", "the cloud has no modify"),
 )
@@ -67,6 +74,8 @@ DEPENDING_ON_THE_MACHINE = (
     Skip(r"test_encryption.py::", "no process here can dump core"),
     Skip(r"test_validation.py::", "the temporary directory is on btrfs"),
     Skip(r"test_file_modes.py::", "this file system has no immutable files"),
+    Skip(r"^tests/e2e/install/", "micromamba is not installed", lambda: not shutil.which("micromamba")),
+    Skip(r"test_gate.py::|test_released_data.py::", "needs the repository's history", _without_history),
     # The Go module proxy does not serve csi-driver-host-path, so set-up can't build it.
     Skip(r"test_foreign_drivers.py::", "MOORINGS_HOSTPATH_PLUGIN does not name"),
 )

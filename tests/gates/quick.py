@@ -10,24 +10,31 @@ from .suite import Share
 MARKERS = "not (slow or long or full_setup or libvirt or cloud_labs)"
 PYTEST = ("pytest", "-q", "-p", "no:cacheprovider", "--hypothesis-profile=quick", "-m", MARKERS)
 UNIT_LANES = 2
-SELECTED = {
-    "contracts and kernel": """
-        contracts/cloud/test_cloud.py
-        contracts/disks/test_file_disks.py
-        contracts/dns/test_builtin.py
-        contracts/gateway/test_ingress.py
-        contracts/network/test_transport.py
-        contracts/proxy/test_nftables.py
-        contracts/runtime/test_runtime.py
-        contracts/storage/test_drivers.py
-        contracts/store/test_store.py
-        contracts/volume_copy/test_trees.py
-        netns/cni/test_connectivity.py
-        netns/cni/test_network_policy.py::test_rules_do_not_depend_on_pods_or_policies
-        netns/cni/test_verbs.py
-        netns/dns
-        netns/nftables
-    """,
+SOAKS = ("endpoints_come_and_go", "affinity_expires", "gets_its_share", "a_restart_loses_nothing")
+"""Parts of the names of slow contract tests. The test kit can't mark them, because its users' projects don't know our markers."""
+OWN_MOUNTS = ("unshare", "--mount", "sh", "-c", 'mkdir -p /run/netns && mount -t tmpfs netns /run/netns && exec "$@"', "sh")
+"""A node that starts in another lane copies the machine's mounts, and would keep the file systems and loop devices of these tests busy"""
+
+# Folders, files and node ids below tests/. pytest fails if one of them does not exist.
+KERNEL = """
+    contracts/cloud/test_cloud.py
+    contracts/disks/test_file_disks.py
+    contracts/dns/test_builtin.py
+    contracts/gateway/test_ingress.py
+    contracts/network/test_transport.py
+    contracts/proxy/test_nftables.py
+    contracts/runtime/test_runtime.py
+    contracts/storage/test_drivers.py::TestImage
+    contracts/storage/test_pool.py
+    contracts/store/test_store.py
+    contracts/volume_copy/test_trees.py
+    netns/cni/test_connectivity.py
+    netns/cni/test_network_policy.py::test_rules_do_not_depend_on_pods_or_policies
+    netns/cni/test_verbs.py
+    netns/dns
+    netns/nftables
+"""
+LABS = {
     "shared lab": """
         e2e/lab/test_smoke.py
         e2e/lab/test_direct_get.py
@@ -47,7 +54,6 @@ SELECTED = {
         e2e/install
     """,
 }
-"""Folders, files and node ids below tests/. pytest fails if one of them does not exist."""
 
 
 def unit_lanes() -> dict[str, list[str]]:
@@ -57,5 +63,14 @@ def unit_lanes() -> dict[str, list[str]]:
 
 def lanes() -> dict[str, list[str]]:
     """Return all commands of `make test`, by name."""
-    selected = {name: [*PYTEST, *(f"tests/{test}" for test in tests.split())] for name, tests in SELECTED.items()}
-    return {"lint": ["make", "--no-print-directory", "lint"], **unit_lanes(), **selected}
+    kernel = [*_pytest(KERNEL), "-k", f"not ({' or '.join(SOAKS)})"]
+    without_labs = {**unit_lanes(), "contracts and kernel": kernel}
+    return {
+        "lint": ["make", "--no-print-directory", "lint"],
+        **{name: [*OWN_MOUNTS, *command] for name, command in without_labs.items()},
+        **{name: _pytest(tests) for name, tests in LABS.items()},
+    }
+
+
+def _pytest(tests: str) -> list[str]:
+    return [*PYTEST, *(f"tests/{test}" for test in tests.split())]

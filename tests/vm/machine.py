@@ -151,10 +151,8 @@ def _initramfs(scratch: Path, command: Sequence[str]) -> Path:
 
 def _script(command: Sequence[str]) -> str:
     """Return shell words that run the command in the repository, print its exit code and end the machine."""
-    environment = (
-        f"PATH={os.environ['PATH']}:/usr/sbin:/sbin HOME=/root PYTHONDONTWRITEBYTECODE=1 TEST_MACHINE=1 MOORINGS_LAB_EGRESS=closed"
-    )
-    run = f"cd {ROOT} && env -i {environment} {shlex.join(command)}"
+    environment = f"PATH={os.environ['PATH']}:/usr/sbin:/sbin HOME=/root PYTHONDONTWRITEBYTECODE=1 TEST_MACHINE=1"
+    run = f"cd {ROOT} && env -i {environment} MOORINGS_LAB_EGRESS=closed {shlex.join(command)}"
     return "-c " + shlex.quote(f'{run}; echo "{MARK}$?"; /bin/busybox poweroff -f')
 
 

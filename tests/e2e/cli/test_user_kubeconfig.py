@@ -3,7 +3,9 @@
 import json
 import os
 import subprocess
+import tempfile
 import time
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -102,19 +104,22 @@ def test_the_file_of_a_lab_itself_is_never_changed(lab):
     assert kubeconfig_contexts.places(None, {"KUBECONFIG": str(lab.kubeconfig)}) == []
 
 
-def test_the_file_of_the_user_behind_sudo_is_his_and_root_follows_no_link_of_his(lab, tmp_path):
-    home = tmp_path / "home"
-    home.mkdir()
-    os.chown(home, 65534, 65534)
-    for directory in (tmp_path, *tmp_path.parents[:2]):
-        directory.chmod(0o755)
+@pytest.fixture
+def home():
+    """Not below tmp_path: every pytest that starts makes its parent directory private again."""
+    with tempfile.TemporaryDirectory() as directory:
+        os.chown(directory, 65534, 65534)
+        yield Path(directory)
+
+
+def test_the_file_of_the_user_behind_sudo_is_his_and_root_follows_no_link_of_his(lab, home):
     place = KubeconfigTarget(str(home / ".kube" / "config"), 65534, 65534)
     kubeconfig_contexts.add(lab, [place])
     written = home / ".kube" / "config"
     assert (written.stat().st_uid, written.parent.stat().st_uid, os.geteuid()) == (65534, 65534, 0)
     assert run(["setpriv", "--reuid", "65534", "--clear-groups", "cat", str(written)]).stdout == written.read_text()
     kubeconfig_contexts.remove(lab)
-    secret = tmp_path / "secret"
+    secret = home / "secret"
     secret.write_text("of root")
     secret.chmod(0o600)
     written.unlink()

@@ -1,13 +1,11 @@
 """The lists of upstream's specs, and what a run of them says."""
 
-import re
 from pathlib import Path
 
 import pytest
 
-from tests.conformance import autoscaling, mock_driver
+from tests.conformance import images, programs
 from tests.conformance.__main__ import _sample, chosen, told
-from tests.conformance.images import PROGRAMS, PULLED, pulled
 from tests.conformance.lists import LAB, MORE, PASSING, QUICK, SKIP, SLOW, WIDE_LAB, lab_of, lines, sample, skipped, skips, untried
 from tests.conformance.suite import Outcome
 
@@ -74,15 +72,14 @@ def test_ci_samples_no_spec_that_took_more_than_a_minute():
     assert not drawn & lines(SLOW)
 
 
-@pytest.mark.parametrize(
-    ("variable", "programs"), [("CONFORMANCE", PROGRAMS), ("MOCK_DRIVER", mock_driver.PROGRAMS), ("AUTOSCALING", autoscaling.PROGRAMS)]
-)
-def test_a_run_builds_the_programs_that_its_images_hold(variable, programs):
-    makefile = (Path(__file__).parents[3] / "Makefile").read_text()
-    assert re.search(rf"^{variable} := (.*)$", makefile, re.MULTILINE)[1].split() == list(programs)
-
-
-def test_only_specs_with_the_mock_driver_cost_its_images():
-    mocked, other = "[sig-storage] CSI Mock volume attach passes", "[sig-storage] In-tree Volumes pass"
-    assert pulled([other]) == pulled([]) == PULLED
-    assert set(pulled([other, mocked])) == {*PULLED, mock_driver.SNAPSHOTTER}
+@pytest.mark.parametrize("listed", [QUICK, PASSING, MORE], ids=lambda file: file.stem)
+def test_a_run_builds_the_programs_that_its_images_hold(listed, tmp_path, monkeypatch):
+    sources = {images.UPSTREAM / "nonewprivs"}
+    monkeypatch.setattr(images, "_owned_by_root", lambda directory: directory)
+    monkeypatch.setattr(images, "_program", Path)
+    monkeypatch.setattr(images, "_with_libraries", dict)
+    monkeypatch.setattr(images.agnhost_registry, "files", lambda *_: {})
+    monkeypatch.setattr(images.image_archive, "write_archive", lambda _, image: sources.update(image.files.values()))
+    list(images.write(tmp_path, lines(listed)))
+    held = {source.name for source in sources if source.parent == images.UPSTREAM}
+    assert {"agnhost"} < held <= {*programs.ALWAYS, *programs.additional(lines(listed))}
