@@ -78,5 +78,7 @@ def choose(name: str, config: ClusterConfig, used: list[IPv4Network]) -> State:
     try:
         return layouts.choose(name, nodes, [*used, *services, *pods], config.lab.subnet)
     except layouts.NoSubnet:
+        if config.lab.subnet:
+            raise
         first = [part for part in node_ranges(config, 2 * len(nodes)) if isinstance(part, IPv4Network)]
-        return layouts.choose(name, nodes, [*used, *services, *first], config.lab.subnet)
+        return layouts.choose(name, nodes, [*used, *first])

@@ -52,6 +52,6 @@ def test_the_state_of_a_lab(tmp_path, monkeypatch):
     monkeypatch.setenv(layout.ROOT, str(tmp_path))
     layout.State("a", 1, ()).save(layout.Layout("a", 1))
     file = tmp_path / "a/state.json"
-    file.write_text(file.read_text().replace('"format": 1', '"format": 2'))
-    with pytest.raises(layout.BrokenState, match="the lab format '2'"):
+    file.write_text(file.read_text().replace('"format": 1', '"format": 3'))
+    with pytest.raises(layout.BrokenState, match="the lab format '3'"):
         layout.load("a")
