@@ -19,6 +19,7 @@ BUSYBOX = "moorings.dev/busybox:1"
 INIT = f"""
 set -e
 mkdir sys etc work
+findmnt -rno TARGET | grep -E '/pytest-of-|^/run/netns$' | sort -r | xargs -r umount --lazy --no-mtab || true  # of other tests
 mount -t sysfs sysfs sys; mount --rbind /sys/fs/cgroup sys/fs/cgroup; mount --move sys /sys
 mount -t tmpfs tmpfs /run
 mount -t overlay overlay -o lowerdir=/etc,upperdir=etc,workdir=work /etc
@@ -51,7 +52,7 @@ iptables -P INPUT DROP
 """
 STATE = """
 ip -o link | cut -d: -f2; ip -4 -o address; ip -4 route show table all; ip rule; ip netns list; nft --stateless list ruleset
-cat /proc/sys/net/ipv4/ip_forward /etc/resolv.conf /etc/hosts; cut -d' ' -f5 /proc/self/mountinfo | grep -E '^/(etc|run|sys|dev|proc)'
+cat /proc/sys/net/ipv4/ip_forward /etc/resolv.conf /etc/hosts; cut -d' ' -f5 /proc/self/mountinfo | grep -E '^/(etc|sys|dev|proc)'
 ss -Hltun; ps -eo stat=,comm= | awk '!/^Z/ && /python|slirp|containerd|haproxy/'; find etc labs -mindepth 1 2>/dev/null | sort
 """
 

@@ -34,7 +34,7 @@ def test_the_variable_closes_a_lab_whose_file_opens_it(machine, world):
     assert (packets(), world.questions, machine.listed()["egress"]) == (0, [], "closed")
 
     machine.run("moorings up $LAB")
-    assert machine.fetch("http://wiki/") == "wiki"
+    assert machine.fetch("http://wiki.corp.example/") == "wiki"
     assert packets() > 0
 
 
