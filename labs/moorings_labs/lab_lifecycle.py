@@ -43,8 +43,8 @@ from . import (
 from . import layout as layouts
 from .egress import control as egress
 from .egress.mode import is_forced_closed
-from .egress.places import DAEMON
 from .egress.settings import machine_variables
+from .egress_layout import DAEMON
 from .lab import Lab, LabError, LabTimeout, find_lab, has_ipv6, need_server, no_such_lab
 from .lab_status import is_ready
 from .layout import Layout

@@ -11,8 +11,7 @@ from moorings_core import atomic_files
 from moorings_core.ports import dns
 from moorings_core.ports.cluster import LabNode
 
-from . import golden_image, oci_runtime, snapshotter
-from .egress import places as egress
+from . import egress_layout, golden_image, oci_runtime, snapshotter
 from .layout import Layout
 
 PRIVATE = ("/run/containerd", "/var/lib/cni", "/run/cdi")
@@ -85,7 +84,11 @@ def write_files(plan: NodePlan) -> None:
     if plan.is_node:
         places = (plan.root / "containerd", plan.run, plan.root / "agent", plan.registries)
         text = golden_image.configuration(
-            *places, oci_runtime.PLACE, snapshotter.snapshotter(), shared_shim=plan.crowded, last_registries=egress.registries(plan.layout)
+            *places,
+            oci_runtime.PLACE,
+            snapshotter.snapshotter(),
+            shared_shim=plan.crowded,
+            last_registries=egress_layout.registries(plan.layout),
         )
         atomic_files.write(plan.root / "containerd.toml", text.encode())
     config = {
@@ -96,7 +99,7 @@ def write_files(plan: NodePlan) -> None:
             [str(plan.root / "logs"), VAR_LOG],
             *([[str(plan.root / "agent"), KUBELET]] if plan.is_node else []),
         ],
-        "covers": [[str(egress.resolv_conf(plan.layout)), "/etc/resolv.conf"]],
+        "covers": [[str(egress_layout.resolv_conf(plan.layout)), "/etc/resolv.conf"]],
         "fixed": oci_runtime.fixed(),
         "hidden": oci_runtime.hidden(),
         "sysctls": {"/proc/sys/net/ipv4/ip_forward": "1"},
@@ -146,5 +149,5 @@ def _children(plan: NodePlan) -> list[dict[str, object]]:
         found.append(
             {"name": "agent", "command": [*program, "agent", *options], "log": str(logs / "agent.log"), "sockets": sockets, "nice": FIRST}
         )
-    of_lab = {"lab_environment_file": str(egress.environment(plan.layout))}
+    of_lab = {"lab_environment_file": str(egress_layout.environment(plan.layout))}
     return [child | of_lab | {"environment_file": str(plan.environment_file(str(child["name"])))} for child in found]

@@ -7,12 +7,12 @@ import sys
 from dataclasses import replace
 
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_labs import node_files, node_processes
+from moorings_labs import egress_layout, node_files, node_processes
 from moorings_labs.lab import Lab, LabError, LabTimeout
 from moorings_labs.layout import Layout
 from moorings_labs.progress import say
 
-from . import http_proxy, mode, node_settings, places, registry_hosts, settings, uplink
+from . import http_proxy, mode, node_settings, registry_hosts, settings, uplink
 from .settings import Settings
 
 POLL_SECONDS = 0.02
@@ -44,8 +44,8 @@ async def apply(lab: Lab, wanted: Settings, timeout: float) -> None:
     node_settings.write(lab, wanted)
     registry_hosts.write(layout, wanted)
     if not _serves(layout, wanted):
-        await node_processes.kill(layout, places.DAEMON)
-        places.served(layout).unlink(missing_ok=True)
+        await node_processes.kill(layout, egress_layout.DAEMON)
+        egress_layout.served(layout).unlink(missing_ok=True)
     if not wanted.is_open:
         await asyncio.to_thread(uplink.remove, layout)
         return
@@ -65,24 +65,24 @@ def condition(layout: Layout) -> str:
     recorded = settings.load(layout)
     if recorded.is_open:
         return mode.OPEN if _serves(layout, recorded) else "down"
-    return mode.OPEN if node_processes.pid_of(layout, places.DAEMON) else mode.CLOSED
+    return mode.OPEN if node_processes.pid_of(layout, egress_layout.DAEMON) else mode.CLOSED
 
 
 def _serves(layout: Layout, wanted: Settings) -> bool:
     try:
-        return bool(node_processes.pid_of(layout, places.DAEMON)) and places.served(layout).read_text() == wanted.text()
+        return bool(node_processes.pid_of(layout, egress_layout.DAEMON)) and egress_layout.served(layout).read_text() == wanted.text()
     except FileNotFoundError:
         return False
 
 
 async def _start_daemon(layout: Layout, wanted: Settings, timeout: float) -> None:
-    if not node_processes.pid_of(layout, places.DAEMON):
+    if not node_processes.pid_of(layout, egress_layout.DAEMON):
         command = [sys.executable, "-P", "-m", f"{__package__}.daemon", layout.name]
-        node_processes.start_beside_nodes(layout, places.DAEMON, command)
+        node_processes.start_beside_nodes(layout, egress_layout.DAEMON, command)
     try:
         async with asyncio.timeout(timeout):
             while not _serves(layout, wanted):
-                if not node_processes.pid_of(layout, places.DAEMON):
+                if not node_processes.pid_of(layout, egress_layout.DAEMON):
                     raise LabError(_failure(layout, "does not start"))
                 await asyncio.sleep(POLL_SECONDS)
     except TimeoutError:
@@ -90,5 +90,5 @@ async def _start_daemon(layout: Layout, wanted: Settings, timeout: float) -> Non
 
 
 def _failure(layout: Layout, problem: str) -> str:
-    last = node_files.last_lines(layout, places.DAEMON, "egress")
+    last = node_files.last_lines(layout, egress_layout.DAEMON, "egress")
     return f"the lab's way out {problem}; its last lines:\n{last}\nA lab with `lab.egress: closed` works without it"

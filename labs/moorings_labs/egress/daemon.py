@@ -14,11 +14,11 @@ from moorings_core.kernel import open_file_limit
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.log import setup_logging
 from moorings_core.supervise import supervise
-from moorings_labs import forwarder
+from moorings_labs import egress_layout, forwarder
 from moorings_labs import layout as layouts
 from moorings_labs.layout import Layout
 
-from . import dns_relay, image_sharing, places, registry_hosts, settings, uplink
+from . import dns_relay, image_sharing, registry_hosts, settings, uplink
 
 
 async def serve(layout: Layout) -> None:
@@ -27,8 +27,8 @@ async def serve(layout: Layout) -> None:
     await dns_relay.listen(layout, lambda family, kind: call_in(uplink.namespace(layout), partial(socket.socket, family, kind)))
     for port, hosts in current.relays().items():
         relay = forwarder.Stream(forwarder.Targets([(host, port) for host in hosts]))
-        await asyncio.start_server(relay.serve, sock=_listen(layout, places.host(layout), port))
-    listener = _listen(layout, places.gateway(layout), image_sharing.PORT)
+        await asyncio.start_server(relay.serve, sock=_listen(layout, egress_layout.host(layout), port))
+    listener = _listen(layout, egress_layout.gateway(layout), image_sharing.PORT)
     mirror = image_sharing.Mirror(listener, layout, registry_hosts.local_registries(layout, current))
     threading.Thread(target=mirror.serve_forever, daemon=True).start()
     await _run_slirp(layout, current)  # unsupervised: `up` reports a first start that fails
@@ -49,9 +49,9 @@ async def _run_slirp(layout: Layout, current: settings.Settings) -> None:
         ours.setblocking(False)
         if not await asyncio.get_running_loop().sock_recv(ours, 1):
             raise OSError(f"slirp4netns ended with exit code {await process.wait()}")
-    atomic_files.write(places.served(layout), current.text().encode())
+    atomic_files.write(egress_layout.served(layout), current.text().encode())
     await process.wait()
-    places.served(layout).unlink(missing_ok=True)
+    egress_layout.served(layout).unlink(missing_ok=True)
 
 
 if __name__ == "__main__":

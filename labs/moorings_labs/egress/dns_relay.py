@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from moorings_core.kubelet.dns_config import read_resolv_conf
+from moorings_labs import egress_layout
 from moorings_labs.layout import Layout
 from moorings_proxy.dns import wire
 from moorings_proxy.dns.acl import ClientAcl, OpenSocket
@@ -19,31 +20,31 @@ from moorings_proxy.dns.server import Server
 from moorings_proxy.dns.service_records import LookupResult
 from moorings_proxy.dns.upstreams import Upstream, parse_upstreams
 
-from . import places
-
 RESOLV_CONF = Path("/etc/resolv.conf")
 PORT = 53
 TTL = 30
 
 
 class LabZone:
-    """The names in `places.DOMAIN`."""
+    """The names in `egress_layout.DOMAIN`."""
 
     def __init__(self, layout: Layout) -> None:
-        self._addresses = {places.HOST_NAME: places.host(layout), places.IMAGES_NAME: places.gateway(layout)}
+        self._addresses = {egress_layout.HOST_NAME: egress_layout.host(layout), egress_layout.IMAGES_NAME: egress_layout.gateway(layout)}
 
     def lookup(self, name: str, kind: int) -> LookupResult | None:
         """Return the answer, None for a name outside of the zone."""
         if name in self._addresses and kind == wire.A:
             return LookupResult(answers=[wire.Record(name, wire.A, TTL, socket.inet_aton(self._addresses[name]))])
-        if name in self._addresses or name == places.DOMAIN:
+        if name in self._addresses or name == egress_layout.DOMAIN:
             return LookupResult()
         # With a search domain appended, too: the machine's name has to resolve while its servers can't be reached.
-        return LookupResult(wire.NXDOMAIN) if f".{places.DOMAIN}." in f"{name}." else None
+        return LookupResult(wire.NXDOMAIN) if f".{egress_layout.DOMAIN}." in f"{name}." else None
 
     def soa(self, name: str = "") -> wire.Record:
         """Return the record that negative answers have."""
-        return wire.Record(places.DOMAIN, wire.SOA, TTL, wire.pack_soa(places.HOST_NAME, f"hostmaster.{places.DOMAIN}", 1, TTL))
+        return wire.Record(
+            egress_layout.DOMAIN, wire.SOA, TTL, wire.pack_soa(egress_layout.HOST_NAME, f"hostmaster.{egress_layout.DOMAIN}", 1, TTL)
+        )
 
 
 def machine_servers() -> Sequence[Upstream]:
@@ -55,6 +56,6 @@ async def listen(layout: Layout, open_socket: OpenSocket) -> Server:
     """Serve the lab at its gateway. Raises OSError."""
     clients = ClientAcl("DNS", "lab.subnet", [str(layout.subnet)], lambda _: False, open_socket)
     server = Server(Resolver(LabZone(layout), Forwarder(machine_servers)), clients)
-    if await server.listen([places.gateway(layout)], PORT, open_socket=open_socket) != PORT:
+    if await server.listen([egress_layout.gateway(layout)], PORT, open_socket=open_socket) != PORT:
         raise OSError(f"another program has port {PORT} in the lab's switch")
     return server

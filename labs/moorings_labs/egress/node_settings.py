@@ -12,11 +12,11 @@ from pathlib import Path
 
 from moorings_core import atomic_files
 from moorings_core.kubelet.dns_config import read_resolv_conf
-from moorings_labs import node_processes
+from moorings_labs import egress_layout, node_processes
 from moorings_labs.lab import Lab, LabError, LabTimeout
 from moorings_labs.node_files import NodePlan
 
-from . import http_proxy, places
+from . import http_proxy
 from .settings import Settings
 
 FINGERPRINT = "MOORINGS_LAB_ENVIRONMENT"
@@ -34,12 +34,12 @@ def cluster_ranges(lab: Lab) -> list[str]:
 def write(lab: Lab, settings: Settings) -> None:
     """Write the files that nodes read."""
     searches = read_resolv_conf(Path("/etc/resolv.conf"))[1] if settings.is_open else ()
-    text = f"nameserver {places.gateway(lab.layout)}\n" + (f"search {' '.join(searches)}\n" if searches else "")
-    file = places.resolv_conf(lab.layout)
+    text = f"nameserver {egress_layout.gateway(lab.layout)}\n" + (f"search {' '.join(searches)}\n" if searches else "")
+    file = egress_layout.resolv_conf(lab.layout)
     if not file.exists() or file.read_text() != text:
         file.write_text(text)  # in place: running nodes have this inode mounted
     file.chmod(0o644)
-    atomic_files.write(places.environment(lab.layout), json.dumps(environment(lab, settings)).encode())
+    atomic_files.write(egress_layout.environment(lab.layout), json.dumps(environment(lab, settings)).encode())
 
 
 def environment(lab: Lab, settings: Settings) -> dict[str, str | None]:
@@ -49,9 +49,9 @@ def environment(lab: Lab, settings: Settings) -> dict[str, str | None]:
         return variables | {name: settings.variables.get(name) for name in http_proxy.TRUST}
     layout = lab.layout
     subnets = [str(layout.subnet), f"{layout.address6(layout.address(0))}/64"]
-    machine = [places.host(layout), layout.address(254)]  # Python's clients do not match ranges
-    domains = [".svc", f".{lab.config.services.dns.domain}", f".{places.DOMAIN}"]
-    variables |= http_proxy.for_nodes(settings.variables, places.host(layout), [*subnets, *machine, *cluster_ranges(lab), *domains])
+    machine = [egress_layout.host(layout), layout.address(254)]  # Python's clients do not match ranges
+    domains = [".svc", f".{lab.config.services.dns.domain}", f".{egress_layout.DOMAIN}"]
+    variables |= http_proxy.for_nodes(settings.variables, egress_layout.host(layout), [*subnets, *machine, *cluster_ranges(lab), *domains])
     digest = hashlib.sha256(json.dumps(variables, sort_keys=True).encode())
     for bundle in map(Path, (*CA_BUNDLES, settings.variables.get("SSL_CERT_FILE", ""))):
         digest.update(bundle.read_bytes() if bundle.is_file() else b"")
@@ -70,7 +70,7 @@ def require_current_nodes(lab: Lab) -> None:
 
 async def restart_runtimes(lab: Lab, timeout: float) -> None:
     """Restart each containerd that runs with another proxy or CA; its containers keep running. Raises LabTimeout."""
-    mark = os.fsencode(f"{FINGERPRINT}={json.loads(places.environment(lab.layout).read_text())[FINGERPRINT]}")
+    mark = os.fsencode(f"{FINGERPRINT}={json.loads(egress_layout.environment(lab.layout).read_text())[FINGERPRINT]}")
     await asyncio.gather(*(_restart(plan, mark, timeout) for plan in lab.plans))
 
 

@@ -8,9 +8,10 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
 from moorings_core import atomic_files
+from moorings_labs import egress_layout
 from moorings_labs.layout import Layout
 
-from . import http_proxy, places
+from . import http_proxy
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,9 +49,9 @@ def load(layout: Layout) -> Settings:
 
 def save(layout: Layout, settings: Settings) -> None:
     """Record the settings, for root alone: a proxy's URL may hold a password."""
-    places.directory(layout).mkdir(parents=True, exist_ok=True)
+    egress_layout.directory(layout).mkdir(parents=True, exist_ok=True)
     atomic_files.write(_file(layout), settings.text().encode())
 
 
 def _file(layout: Layout) -> Path:
-    return places.directory(layout) / "settings.json"
+    return egress_layout.directory(layout) / "settings.json"

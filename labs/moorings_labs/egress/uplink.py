@@ -14,10 +14,8 @@ from moorings_core.kernel import sysctl
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.kernel.nftables import libnftables
 from moorings_core.kernel.rtnetlink import connect
-from moorings_labs import network
+from moorings_labs import egress_layout, network
 from moorings_labs.layout import Layout
-
-from . import places
 
 TAP = "uplink"
 TABLE = "ip egress"
@@ -48,7 +46,7 @@ def ruleset(layout: Layout, cluster_ranges: Collection[str], relayed_ports: Coll
         f"add table {TABLE}",
         f"add chain {TABLE} machine {{ type nat hook prerouting priority -100; }}",
         *(f"add rule {TABLE} machine tcp dport {port} accept" for port in relayed_ports),
-        f"add rule {TABLE} machine ip daddr {places.host(layout)} meta l4proto {{ tcp, udp }} dnat to {layout.address(254)}",
+        f"add rule {TABLE} machine ip daddr {egress_layout.host(layout)} meta l4proto {{ tcp, udp }} dnat to {layout.address(254)}",
         f"add chain {TABLE} forward {{ type filter hook forward priority 0; }}",
         *(f"add rule {TABLE} forward oifname {TAP} ip daddr {cidr} drop" for cidr in (LINK_LOCAL, *cluster_ranges) if ":" not in cidr),
         f"insert rule {TABLE} forward ip daddr {layout.address(254)} accept",
@@ -65,7 +63,7 @@ def make(layout: Layout, cluster_ranges: Collection[str], relayed_ports: Collect
         *([] if _exists(layout) else [f"tuntap add {TAP} mode tap"]),
         f"link set {TAP} up",
         f"address replace {TRANSIT[100]}/{TRANSIT.prefixlen} dev {TAP}",
-        f"address replace {places.host(layout)}/32 dev {TAP}",
+        f"address replace {egress_layout.host(layout)}/32 dev {TAP}",
         f"route replace default via {TRANSIT[2]}",
         f"route replace {layout.address(254)} via {TRANSIT[2]}",
     ]

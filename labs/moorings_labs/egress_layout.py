@@ -1,10 +1,10 @@
-"""The addresses, names and files of a lab's way out."""
+"""The addresses, names and files of a lab's way out (see `egress`)."""
 
 from __future__ import annotations
 
 from pathlib import Path
 
-from moorings_labs.layout import Layout
+from .layout import Layout
 
 DAEMON = ".egress"
 """The daemon has a directory and a cgroup as if it were a node; no node can have this name"""
