@@ -25,7 +25,7 @@ def checksum(archive: zipfile.ZipFile) -> str:
 
 def unpack(archive: zipfile.ZipFile, prefix: str, directory: Path) -> None:
     """Write the files; a module's archive has no modes."""
-    for member in archive.namelist():
+    for member in sorted(archive.namelist(), key=lambda name: name == f"{prefix}bin/go"):  # last: set-up takes it to mean "complete"
         target = directory / member.removeprefix(prefix)
         target.parent.mkdir(parents=True, exist_ok=True)
         target.write_bytes(archive.read(member))
@@ -36,8 +36,11 @@ def unpack(archive: zipfile.ZipFile, prefix: str, directory: Path) -> None:
 def main(version: str, expected: str, directory: str) -> None:
     """Download, check and unpack."""
     proxy = os.environ.get("GOPROXY", "https://proxy.golang.org").split(",")[0]
-    with urllib.request.urlopen(f"{proxy}/{MODULE}/@v/{version}.zip", timeout=300) as answer:
-        archive = zipfile.ZipFile(io.BytesIO(answer.read()))
+    try:
+        with urllib.request.urlopen(f"{proxy}/{MODULE}/@v/{version}.zip", timeout=300) as answer:
+            archive = zipfile.ZipFile(io.BytesIO(answer.read()))
+    except (OSError, ValueError) as error:
+        sys.exit(f"setup: cannot download {MODULE}@{version}: {error}; check GOPROXY")
     if (found := checksum(archive)) != expected:
         sys.stderr.write(f"setup: {MODULE}@{version} has the checksum {found}, expected {expected}: check GOPROXY\n")
         sys.exit(WRONG_CHECKSUM)

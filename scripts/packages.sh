@@ -146,6 +146,8 @@ with_dnf() {
     [ "$(id -u)" = 0 ] || fail "packages are missing. Run: sudo dnf install $*"
     say "installing $*"
     dnf install -y --setopt=obsoletes=0 --setopt=install_weak_deps=0 "$@"
+    rows=$(missing_rows | awk '$4 != "-"')
+    [ -z "$rows" ] || fail "still missing: $(selection 1 1). Reinstall these packages: $(selection 1 4)"
 }
 
 system_packages() {
