@@ -48,7 +48,7 @@ lint:  ## ruff, mypy --strict, import-linter
 	@ruff check .
 	@ruff format --check -q .
 	@mypy
-	@lint-imports --no-cache
+	@lint-imports --no-cache --no-logo
 
 bench: setup  ## print the figures of README's table, measured here
 	@scripts/setup.sh tests

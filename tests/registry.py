@@ -136,7 +136,7 @@ def serving(lab: Cluster, name: str, directory: Path, *, private: bool = False, 
 
     private: it answers only who shows USER and PASSWORD.
     """
-    program = shutil.which("docker-registry", path=HERE / "build/bin")
+    program = shutil.which("docker-registry", path=HERE / "build/bin") or shutil.which("docker-registry")
     assert program, "docker-registry is missing: run scripts/setup.sh tests"
     registry = Registry(lab, name, port)
     file, log = directory / "registry.yaml", directory / "registry.log"

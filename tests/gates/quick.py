@@ -22,6 +22,7 @@ KERNEL = """
     contracts/dns/test_builtin.py
     contracts/gateway/test_ingress.py
     contracts/network/test_transport.py
+    contracts/proxy/test_ebpf.py::TestEbpf::test_cluster_ip_leads_to_every_endpoint_by_tcp_and_udp_and_keeps_a_pods_address
     contracts/proxy/test_nftables.py
     contracts/runtime/test_runtime.py
     contracts/storage/test_drivers.py::TestImage
@@ -35,16 +36,17 @@ KERNEL = """
     netns/nftables
 """
 LABS = {
-    "shared lab": """
+    "traffic and swaps": """
         e2e/lab/test_smoke.py
         e2e/lab/test_direct_get.py
         e2e/lab/test_network.py::test_all_connections_work_with_the_labs_transport
         e2e/lab/test_dns.py::test_pods_find_services_and_each_other_by_name
+        e2e/lab/test_policy.py::test_policies_hold_for_pods_behind_services_from_their_first_packet_and_probes_and_dns_pass
         e2e/lab/test_cloud_swap.py
         e2e/lab/test_each_swap.py
         e2e/store/test_stores.py::test_the_store_is_swapped_under_load_and_stays_swapped_after_a_crash
     """,
-    "own labs": """
+    "cloud and gateway": """
         e2e/clouds/test_shop.py::test_every_pod_sees_the_addresses_of_clients_outside
         e2e/clouds/test_shop.py::test_kubectl_shows_addresses_volumes_zones_and_types
         e2e/gateway/test_lab.py

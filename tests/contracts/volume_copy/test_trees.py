@@ -106,6 +106,7 @@ def change(root, rng):
 
 
 @pytest.mark.parametrize("source", ALL, indirect=True)
+@pytest.mark.slow
 def test_after_any_changes_a_round_or_a_new_process_makes_the_target_equal(source, target, monkeypatch):
     monkeypatch.setattr(tree_copy, "SETTLED_NANOSECONDS", 20_000_000)  # so that files count as unchanged within this test
     rng = random.Random(19)
@@ -140,6 +141,7 @@ def test_rounds_beside_a_writer_that_changes_anything_end_in_an_equal_copy(sourc
 
 @pytest.mark.parametrize("source", ALL, indirect=True)
 @pytest.mark.parametrize("way", ["buffered", "direct", "mapped"])
+@pytest.mark.slow
 def test_of_a_large_file_only_the_changed_blocks_are_read_and_written(source, target, copy, way):
     (source / "table").write_bytes(os.urandom(64 * MIB))
     descriptor = os.open(source / "table", os.O_RDWR | (os.O_DIRECT if way == "direct" else 0))
