@@ -13,7 +13,7 @@ from moorings_cloud.aws import network_load_balancer
 
 from .aws_account import Account, Cluster, clients_for
 
-EVERY = int(os.environ.get("MOORINGS_EVERY_CRASH", "23"))
+EVERY = int(os.environ.get("MOORINGS_EVERY_CRASH", "17"))
 """1 tries all crashes, which takes minutes"""
 SERVICE = service(port(80), port(53, "UDP"), loadBalancerSourceRanges=["10.0.0.0/8"], annotations={"aws-load-balancer-proxy-protocol": "*"})
 
