@@ -28,6 +28,10 @@ CONTAINERD_1=v1.7.36
 CONTAINERD_2=v2.4.3
 PATH="$PWD/build/go/bin:$PATH"
 export PATH GOFLAGS=-mod=mod CGO_ENABLED=0
+# CI sets MOORINGS_FAST_BUILD: without inlining, Go compiles in about half the time. The programs are slower, which would distort
+# benchmarks, so they are marked and built again by the next run without it.
+fast=${MOORINGS_FAST_BUILD:-}
+[ -z "$fast" ] || export GOFLAGS="$GOFLAGS '-gcflags=all=-l -dwarf=false'" GOGC=400 GOMEMLIMIT=3GiB
 
 # k8s.io/kubernetes can't be installed as a module of its own: its go.mod replaces the staging modules by folders. A module that requires the same
 # versions, with those folders exchanged for the published modules, can.
@@ -96,6 +100,7 @@ version_flags() {
 
 build() {
     target="$PWD/build/upstream/$1"
+    if [ -z "$fast" ] && [ -e "$target.fast" ]; then rm -rf "$target" "$target.fast"; fi
     case "$1" in
     informer | operator) ;; # ours to change, and quickly built again
     sample-apiserver) [ -x "$target" ] && [ -d "$target-module" ] && return 0 ;; # without it, it is of another version
@@ -107,6 +112,8 @@ build() {
     *) [ -x "$target" ] && return 0 ;;
     esac
     echo "upstream: building $1"
+    mkdir -p build/upstream
+    [ -z "$fast" ] || touch "$target.fast"
     case "$1" in
     etcd)
         mkdir -p build/upstream/etcd-module
@@ -260,7 +267,7 @@ build() {
         esac
         ;;
     informer | operator)
-        (cd tests/upstream/clients/go && GOFLAGS=-mod=readonly go build -ldflags "-s -w" -o "$target" "./$1")
+        (cd tests/upstream/clients/go && go build -mod=readonly -ldflags "-s -w" -o "$target" "./$1")
         ;;
     sample-apiserver) # the version of the suite's image: one spec is about what it lacks
         mkdir -p build/upstream/sample-apiserver-module

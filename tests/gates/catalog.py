@@ -53,7 +53,7 @@ SUITES = (
         programs="gateway-conformance.test echo-basic coredns",
     ),
     Suite("e2e", "api", "e2e/api e2e/access", parts=3),
-    Suite("e2e", "storage", "e2e/storage e2e/store", PARALLEL, parts=2),
+    Suite("e2e", "storage", "e2e/storage e2e/store", parts=3),
     Suite("e2e", "moves", "e2e/moves", setup="quick"),
     Suite("e2e", "hosts", "e2e/hosts", parts=3),
     Suite("e2e", "egress", "e2e/egress"),
