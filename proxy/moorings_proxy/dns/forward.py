@@ -118,6 +118,8 @@ class Forwarder:
                 edns = False  # the answer of a server that does not know EDNS
                 last = WireError(f"upstream answered with code {answer.rcode}")
                 continue
+            if answer.rcode in (wire.REFUSED, wire.SERVFAIL) and attempt + 1 < min(len(upstreams), TRIES):
+                continue  # the next server may know it, as glibc's resolv/res_send.c assumes, too
             self._keep(key, answer)
             return answer
         raise last
