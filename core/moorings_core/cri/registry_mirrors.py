@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 
 from moorings_core import atomic_files
@@ -35,6 +36,8 @@ def _apply(directory: Path, mirrors: Mapping[str, Sequence[str]]) -> list[str]:
     wanted = {registry: hosts_file(urls) for registry, urls in mirrors.items() if urls}
     for registry in present.keys() - foreign - wanted.keys():
         (directory / registry / FILE).unlink(missing_ok=True)
+        with suppress(OSError):  # it holds other files; an empty one would hide the later directories of config_path
+            (directory / registry).rmdir()
     for registry in wanted.keys() - foreign:
         if present.get(registry) != wanted[registry]:
             (directory / registry).mkdir(parents=True, exist_ok=True)

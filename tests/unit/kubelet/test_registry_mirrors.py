@@ -14,6 +14,7 @@ def test_files_come_and_go_with_the_mirrors_and_an_administrator_s_stay(tmp_path
     assert list(tomllib.loads((tmp_path / "docker.io/hosts.toml").read_text())["host"]) == ["https://b.example", "http://a.example:5000"]
     assert configure(str(tmp_path), {"own.example": ["https://b.example"]}) == f"{own} is not moorings' own and stays as it is"
     assert (list(tmp_path.glob("*/*")), own.read_text()) == ([own], "# mine")
+    assert list(tmp_path.iterdir()) == [own.parent]
 
 
 def test_a_runtime_without_a_directory_is_a_problem_only_with_mirrors():
