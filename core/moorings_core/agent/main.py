@@ -7,7 +7,7 @@ import gc
 import os
 from asyncio import sslproto
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
@@ -251,7 +251,9 @@ class Agent:
         }
         services, context = self._config.services, self._context
         found["proxy"] = ProxySwap(context).run
-        found["dns"] = create("dns", services.dns.backend, context, {}).run
+        dns = replace(services.dns, resolv_conf=services.dns.resolv_conf or str(self._options.resolv_conf))
+        dns_context = replace(context, config=replace(context.config, services=replace(services, dns=dns)))
+        found["dns"] = create("dns", services.dns.backend, dns_context, {}).run
         found["storage"] = StorageSwap(context).run
         found["volume moves"] = self._movers.run
         found["cloud"] = CloudSwap(context).run

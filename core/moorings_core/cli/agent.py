@@ -18,6 +18,7 @@ from moorings_core.supervise import until_stopped
 from .node_name import node_name
 
 PATH = click.Path(path_type=Path)
+RESOLV_CONF = Path("/etc/resolv.conf")
 
 
 class NotMounted(MooringsError):
@@ -42,6 +43,9 @@ class NoCredentials(MooringsError):
 @click.option("--memory", type=int, default=0, help="bytes of memory available to pods; 0: all")
 @click.option("--cgroup", default="", help="parent cgroup of all pods, in every hierarchy; default: the root")
 @click.option("--label", "labels", multiple=True, metavar="KEY=VALUE", help="label of the Node; may be repeated")
+@click.option(
+    "--resolv-conf", type=PATH, default=RESOLV_CONF, envvar="MOORINGS_AGENT_RESOLV_CONF", help="used without services.dns.resolvConf"
+)
 @click.option("--log-level", default="INFO", show_default=True)
 def command(
     credentials: Path,
@@ -56,6 +60,7 @@ def command(
     cgroup: str,
     labels: tuple[str, ...],
     log_level: str,
+    resolv_conf: Path = RESOLV_CONF,
 ) -> None:
     """Run a node: pods, network, services, volumes.
 
@@ -74,4 +79,5 @@ def command(
     if kubelet is not None and not (root.exists() and kubelet.exists() and root.samefile(kubelet)):
         raise NotMounted(f"{kubelet} is not {root}: run `mount --bind {root} {kubelet}` first")
     given = (node_name, found, root, run_directory, containerd_socket, addresses)
-    asyncio.run(until_stopped(run_agent(AgentOptions(*given, cpu=cpu, memory=memory, cgroup=cgroup, labels=pairs, kubelet=kubelet))))
+    options = AgentOptions(*given, cpu=cpu, memory=memory, cgroup=cgroup, labels=pairs, kubelet=kubelet, resolv_conf=resolv_conf)
+    asyncio.run(until_stopped(run_agent(options)))
