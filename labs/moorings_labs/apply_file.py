@@ -59,11 +59,13 @@ async def to_lab(name: str | None, text: str, source: str, options: ApplyOptions
         left = [each for each in apply_changes.planned_changes(lab.layout, text) if each.method not in LIVE and each not in steps]
         steps = change_plan.with_members([*steps, *left])
         await _show(client, text, steps, options)
+        if way_out.is_open != settings.load(lab.layout).is_open:
+            click.echo("opens the lab's way out" if way_out.is_open else "closes the lab's way out")
         if options.dry_run:
             return
         await _change_members(name, load_text(text), steps, options.timeout)
         with locked(name):
-            await egress.apply(find_lab(name), way_out, options.timeout)
+            await egress.apply(find_lab(name), way_out, options.timeout, optional=not load_text(text).lab.egress)
             moves = await apply_changes.apply(find_lab(name), text, steps, options)
             node_overrides.save(lab.layout, node_overrides.load(lab.layout).beside(load_text(text).lab.nodes))
             await asyncio.to_thread(lab_lifecycle.publish_ports, find_lab(name))

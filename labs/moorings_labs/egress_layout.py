@@ -4,10 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from .layout import Layout
+from .layout import DAEMON, Layout
 
-DAEMON = ".egress"
-"""The daemon has a directory and a cgroup as if it were a node; no node can have this name"""
 DOMAIN = "moorings.internal"
 HOST_NAME = f"host.{DOMAIN}"
 IMAGES_NAME = f"images.{DOMAIN}"

@@ -42,12 +42,11 @@ from . import (
 )
 from . import layout as layouts
 from .egress import control as egress
+from .egress import settings as egress_settings
 from .egress.mode import is_forced_closed
-from .egress.settings import machine_variables
-from .egress_layout import DAEMON
 from .lab import Lab, LabError, LabTimeout, find_lab, has_ipv6, need_server, no_such_lab
 from .lab_status import is_ready
-from .layout import Layout
+from .layout import DAEMON, Layout
 from .load_balancer_pool import with_pools
 from .locks import locked, numbering
 from .node_files import NodePlan
@@ -86,7 +85,8 @@ async def up(
     text = with_lab(text)
     config = load_text(text)
     state = layouts.load(name)
-    way_out = egress.plan(config, machine_variables(), open_by_default=state is None or state.open_by_default)
+    variables = egress_settings.machine_variables(egress_settings.load(layouts.find(name)).variables if state else {})
+    way_out = egress.plan(config, variables, open_by_default=state is None or state.open_by_default)
     if state is None:
         name_validation.check_lab(name)
         port_publishing.probe(
@@ -103,7 +103,7 @@ async def up(
         with step("network"):
             await network.make(lab.layout, lab.state, dict(lab.state.nodes), six=has_ipv6(config))
             reachability.require_route(lab)
-            await egress.apply(lab, way_out, timeout)
+            await egress.apply(lab, way_out, timeout, optional=not config.lab.egress)
         with step("certificates and images"):
             await asyncio.to_thread(certificates.make, lab.layout, lab.state, config)
             prepared = await asyncio.to_thread(golden_image.directory)

@@ -16,6 +16,8 @@ from moorings_core.ports.errors import MooringsError
 
 ROOT = "MOORINGS_LAB_ROOT"
 PREFIX = "moor"
+DAEMON = ".egress"
+"""The process of an open lab has a directory and a cgroup as if it were a node; no node can have this name"""
 SUBNETS = 200
 """Labs of state format 1 are numbered up to this, within FORMAT_1_RANGE"""
 FORMAT_1_RANGE = IPv4Network("100.64.0.0/16")
@@ -154,8 +156,8 @@ class State:
     """whether the lab is open while its cluster file has no `lab.egress`"""
 
     def save(self, layout: Layout) -> None:
-        """Make the intent durable. A lab of format 1 stays readable for the release that made it."""
-        version = 1 if self.number <= SUBNETS else release.FORMATS["lab"]
+        """Make the intent durable. A lab keeps format 1 until it has had a daemon, which an earlier release's `down` would not end."""
+        version = 1 if self.number <= SUBNETS and not (layout.node_root(DAEMON) / "logs").exists() else release.FORMATS["lab"]
         atomic_files.write(layout.root / "state.json", json.dumps(asdict(self) | {"format": version}).encode())
 
 

@@ -18,6 +18,7 @@ TERMINAL = ("-i", "-t", "-it", "-ti")
 def exec_(node_name: str, command: tuple[str, ...], name: str | None) -> None:
     """Run a command inside a node, and exit with its exit code. Example: moorings exec node-1 -- ip route"""
     from moorings_labs import lab_argument, node_namespaces
+    from moorings_labs.egress import node_settings
     from moorings_labs.lab import find_lab
 
     if node_name in TERMINAL and len(command) > 1:
@@ -26,4 +27,5 @@ def exec_(node_name: str, command: tuple[str, ...], name: str | None) -> None:
     lab = find_lab(name)
     lab.plan(node)
     words = command[1:] if command[0] == "--" else command
+    node_settings.adopt_proxy(lab)
     become_inside(node_namespaces.enter(lab.layout, node), words)

@@ -17,8 +17,10 @@ from .options import OUTPUT
 def status(name: str | None, output: str) -> None:
     """Show the nodes of a lab. Example: moorings status -o json"""
     from moorings_labs import lab_argument, lab_status
+    from moorings_labs.egress import control as egress
     from moorings_labs.lab import find_lab
     from moorings_labs.output import show
+    from moorings_labs.progress import say
 
     lab = find_lab(lab_argument.resolve(name))
     rows = asyncio.run(lab_status.status(lab, count_pods=output in ("wide", "json", "yaml")))
@@ -26,3 +28,5 @@ def status(name: str | None, output: str) -> None:
         rows = [row for row in rows if row["roles"] != lab_status.SIMULATED_ROLE]  # these are given to verbs for machines
     columns = ["name", "roles", "power", "ready", "address", *(["pods", "pid"] if output == "wide" else [])]
     show(output, {"name": lab.state.name, "nodes": rows}, rows, columns)
+    if egress.condition(lab.layout) == egress.DOWN:
+        say(f"warning: the lab's way out is down: `moorings logs {lab.state.name}/egress`, then `moorings up {lab.state.name}`")

@@ -1,15 +1,14 @@
-"""The machine's HTTP proxy as the nodes of a lab have to see it. Pure.
+"""The machine's HTTP proxy as the nodes of a lab have to see it.
 
 Source: golang.org/x/net/http/httpproxy (both cases of the names, values without a scheme, ranges in NO_PROXY); crypto/x509, root_unix.go.
 """
 
 from __future__ import annotations
 
-import socket
 from collections.abc import Mapping, Sequence
-from ipaddress import ip_address
-from urllib.parse import SplitResult, urlsplit
+from urllib.parse import SplitResult, quote, urlsplit
 
+from .loopback import is_loopback
 from .mode import BadEgress
 
 PROXIES = ("HTTPS_PROXY", "https_proxy", "HTTP_PROXY", "http_proxy", "ALL_PROXY", "all_proxy")
@@ -34,9 +33,14 @@ def for_nodes(environment: Mapping[str, str], host: str, direct: Sequence[str]) 
     """Return the variables for nodes. host: stands for the machine's loopback; direct: what is inside the lab. Raises BadEgress."""
     variables = dict(environment)
     for name, url in _urls(environment).items():
+        user, at, server = url.netloc.rpartition("@")
         if is_loopback(str(url.hostname)):
-            user, at, _ = url.netloc.rpartition("@")
-            variables[name] = url._replace(netloc=f"{user}{at}{host}:{_port(url)}").geturl()
+            server = f"{host}:{_port(url)}"
+        variables[name] = url._replace(netloc=f"{quote(user, safe=':%')}{at}{server}").geturl()  # Go is stricter than curl
+    for name in ("HTTPS_PROXY", "HTTP_PROXY"):
+        general = variables.get("ALL_PROXY") or variables.get("all_proxy")  # which Go does not read
+        if general and not {name, name.lower()} & variables.keys():
+            variables[name] = general
     if is_set(environment):
         entries = [entry.strip() for name in EXCEPTIONS for entry in environment.get(name, "").split(",") if entry.strip()]
         exceptions = "*" if "*" in entries else ",".join(dict.fromkeys([*entries, "localhost", "127.0.0.1", *direct]))
@@ -44,13 +48,9 @@ def for_nodes(environment: Mapping[str, str], host: str, direct: Sequence[str]) 
     return variables
 
 
-def is_loopback(host: str) -> bool:
-    """Whether a name or address leads back to whoever uses it. Debian's /etc/hosts has the machine's own name at 127.0.1.1."""
-    try:
-        address = ip_address(host)
-    except ValueError:
-        return host.rpartition(".")[2] == "localhost" or host == socket.gethostname().lower()
-    return address.is_loopback or address.is_unspecified
+def describe(environment: Mapping[str, str]) -> str:
+    """Return the proxies' hosts and ports, without credentials. Raises BadEgress."""
+    return ", ".join(dict.fromkeys(url.netloc.rpartition("@")[2] for url in _urls(environment).values()))
 
 
 def _urls(environment: Mapping[str, str]) -> dict[str, SplitResult]:

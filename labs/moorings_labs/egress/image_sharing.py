@@ -20,7 +20,7 @@ from moorings_labs import layout as layouts
 from moorings_labs.layout import Layout
 
 from .blobs import Blob, Blobs
-from .http_proxy import is_loopback
+from .loopback import is_loopback
 from .registry_hosts import REDIRECTING
 
 PORT = 80
@@ -60,18 +60,26 @@ class _Request(BaseHTTPRequestHandler):
 
     def do_HEAD(self) -> None:
         """Leave it to the registry to resolve an image, even by digest: that is where it checks who may pull it."""
-        self.send_error(HTTPStatus.NOT_FOUND)
+        self._send_on()
 
     def do_GET(self) -> None:
-        """Send a blob, or send the client on. After a redirect the pod's event has the registry's error (a rate limit), not our 404."""
-        url = urlsplit(self.path)
-        content = CONTENT.fullmatch(url.path.removeprefix(REDIRECTING))
+        """Send a blob that another node has or is downloading."""
+        content = self._content()
         offset = OPEN_RANGE.fullmatch(self.headers.get("Range", "bytes=0-"))
-        registry = self.server.url_of(parse_qs(url.query).get("ns", [""])[0])
         if content and offset and (blob := self.server.blob(self.client_address[0], content[1])):
             with blob.file, suppress(ConnectionError):
                 self._send(blob, int(offset[1]))
-        elif content and registry and url.path.startswith(REDIRECTING):
+        else:
+            self._send_on()
+
+    def _content(self) -> re.Match[str] | None:
+        return CONTENT.fullmatch(urlsplit(self.path).path.removeprefix(REDIRECTING))
+
+    def _send_on(self) -> None:
+        """After a redirect, the pod's event has the registry's error, such as a rate limit, instead of our 404."""
+        content = self._content()
+        registry = self.server.url_of(parse_qs(urlsplit(self.path).query).get("ns", [""])[0])
+        if content and registry and self.path.startswith(REDIRECTING):
             self.send_response(HTTPStatus.TEMPORARY_REDIRECT)
             self.send_header("Location", registry + content[0])
             self.end_headers()

@@ -11,13 +11,12 @@ import socket
 from pathlib import Path
 
 from moorings_core import atomic_files
-from moorings_core.kubelet.dns_config import read_resolv_conf
 from moorings_labs import egress_layout, node_processes
 from moorings_labs.lab import Lab, LabError, LabTimeout
 from moorings_labs.node_files import NodePlan
 
 from . import http_proxy
-from .settings import Settings
+from .settings import Settings, load
 
 FINGERPRINT = "MOORINGS_LAB_ENVIRONMENT"
 """Shows with which variables and CA certificates a running containerd was started: it reads both only once"""
@@ -33,7 +32,7 @@ def cluster_ranges(lab: Lab) -> list[str]:
 
 def write(lab: Lab, settings: Settings) -> None:
     """Write the files that nodes read."""
-    searches = read_resolv_conf(Path("/etc/resolv.conf"))[1] if settings.is_open else ()
+    searches = _search_domains() if settings.is_open else []
     text = f"nameserver {egress_layout.gateway(lab.layout)}\n" + (f"search {' '.join(searches)}\n" if searches else "")
     file = egress_layout.resolv_conf(lab.layout)
     if not file.exists() or file.read_text() != text:
@@ -42,9 +41,29 @@ def write(lab: Lab, settings: Settings) -> None:
     atomic_files.write(egress_layout.environment(lab.layout), json.dumps(environment(lab, settings)).encode())
 
 
+def _search_domains() -> list[str]:
+    """The last `search` or `domain` counts. Source: resolv.conf(5)."""
+    file = Path("/etc/resolv.conf")
+    lines = [line.split() for line in file.read_text(errors="replace").splitlines()] if file.exists() else []
+    return next((words[1:] for words in reversed(lines) if words[:1] in (["search"], ["domain"])), [])
+
+
+def adopt_proxy(lab: Lab) -> None:
+    """Give this process, which is about to enter a node of an open lab, the proxy variables of that node's programs."""
+    settings = load(lab.layout)
+    if settings.is_open and http_proxy.is_set(settings.variables):
+        variables = environment(lab, settings)
+        for name in http_proxy.VARIABLES:
+            os.environ.pop(name, None)
+            if value := variables[name]:
+                os.environ[name] = value
+
+
 def environment(lab: Lab, settings: Settings) -> dict[str, str | None]:
     """Return the variables of the nodes' programs; None for those that they must not inherit."""
     variables: dict[str, str | None] = dict.fromkeys(http_proxy.VARIABLES)
+    # Not through /etc/resolv.conf: a pod that starts while that mount is being renewed would keep the machine's servers.
+    variables["MOORINGS_AGENT_RESOLV_CONF"] = str(egress_layout.resolv_conf(lab.layout))
     if not settings.is_open:
         return variables | {name: settings.variables.get(name) for name in http_proxy.TRUST}
     layout = lab.layout
@@ -53,7 +72,9 @@ def environment(lab: Lab, settings: Settings) -> dict[str, str | None]:
     domains = [".svc", f".{lab.config.services.dns.domain}", f".{egress_layout.DOMAIN}"]
     variables |= http_proxy.for_nodes(settings.variables, egress_layout.host(layout), [*subnets, *machine, *cluster_ranges(lab), *domains])
     digest = hashlib.sha256(json.dumps(variables, sort_keys=True).encode())
-    for bundle in map(Path, (*CA_BUNDLES, settings.variables.get("SSL_CERT_FILE", ""))):
+    directories = settings.variables.get("SSL_CERT_DIR", "/etc/ssl/certs").split(os.pathsep)
+    certificates = sorted(file for directory in directories for file in Path(directory).glob("*"))
+    for bundle in (*map(Path, (*CA_BUNDLES, settings.variables.get("SSL_CERT_FILE", ""))), *certificates):
         digest.update(bundle.read_bytes() if bundle.is_file() else b"")
     return variables | {FINGERPRINT: digest.hexdigest()}
 

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import shutil
+from collections.abc import Collection
+from urllib.parse import urlsplit
 
 from moorings_core import atomic_files
 from moorings_labs import egress_layout
 from moorings_labs.layout import Layout
 
+from . import loopback
 from .settings import Settings
 
 REDIRECTING = "/redirecting"
@@ -16,25 +19,33 @@ REDIRECTING = "/redirecting"
 
 def local_registries(layout: Layout, settings: Settings) -> dict[str, str]:
     """Return the URL in the lab of each name that a registry on the machine's loopback may have."""
-    hosts = ("localhost", "127.0.0.1", egress_layout.HOST_NAME)
+    hosts = ("localhost", "127.0.0.1", "registry.localhost", egress_layout.HOST_NAME, *loopback.aliases())
     return {f"{host}:{port}": f"http://{egress_layout.host(layout)}:{port}" for port in settings.host_ports for host in hosts}
 
 
-def plan(layout: Layout, settings: Settings) -> dict[str, str]:
-    """Return the text of each file, by registry. Pure."""
+def plan(layout: Layout, settings: Settings, listening: Collection[int]) -> dict[str, str]:
+    """Return the text of each file, by registry. listening: the ports at which the machine has a server."""
     if not settings.is_open:
         return {}
     mirror = f'[host."http://{egress_layout.gateway(layout)}{REDIRECTING}"]\n  capabilities = ["pull"]\n'
-    return {"_default": mirror} | {name: f'server = "{url}"\n{mirror}' for name, url in local_registries(layout, settings).items()}
+    files = {"_default": mirror}
+    for name, url in local_registries(layout, settings).items():
+        if urlsplit(url).port in listening or name.startswith(egress_layout.HOST_NAME):
+            files[name] = f'server = "{url}"\n{mirror}'
+        else:  # the registry may run on the node itself, which containerd then tries last
+            files[name] = f'{mirror}[host."{url}"]\n'
+    return files
 
 
 def write(layout: Layout, settings: Settings) -> None:
     """Write the files and remove all others; containerd reads them at every pull."""
-    files = plan(layout, settings)
+    files = plan(layout, settings, [port for port in settings.host_ports if settings.is_open and loopback.listens(port)])
     for directory in egress_layout.registries(layout).glob("*"):
         if directory.name not in files:
             shutil.rmtree(directory)
     for registry, text in files.items():
         directory = egress_layout.registries(layout) / registry
         directory.mkdir(parents=True, exist_ok=True)
-        atomic_files.write(directory / "hosts.toml", text.encode())
+        file = directory / "hosts.toml"
+        if not file.exists() or file.read_text() != text:
+            atomic_files.write(file, text.encode())

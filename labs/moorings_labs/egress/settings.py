@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
@@ -11,7 +12,7 @@ from moorings_core import atomic_files
 from moorings_labs import egress_layout
 from moorings_labs.layout import Layout
 
-from . import http_proxy
+from . import http_proxy, loopback
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,12 +31,18 @@ class Settings:
     def relays(self) -> dict[int, list[str]]:
         """Return the ports of the machine's loopback that the lab reaches, each with the hosts to try. Raises BadEgress."""
         proxies = {port: [host] for port, host in http_proxy.on_loopback(self.variables).items()}
-        return {port: ["127.0.0.1", "::1"] for port in self.host_ports} | proxies
+        return {port: list(loopback.ADDRESSES) for port in self.host_ports} | proxies
 
 
-def machine_variables() -> dict[str, str]:
-    """Return this process's proxy and CA variables, with absolute paths."""
-    variables = {name: os.environ[name] for name in http_proxy.VARIABLES if os.environ.get(name)}
+def machine_variables(recorded: Mapping[str, str]) -> dict[str, str]:
+    """Return this process's proxy and CA variables, with absolute paths.
+
+    Those that it lacks, as under sudo, stay as recorded; an empty value removes them. Related variables are replaced together.
+    """
+    variables: dict[str, str] = {}
+    for names in (http_proxy.PROXIES, http_proxy.EXCEPTIONS, http_proxy.TRUST):
+        source = os.environ if os.environ.keys() & names else recorded
+        variables |= {name: source[name] for name in names if source.get(name)}
     for name in variables.keys() & http_proxy.TRUST:
         variables[name] = os.pathsep.join(map(os.path.abspath, variables[name].split(os.pathsep)))
     return variables
@@ -44,7 +51,7 @@ def machine_variables() -> dict[str, str]:
 def load(layout: Layout) -> Settings:
     """Return the settings of a lab; one without any is closed."""
     file = _file(layout)
-    return Settings(**json.loads(file.read_text())) if file.exists() else Settings(variables=machine_variables())
+    return Settings(**json.loads(file.read_text())) if file.exists() else Settings(variables=machine_variables({}))
 
 
 def save(layout: Layout, settings: Settings) -> None:

@@ -26,7 +26,7 @@ mount -t overlay overlay -o lowerdir=/etc,upperdir=etc,workdir=work /etc
 mount --make-rshared /
 rm -rf /etc/resolv.conf /etc/hosts /etc/containerd/certs.d
 printf 'nameserver 127.0.0.53\\nsearch corp.example\\n' >/run/stub-resolv.conf; ln -s ../run/stub-resolv.conf /etc/resolv.conf
-echo 127.0.0.1 localhost >/etc/hosts
+echo 127.0.0.1 localhost laptop >/etc/hosts
 echo 0 >/proc/sys/net/ipv4/ip_forward
 ip link set lo up
 ip netns add world

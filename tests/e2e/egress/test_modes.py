@@ -71,11 +71,13 @@ def test_link_local_hosts_the_clusters_ranges_and_the_machines_loopback_are_not_
     assert {address: page for address, page in pages.items() if page} == {"10.0.2.2": "wiki"}
 
 
-def test_a_way_out_that_does_not_start_fails_up_and_leaves_nothing(machine):
+def test_a_way_out_that_does_not_start_fails_up_only_if_the_file_asks_for_it(machine):
     machine.run("mkdir bin; cat >bin/slirp4netns; chmod +x bin/*", stdin="#!/bin/sh\necho no tap for you >&2; exit 1\n")
-    machine.cluster_file()
+    machine.cluster_file(egress="open")
     before = machine.state()
     done = machine.run("PATH=$PWD/bin:$PATH moorings up -f cluster.yaml --name $LAB", check=False)
     assert done.returncode == 1
     assert "no tap for you" in done.stderr
     assert machine.state() == before
+    assert "warning: the lab is closed" in machine.up("PATH=$PWD/bin:$PATH").stderr
+    assert machine.listed()["egress"] == "closed"

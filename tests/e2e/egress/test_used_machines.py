@@ -8,6 +8,7 @@ from tests.installed import ROOT
 
 from . import images
 from .machine import DOCKER_AND_TAILSCALE, LAN_ADDRESS, ROUTER
+from .world import REFUSING
 
 pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.timeout(300)]
 UFW = f"""
@@ -56,14 +57,21 @@ def test_a_lab_follows_its_machine_to_another_resolver_and_behind_a_proxy_on_loo
     machine.up()
     machine.pod("client")
     world.resolver("127.0.0.1")
-    machine.run("echo nameserver 127.0.0.1 >/run/new; mv /run/new /run/stub-resolv.conf")
+    world.resolver(REFUSING)
+    machine.run("rm /run/stub-resolv.conf")
+    machine.pod("meanwhile", dnsPolicy="Default")
+    machine.run("cat >/run/stub-resolv.conf", stdin=f"nameserver {REFUSING}\nnameserver 127.0.0.1\ndomain corp.example\n")
+    assert machine.fetch("http://wiki/", "meanwhile") == "wiki"
     assert machine.wait("moorings exec $LAB/node-1 -- curl http://wiki.corp.example/") == "wiki"
     assert ("127.0.0.1", "wiki.corp.example") in world.questions
 
     world.require_proxy()
     world.push("library/app", images.busybox(b"app"))
     machine.run(f"https_proxy={world.start_local_proxy()} SSL_CERT_FILE=corp-ca.crt moorings up $LAB")
-    machine.run("moorings node add --name $LAB")  # from a shell without the variables
+    assert "proxy laptop:3129" in machine.run("moorings up $LAB").stderr  # from a shell without the variables
+    machine.run("moorings node add --name $LAB")
+    assert machine.output("moorings exec $LAB/node-2 -- curl http://wiki/") == "wiki"
+    assert "UNAUTHORIZED" in machine.output("moorings exec $LAB/node-2 -- curl https://registry-1.docker.io/v2/")
     for node in ("node-1", "node-2"):
         machine.pod(node, "app", nodeName=node)
     assert machine.output("kubectl get pod client -o jsonpath={..restartCount}") == "0"
@@ -79,6 +87,7 @@ def test_after_a_reboot_the_way_out_comes_back_and_the_api_gets_a_free_port(mach
         switch=$(ls /run/netns | grep switch); ip -n $switch link delete access; ip netns delete $switch
     """)
     assert machine.listed()["egress"] == "down"
+    assert "way out is down" in machine.run("moorings status $LAB").stderr
     machine.run(f"busybox httpd -p 127.0.0.1:{port}")
     machine.run("moorings up $LAB")
     machine.pod("client")
@@ -86,6 +95,17 @@ def test_after_a_reboot_the_way_out_comes_back_and_the_api_gets_a_free_port(mach
 
     machine.run("kill -9 $(ps -o pid= --ppid $(cut -d' ' -f1 labs/$LAB/nodes/.egress/pid))")
     assert machine.wait(f"kubectl exec client -- timeout 3 wget -qO- http://{ROUTER}/") == "wiki", "slirp4netns is restarted"
+
+
+def test_a_registry_that_starts_after_the_lab_is_found_on_the_machine_or_on_the_node(machine, world):
+    machine.up(hostPorts=[5000, 5001])
+    world.start_registries()
+    for name in ("outside", "inside"):
+        world.push(name, images.busybox(name.encode()))
+    machine.run("REGISTRY_HTTP_ADDR=127.0.0.1:5001 moorings exec $LAB/node-1 -- docker-registry serve $PWD/local.conf >/dev/null 2>&1 &")
+    machine.wait("moorings exec $LAB/node-1 -- curl http://localhost:5001/v2/")
+    machine.pod("outside", "laptop:5000/outside")
+    machine.pod("inside", "localhost:5001/inside")
 
 
 def test_under_sudo_the_users_context_passes_a_proxy_that_up_cannot_see(machine):

@@ -30,6 +30,8 @@ REGISTRY = "203.0.113.1"
 AUTH = "203.0.113.2"
 CDN = "203.0.113.3"
 HUB = {"registry-1.docker.io": REGISTRY, "mirror.example": REGISTRY, "auth.docker.io": AUTH, "cdn.example": CDN}
+REFUSING = "127.0.0.9"
+"""A resolver at this address refuses all questions"""
 CREDENTIALS = "me:secret"
 """For the proxy, and for repositories below private/"""
 
@@ -94,7 +96,7 @@ class World(ExitStack):
         """Start a proxy on the machine's loopback that passes everything to the LAN's, as cntlm does; return its URL."""
         configuration = f"Listen 127.0.0.1\nPort 3129\nUpstream http {CREDENTIALS}@{ROUTER}:3128\n"
         self._daemon("local-proxy", "", "tinyproxy -d -c", configuration, "127.0.0.1:3129")
-        return "http://localhost:3129"
+        return "http://laptop:3129"
 
     def push(self, repository, layers, command=()):
         return call_in(self.machine.netns, lambda: images.push(f"http://127.0.0.1:5000/v2/{repository}", layers, command))
@@ -123,7 +125,9 @@ class _Dns(BaseRequestHandler):
         (question,) = answer.question
         name = question.name.to_text(omit_final_dot=True)
         self.server.world.questions.append((self.server.server_address[0], name))
-        if name not in self.server.world.names:
+        if self.server.server_address[0] == REFUSING:
+            answer.set_rcode(dns.rcode.REFUSED)
+        elif name not in self.server.world.names:
             answer.set_rcode(dns.rcode.NXDOMAIN)
         elif question.rdtype == dns.rdatatype.A:
             answer.answer.append(dns.rrset.from_text(question.name, 30, "IN", "A", self.server.world.names[name]))

@@ -1,0 +1,42 @@
+"""The names of the machine's loopback. Inside a node they would mean that node. Source: hosts(5); RFC 6761, 6.3."""
+
+from __future__ import annotations
+
+import socket
+from contextlib import suppress
+from functools import cache
+from ipaddress import ip_address
+from pathlib import Path
+
+HOSTS = Path("/etc/hosts")
+ADDRESSES = ("127.0.0.1", "::1")
+MAX_ALIASES = 32
+"""Ad blockers list thousands"""
+
+
+@cache
+def aliases() -> list[str]:
+    """Return the first names that /etc/hosts gives a loopback address."""
+    names: list[str] = []
+    for line in HOSTS.read_text(errors="replace").lower().splitlines():
+        address, *hosts = line.partition("#")[0].split() or [""]
+        if address == "::1" or address.startswith("127."):
+            names += [host for host in hosts if "/" not in host]
+    return list(dict.fromkeys(names))[:MAX_ALIASES]
+
+
+def is_loopback(host: str) -> bool:
+    """Whether a name or address leads back to whoever uses it."""
+    try:
+        address = ip_address(host)
+    except ValueError:
+        return host.rpartition(".")[2] == "localhost" or host in aliases()
+    return address.is_loopback or address.is_unspecified
+
+
+def listens(port: int) -> bool:
+    """Whether a server accepts connections at a port of the loopback. Blocks."""
+    for address in ADDRESSES:
+        with suppress(OSError), socket.create_connection((address, port), timeout=1):
+            return True
+    return False
