@@ -65,7 +65,7 @@ def test_the_event_of_a_failed_download_has_the_words_of_the_registry(machine, w
     world.push("library/limited", images.busybox(b"limited"))
     monkeypatch.setattr(world, "rate_limited", True)
     machine.pod("limited", "limited", wait=False)
-    machine.wait("kubectl get events | grep 'You have reached your pull rate limit'")
+    machine.wait("kubectl get events -o json | grep 'You have reached your pull rate limit'")
 
 
 def test_images_of_a_mirror_are_shared_as_the_manual_says(machine, world):
