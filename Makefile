@@ -1,5 +1,5 @@
 SHELL := /bin/sh
-export PATH := $(CURDIR)/build/bin:$(CURDIR)/.venv/bin:$(CURDIR)/build/go/bin:$(PATH)
+export PATH := $(CURDIR)/build/bin:$(CURDIR)/.venv/bin:$(CURDIR)/build/go/bin:$(PATH):/usr/local/sbin:/usr/sbin:/sbin
 # With it Python keeps no compiled modules: every program that a test starts would compile all of them again.
 unexport PYTHONDONTWRITEBYTECODE
 .DEFAULT_GOAL := help

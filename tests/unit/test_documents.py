@@ -65,6 +65,7 @@ def test_every_parameter_of_the_built_in_backends_is_documented():
 
 
 def test_files_that_documents_name_exist():
-    tracked = subprocess.run(["git", "ls-files"], cwd=ROOT, capture_output=True, text=True, check=True).stdout.split()
+    command = ["git", "-c", f"safe.directory={ROOT}", "ls-files"]  # root may run the tests in a user's clone
+    tracked = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout.split()
     names = {(document.name, name) for document in DOCUMENTS for name in re.findall(r"`([\w/]+\.(?:py|pl|sh|txt))`", document.read_text())}
     assert [found for found in sorted(names) if not any(f"/{path}".endswith(f"/{found[1]}") for path in tracked)] == []

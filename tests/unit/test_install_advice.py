@@ -20,7 +20,7 @@ def test_advice_by_name_is_recognized(line):
 
 
 def test_no_file_advises_installing_moorings_by_name():
-    command = ["git", "grep", "-nI", "moorings", "--", ".", f":!{Path(__file__).relative_to(ROOT)}"]
+    command = ["git", "-c", f"safe.directory={ROOT}", "grep", "-nI", "moorings", "--", ".", f":!{Path(__file__).relative_to(ROOT)}"]
     lines = subprocess.check_output(command, cwd=ROOT, text=True).splitlines()
     assert [line for line in lines if BY_NAME.search(line)] == []
 

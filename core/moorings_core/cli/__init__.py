@@ -106,12 +106,20 @@ def import_shutil_without_archives() -> None:
             del sys.modules[name]
 
 
+def _add_sbin_to_path() -> None:
+    """Let root find nft and mkfs after `su` without `--login`, which keeps the user's PATH (su(1))."""
+    directories = os.get_exec_path()
+    if os.geteuid() == 0 and "/usr/bin" in directories and "/usr/sbin" not in directories:
+        os.environ["PATH"] = os.pathsep.join([*directories, "/usr/local/sbin", "/usr/sbin", "/sbin"])
+
+
 def main() -> None:
     """Run the command line."""
     from subprocess import TimeoutExpired
 
     from moorings_core.ports.errors import MooringsError, first_cause
 
+    _add_sbin_to_path()
     if sys.argv[1:2] in ([verb] for verb in (*DAEMONS, "up", "what-if")):
         gc.set_threshold(START_THRESHOLD)
     if sys.argv[1:2] == ["agent"]:

@@ -101,6 +101,11 @@ def test_without_kubectl_the_namespace_fixture_builds_no_lab(user):
     assert not (user.home / "labs").exists()
 
 
+def test_programs_in_sbin_are_found_with_the_path_that_su_keeps(user):
+    user.variables["PATH"] = "/usr/local/bin:/usr/bin:/bin"
+    user.run("moorings", "doctor")
+
+
 def test_doctor_requires_the_extras_of_a_cluster_file(user):
     (user.home / "cluster.yaml").write_text("server: {backups: {to: 's3://bucket/prefix'}}")
     report = json.loads(user.run("moorings", "doctor", "-f", "cluster.yaml", "-o", "json", code=1).stdout)
