@@ -10,6 +10,7 @@
 set -eu
 cd "$(dirname "$0")/.."
 export PATH="$PATH:/usr/local/sbin:/usr/sbin:/sbin:$PWD/build/bin" LC_ALL=C
+umask 022  # what root sets up is also run by the clone's owner, and by other users in tests
 
 CSI_SANITY=github.com/kubernetes-csi/csi-test/v5/cmd/csi-sanity@v5.6.0
 CNITOOL=github.com/containernetworking/cni/cnitool@v1.3.1
@@ -35,7 +36,7 @@ python_environment() {
         uv=build/uv/bin/uv
         if [ ! -x "$uv" ]; then
             say "installing uv into build/uv"
-            python3 -m venv build/uv
+            python3 -m venv --clear build/uv
             build/uv/bin/pip install -q --disable-pip-version-check --require-hashes -r scripts/uv-requirements.txt
         fi
     fi
@@ -47,10 +48,13 @@ python_environment() {
     # libvirt's binding is compiled against the machine's libvirt, where all that this needs is there.
     extras=""
     ! { command -v gcc && pkg-config --exists libvirt python3; } >/dev/null 2>&1 || extras="--extra libvirt"
+    # Scripts in .venv name their Python by its absolute path, and uv does not notice that the clone was moved or copied.
+    reinstall=""
+    [ ! -f .venv/bin/pytest ] || grep -qF "$(pwd -P)/.venv/bin/python" .venv/bin/pytest || reinstall=--reinstall
     [ -d .venv ] || say "installing the Python packages of uv.lock into .venv"
     # shellcheck disable=SC2086
-    UV_PROJECT_ENVIRONMENT=.venv "$uv" sync -q --frozen $extras
-    [ "$uv" = uv ] || ln -sf "../../$uv" .venv/bin/  # for the commands that `moorings doctor` prints
+    UV_PROJECT_ENVIRONMENT=.venv "$uv" sync -q --frozen $extras $reinstall
+    [ "$uv" = uv ] || [ -e .venv/bin/uv ] || ln -sf "../../$uv" .venv/bin/  # for the commands that `moorings doctor` prints
 }
 
 find_go() {
@@ -101,12 +105,17 @@ case ${1:-labs} in
     *) fail "unknown stage '$1': use python, quick, vm, go, tests or libvirt, or none for labs" ;;
 esac
 
+if [ -z "$groups" ]; then  # without a scratch folder: after `sudo make demo`, build/ belongs to root
+    python_environment
+    exit
+fi
+
 mkdir -p build/bin
 scratch=$(mktemp -d "$PWD/build/setup.XXXXXX")
 trap 'wait; rm -rf "$scratch"' EXIT
 trap 'exit 130' INT TERM HUP
 
-if [ -n "$groups" ] && present venv && present ca-certificates && ! wanted libvirt; then
+if present venv && present ca-certificates && ! wanted libvirt; then
     python_environment &  # neither needs the other, and both mostly wait for downloads
     system_packages
     wait $!
