@@ -10,6 +10,7 @@
 set -eu
 cd "$(dirname "$0")/.."
 export PATH="$PATH:/usr/local/sbin:/usr/sbin:/sbin:$PWD/build/bin" LC_ALL=C
+export UV_SYSTEM_CERTS="${UV_SYSTEM_CERTS:-true}"  # like apt and pip, trust the CA of a company's proxy
 umask 022  # what root sets up is also run by the clone's owner, and by other users in tests
 
 CSI_SANITY=github.com/kubernetes-csi/csi-test/v5/cmd/csi-sanity@v5.6.0
