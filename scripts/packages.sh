@@ -63,13 +63,21 @@ apt_install() {
     # NEEDRESTART_SUSPEND keeps Ubuntu's hook from restarting other services (needrestart(1)).
     offline=SYSTEMD_OFFLINE=1
     ! wanted libvirt || offline=""
-    quietly env $offline NEEDRESTART_SUSPEND=1 DEBIAN_FRONTEND=noninteractive \
-        apt-get install -y -o DPkg::Lock::Timeout=120 $options "$@" || fail "apt could not install $*"
+    # Nobody would see dpkg's question about a changed configuration file, so the user's file is kept.
+    options="$options -y -o DPkg::Lock::Timeout=120 -o DPkg::Options::=--force-confold"
+    quietly apt-get install --download-only $options "$@" || fail "apt could not download $*"
+    # Ctrl-C waits for dpkg: the next run would take the programs of unconfigured packages as installed.
+    interrupted=""
+    trap 'interrupted=yes' INT TERM HUP
+    quietly setsid --wait env $offline NEEDRESTART_SUSPEND=1 DEBIAN_FRONTEND=noninteractive \
+        apt-get install $options "$@" </dev/null || fail "apt could not install $*"
     case " $additions " in *" containerd "*)
         say "disabling the new containerd service: every lab node runs its own"
         rm -f /etc/systemd/system/multi-user.target.wants/containerd.service
         [ -n "$offline" ] || [ ! -d /run/systemd/system ] || systemctl stop containerd.service
     esac
+    trap 'exit 130' INT TERM HUP
+    [ -z "$interrupted" ] || exit 130
 }
 
 tree_packages() {

@@ -9,18 +9,19 @@ import pytest
 PROGRAMS = "labs present-tool install present-deb present-rpm\nlabs absent-tool install absent-deb absent-rpm\n"
 
 
-def set_up(directory, managers, user=0):
+def set_up(directory, managers, user=0, manager='echo "$*" >>calls'):
     """Run set-up where package managers only record their arguments; return its result and their install calls."""
     shutil.copytree(Path(__file__).parents[2] / "scripts", directory / "scripts")
     (directory / "scripts/programs.txt").write_text(PROGRAMS)
     (directory / "bin").mkdir()
     (directory / "calls").touch()
-    for name in ["awk", "cat", "dirname", "env", "grep", "mkdir", "mktemp", "rm", "sort", "uname", "xargs", "echo"]:
+    for name in ["awk", "cat", "dirname", "env", "grep", "mkdir", "mktemp", "rm", "setsid", "sort", "uname", "xargs", "echo"]:
         (directory / "bin" / name).symlink_to(shutil.which(name))
-    for name, body in ({"present-tool": "", "uv": "", "id": f"echo {user}"} | dict.fromkeys(managers, 'echo "$*" >>calls')).items():
+    for name, body in ({"present-tool": "", "uv": "", "id": f"echo {user}"} | dict.fromkeys(managers, manager)).items():
         (directory / "bin" / name).write_text(f"#!/bin/sh\n{body}\n")
         (directory / "bin" / name).chmod(0o755)
-    result = subprocess.run([directory / "scripts/setup.sh"], env={"PATH": str(directory / "bin")}, capture_output=True, text=True)
+    variables = {"PATH": str(directory / "bin")}
+    result = subprocess.run([directory / "scripts/setup.sh"], env=variables, capture_output=True, text=True, start_new_session=True)
     return result, [line for line in (directory / "calls").read_text().splitlines() if line.startswith("install")]
 
 
@@ -37,3 +38,9 @@ def test_only_missing_programs_are_installed_and_the_result_is_checked(tmp_path,
 def test_without_root_the_command_is_printed(tmp_path):
     result, calls = set_up(tmp_path, ["apt-get", "dpkg-query"], user=1000)
     assert result.returncode == 1 and "sudo apt-get install --no-remove" in result.stderr and not calls
+
+
+def test_ctrl_c_lets_dpkg_finish(tmp_path):
+    interrupted_apt = '[ -z "$DEBIAN_FRONTEND" ] || { kill -INT -$PPID; echo installed >>calls; }'
+    result, calls = set_up(tmp_path, ["apt-get", "dpkg-query"], manager=interrupted_apt)
+    assert (result.returncode, calls) == (130, ["installed"])
