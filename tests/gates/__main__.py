@@ -23,6 +23,7 @@ HANG_SECONDS = 1500
 def main() -> None:
     """Run what the command line names."""
     options = _options()
+    os.umask(0o022)  # tests share files with other users; those about a strict umask set their own
     rotation = shares(SUITES)
     if options.verb == "list":
         print(*(f"{number:4} {share}" for number, share in enumerate(rotation)), sep="\n")

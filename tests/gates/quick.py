@@ -14,6 +14,8 @@ SOAKS = ("endpoints_come_and_go", "affinity_expires", "gets_its_share", "a_resta
 """Parts of the names of slow contract tests. The test kit can't mark them, because its users' projects don't know our markers."""
 OWN_MOUNTS = ("unshare", "--mount", "sh", "-c", 'mkdir -p /run/netns && mount -t tmpfs netns /run/netns && exec "$@"', "sh")
 """A node that starts in another lane copies the machine's mounts, and would keep the file systems and loop devices of these tests busy"""
+WITHOUT_PROXY = ("env", *(f"--unset={name}" for lower in ("http_proxy", "https_proxy", "all_proxy") for name in (lower, lower.upper())))
+"""The clients in tests would ask the user's proxy for the tests' own servers"""
 
 # Folders, files and node ids below tests/. pytest fails if one of them does not exist.
 KERNEL = """
@@ -51,26 +53,26 @@ LABS = {
         e2e/clouds/test_shop.py::test_kubectl_shows_addresses_volumes_zones_and_types
         e2e/gateway/test_lab.py
     """,
-    "egress and install": """
-        e2e/egress
-        e2e/install
-    """,
 }
+INSTALLATIONS = "e2e/egress e2e/install"
+"""These keep the user's proxy to reach the package index. Their labs get an environment of their own."""
 
 
 def unit_lanes() -> dict[str, list[str]]:
     """Return the commands that run the quick unit and interface tests."""
-    return {f"unit {part}": [*PYTEST, *Share(UNIT, part, UNIT_LANES).files(SUITES)] for part in range(1, UNIT_LANES + 1)}
+    command = [*WITHOUT_PROXY, *PYTEST]
+    return {f"unit {part}": [*command, *Share(UNIT, part, UNIT_LANES).files(SUITES)] for part in range(1, UNIT_LANES + 1)}
 
 
 def lanes() -> dict[str, list[str]]:
     """Return all commands of `make test`, by name."""
-    kernel = [*_pytest(KERNEL), "-k", f"not ({' or '.join(SOAKS)})"]
+    kernel = [*WITHOUT_PROXY, *_pytest(KERNEL), "-k", f"not ({' or '.join(SOAKS)})"]
     without_labs = {**unit_lanes(), "contracts and kernel": kernel}
     return {
         "lint": ["make", "--no-print-directory", "lint"],
         **{name: [*OWN_MOUNTS, *command] for name, command in without_labs.items()},
-        **{name: _pytest(tests) for name, tests in LABS.items()},
+        **{name: [*WITHOUT_PROXY, *_pytest(tests)] for name, tests in LABS.items()},
+        "egress and install": _pytest(INSTALLATIONS),
     }
 
 
