@@ -6,6 +6,7 @@ It leaves the lab up for its user to try; run again, it does everything again on
 from __future__ import annotations
 
 import os
+import shlex
 import subprocess
 import sys
 from pathlib import Path
@@ -62,7 +63,7 @@ def demo(lab: Cluster) -> None:
     _volume(lab)
     _rolling_update(lab)
     say("\nThe lab is yours. Try:")
-    say(f"  export PATH={Path(sys.executable).parent}:$PATH KUBECONFIG={lab.kubeconfig}")
+    say(f"  export PATH={shlex.quote(str(Path(sys.executable).parent))}:$PATH KUBECONFIG={shlex.quote(str(lab.kubeconfig))}")
     say(f"  kubectl get pods -o wide\n  moorings status --name {lab.name}\n  moorings swap network routed --name {lab.name}")
     say("  moorings examples")
     say(f"and when you are done:\n  moorings down {lab.name}")
