@@ -7,6 +7,7 @@ present() {
         *.pc) pkg-config --exists "${1%.pc}" ;;
         libfaketime) ls /usr/lib/*/faketime /usr/lib*/faketime /usr/local/lib/faketime | grep -q libfaketimeMT ;;
         ca-certificates) [ -s /etc/ssl/certs/ca-certificates.crt ] || [ -d /etc/pki/ca-trust ] ;;
+        tzdata) [ -e /usr/share/zoneinfo/Etc/UTC ] ;;
         static-busybox) [ -x build/bin/busybox ] || { command -v busybox && ! ldd "$(command -v busybox)"; } ;;
         venv) python3 -c 'import ensurepip' || { uv --version && python3 --version; } ;;
         systemd-resolved) command -v "$1" || [ -x "/usr/lib/systemd/$1" ] ;;
