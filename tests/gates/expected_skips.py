@@ -66,7 +66,7 @@ RUN_BY_ANOTHER_AREA = (
     Skip(r"libvirt", "the binding is missing|scripts/setup.sh libvirt brings", lambda: "MOORINGS_TEST_LIBVIRT" not in os.environ),
 )
 DEPENDING_ON_THE_MACHINE = (
-    Skip(r"^tests/unit/", r"\broot\b|other user", lambda: os.geteuid() != 0),
+    Skip(r"^tests/(unit|interface)/", r"\broot\b|other user", lambda: os.geteuid() != 0),
     Skip(r"ebpf|e2e/proxy/test_alone.py::", "no hierarchy of cgroup v2 is mounted", _without_cgroup2),
     Skip(r"test_services_of_two_families.py::", "this kernel has IP virtual servers", Path("/proc/net/ip_vs").exists),
     Skip(r"test_io_limits.py::", "this kernel can limit I/O", _with_io_controller),

@@ -124,6 +124,8 @@ def test_a_verb_of_another_package_uses_the_options_of_labs():
 )
 def test_verbs_mean_the_lab_moorings_or_that_of_the_variable(tmp_path, line, variable):
     verb, *arguments = line.split()
+    if verb == "down" and os.geteuid() != 0:
+        pytest.skip("down needs root")
     result = CliRunner().invoke(getattr(commands, verb), arguments, env={"MOORINGS_LAB_ROOT": str(tmp_path), "MOORINGS_LAB_NAME": variable})
     assert isinstance(result.exception, engine.NoSuchLab)
     assert f"no lab '{variable or 'moorings'}'" in str(result.exception)

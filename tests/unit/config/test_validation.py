@@ -1,5 +1,6 @@
 """Wrong cluster files that people write: each is refused before anything is made, with line, field and what to write."""
 
+import os
 from ipaddress import ip_network
 from pathlib import Path
 
@@ -131,6 +132,7 @@ def test_ranges_that_overlap_other_networks_are_a_warning():
     assert "port of the API" in check(load_text("services: {nodePorts: 6000-7000}"), 3).warnings[0].text
 
 
+@pytest.mark.skipif(os.geteuid() != 0, reason="the check of nf_tables needs root")
 def test_a_missing_program_is_an_error_where_the_file_requires_it(monkeypatch, tmp_path):
     monkeypatch.setenv("PATH", str(tmp_path))
     network, machine = "network: {backend: underlay}\n", Machine(tmp_path, {}, 190)
