@@ -224,6 +224,8 @@ def _try(command: list[str], problem: str) -> str:
         return f"{command[0]} is not installed"
     except subprocess.TimeoutExpired:
         return f"{' '.join(command)} does not end"
+    if done.returncode and inner and os.geteuid():
+        return "only root can check this: try sudo"
     return "" if done.returncode == 0 else f"{problem} ({' '.join(done.stderr.split()) or 'no reason given'})"
 
 
@@ -259,6 +261,7 @@ OPTIONAL = (
     Check("tun", partial(_path, "/dev/net/tun"), "open labs: registries, DNS and the LAN"),
     _program_check("haproxy", "haproxy", "gateway backend haproxy: Ingress and the Gateway API"),
     _program_check("bird", "bird2", "BGP for pods and load balancers"),
+    Check("tzdata", partial(_path, "/usr/share/zoneinfo/Etc/UTC"), "time zones of CronJobs", packages=lambda: ["tzdata"]),
     _program_check("strace", "strace", "faults disk-full, io-error and slow-disk"),
     Check("libfaketime", _faketime, "fault clock", packages=lambda: ["libfaketime"]),
     Check("aws", partial(_python_modules, "boto3"), "cloud and storage backend aws, backups to S3", extra="aws"),
