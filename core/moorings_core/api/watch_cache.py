@@ -25,6 +25,8 @@ from .shared_parts import share_parts
 
 log = get_logger(__name__)
 EVENTS, PODS = ("", "events"), ("", "pods")
+SERVICE_RECORDS = ("core/nodeports/", "networking.k8s.io/ipaddresses/")
+"""Keys that follow a Service in its commit. No request may run in between: a deletion would leave them behind"""
 MAX_SHARED_FIELDS = 20_000
 FIRST_RETRY_SECONDS, MAX_RETRY_SECONDS = 0.1, 5.0
 """Seconds between attempts to follow the store"""
@@ -128,11 +130,13 @@ class WatchCache:
     async def _follow(self) -> None:
         time_slice = TimeSlice()
         async for batch in self._store.watch("", self.revision):
-            for event in batch:
+            for position, event in enumerate(batch):
+                if position and not event.key.startswith(SERVICE_RECORDS):
+                    await time_slice.maybe_yield()
                 if event.value is not None and event.content is None and len(event.value) > LARGE_BYTES:  # another server wrote it
                     event = event._replace(content=await asyncio.to_thread(json_body.loads, event.value))
                 self._take_in(event)
-                await time_slice.maybe_yield()
+            await time_slice.maybe_yield()
             self.problem = ""
             self._wake()
 

@@ -196,7 +196,10 @@ class Writer:
         return context.size if found is None else max(context.size, len(found.value))
 
     async def with_retries(self, attempt: Callable[[], Awaitable[T]], *, once: bool) -> T:
-        """Retry on conflicts, once the cache has the conflicting change. A conditional write has one attempt (once)."""
+        """Retry on conflicts, once the cache has the conflicting change. A conditional write has one attempt (once).
+
+        A lost address or node port is retried even then: the object is unchanged, so its client would wait for a newer version in vain.
+        """
         for _ in range(TRIES):
             try:
                 return await attempt()
@@ -205,7 +208,8 @@ class Writer:
                 continue
             except Conflict as error:
                 cause = error.__cause__
-                if once or not isinstance(cause, PreconditionFailed) or self._cache.revision < cause.have:
+                is_final = once and not isinstance(error, AddressLost)
+                if is_final or not isinstance(cause, PreconditionFailed) or self._cache.revision < cause.have:
                     raise
                 lost = error
         raise lost
