@@ -106,6 +106,8 @@ def test_a_registry_that_starts_after_the_lab_is_found_on_the_machine_or_on_the_
     machine.wait("moorings exec $LAB/node-1 -- curl http://localhost:5001/v2/")
     machine.pod("outside", "laptop:5000/outside")
     machine.pod("inside", "localhost:5001/inside")
+    for name in ("outside", "inside"):
+        assert machine.output(f"kubectl exec {name} -- /bin/busybox cat /content") == name
 
 
 def test_under_sudo_the_users_context_passes_a_proxy_that_up_cannot_see(machine):
@@ -120,6 +122,7 @@ def test_a_vpn_that_takes_all_traffic_is_named_with_a_command_that_helps(machine
     refusal = machine.run("moorings up -f cluster.yaml --name $LAB", check=False).stderr
     machine.run(re.search(r"`(ip rule add .*)`", refusal)[1])
     machine.up()
+    assert machine.output("kubectl get nodes -o name") == "node/node-1"
 
 
 def test_a_firewall_that_drops_the_labs_subnet_is_named(machine):
