@@ -77,7 +77,7 @@ conformance-storage: python  ## upstream's specs for CSI drivers, with the image
 conformance-gateway: python  ## the Gateway API's conformance tests of all claimed features, or FOCUS='regular expression'
 	@$(ALL) $@ $(FOCUSED)
 
-upstream: python  ## upstream's control plane, and clients nobody here wrote, on labs; what they log beside upstream's own API server
+upstream: python  ## upstream's control plane, and third-party clients, on labs; what they log beside upstream's own API server
 	@$(ALL) $@
 
 runtimes: python  ## the runtime's contract, pods and the nodes' housekeeping with containerd 1.7 and 2, built from their modules

@@ -59,14 +59,14 @@ class Part(Protocol[M]):
 
 
 class CloudController(Protocol):
-    """The half beside the API server."""
+    """The cloud's controller beside the API server."""
 
     async def run(self) -> None:
         """Serve until cancelled. One at a time in a cluster: the caller elects."""
 
 
 class CloudBackend(Protocol):
-    """A cloud. Each part is None where the cloud has no such thing."""
+    """A cloud. Each part is None if the cloud does not offer that resource."""
 
     instances: Part[Instance] | None = None
     routes: Part[Route] | None = None
@@ -74,10 +74,10 @@ class CloudBackend(Protocol):
     disks: Part[Disk] | None = None
 
     def node_component(self, context: NodeContext) -> NodeComponent | None:
-        """Return the half that runs on this node, None when there is none."""
+        """Return the component that runs on this node, None when there is none."""
 
     def controller(self, client: Client, config: ClusterConfig) -> CloudController | None:
-        """Return the half that runs beside the API server, None when there is none. Raises MooringsError on bad parameters."""
+        """Return the controller that runs beside the API server, None when there is none. Raises MooringsError on bad parameters."""
 
 
 class NodeComponentFactory(Protocol):

@@ -81,7 +81,7 @@ async def apply(lab: Lab, wanted: Settings, timeout: float, *, optional: bool = 
 
 
 async def resume(lab: Lab, timeout: float) -> None:
-    """Apply the recorded settings, as before a single node starts. Raises as `apply`, and BadEgress."""
+    """Apply the recorded settings, for the start of a single node. Raises as `apply`, and BadEgress."""
     recorded = settings.load(lab.layout)
     await apply(lab, replace(recorded, is_open=False) if mode.is_forced_closed() else recorded, timeout)
 

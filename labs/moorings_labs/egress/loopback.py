@@ -26,7 +26,7 @@ def aliases() -> list[str]:
 
 
 def is_loopback(host: str) -> bool:
-    """Whether a name or address leads back to whoever uses it."""
+    """Whether a name or address means the loopback interface."""
     try:
         address = ip_address(host)
     except ValueError:
