@@ -6,9 +6,7 @@ The previous file is kept alongside the new one until everything is applied: the
 from __future__ import annotations
 
 import asyncio
-import os
 import re
-import signal
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -25,7 +23,7 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.objects import Object
 
-from . import change_plan, node_processes, swap
+from . import change_plan, program_restart, swap
 from . import layout as layouts
 from .change_plan import ApplyMethod, PlannedChange
 from .lab import Lab, LabTimeout
@@ -149,26 +147,13 @@ async def _change_labels(client: Client, steps: Sequence[PlannedChange]) -> None
 async def _start_again(lab: Lab, restarts: Sequence[ApplyMethod], timeout: float) -> None:
     """Restart the server and the agents one after another, so that they read the new file."""
     if ApplyMethod.SERVER in restarts:
-        await _replace_process(lab.layout, lab.server, "server", timeout)
+        await program_restart.restart(lab.layout, lab.server, "server", timeout)
         await _until_it_listens(lab.server, lab.plan(lab.server).address, lab.config.server.port, timeout)
     if ApplyMethod.AGENTS in restarts:
         for plan in lab.plans:
             if plan.is_node:
-                await _replace_process(lab.layout, plan.node.name, "agent", timeout)
+                await program_restart.restart(lab.layout, plan.node.name, "agent", timeout)
                 await _until_it_listens(plan.node.name, plan.address, AGENT_PORT, timeout)
-
-
-async def _replace_process(layout: Layout, node: str, program: str, timeout: float) -> None:
-    """End a program of a node and wait until the node's PID 1 has started it again. Raises LabTimeout."""
-    old = node_processes.program_of(layout, node, program)
-    if old:
-        os.kill(old, signal.SIGTERM)
-    try:
-        async with asyncio.timeout(timeout):
-            while node_processes.program_of(layout, node, program) in (0, old):
-                await asyncio.sleep(POLL_SECONDS)
-    except TimeoutError:
-        raise LabTimeout(f"{node}: its {program} has not restarted after {timeout:g}s. Next: moorings logs {node}") from None
 
 
 async def _until_it_listens(node: str, address: str, port: int, timeout: float) -> None:

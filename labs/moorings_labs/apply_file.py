@@ -52,22 +52,24 @@ async def to_lab(name: str | None, text: str, source: str, options: ApplyOptions
     need_server(lab)
     preflight.check(name, text, source)
     text = with_pools(with_lab(text), lab.layout)
-    way_out = egress.plan(load_text(text), settings.load(lab.layout).variables, open_by_default=lab.state.open_by_default)
+    wanted = load_text(text)
+    recorded = settings.load(lab.layout)
+    way_out = egress.plan(wanted, recorded.variables, open_by_default=lab.state.open_by_default)
     async with _connected(lab.layout.kubeconfig) as client:
-        steps = change_plan.plan(await _live(client), load_text(text), name, dict(lab.state.nodes))
+        steps = change_plan.plan(await _live(client), wanted, name, dict(lab.state.nodes))
         # The restarts of an interrupted change are still to do, though the cluster has its file.
         left = [each for each in apply_changes.planned_changes(lab.layout, text) if each.method not in LIVE and each not in steps]
         steps = change_plan.with_members([*steps, *left])
         await _show(client, text, steps, options)
-        if way_out.is_open != settings.load(lab.layout).is_open:
+        if way_out.is_open != recorded.is_open:
             click.echo("opens the lab's way out" if way_out.is_open else "closes the lab's way out")
         if options.dry_run:
             return
-        await _change_members(name, load_text(text), steps, options.timeout)
+        await _change_members(name, wanted, steps, options.timeout)
         with locked(name):
-            await egress.apply(find_lab(name), way_out, options.timeout, optional=not load_text(text).lab.egress)
+            await egress.apply(find_lab(name), way_out, options.timeout, optional=not wanted.lab.egress)
             moves = await apply_changes.apply(find_lab(name), text, steps, options)
-            node_overrides.save(lab.layout, node_overrides.load(lab.layout).beside(load_text(text).lab.nodes))
+            node_overrides.save(lab.layout, node_overrides.load(lab.layout).beside(wanted.lab.nodes))
             await asyncio.to_thread(lab_lifecycle.publish_ports, find_lab(name))
         await await_moves(client, moves, wait=options.wait)
 

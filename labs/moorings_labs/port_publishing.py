@@ -80,11 +80,12 @@ def plan(ports: Iterable[PublishedPort], configured: Sequence[LabNode], state: S
 
 def probe(layout: Layout, ports: Iterable[PublishedPort]) -> None:
     """Raise PortTaken where another program has a port, or the machine lacks the address."""
-    own = {(entry["protocol"], entry["ip"], entry["port"]) for entry in json.loads(_done(layout).get("text", "[]"))}
+    report = _done(layout)
+    own = {(entry["protocol"], entry["ip"], entry["port"]) for entry in json.loads(report.get("text", "[]"))}
     running = bool(node_processes.pid_of(layout, FORWARDER))
     for port in ports:
         place = f"{port.host_ip}:{port.host_port}/{port.protocol}"
-        if running and (port.protocol, port.host_ip, port.host_port) in own and place not in _done(layout).get("problems", ()):
+        if running and (port.protocol, port.host_ip, port.host_port) in own and place not in report.get("problems", ()):
             continue
         family = socket.AF_INET6 if ":" in port.host_ip else socket.AF_INET
         kind = socket.SOCK_STREAM if port.protocol == "tcp" else socket.SOCK_DGRAM

@@ -6,13 +6,12 @@ import asyncio
 import hashlib
 import json
 import os
-import signal
 import socket
 from pathlib import Path
 
 from moorings_core import atomic_files
-from moorings_labs import egress_layout, node_processes
-from moorings_labs.lab import Lab, LabError, LabTimeout
+from moorings_labs import egress_layout, node_processes, program_restart
+from moorings_labs.lab import Lab, LabError
 from moorings_labs.node_files import NodePlan
 
 from . import http_proxy
@@ -22,7 +21,6 @@ FINGERPRINT = "MOORINGS_LAB_ENVIRONMENT"
 """Shows with which variables and CA certificates a running containerd was started: it reads both only once"""
 CA_BUNDLES = ("/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem")
 """Source: Go, crypto/x509/root_linux.go"""
-POLL_SECONDS = 0.05
 
 
 def cluster_ranges(lab: Lab) -> list[str]:
@@ -38,7 +36,10 @@ def write(lab: Lab, settings: Settings) -> None:
     if not file.exists() or file.read_text() != text:
         file.write_text(text)  # in place: running nodes have this inode mounted
     file.chmod(0o644)
-    atomic_files.write(egress_layout.environment(lab.layout), json.dumps(environment(lab, settings)).encode())
+    variables = environment(lab, settings)
+    if settings.is_open:
+        variables[FINGERPRINT] = _fingerprint(variables, settings)
+    atomic_files.write(egress_layout.environment(lab.layout), json.dumps(variables).encode())
 
 
 def _search_domains() -> list[str]:
@@ -71,12 +72,16 @@ def environment(lab: Lab, settings: Settings) -> dict[str, str | None]:
     machine = [egress_layout.host(layout), layout.address(254)]  # Python's clients do not match ranges
     domains = [".svc", f".{lab.config.services.dns.domain}", f".{egress_layout.DOMAIN}"]
     variables |= http_proxy.for_nodes(settings.variables, egress_layout.host(layout), [*subnets, *machine, *cluster_ranges(lab), *domains])
+    return variables
+
+
+def _fingerprint(variables: dict[str, str | None], settings: Settings) -> str:
     digest = hashlib.sha256(json.dumps(variables, sort_keys=True).encode())
     directories = settings.variables.get("SSL_CERT_DIR", "/etc/ssl/certs").split(os.pathsep)
     certificates = sorted(file for directory in directories for file in Path(directory).glob("*"))
     for bundle in (*map(Path, (*CA_BUNDLES, settings.variables.get("SSL_CERT_FILE", ""))), *certificates):
         digest.update(bundle.read_bytes() if bundle.is_file() else b"")
-    return variables | {FINGERPRINT: digest.hexdigest()}
+    return digest.hexdigest()
 
 
 def require_current_nodes(lab: Lab) -> None:
@@ -96,17 +101,9 @@ async def restart_runtimes(lab: Lab, timeout: float) -> None:
 
 
 async def _restart(plan: NodePlan, mark: bytes, timeout: float) -> None:
-    node = plan.node.name
-    former = node_processes.program_of(plan.layout, node, "containerd")
-    if not former or mark in node_processes.environment(former):
-        return
-    node_processes.send(former, signal.SIGTERM)
-    try:
-        async with asyncio.timeout(timeout):
-            while node_processes.program_of(plan.layout, node, "containerd") in (0, former) or not _accepts(plan.socket):
-                await asyncio.sleep(POLL_SECONDS)
-    except TimeoutError:
-        raise LabTimeout(f"{node}: containerd has not restarted after {timeout:g}s. Next: moorings logs {node}") from None
+    pid = node_processes.program_of(plan.layout, plan.node.name, "containerd")
+    if pid and mark not in node_processes.environment(pid):
+        await program_restart.restart(plan.layout, plan.node.name, "containerd", timeout, lambda: _accepts(plan.socket))
 
 
 def _accepts(path: Path) -> bool:

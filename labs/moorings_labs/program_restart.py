@@ -1,0 +1,25 @@
+"""Restarts the server, the agent or containerd of a lab's node."""
+
+from __future__ import annotations
+
+import asyncio
+import signal
+from collections.abc import Callable
+
+from . import node_processes
+from .lab import LabTimeout
+from .layout import Layout
+
+POLL_SECONDS = 0.05
+
+
+async def restart(layout: Layout, node: str, program: str, timeout: float, is_ready: Callable[[], bool] = lambda: True) -> None:
+    """End a program, and wait until the node's PID 1 has started it again and `is_ready` holds. Raises LabTimeout."""
+    pid = node_processes.program_of(layout, node, program)
+    node_processes.send(pid, signal.SIGTERM)
+    try:
+        async with asyncio.timeout(timeout):
+            while node_processes.program_of(layout, node, program) in (0, pid) or not is_ready():
+                await asyncio.sleep(POLL_SECONDS)
+    except TimeoutError:
+        raise LabTimeout(f"{node}: its {program} has not restarted after {timeout:g}s. Next: moorings logs {node}") from None
