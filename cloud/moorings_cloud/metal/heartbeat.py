@@ -121,10 +121,11 @@ def decode(datagram: bytes, key: bytes) -> Heartbeat | None:
     if len(body) < HEAD.size or not hmac.compare_digest(datagram[:DIGEST_BYTES], _digest(key, body)):
         return None
     version, run, count, seen, part, parts, length = HEAD.unpack_from(body)
+    name = body[HEAD.size : HEAD.size + length]
     entries = body[HEAD.size + length :]
-    if version != VERSION or len(entries) % ENTRY.size or part >= parts:
+    if version != VERSION or len(name) < length or not name.isascii() or len(entries) % ENTRY.size or part >= parts:
         return None
-    return Heartbeat(body[HEAD.size : HEAD.size + length].decode(errors="replace"), run, count, seen, part, parts, entries)
+    return Heartbeat(name.decode(), run, count, seen, part, parts, entries)
 
 
 def claims_of(entries: bytes) -> dict[str, int]:

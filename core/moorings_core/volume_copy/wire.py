@@ -70,7 +70,13 @@ class Channel:
         text, data = LENGTHS.unpack(self._exactly(LENGTHS.size))
         if text + data > MAX_MOVER_MESSAGE_BYTES:
             raise ValueError(f"a message of {text + data} bytes; the limit is {MAX_MOVER_MESSAGE_BYTES}")
-        return list(json.loads(self._exactly(text))), self._exactly(data)
+        try:
+            words = json.loads(self._exactly(text))
+        except RecursionError:
+            raise ValueError("a message is nested too deeply") from None
+        if not isinstance(words, list) or not words or not isinstance(words[0], str):
+            raise ValueError("a message is not a list that begins with a name")
+        return words, self._exactly(data)
 
     def _exactly(self, count: int) -> bytes:
         data: bytes = self._reader.read(count)

@@ -90,6 +90,8 @@ def read(data: bytes) -> UpstreamAnswer:
     rcode = data[3] & 15 if len(data) > 3 else 0
     for place in places(data):
         if place.type == OPT:
+            if place.section != ADDITIONAL:
+                raise WireError("OPT outside the additional section")
             # What may follow in this section is optional, and its offsets would be others without the OPT.
             rcode |= data[place.data - 6] << 4
             break
@@ -114,7 +116,7 @@ def write(answer: UpstreamAnswer, query: Query, age: int, limit: int) -> bytes:
     message[:2] = struct.pack(">H", query.id)
     message[12 : 12 + len(query.question)] = query.question
     opt = wire.pack_opt(answer.rcode, dnssec=query.dnssec) if query.edns else b""
-    fitting = bytes(message) if len(message) + len(opt) <= limit else _cut(bytes(message), limit - len(opt))
+    fitting = bytes(message) if len(message) + len(opt) <= limit else _cut(bytes(message), answer, limit - len(opt))
     if not opt:
         return fitting
     additional = struct.unpack_from(">H", fitting, 10)[0] + 1
@@ -134,10 +136,10 @@ def _end_of_question(data: bytes) -> int:
     return wire.read_name(data, 12)[1] + 4 if data[4:6] != b"\0\0" else 12
 
 
-def _cut(message: bytes, limit: int) -> bytes:
+def _cut(message: bytes, answer: UpstreamAnswer, limit: int) -> bytes:
     """Leave out the records at the end that do not fit; TC says so unless they were only additional ones."""
     counts, end, flags = [0, 0, 0], _end_of_question(message), message[2]
-    for place in places(message):
+    for place in places(answer.data):  # same offsets; a name in `message` may point at a rewritten TTL
         if place.end > limit:
             flags |= TRUNCATED >> 8 if place.section != ADDITIONAL else 0
             break

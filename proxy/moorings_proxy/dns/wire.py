@@ -19,6 +19,10 @@ AUTHENTIC_DATA, CHECKING_DISABLED = 0x0020, 0x0010
 DNSSEC_OK = 0x8000
 PLAIN_SIZE, MAX_UDP_SIZE = 512, 1232
 """Bytes of a UDP answer: without EDNS, and what passes every path without fragments."""
+MAX_NAME_STEPS = 256
+"""Labels and pointers in one name: enough for the longest name, 127 labels, with a pointer before each."""
+MAX_QUERY_ADDITIONALS = 2
+"""OPT and a signature. Source: miekg/dns, DefaultMsgAcceptFunc."""
 
 _HEADER = struct.Struct(">6H")
 _RECORD = struct.Struct(">HHIH")
@@ -64,7 +68,7 @@ def parse_query(data: bytes) -> Query:
     if len(data) < 12:
         raise WireError("short")
     id_, flags, questions, answers, authorities, additionals = _HEADER.unpack_from(data)
-    if flags & QR or questions != 1 or answers or authorities:
+    if flags & QR or questions != 1 or answers or authorities or additionals > MAX_QUERY_ADDITIONALS:
         raise WireError("not a plain query")
     name, at = read_name(data, 12)
     if at + 4 > len(data):
@@ -117,29 +121,34 @@ def read_name(data: bytes, at: int) -> tuple[str, int]:
     """
     labels: list[str] = []
     end, limit = -1, at
-    while True:
-        if at >= len(data):
+    boundary = len(data)
+    size = 0
+    for _ in range(MAX_NAME_STEPS):
+        if at >= boundary:
             raise WireError("name runs out")
         length = data[at]
         if length >= 0xC0:
-            if at + 1 >= len(data):
+            if at + 1 >= boundary:
                 raise WireError("pointer runs out")
             target = (length & 0x3F) << 8 | data[at + 1]
             if not 12 <= target < limit:
                 raise WireError("pointer forward or into the header")
             end = at + 2 if end < 0 else end
+            boundary = end
             at = limit = target
         elif length > 63:
             raise WireError("label type")
         elif length == 0:
             return ".".join(labels), at + 1 if end < 0 else end
         else:
-            if at + 1 + length > len(data):
+            if at + 1 + length > boundary:
                 raise WireError("label runs out")
             labels.append(data[at + 1 : at + 1 + length].decode("latin-1").replace(".", _INNER_DOT))
             at += 1 + length
-            if sum(map(len, labels)) + len(labels) > 254:
+            size += 1 + length
+            if size > 254:
                 raise WireError("name too long")
+    raise WireError("too many pointers")
 
 
 def pack_name(name: str) -> bytes:
