@@ -12,6 +12,7 @@ from collections.abc import Awaitable, Callable, Coroutine, Hashable, Mapping
 from functools import partial
 from typing import Any, TypeVar
 
+from moorings_core.backoff import Backoff
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import first_cause
 
@@ -63,7 +64,7 @@ async def supervise(name: str, run: Run, failed: Callable[[str], None] | None = 
             log.exception("component failed", component=name, error=reason)
         if failed is not None:
             failed(reason)
-        delay = RESTART_FIRST if time.monotonic() - started > STABLE_SECONDS else min(delay * 2, RESTART_MOST)
+        delay = RESTART_FIRST if time.monotonic() - started > STABLE_SECONDS else Backoff(RESTART_FIRST, RESTART_MOST).after(delay)
         await asyncio.sleep(delay)
 
 

@@ -11,6 +11,7 @@ from moorings_cloud.engine.errors import CloudError
 from moorings_cloud.engine.intents import NAME, ConfigMapIntents
 from moorings_cloud.engine.provider import Provider
 from moorings_cloud.engine.stacks import Stacks
+from moorings_core.backoff import Backoff
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NAMESPACES, NODES, SERVICES
@@ -67,7 +68,7 @@ class CloudController:
             while errors := await delete_stacks(cloud.stacks, cloud.stacks.inventory.stacks):
                 log.warning("cloud resources are left, retrying", errors="; ".join(errors.values()), retry=delay)
                 await asyncio.sleep(delay)
-                delay = min(delay * 2, LONGEST_RETRY)
+                delay = Backoff(self._timing.retry, LONGEST_RETRY).after(delay)
             await cloud.intents.clear()
             await self._release_services(classes_of(cloud.provider))
 
@@ -112,7 +113,7 @@ class CloudController:
                     log.warning("the cloud can't be used, retrying", cloud=cloud.provider.name, error=str(error), retry=delay)
                     await self._tell(events, classes_of(cloud.provider), error)
                     await asyncio.sleep(delay)
-                    delay = min(delay * 2, LONGEST_RETRY)
+                    delay = Backoff(self._timing.retry, LONGEST_RETRY).after(delay)
 
     @asynccontextmanager
     async def _telling(self) -> AsyncIterator[EventRecorder]:

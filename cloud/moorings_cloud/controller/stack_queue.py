@@ -12,6 +12,7 @@ from functools import partial
 
 from moorings_cloud.engine.errors import CloudError, OutcomeUnknown, ResourceInUse, Throttled
 from moorings_cloud.engine.stacks import StackError
+from moorings_core.backoff import Backoff
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import ApiError
 
@@ -58,7 +59,7 @@ class StackQueue:
     def back_off(self, stack: str, error: Exception, *, deletes: bool = False) -> None:
         """Have a stack that has failed looked at later."""
         failures = self._failures[stack] = self._failures.get(stack, 0) + 1
-        delay = min(self._first * 2.0 ** min(failures - 1, 30), _longest(error)) * random.uniform(0.8, 1.2)
+        delay = Backoff(self._first, _longest(error)).delay(failures) * random.uniform(0.8, 1.2)
         log.warning("cloud stack failed, retrying", stack=stack, error=str(error) or type(error).__name__, retry=round(delay, 1))
         self._later(stack, delay, deletes)
 

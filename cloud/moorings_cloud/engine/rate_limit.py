@@ -14,6 +14,8 @@ from collections.abc import Callable
 from itertools import count
 from typing import TypeVar
 
+from moorings_core.backoff import Backoff
+
 from .errors import CloudError, OutcomeUnknown, Throttled
 
 T = TypeVar("T")
@@ -64,7 +66,7 @@ class RateLimiter:
                 self.throttled()
             if attempt >= _attempts(error, repeat):
                 raise error  # without what the SDK has raised: its text may have the request, and so a session token
-            self._sleep(random.uniform(0, min(0.1 * 4**attempt, LONGEST_PAUSE)))
+            self._sleep(random.uniform(0, Backoff(0.4, LONGEST_PAUSE, factor=4).delay(attempt)))
         raise AssertionError("the last attempt returns or raises")
 
     def wait(self, *, deletes: bool = False) -> None:

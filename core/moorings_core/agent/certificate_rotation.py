@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from datetime import UTC, datetime
 from importlib import import_module
 
+from moorings_core.backoff import Backoff
 from moorings_core.client import kubeconfig
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.http import HttpClient
@@ -74,7 +75,8 @@ class CertificateRotation:
                 else:
                     await self._try_to_renew()
                     await self._load()
-                    pause, retry = retry, min(2 * retry, CHECK_SECONDS)  # also after a success: by a wrong clock it is due again at once
+                    pause = retry  # also after a success: by a wrong clock it is due again at once
+                    retry = Backoff(RETRY_FIRST, CHECK_SECONDS).after(retry)
                 await asyncio.sleep(pause)
 
     async def _load(self) -> None:

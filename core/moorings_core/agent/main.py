@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from moorings_core import release
+from moorings_core.backoff import Backoff
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import CONFIG_MAPS
@@ -293,7 +294,7 @@ async def _release_memory() -> None:
     gc.set_threshold(GC_THRESHOLD)
     while True:
         await asyncio.to_thread(malloc_trim.release)
-        await asyncio.sleep(wait := min(2 * wait, RELEASE_SECONDS))
+        await asyncio.sleep(wait := Backoff(RELEASE_FIRST, RELEASE_SECONDS).after(wait))
 
 
 async def _wait_for_runtime(runtime: Runtime, mirrors: Mapping[str, Sequence[str]]) -> Features:

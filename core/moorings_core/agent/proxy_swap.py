@@ -13,6 +13,7 @@ from functools import lru_cache
 
 import yaml
 
+from moorings_core.backoff import Backoff
 from moorings_core.client.resources import NODES
 from moorings_core.config import backends
 from moorings_core.config.cloud_choice import FILE, NAME, NAMESPACE
@@ -74,7 +75,7 @@ class ProxySwap:
                 async with asyncio.timeout(delay):
                     await self._wake.wait()
             self._wake.clear()
-            delay = min(delay * 2, RETRY_MOST)
+            delay = Backoff(RETRY, RETRY_MOST).after(delay)
             self._refused = ""
         self._current = started
         await self._announce()

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterable
 
 import orjson
 
+from moorings_core.backoff import Backoff
 from moorings_core.limits import LARGE_BYTES
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import ServiceUnavailable
@@ -123,7 +124,7 @@ class WatchCache:
                 log.warning("watch of the store expired (revision compacted), listing again", revision=self.revision)
             except Exception as error:  # whatever it is: without this task the server would show old objects from now on
                 self.problem = f"{type(error).__name__}: {error}"
-                pause = FIRST_RETRY_SECONDS if self.revision > before else min(2 * pause, MAX_RETRY_SECONDS)
+                pause = FIRST_RETRY_SECONDS if self.revision > before else Backoff(FIRST_RETRY_SECONDS, MAX_RETRY_SECONDS).after(pause)
                 log.exception("watch of the store failed, retrying", revision=self.revision, retry=pause)
                 await asyncio.sleep(pause)
 

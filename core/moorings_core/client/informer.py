@@ -18,6 +18,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from types import MappingProxyType
 from typing import Any
 
+from moorings_core.backoff import Backoff
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Expired, Gone, ServiceUnavailable
@@ -193,7 +194,7 @@ class Informer:
                 self.problem = str(error) or type(error).__name__
                 log.warning("informer failed, retrying", resource=self.resource.plural, error=str(error), retry=delay)
                 await asyncio.sleep(delay)
-                delay = min(delay * 2, RETRY_MOST)
+                delay = Backoff(RETRY_FIRST, RETRY_MOST).after(delay)
 
     async def _relist(self) -> str:
         fresh, version = await self._list()

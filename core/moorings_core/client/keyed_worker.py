@@ -11,6 +11,7 @@ from collections.abc import Awaitable, Callable, Hashable
 from functools import partial
 from typing import Generic, TypeVar
 
+from moorings_core.backoff import Backoff
 from moorings_core.log import get_logger
 
 K = TypeVar("K", bound=Hashable)
@@ -118,6 +119,6 @@ class KeyedWorker(Generic[K]):
             del self._failures[oldest]
         failures, remembered = self._failures.pop(key, (0, now))
         failures = failures + 1 if remembered >= now else 1
-        delay = min(INITIAL_BACKOFF * 2.0 ** min(failures - 1, 30), most)
+        delay = Backoff(INITIAL_BACKOFF, most).delay(failures)
         self._failures[key] = (failures, now + delay + most)
         return delay

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from datetime import datetime
 from itertools import chain
 
+from moorings_core.backoff import Backoff
 from moorings_core.client.resources import NODES
 from moorings_core.ports.objects import Object
 
@@ -143,7 +144,7 @@ class DaemonNode:
         """Return the seconds until a failed pod may be replaced: none for the first, then 1, 2, 4 ... of them since it was made."""
         if pods.phase(pod) != "Failed" or not failures:
             return 0
-        return min(2.0 ** (failures - 1), MAX_BACKOFF) - timestamps.since(pod["metadata"].get("creationTimestamp"), self._now)
+        return Backoff(1, MAX_BACKOFF).delay(failures) - timestamps.since(pod["metadata"].get("creationTimestamp"), self._now)
 
     def _surplus(self, running: Sequence[Object]) -> list[Object]:
         """Return the surplus pods: the oldest is kept; with maxSurge, one old and one new."""

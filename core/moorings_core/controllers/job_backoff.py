@@ -8,6 +8,7 @@ from typing import Any
 
 from sortedcontainers import SortedList
 
+from moorings_core.backoff import Backoff
 from moorings_core.ports.objects import Object
 
 from . import job_policies, timestamps
@@ -19,7 +20,7 @@ MAX_DOUBLINGS = 10
 
 def delay(failures: int) -> float:
     """Return the seconds to wait after so many failures in a row."""
-    return float(min(BACKOFF_FIRST * 2 ** min(failures - 1, MAX_DOUBLINGS), BACKOFF_MOST))
+    return Backoff(BACKOFF_FIRST, BACKOFF_MOST).delay(failures)
 
 
 class IndexTimers:

@@ -10,6 +10,7 @@ import hashlib
 from collections.abc import Iterator
 from contextlib import suppress
 
+from moorings_core.backoff import Backoff
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import CSI_STORAGE_CAPACITIES
 from moorings_core.component_helpers.csi_names import CAPACITY_DRIVER, CAPACITY_MANAGER
@@ -66,14 +67,15 @@ class CapacityController:
 
     async def run(self) -> None:
         """Keep them until cancelled."""
-        delay = REFRESH_SECONDS
+        failures = 0
         while True:
             whole = False
             try:
                 whole = await self._refresh()
             except (ApiError, OSError, TimeoutError) as error:
                 log.warning("publishing storage capacities failed", error=str(error))
-            delay = REFRESH_SECONDS if whole else RETRY_SECONDS if delay == REFRESH_SECONDS else min(delay * 2, REFRESH_SECONDS / 2)
+            failures = 0 if whole else failures + 1
+            delay = REFRESH_SECONDS if whole else Backoff(RETRY_SECONDS, REFRESH_SECONDS / 2).delay(failures)
             for event, seconds in ((self._asked, delay), (self._urgent, SETTLE_SECONDS)):
                 with suppress(TimeoutError):
                     async with asyncio.timeout(seconds):

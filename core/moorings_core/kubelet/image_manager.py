@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
+from moorings_core.backoff import Backoff
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import KubeletConfig, Timing
 from moorings_core.ports.errors import MooringsError
@@ -110,7 +111,7 @@ class ImageManager:
             raise  # no fault of the image: its back-off stays as it is
         except RuntimeFailure as error:
             failures = self._failures.get(key, NEVER_FAILED).times
-            delay = min(self._timing.image_backoff * 2**failures, self._timing.image_backoff_max)
+            delay = Backoff(self._timing.image_backoff, self._timing.image_backoff_max).delay(failures + 1)
             reason, event = (INVALID, "InspectFailed") if NO_NAME in str(error) else ("ErrImagePull", "Failed")
             self._failures[key] = _Failure(failures + 1, time.monotonic() + delay, str(error), reason)
             tell("Warning", event, f'Failed to pull image "{name}": {error}')

@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable, Mapping
 from contextlib import AbstractAsyncContextManager, nullcontext
 
+from moorings_core.backoff import Backoff
 from moorings_core.ports.cluster import KubeletConfig
 from moorings_core.ports.runtime import Credentials, Download, Runtime, RuntimeFailure
 
@@ -55,7 +56,8 @@ class ImagePuller:
                 raise RuntimeFailure("DEADLINE_EXCEEDED", f"no data has arrived for {STALL_SECONDS:g}s")
             if downloads and now - reported >= pause:
                 report(progress(downloads, self._running))
-                reported, pause = now, min(2 * pause, REPORT_MOST)
+                reported = now
+                pause = Backoff(REPORT_FIRST, REPORT_MOST).after(pause)
 
 
 def progress(downloads: Mapping[str, Download], pulls: int) -> str:

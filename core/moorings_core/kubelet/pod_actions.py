@@ -10,6 +10,7 @@ import datetime
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+from moorings_core.backoff import Backoff
 from moorings_core.component_helpers.restart_policy import should_restart
 from moorings_core.component_helpers.sidecars import is_sidecar
 from moorings_core.ports.objects import Object
@@ -70,14 +71,6 @@ class RestartHistory:
     not_before: dict[str, float] = field(default_factory=dict)
     replaced: set[str] = field(default_factory=set)
     """ids of runs that were ended to start again at once, with other resources or another volume"""
-
-
-@dataclass(frozen=True, slots=True)
-class Backoff:
-    """Seconds of the first delay and of the longest."""
-
-    first: float
-    most: float
 
 
 @dataclass(frozen=True, slots=True)
@@ -235,4 +228,4 @@ class _Planner:
         failures = memory.failures.get(name, 0)
         memory.failures[name] = failures + 1
         if failures:
-            memory.not_before[name] = run.detail.finished + min(backoff.first * 2 ** (failures - 1), backoff.most)
+            memory.not_before[name] = run.detail.finished + backoff.delay(failures)

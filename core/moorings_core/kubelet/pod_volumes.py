@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from dataclasses import replace
 
+from moorings_core.backoff import Backoff
 from moorings_core.client.events import EventRecorder
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
@@ -63,7 +64,7 @@ class PodVolumes:
         if isinstance(error, AttachLimitExceeded):
             state.verdict = ("VolumeAttachmentLimitExceeded", f"Pod was rejected: {text}")
         state.mount_failures += 1
-        return min(RETRY_SECONDS * 2.0 ** (state.mount_failures - 1), self._settings.timing.volume_refresh)
+        return Backoff(RETRY_SECONDS, self._settings.timing.volume_refresh).delay(state.mount_failures)
 
     async def refresh(self, pod: Object, state: PodState) -> float:
         """Bring live volumes up to date, unless that was done lately; return the seconds until they are due.

@@ -17,6 +17,7 @@ from dataclasses import replace
 from functools import partial
 from subprocess import SubprocessError
 
+from moorings_core.backoff import Backoff
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.keyed_worker import KeyedWorker
@@ -40,7 +41,6 @@ from .image_manager import ImageManager
 from .local_storage_eviction import LocalStorageEviction
 from .pleg import PodLifecycleEventGenerator
 from .pod_actions import (
-    Backoff,
     CreateSandbox,
     KillContainer,
     Operation,

@@ -13,6 +13,7 @@ import itertools
 from collections.abc import Collection
 from dataclasses import dataclass, field
 
+from moorings_core.backoff import Backoff
 from moorings_core.ports.objects import Key, Object
 
 from .framework import States
@@ -213,7 +214,7 @@ class SchedulingQueue:
                 self._activate(waiting)
 
     def _delay(self, waiting: QueuedPodInfo) -> float:
-        return min(self._initial_backoff * 2.0 ** min(max(waiting.attempts - 1, 0), 32), self._max_backoff)
+        return Backoff(self._initial_backoff, self._max_backoff).delay(waiting.attempts)
 
 
 _GONE = QueuedPodInfo(Key("", ""), {}, 0, state="gone")

@@ -8,6 +8,7 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple, Protocol
 
+from moorings_core.backoff import Backoff
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Write
 from moorings_core.ports.errors import AlreadyExists, ApiError, Conflict, MooringsError, NotFound
@@ -164,5 +165,5 @@ class Driver:
     def _retry(self, key: Key, error: MooringsError) -> None:
         if (obj := self._objects.get(key)) is not None:
             self._failed(obj, str(error))
-            pause = self._pauses[key] = min(self._pauses.get(key, RETRY_FIRST / 2) * 2, RETRY_MOST)
+            pause = self._pauses[key] = Backoff(RETRY_FIRST, RETRY_MOST).after(self._pauses.get(key, 0))
             self._look_at(time.monotonic() + pause, key)

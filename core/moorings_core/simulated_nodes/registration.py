@@ -6,6 +6,7 @@ import asyncio
 import time
 from collections.abc import Iterator, Mapping, Sequence
 
+from moorings_core.backoff import Backoff
 from moorings_core.client.resources import NODES
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client, Create, Delete, Patch, Update, Write
@@ -54,7 +55,7 @@ class Registration:
             failed = [name for start in range(0, len(names), BATCH) for name in await self._apply(names[start : start + BATCH])]
             self._unchecked |= dict.fromkeys(failed)
             await (asyncio.sleep(pause) if failed else self._wake.wait())
-            pause = min(pause * 2, RETRY_MOST) if failed else RETRY_FIRST
+            pause = Backoff(RETRY_FIRST, RETRY_MOST).after(pause) if failed else RETRY_FIRST
 
     async def _apply(self, names: Sequence[str]) -> list[str]:
         """Return the nodes that could not be written."""

@@ -8,6 +8,7 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import TypeVar
 
+from moorings_core.backoff import Backoff
 from moorings_core.kernel import block_devices
 from moorings_csi.errors import Unavailable
 
@@ -44,5 +45,5 @@ def _until(look: Callable[[], T | None], reason: Callable[[], str]) -> T:
         if time.monotonic() > end:
             raise Unavailable(reason())
         time.sleep(pause)
-        pause = min(pause * 1.5, LONGEST_PAUSE)
+        pause = Backoff(FIRST_PAUSE, LONGEST_PAUSE, factor=1.5).after(pause)
     return found

@@ -4,8 +4,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from moorings_core.backoff import Backoff
 from moorings_core.kubelet.pod_actions import (
-    Backoff,
     CreateSandbox,
     KillContainer,
     ProbeView,

@@ -7,6 +7,8 @@ import heapq
 from collections import OrderedDict
 from collections.abc import Callable, Sequence
 
+from moorings_core.backoff import Backoff
+
 from .intents import WorkKey
 
 BACKOFF_FIRST, BACKOFF_MOST = 0.005, 60.0
@@ -59,7 +61,7 @@ class WorkQueue:
     def retry(self, key: WorkKey) -> float:
         """Ask again after a failure, doubling the delay each time; return the delay in seconds."""
         failures = self._failures[key] = self._failures.get(key, 0) + 1
-        delay: float = min(BACKOFF_FIRST * 2 ** (failures - 1), BACKOFF_MOST)
+        delay = Backoff(BACKOFF_FIRST, BACKOFF_MOST).delay(failures)
         self.add_after(key, delay)
         return delay
 

@@ -15,6 +15,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Protocol
 
+from moorings_core.backoff import Backoff
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, MooringsError
@@ -214,7 +215,7 @@ class PluginWatcher:
                 call()
         except (CsiError, ApiError, OSError) as error:
             known, _, delay = self._refused.get(path, (0, 0.0, 0.0))
-            delay = min(delay * 2, MAX_RETRY_DELAY) if known == inode else SCAN_SECONDS
+            delay = Backoff(SCAN_SECONDS, MAX_RETRY_DELAY).after(delay if known == inode else 0)
             self._refused[path] = (inode, time.monotonic() + delay, delay)
             log.warning("driver registration failed, retrying", socket=path.name, error=str(error), retry=delay)
         finally:

@@ -22,6 +22,7 @@ from typing import Any
 from weakref import WeakValueDictionary
 
 from moorings_core import atomic_files
+from moorings_core.backoff import Backoff
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES
 from moorings_core.component_helpers.volume_moves import HOLD, annotation
 from moorings_core.kernel import mounts
@@ -241,7 +242,7 @@ class CsiMounter:
                 delay = UNSTAGE_FIRST
                 await self._left.wait()
             await asyncio.sleep(delay)
-            delay = min(delay * 2, UNSTAGE_MOST)
+            delay = Backoff(UNSTAGE_FIRST, UNSTAGE_MOST).after(delay)
 
     async def _unstage_left(self, left: Left) -> None:
         """Try once more; a volume that a pod has, or is getting, is that pod's to unstage."""

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping, Sequence
 from pathlib import Path
 
+from moorings_core.backoff import Backoff
 from moorings_core.client.events import EventRecorder
 from moorings_core.component_helpers.pod_claims import used_claims
 from moorings_core.kubelet.containers import container_named, containers_of
@@ -107,7 +108,7 @@ class DraManager:
         uid, text = pod["metadata"]["uid"], f"Failed to prepare dynamic resources: {error}"
         self._events.event(pod, "Warning", "FailedPrepareDynamicResources", text, every=REPEAT_SECONDS)
         log.warning("preparing claims failed, retrying", pod=pod["metadata"]["name"], error=str(error))
-        self._delays[uid] = min(self._delays.get(uid, 0) * 2 or FIRST_RETRY_SECONDS, MAX_RETRY_SECONDS)
+        self._delays[uid] = Backoff(FIRST_RETRY_SECONDS, MAX_RETRY_SECONDS).after(self._delays.get(uid, 0))
         return self._delays[uid]
 
 

@@ -14,6 +14,7 @@ import orjson
 from aetcd import rpc
 
 from moorings_core import release
+from moorings_core.backoff import Backoff
 from moorings_core.log import get_logger
 from moorings_core.ports.store import (
     Batches,
@@ -151,7 +152,7 @@ class EtcdStore:
                 return
             if not all([await follower.ask_progress() for follower in list(self._followers)]):
                 await self._write_mark()
-            pause = PROGRESS_AFTER if self._newest > before else min(2 * pause, PROGRESS_AGAIN)
+            pause = PROGRESS_AFTER if self._newest > before else Backoff(PROGRESS_AFTER, PROGRESS_AGAIN).after(pause)
 
     async def _write_mark(self) -> None:
         """Write a key that every watch sees: its event comes after all others, on every version of etcd."""

@@ -10,6 +10,7 @@ from typing import Any
 import grpc
 from aetcd import rpc
 
+from moorings_core.backoff import Backoff
 from moorings_core.log import get_logger
 from moorings_core.ports.store import Batches, Compacted, StoreEvent
 
@@ -75,7 +76,7 @@ class EtcdWatch:
                     raise
                 log.warning("etcd member of the watch does not answer, retrying", retry=pause)
             await asyncio.sleep(pause)
-            pause = min(2 * pause, LONGEST_PAUSE)
+            pause = Backoff(PAUSE, LONGEST_PAUSE).after(pause)
 
     async def _stream(self, after: int) -> AsyncGenerator[Any]:
         """Yield etcd's watch responses for all objects: in a part of a transaction the places of its deletes are unknown."""
