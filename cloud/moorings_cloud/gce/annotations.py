@@ -11,6 +11,7 @@ from dataclasses import dataclass
 
 from moorings_cloud.engine.errors import InvalidConfiguration
 from moorings_core.ports.objects import Object
+from moorings_core.values.durations import seconds_of
 
 GKE, GOOGLE = "networking.gke.io/", "cloud.google.com/"
 TYPES = (f"{GKE}load-balancer-type", f"{GOOGLE}load-balancer-type")
@@ -133,12 +134,8 @@ def _strong(spec: Object, notes: Mapping[str, str]) -> int:
 
 def _seconds(text: str) -> int | None:
     """Return the seconds of a duration as Go writes it, "1m30s"; None where the API can't have it."""
-    match = re.fullmatch(r"(?:(\d+)h)?(?:(\d+)m)?(?:(\d+)s)?", text)
-    if not text or match is None:
-        return None
-    hours, minutes, seconds = (int(part or 0) for part in match.groups())
-    total = 3600 * hours + 60 * minutes + seconds
-    return total if total <= 3600 else None
+    seconds = seconds_of(text)
+    return seconds if isinstance(seconds, int) and seconds <= 3600 else None
 
 
 def _ratio(text: str) -> float:

@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from datetime import UTC, datetime
 
-from moorings_core.config.yaml_reader import seconds_of
 from moorings_core.scheduler.pod_resources import CPU, MAX_AMOUNT, MEMORY, STORAGE
+from moorings_core.values.durations import seconds_of
 from moorings_core.values.quantity import parse
 
 MAX_SECONDS = 1e11
@@ -29,7 +29,9 @@ def seconds(cell: str) -> float:
         found = float(cell)
     elif clock := CLOCK.fullmatch(cell):
         found = int(clock[1]) * 3600 + int(clock[2]) * 60 + float(clock[3])
-    elif not (found := seconds_of(cell)) and not re.fullmatch(r"0[smhd]", cell):
+    elif (duration := seconds_of(cell)) is not None:
+        found = duration
+    else:
         raise ValueError("expected seconds, or a duration such as 1h30m or 1:30:00")
     if found > MAX_SECONDS:
         raise ValueError(f"expected at most {MAX_SECONDS:,.0f} seconds; are these milliseconds or microseconds?")

@@ -9,13 +9,13 @@ from __future__ import annotations
 import base64
 import re
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from fractions import Fraction
 from typing import Any
 
 from google.protobuf import descriptor_pool, duration_pb2, timestamp_pb2
 from google.protobuf.descriptor_pb2 import DescriptorProto, FieldDescriptorProto, FileDescriptorProto
 
 from moorings_core.limits import MAX_EXPRESSION_BRACKETS, MAX_EXPRESSION_CODE_LENGTH, MAX_EXPRESSION_LENGTH
+from moorings_core.values.durations import parse_nanoseconds
 
 from .environment import OPTIONAL_TYPE, Described, checking, described, new_pool
 from .errors import CompileError, compile_error
@@ -152,18 +152,10 @@ def _of_format(text: str, form: str) -> Any:
         return text
 
 
-_UNITS = {"ns": 1, "us": 10**3, "µs": 10**3, "ms": 10**6, "s": 10**9, "m": 60 * 10**9, "h": 3600 * 10**9}
-_PART = re.compile(r"(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|ms|s|m|h)")
-
-
 def seconds(text: str) -> duration_pb2.Duration:
     """Return a duration in Go's words ("1h30m"). Raises ValueError."""
-    sign, bare = (-1, text[1:]) if text.startswith("-") else (1, text.removeprefix("+"))
-    parts = _PART.findall(bare)
-    if "".join(number + unit for number, unit in parts) != bare or not (parts or bare == "0"):
-        raise ValueError(f"no duration: {text}")
     total = duration_pb2.Duration()
-    total.FromNanoseconds(sign * sum(int(Fraction(number) * _UNITS[unit]) for number, unit in parts))
+    total.FromNanoseconds(parse_nanoseconds(text))
     return total
 
 

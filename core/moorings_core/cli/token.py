@@ -10,10 +10,10 @@ import click
 
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import SECRETS
-from moorings_core.config.yaml_reader import seconds_of
 from moorings_core.pki import join_token
 from moorings_core.pki.join_token import NAMESPACE, PREFIX, JoinToken
 from moorings_core.ports.errors import MooringsError
+from moorings_core.values.durations import seconds_of
 
 from .admin_connection import KUBECONFIG, with_client
 from .node_name import node_name
@@ -39,7 +39,8 @@ def command() -> None:
 @click.pass_context
 def create(context: click.Context, ttl: str, node: str | None, kubeconfig: Path) -> None:
     """Print a token for one node; the command for that node goes to stderr. Example: moorings token create --ttl 15m"""
-    if not 0 < seconds_of(ttl) <= MAX_TTL:
+    seconds = seconds_of(ttl) or 0
+    if not 1 <= seconds <= MAX_TTL:
         raise click.UsageError(f"--ttl {ttl}: expected a duration such as 15m, 2h or 7d, of at most 30d")
     name = "" if node is None else node_name(context, create.params[1], node)
 
@@ -47,7 +48,7 @@ def create(context: click.Context, ttl: str, node: str | None, kubeconfig: Path)
         if not client.credentials.ca:
             raise click.UsageError(f"{kubeconfig} names no certificate authority, whose fingerprint a token carries")
         token = JoinToken.create(client.credentials.ca.read())
-        await client.create(SECRETS, token.as_secret(datetime.now(UTC) + timedelta(seconds=seconds_of(ttl)), name))
+        await client.create(SECRETS, token.as_secret(datetime.now(UTC) + timedelta(seconds=seconds), name))
         click.echo(".".join(token))
         words = ["moorings", "install", "agent", "--join", client.credentials.server, *(("--node-name", name) if name else ())]
         click.echo(f"Valid for one node and {ttl}. On the node: {shlex.join(words)} --token TOKEN", err=True)

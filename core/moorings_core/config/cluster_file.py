@@ -52,10 +52,10 @@ from .yaml_reader import (
     any_text,
     boolean,
     choice,
-    duration,
     free_form,
     https_url,
     integer,
+    interval,
     labels,
     list_of,
     name,
@@ -331,9 +331,9 @@ _BACKUPS = record(
     BackupsConfig,
     {
         "to": ("to", _backup_target),
-        "every": ("every", duration),
+        "every": ("every", interval),
         "keep": ("keep", integer(1, 100_000)),
-        "maxAge": ("max_age", duration),
+        "maxAge": ("max_age", interval),
         "endpoint": ("endpoint", text),
     },
 )

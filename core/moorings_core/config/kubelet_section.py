@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import re
 from collections.abc import Callable, Collection
 from dataclasses import replace
@@ -10,7 +11,7 @@ from typing import TypeVar
 from moorings_core.ports.cluster import KubeletConfig, OvercommitConfig, ShutdownGroup
 from moorings_core.values.quantity import to_int
 
-from .yaml_reader import Cursor, Parser, boolean, duration, integer, list_of, record, schema_of, suggest, text, with_schema
+from .yaml_reader import Cursor, Parser, boolean, duration, integer, interval, list_of, record, schema_of, suggest, text, with_schema
 
 T = TypeVar("T")
 SIGNALS = ("memory.available", "nodefs.available", "nodefs.inodesFree", "imagefs.available", "imagefs.inodesFree", "pid.available")
@@ -23,8 +24,9 @@ def for_lab(config: KubeletConfig, given: Collection[str]) -> KubeletConfig:
     return config if "imageGCHighThresholdPercent" in given else replace(config, image_gc_high_threshold_percent=100)
 
 
-def _seconds(cursor: Cursor) -> int:
-    return 0 if cursor.value() in (0, "0s") else duration(cursor)
+def _whole_seconds(cursor: Cursor) -> int:
+    """Grace periods of pods are whole seconds."""
+    return math.ceil(duration(cursor))
 
 
 def _amount(cursor: Cursor) -> int:
@@ -76,7 +78,7 @@ def _path(cursor: Cursor) -> str:
     return value
 
 
-with_schema(_seconds, {"anyOf": [schema_of(duration), {"const": 0}]})
+with_schema(_whole_seconds, schema_of(duration))
 with_schema(_amount, {"type": ["string", "integer"]})
 with_schema(_threshold, {"type": ["string", "integer"], "examples": ["100Mi", "10%"]})
 with_schema(_mirror, {"type": "string", "pattern": "^https?://"})
@@ -93,8 +95,8 @@ _OVERCOMMIT = record(
     {
         "enabled": ("enabled", boolean),
         "marginPercent": ("margin_percent", integer(0, 1000)),
-        "initialDelay": ("initial_delay", _seconds),
-        "halfLife": ("half_life", duration),
+        "initialDelay": ("initial_delay", duration),
+        "halfLife": ("half_life", interval),
     },
 )
 _FIELDS = record(
@@ -104,18 +106,18 @@ _FIELDS = record(
         "containerLogMaxFiles": ("container_log_max_files", integer(2, 10_000)),
         "evictionHard": ("eviction_hard", _mapping(_signal, _threshold)),
         "evictionSoft": ("eviction_soft", _mapping(_signal, _threshold)),
-        "evictionSoftGracePeriod": ("eviction_soft_grace_period", _mapping(_signal, _seconds)),
+        "evictionSoftGracePeriod": ("eviction_soft_grace_period", _mapping(_signal, duration)),
         "evictionMinimumReclaim": ("eviction_minimum_reclaim", _mapping(_signal, _threshold)),
         "evictionMaxPodGracePeriod": ("eviction_max_pod_grace_period", integer(0, 86400)),
-        "evictionPressureTransitionPeriod": ("eviction_pressure_transition_period", _seconds),
+        "evictionPressureTransitionPeriod": ("eviction_pressure_transition_period", duration),
         "imageGCHighThresholdPercent": ("image_gc_high_threshold_percent", integer(1, 100)),
         "imageGCLowThresholdPercent": ("image_gc_low_threshold_percent", integer(0, 99)),
-        "imageMinimumGCAge": ("image_minimum_gc_age", _seconds),
-        "imageMaximumGCAge": ("image_maximum_gc_age", _seconds),
-        "shutdownGracePeriod": ("shutdown_grace_period", _seconds),
-        "shutdownGracePeriodCriticalPods": ("shutdown_grace_period_critical_pods", _seconds),
+        "imageMinimumGCAge": ("image_minimum_gc_age", duration),
+        "imageMaximumGCAge": ("image_maximum_gc_age", duration),
+        "shutdownGracePeriod": ("shutdown_grace_period", _whole_seconds),
+        "shutdownGracePeriodCriticalPods": ("shutdown_grace_period_critical_pods", _whole_seconds),
         "shutdownGracePeriodByPodPriority": ("shutdown_grace_period_by_pod_priority", list_of(_GROUP)),
-        "endpointDrainTimeout": ("endpoint_drain_timeout", _seconds),
+        "endpointDrainTimeout": ("endpoint_drain_timeout", duration),
         "overcommit": ("overcommit", _OVERCOMMIT),
         "seccompDefault": ("seccomp_default", boolean),
         "serializeImagePulls": ("serialize_image_pulls", boolean),

@@ -11,6 +11,7 @@ from itertools import pairwise
 from typing import Any, TypeVar
 
 from moorings_core.ports.objects import Object
+from moorings_core.values.durations import seconds_of
 
 from .yaml_reader import Cursor, Parser, any_text, boolean, choice, integer, list_of, record, suggest, text
 
@@ -55,7 +56,6 @@ PLUGINS: Mapping[str, tuple[int, Sequence[str]]] = {
 }
 """The default weight of each, and its extension points"""
 MAX_WEIGHT = 2**31 - 1
-UNITS = {"ns": 1e-9, "us": 1e-6, "µs": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "h": 3600}
 
 
 def mapping(required: Collection[str] = (), /, **fields: Parser[Any]) -> Parser[Object]:
@@ -93,10 +93,9 @@ def unique(parser: Parser[Object], *keys: str) -> Parser[tuple[Object, ...]]:
 
 
 def seconds(cursor: Cursor) -> float:
-    """Parse a duration as Go writes it, of at most a day."""
-    written, part = str(cursor.value()), rf"(\d{{1,9}}(?:\.\d{{1,9}})?)({'|'.join(sorted(UNITS, key=len, reverse=True))})"
-    total = sum(float(count) * UNITS[unit] for count, unit in re.findall(part, written))
-    if not re.fullmatch(rf"0|({part}){{1,6}}", written) or total > 86400:
+    """Parse a duration of at most a day."""
+    total = seconds_of(str(cursor.value()))
+    if total is None or total > 86400:
         raise cursor.fail(f"expected a duration such as 500ms, 30s or 1m30s, of at most 24h, got {cursor.describe()}")
     return total
 

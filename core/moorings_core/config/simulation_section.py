@@ -14,6 +14,7 @@ from .yaml_reader import (
     Cursor,
     Parser,
     choice,
+    duration_in,
     free_form,
     integer,
     labels,
@@ -27,9 +28,7 @@ from .yaml_reader import (
     with_schema,
 )
 
-MOST_NODES, MOST_PODS, MOST_SECONDS = 50_000, 10_000, 3650 * 86400
-UNITS = {"ms": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86400}
-PART = r"([0-9]{1,9}(?:\.[0-9]{1,9})?)(ms|s|m|h|d)"
+MOST_NODES, MOST_PODS = 50_000, 10_000
 TAINT = r"([^=:]+)(?:=([^=:]*))?:(NoSchedule|PreferNoSchedule|NoExecute)"
 
 
@@ -43,20 +42,13 @@ def amount(cursor: Cursor) -> int:
     raise cursor.fail(f"expected an amount such as 8 or 256Gi, got {cursor.describe()}")
 
 
-def _seconds_of(written: str, cursor: Cursor) -> float:
-    total = sum(float(count) * UNITS[unit] for count, unit in re.findall(PART, written))
-    if not re.fullmatch(f"0|({PART}){{1,5}}", written) or total > MOST_SECONDS:
-        raise cursor.fail(f"expected a duration such as 200ms, 1.5s or 1h30m, of at most 3650d, got {cursor.describe()}")
-    return total
-
-
 def _seconds(cursor: Cursor) -> float:
-    return _seconds_of(str(cursor.value()), cursor)
+    return duration_in(str(cursor.value()), cursor)
 
 
 def _span(cursor: Cursor) -> Span:
     least, dash, most = str(cursor.value()).partition("-")
-    span = Span(_seconds_of(least, cursor), _seconds_of(most if dash else least, cursor))
+    span = Span(duration_in(least, cursor), duration_in(most if dash else least, cursor))
     if span.least > span.most:
         raise cursor.fail(f"expected the shorter duration first, as in 1s-5s, got {cursor.describe()}")
     return span

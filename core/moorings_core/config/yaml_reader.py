@@ -15,6 +15,7 @@ from typing import Any, TypeVar
 import yaml
 
 from moorings_core.suggestions import nearest
+from moorings_core.values.durations import seconds_of
 
 from .errors import NO_SPACE, ConfigError, combine_errors, not_yaml
 
@@ -232,17 +233,24 @@ def name(cursor: Cursor) -> str:
     return value
 
 
-def seconds_of(written: str) -> int:
-    """Return a duration such as 90s, 15m, 1h30m or 7d in seconds, 0 for any other text."""
-    parts = re.findall(r"(\d+)(.)", written.lower()) if re.fullmatch(r"(?ai)(\d{1,9}[smhd]){1,4}", written) else []
-    return sum(int(count) * {"s": 1, "m": 60, "h": 3600, "d": 86400}[unit] for count, unit in parts)
+def duration_in(written: str, cursor: Cursor) -> float:
+    """Parse a duration in the value at a cursor into seconds: from zero to ten years."""
+    seconds = seconds_of(written)
+    if seconds is None or seconds > 3650 * 86400:
+        raise cursor.fail(f"expected a duration such as 500ms, 1h30m or 7d, of at most 3650d, got {cursor.describe()}")
+    return seconds
 
 
-def duration(cursor: Cursor) -> int:
-    """Parse a duration such as 90s, 15m, 1h30m or 7d into seconds: at least one, at most ten years."""
-    seconds = seconds_of(str(cursor.value()))
-    if not 0 < seconds <= 3650 * 86400:
-        raise cursor.fail(f"expected a duration such as 15m, 1h30m or 7d, of at most 3650d, got {cursor.describe()}")
+def duration(cursor: Cursor) -> float:
+    """Parse a duration into seconds: from zero to ten years."""
+    return duration_in(str(cursor.value()), cursor)
+
+
+def interval(cursor: Cursor) -> float:
+    """Parse a duration of at least one second."""
+    seconds = duration(cursor)
+    if seconds < 1:
+        raise cursor.fail(f"expected a duration of at least 1s, got {cursor.describe()}")
     return seconds
 
 
@@ -342,7 +350,8 @@ with_schema(text, {"type": "string", "minLength": 1})
 with_schema(any_text, {"type": "string"})
 with_schema(boolean, {"type": "boolean"})
 with_schema(name, {"type": "string", "pattern": f"^{LABEL}$"})
-with_schema(duration, {"type": "string", "pattern": "^([0-9]+[smhdSMHD])+$"})
+with_schema(interval, {"type": "string"})
+with_schema(duration, {"anyOf": [{"type": "string"}, {"const": 0}]})
 with_schema(https_url, {"type": "string", "pattern": "^https://"})
 with_schema(network, {"type": "string", "pattern": "^[0-9a-fA-F:.]+(/[0-9]+)?$"})
 with_schema(address, {"type": "string", "pattern": "^[0-9a-fA-F:.]+$"})

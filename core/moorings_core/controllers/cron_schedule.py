@@ -11,8 +11,7 @@ from datetime import UTC, datetime, timedelta
 from zoneinfo import ZoneInfo
 
 from moorings_core.apis.batch.cronjob.schedule_validation import FIELDS, number
-
-from . import timestamps
+from moorings_core.values.durations import seconds_of
 
 DESCRIBED = {
     "@yearly": "0 0 1 1 *",
@@ -50,7 +49,7 @@ class Schedule:
             return cls.parse(rest, first.partition("=")[2])
         place, none = ZoneInfo(zone or "UTC"), frozenset[int]()
         if first == "@every":
-            return cls(none, none, none, none, none, False, place, max(float(int(timestamps.seconds(rest))), 1.0))
+            return cls(none, none, none, none, none, False, place, max(float(int(seconds_of(rest.strip()) or 0)), 1.0))
         parts = DESCRIBED.get(text.strip(), text).split()
         minutes, hours, days, months, weekdays = (_numbers(p, *field) for p, field in zip(parts, FIELDS, strict=True))
         return cls(minutes, hours, days, months, weekdays, not (_is_any(parts[2]) or _is_any(parts[4])), place)

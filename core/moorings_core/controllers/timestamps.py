@@ -2,13 +2,9 @@
 
 from __future__ import annotations
 
-import re
 from datetime import UTC, datetime
 
 from moorings_core.ports.objects import Object
-
-_UNITS = {"h": 3600.0, "m": 60.0, "s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
-_PART = re.compile(r"(\d+(?:\.\d+)?)(ms|us|ns|h|m|s)")
 
 
 def stamp(when: datetime) -> str:
@@ -37,8 +33,3 @@ def created(obj: Object) -> str:
     """Return a sort key: the time an object was made, as written (they compare as text), then its name."""
     metadata = obj["metadata"]
     return f"{metadata.get('creationTimestamp') or ''} {metadata['name']}"
-
-
-def seconds(duration: str) -> float:
-    """Return what a duration as Go writes it means: "1h30m", "10.062s"."""
-    return sum(float(amount) * _UNITS[unit] for amount, unit in _PART.findall(duration))

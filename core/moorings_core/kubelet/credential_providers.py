@@ -8,7 +8,6 @@ from __future__ import annotations
 import asyncio
 import json
 import os
-import re
 import time
 from collections import defaultdict
 from collections.abc import Hashable, Mapping
@@ -24,13 +23,12 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, MooringsError
 from moorings_core.ports.objects import Object
 from moorings_core.ports.runtime import Credentials
+from moorings_core.values.durations import seconds_of
 
 from .credential_provider_tokens import NODE, Identity, PodIdentities, TokenAttributes
 from .image_pull_secrets import matching, repository
 
 PLUGIN_SECONDS = 60.0
-UNITS = {"ns": 1e-9, "us": 1e-6, "µs": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "h": 3600}
-PART = rf"(\d+(?:\.\d*)?)({'|'.join(UNITS)})"
 
 
 class ProviderError(MooringsError):
@@ -76,9 +74,9 @@ def _provider(given: Any) -> Provider:
 
 def _seconds(text: object) -> float:
     """Return a duration as Go writes it."""
-    if not re.fullmatch(rf"0|(?:{PART})+", str(text)):
+    if (seconds := seconds_of(str(text))) is None:
         raise ValueError(f"{text!r} is not a duration such as 12h")
-    return sum(float(count) * UNITS[unit] for count, unit in re.findall(PART, str(text)))
+    return seconds
 
 
 class CredentialProviders:

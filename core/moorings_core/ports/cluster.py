@@ -40,9 +40,9 @@ class BackupsConfig:
     """Scheduled backups. to: a directory or "s3://BUCKET/PREFIX", "" for none; every, max_age: seconds; endpoint: of an S3 not AWS'."""
 
     to: str = ""
-    every: int = 3600
+    every: float = 3600
     keep: int = 48
-    max_age: int = 30 * 86400
+    max_age: float = 30 * 86400
     endpoint: str = ""
 
     @property
@@ -220,8 +220,8 @@ class OvercommitConfig:
 
     enabled: bool = False
     margin_percent: int = 25
-    initial_delay: int = 300
-    half_life: int = 600
+    initial_delay: float = 300
+    half_life: float = 600
 
 
 @dataclass(frozen=True, slots=True)
@@ -236,14 +236,14 @@ class KubeletConfig:
     container_log_max_files: int = 5
     eviction_hard: Mapping[str, str] = field(default_factory=EVICTION_HARD.copy)
     eviction_soft: Mapping[str, str] = field(default_factory=dict)
-    eviction_soft_grace_period: Mapping[str, int] = field(default_factory=dict)
+    eviction_soft_grace_period: Mapping[str, float] = field(default_factory=dict)
     eviction_minimum_reclaim: Mapping[str, str] = field(default_factory=dict)
     eviction_max_pod_grace_period: int = 0
-    eviction_pressure_transition_period: int = 300
+    eviction_pressure_transition_period: float = 300
     image_gc_high_threshold_percent: int = 85
     image_gc_low_threshold_percent: int = 80
-    image_minimum_gc_age: int = 120
-    image_maximum_gc_age: int = 0
+    image_minimum_gc_age: float = 120
+    image_maximum_gc_age: float = 0
     shutdown_grace_period: int = 30
     shutdown_grace_period_critical_pods: int = 10
     shutdown_grace_period_by_pod_priority: tuple[ShutdownGroup, ...] = ()
@@ -253,7 +253,7 @@ class KubeletConfig:
     image_credential_provider_bin_dir: str = ""
     registry_mirrors: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     seccomp_default: bool = False
-    endpoint_drain_timeout: int = 2
+    endpoint_drain_timeout: float = 2
     overcommit: OvercommitConfig = OvercommitConfig()
 
 

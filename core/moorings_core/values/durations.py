@@ -1,28 +1,57 @@
-"""Durations as Go writes them."""
+"""The one parser of durations, such as "1h30m". Source: Go's time.ParseDuration."""
 
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping
 
-UNITS = {"ns": 1e-9, "us": 1e-6, "µs": 1e-6, "μs": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0, "h": 3600.0}
-_PART = re.compile(r"(\d+\.?\d*|\.\d+)([^\d.]*)", re.ASCII)
-_LONGEST_DURATION = (1 << 63) / 1e9
-"""What fits into Go's time.Duration"""
+SECOND = 10**9
+GO_UNITS = {"ns": 1, "us": 10**3, "µs": 10**3, "μs": 10**3, "ms": 10**6, "s": SECOND, "m": 60 * SECOND, "h": 3600 * SECOND}
+SETTING_UNITS = GO_UNITS | {"d": 86400 * SECOND}
+_PART = re.compile(r"(?=\.?\d)0*(\d*)(?:\.(\d*))?([^\d.]*)", re.ASCII)
+_MAX_DIGITS = 30
+"""More digits before the point are too large for every caller; more after it are less than a nanosecond."""
+
+
+def parse_nanoseconds(text: str, units: Mapping[str, int] = GO_UNITS) -> int:
+    """Return a duration exactly, without Go's limit of 292 years. Raises ValueError with Go's messages."""
+    position = 1 if text[:1] in ("+", "-") else 0
+    if text[position:] == "0":
+        return 0
+    total = 0
+    while (part := _PART.match(text, position)) is not None:
+        whole, fraction, unit = part.groups("")
+        if not unit:
+            raise ValueError(f'time: missing unit in duration "{text}"')
+        if unit not in units:
+            raise ValueError(f'time: unknown unit "{unit}" in duration "{text}"')
+        if len(whole) > _MAX_DIGITS:
+            break
+        fraction = fraction[:_MAX_DIGITS]
+        total += int(f"0{whole}{fraction}") * units[unit] // 10 ** len(fraction)
+        position = part.end()
+        if position == len(text):
+            return -total if text[0] == "-" else total
+    raise ValueError(f'time: invalid duration "{text}"')
 
 
 def parse_duration(text: str) -> float:
-    """Return a duration of Go in seconds, "1h30m" for one. Raises ValueError in Go's words. Source: Go time.ParseDuration."""
-    left = text[1:] if text[:1] in ("+", "-") else text
-    if left == "0":
-        return 0.0
-    total, place = 0.0, 0
-    while left and (part := _PART.match(left, place)) is not None:
-        number, unit = part.groups()
-        if not unit:
-            raise ValueError(f'time: missing unit in duration "{text}"')
-        if unit not in UNITS:
-            raise ValueError(f'time: unknown unit "{unit}" in duration "{text}"')
-        total, place = total + float(number) * UNITS[unit], part.end()
-        if place == len(left) and total < _LONGEST_DURATION:
-            return -total if text[0] == "-" else total
-    raise ValueError(f'time: invalid duration "{text}"')
+    """Return the seconds of a duration in Kubernetes' API, which accepts what Go does. Raises ValueError with Go's messages."""
+    nanoseconds = parse_nanoseconds(text)
+    if not -(1 << 63) <= nanoseconds < 1 << 63:
+        raise ValueError(f'time: invalid duration "{text}"')
+    return nanoseconds / SECOND
+
+
+def seconds_of(text: str) -> float | None:
+    """Return the seconds of a duration in a setting or flag, or None if it is invalid or negative.
+
+    Days ("7d") and capitals are accepted too. Whole seconds are an int, so that they are printed and stored without ".0".
+    """
+    try:
+        nanoseconds = parse_nanoseconds(text.lower(), SETTING_UNITS)
+    except ValueError:
+        return None
+    if nanoseconds < 0:
+        return None
+    return nanoseconds / SECOND if nanoseconds % SECOND else nanoseconds // SECOND

@@ -2,23 +2,27 @@
 
 from __future__ import annotations
 
-import re
+import math
 from typing import Any
 
 import click
+
+from moorings_core.values.durations import seconds_of
 
 OUTPUT = click.option("-o", "--output", type=click.Choice(["json", "yaml", "wide", "name", "table"]), default="table", show_default=True)
 WAIT = click.option("--wait", default=60.0, show_default=True, help="timeout of each step, in seconds")
 DRY_RUN = click.option("--dry-run", is_flag=True, help="say what would happen, and change nothing")
 FORCE = click.option("--force", is_flag=True, help="also restart the containers of pods without an owner whose volumes move")
 NO_WAIT = click.option("--wait/--no-wait", default=True, help="wait until the volumes have moved; the cluster goes on without this command")
-UNITS = {"s": 1, "m": 60, "h": 3600, "d": 86400}
 
 
 def _seconds(context: click.Context, parameter: click.Parameter, text: str | None) -> int | None:
-    if text is not None and not re.fullmatch(r"([0-9]{1,4}[smhd]){1,4}", text):
-        raise click.BadParameter(f"{text!r}: expected a duration such as 0s, 90m, 36h or 7d")
-    return None if text is None else sum(int(count) * UNITS[unit] for count, unit in re.findall(r"(\d+)(.)", text))
+    if text is None:
+        return None
+    seconds = seconds_of(text)
+    if seconds is None or seconds > 40_000 * 86400:
+        raise click.BadParameter(f"{text!r}: expected a duration such as 0s, 90m, 36h or 7d, of at most 40000d")
+    return math.ceil(seconds)
 
 
 KEEP = click.option("--keep", metavar="DURATION", callback=_seconds, help="forget old volumes after this time, such as 7d; default: never")

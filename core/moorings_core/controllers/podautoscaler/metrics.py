@@ -18,6 +18,7 @@ from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.objects import Object
 from moorings_core.scheme.printer_column import NONE
 from moorings_core.scheme.printer_column import selector as selector_text
+from moorings_core.values.durations import seconds_of
 from moorings_core.values.quantity import render, to_milli
 
 from .replica_calculator import (
@@ -172,7 +173,7 @@ def _usage(answer: Answer, resource: str, container: str) -> dict[str, Value]:
     for item in items:
         used = [each["usage"].get(resource) for each in item["containers"] if container in ("", each["name"])]
         if used and None not in used:
-            taken, window = timestamps.parse(item.get("timestamp")), timestamps.seconds(item.get("window", ""))
+            taken, window = timestamps.parse(item.get("timestamp")), seconds_of(item.get("window", "")) or 0
             found[item["metadata"]["name"]] = Value(sum(map(to_milli, used)), taken, window)
     return found
 
