@@ -9,9 +9,10 @@ from __future__ import annotations
 
 import ipaddress
 import re
-from functools import lru_cache
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network, ip_address, ip_network
 from typing import Any
+
+from moorings_core.bounded_cache import memoize
 
 Address = IPv4Address | IPv6Address
 Network = IPv4Network | IPv6Network
@@ -26,7 +27,7 @@ def url_host(host: str) -> str:
     return f"[{host}]" if ":" in host else host
 
 
-@lru_cache(REMEMBERED)
+@memoize(REMEMBERED)
 def parse_address(text: str) -> Address | None:
     """Parse an IP address; None for an invalid one."""
     if "%" in text:
@@ -38,7 +39,7 @@ def parse_address(text: str) -> Address | None:
     return getattr(found, "ipv4_mapped", None) or found
 
 
-@lru_cache(REMEMBERED)
+@memoize(REMEMBERED)
 def parse_network(text: str) -> Network | None:
     """Parse a CIDR range, without bits beyond its prefix length; None for an invalid one."""
     length = text.partition("/")[2]

@@ -6,10 +6,10 @@ import os
 import shutil
 import subprocess
 import threading
-from collections import OrderedDict
 from collections.abc import Sequence
 from pathlib import Path
 
+from moorings_core.bounded_cache import BoundedCache
 from moorings_core.kernel import filesystems
 from moorings_core.kernel.open_file_limit import with_initial_limit
 
@@ -70,7 +70,7 @@ class Templates:
 
     def __init__(self, directory: Path) -> None:
         self._directory = directory
-        self._known: OrderedDict[tuple[str, int], Sequence[tuple[int, bytes]]] = OrderedDict()
+        self._known = BoundedCache[tuple[str, int], Sequence[tuple[int, bytes]]](TEMPLATES)
         self._lock = threading.Lock()
 
     def write(self, fs_type: str, size: int, descriptor: int) -> bool:
@@ -84,11 +84,7 @@ class Templates:
     def _blocks(self, fs_type: str, size: int) -> Sequence[tuple[int, bytes]]:
         key = (fs_type, size)
         with self._lock:
-            if key not in self._known:
-                self._known[key] = self._make(fs_type, size)
-                while len(self._known) > TEMPLATES:
-                    self._known.popitem(last=False)
-            self._known.move_to_end(key)
+            self._known[key] = self._known.get(key) or self._make(fs_type, size)
             return self._known[key]
 
     def _make(self, fs_type: str, size: int) -> Sequence[tuple[int, bytes]]:

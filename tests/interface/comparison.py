@@ -47,6 +47,8 @@ def _is_compatible(fact, old, new):
         return fact in MAY_GO
     if fact not in old:
         return fact in MAY_COME or "partial" in old  # a partial record does not know all constraints of its release
+    if fact == "anyOf":
+        return all(any(not list(_problems(choice, wider)) for wider in new[fact]) for choice in old[fact])
     return COMPATIBLE.get(fact, operator.eq)(old[fact], new[fact])
 
 

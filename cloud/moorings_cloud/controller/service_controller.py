@@ -13,6 +13,7 @@ from functools import partial
 from typing import Any
 
 from moorings_cloud.engine.errors import CloudError
+from moorings_core.bounded_cache import BoundedCache
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import SERVICES
@@ -48,7 +49,7 @@ class ServiceController:
         self._latest = LatestServices(self._services)
         self.sync = ServiceSync(cloud, self._shared, self._members, self._latest, self._events, self._nodes.view)
         self._failed: dict[str, None] = {}
-        self._cleaned: dict[str, None] = {}
+        self._cleaned = BoundedCache[str, None](REMEMBERED)
         """Stacks that were deleted here: what turns up of them later is deleted, too"""
         self.started = asyncio.Event()
         """Set once all Services that are there are in the queue"""
@@ -158,8 +159,6 @@ class ServiceController:
         self._failed.pop(stack, None)
         if stack not in self._shared.users:
             self._cleaned[stack] = None
-            if len(self._cleaned) > REMEMBERED:
-                del self._cleaned[next(iter(self._cleaned))]
             if self._failed:  # it may have waited for what was given back
                 self._plan(next(iter(self._failed)))
         if not self._shared.is_planned:

@@ -135,7 +135,7 @@ def _strong(spec: Object, notes: Mapping[str, str]) -> int:
 def _seconds(text: str) -> int | None:
     """Return the seconds of a duration as Go writes it, "1m30s"; None where the API can't have it."""
     seconds = seconds_of(text)
-    return seconds if isinstance(seconds, int) and seconds <= 3600 else None
+    return None if seconds is None or seconds % 1 or seconds > 3600 else int(seconds)
 
 
 def _ratio(text: str) -> float:

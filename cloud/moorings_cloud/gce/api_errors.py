@@ -83,7 +83,7 @@ def error_of(status: int, reason: str, message: str) -> CloudError:
     if "too many pending operations" in message.lower():
         kind = QueueFull
     text = re.sub(r"^[A-Z]+ https?://\S+: ", "", message)
-    text = " ".join(re.sub(r"<[^>]*>", " ", text).split()) if text.startswith("<") else text
+    text = " ".join(re.sub(r"<[^<>]*>", " ", text).split()) if text.startswith("<") else text
     return kind(text[:LONGEST] or reason or f"HTTP status {status}")
 
 

@@ -12,6 +12,7 @@ from dataclasses import dataclass, replace
 from functools import lru_cache
 
 from moorings_core.addresses import REMEMBERED, Address, Network, parse_address, parse_network
+from moorings_core.bounded_cache import memoize
 from moorings_core.ports.network import ACCEPTS, RANGES, VTEP_MAC, Peer
 from moorings_core.ports.objects import Object
 
@@ -55,7 +56,7 @@ def read(node: Object, addresses: Iterable[str] = ()) -> ParsedNode:
     return ParsedNode(Peer(node["metadata"]["name"], found or tuple(addresses), ranges, annotations), wrong)
 
 
-@lru_cache(REMEMBERED)
+@memoize(REMEMBERED)
 def _parsed(hosts: tuple[str, ...], ranges: tuple[str, ...], mac: str) -> tuple[tuple[str, ...], tuple[str, ...], str, tuple[str, ...]]:
     """Return what makes sense of addresses, ranges and a MAC, and in words what does not."""
     wrong: list[str] = []

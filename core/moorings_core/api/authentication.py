@@ -9,6 +9,7 @@ import binascii
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
+from moorings_core.bounded_cache import BoundedCache
 from moorings_core.http.message import Request
 from moorings_core.ports.errors import Unauthorized
 
@@ -37,7 +38,7 @@ class Authenticator:
         self, cache: WatchCache, accounts: ServiceAccountTokens, static: Mapping[str, User], issuers: Sequence[OidcIssuer] = ()
     ) -> None:
         self._cache, self._accounts, self._static, self._issuers = cache, accounts, static, issuers
-        self._by_certificate: dict[tuple[str, tuple[str, ...]], User] = {}
+        self._by_certificate = BoundedCache[tuple[str, tuple[str, ...]], User](MAX_CACHED_USERS)
 
     async def user(self, request: Request, context: Context | None = None) -> User:
         """Return the caller, ANONYMOUS without credentials. Raises Unauthorized for bad ones.
@@ -71,8 +72,6 @@ class Authenticator:
     def _certified(self, name: str, groups: tuple[str, ...]) -> User:
         known = self._by_certificate.get((name, groups))
         if known is None:
-            if len(self._by_certificate) >= MAX_CACHED_USERS:
-                self._by_certificate.clear()
             known = self._by_certificate[name, groups] = User(name, (*groups, AUTHENTICATED))
         return known
 

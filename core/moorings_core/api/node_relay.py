@@ -13,6 +13,7 @@ from collections.abc import AsyncIterator, Iterable, Mapping
 from dataclasses import dataclass, replace
 from urllib.parse import quote
 
+from moorings_core.bounded_cache import BoundedCache
 from moorings_core.client.transport import VALUE, Dial, InvalidRequest, request_head
 from moorings_core.http.message import Request, Response
 from moorings_core.log import get_logger
@@ -57,7 +58,7 @@ class NodeRelay:
 
     def __init__(self, tls: ssl.SSLContext | None) -> None:
         self._tls = tls
-        self._confirmed: dict[tuple[str, str], float] = {}
+        self._confirmed = BoundedCache[tuple[str, str], float](CONFIRMED)
 
     def use_tls(self, tls: ssl.SSLContext) -> None:
         """Use another context for new connections."""
@@ -97,8 +98,6 @@ class NodeRelay:
             return
         _, writer = await self._dial(replace(self.agent(node), host=address))
         writer.close()
-        if len(self._confirmed) >= CONFIRMED:
-            self._confirmed.clear()
         self._confirmed[key] = now + CONFIRMED_SECONDS
 
     async def relay(self, endpoint: Endpoint, path: str, request: Request, extra: Headers = ()) -> Response:

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import functools
 from dataclasses import dataclass
 
+from moorings_core.bounded_cache import memoize
 from moorings_core.scheme.kinds import Kind, Scheme
 
 NAMESPACE_SUBRESOURCES = ("status", "finalize")
@@ -30,7 +30,7 @@ class RequestInfo:
         return "resource" if self.name else "namespace" if self.namespace else "cluster"
 
 
-@functools.lru_cache(MAX_CACHED_PATHS)
+@memoize(MAX_CACHED_PATHS)
 def parse(path: str) -> RequestInfo | None:
     """Return the resource of a path, or None for a non-resource path."""
     parts = [p for p in path.split("/") if p]

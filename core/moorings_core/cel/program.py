@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 
 from cel_expr_python import cel
 
+from moorings_core.bounded_cache import LONG_KEY_TEXT, memoize
 from moorings_core.histogram import compilations
 
 from . import list_comprehensions, loop_splitting, optionals
@@ -100,7 +101,7 @@ def compile(expression: str, variables: Mapping[str, str], extension: Extension 
     return _compile(expression, tuple(sorted(variables.items())), extension)
 
 
-@functools.lru_cache(maxsize=4096)
+@memoize(4096, LONG_KEY_TEXT)
 def _compile(expression: str, variables: tuple[tuple[str, str], ...], extension: Extension) -> Program:
     known, begun = environment(variables, extension.overloads), time.perf_counter()
     checker = compiler(variables, extension.overloads) if extension.overloads else known

@@ -10,12 +10,13 @@ from __future__ import annotations
 import asyncio
 import math
 import time
-from collections import OrderedDict, deque
+from collections import deque
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from typing import Literal, TypeVar
+from typing import Literal
 
+from moorings_core.bounded_cache import BoundedCache
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client, Create
 from moorings_core.ports.errors import ApiError, Forbidden, NotFound
@@ -25,7 +26,6 @@ from .resources import EVENTS
 
 log = get_logger(__name__)
 EventType = Literal["Normal", "Warning"]
-T = TypeVar("T")
 MAX_QUEUE = 20_000
 BACKLOG, BATCH = 100, 20
 """When more events than the first wait, the second number of them is written at once"""
@@ -79,10 +79,10 @@ class EventRecorder:
         self._queue: deque[_Entry] = deque()
         self._work, self._idle = asyncio.Event(), asyncio.Event()
         self._idle.set()
-        self._known: OrderedDict[int, _Series] = OrderedDict()
-        self._similar: OrderedDict[int, _Similar] = OrderedDict()
-        self._buckets: OrderedDict[int, _Bucket] = OrderedDict()
-        self._noted: OrderedDict[int, float] = OrderedDict()
+        self._known = BoundedCache[int, _Series](REMEMBERED)
+        self._similar = BoundedCache[int, _Similar](REMEMBERED)
+        self._buckets = BoundedCache[int, _Bucket](REMEMBERED)
+        self._noted = BoundedCache[int, float](REMEMBERED)
         self.dropped = 0
 
     def event(self, obj: Object, type: EventType, reason: str, message: str, *, field_path: str = "", every: float = 0) -> None:
@@ -109,8 +109,6 @@ class EventRecorder:
         if now - self._noted.get(key, -math.inf) < every:
             return False
         self._noted[key] = now
-        self._noted.move_to_end(key)
-        _forget(self._noted)
         return True
 
     async def run(self) -> None:
@@ -145,7 +143,6 @@ class EventRecorder:
         for entry, key, _ in named:
             if isinstance(created := results.pop(key, None), dict):
                 self._known[key] = _Series(created["metadata"]["name"], 1)
-                _forget(self._known)
             else:
                 await self._write(entry)
 
@@ -160,9 +157,8 @@ class EventRecorder:
         try:
             series = self._known.get(key)
             if series is None or not await self._count(entry, series):
-                self._known[key] = await self._create(entry, message)
-            self._known.move_to_end(key)
-            _forget(self._known)
+                series = await self._create(entry, message)
+            self._known[key] = series
         except (Forbidden, NotFound) as error:  # the namespace is going or gone
             log.debug("event rejected", object=entry.about.get("name"), reason=entry.reason, error=str(error))
         except (ApiError, OSError, TimeoutError) as error:
@@ -172,10 +168,9 @@ class EventRecorder:
 
     def _allowed(self, who: int) -> bool:
         now = self._clock()
-        bucket = self._buckets.setdefault(who, _Bucket(BURST, now))
+        bucket = self._buckets.get(who) or _Bucket(BURST, now)
         bucket.tokens, bucket.at = min(BURST, bucket.tokens + (now - bucket.at) / REFILL_SECONDS), now
-        self._buckets.move_to_end(who)
-        _forget(self._buckets)
+        self._buckets[who] = bucket
         if bucket.tokens < 1:
             return False
         bucket.tokens -= 1
@@ -186,7 +181,6 @@ class EventRecorder:
         similar = self._similar.get(key)
         if similar is None or now > similar.end:
             similar = self._similar[key] = _Similar(now + SIMILAR_SECONDS)
-            _forget(self._similar)
         message = hash(entry.message)
         if message not in similar.messages and len(similar.messages) < MAX_SIMILAR:
             similar.messages += (message,)
@@ -245,8 +239,3 @@ def _namespace(about: Object) -> str:
 
 def _stamp(when: datetime) -> str:
     return when.strftime("%Y-%m-%dT%H:%M:%SZ")
-
-
-def _forget(known: OrderedDict[int, T]) -> None:
-    if len(known) > REMEMBERED:
-        known.popitem(last=False)

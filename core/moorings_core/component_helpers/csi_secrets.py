@@ -38,7 +38,7 @@ DELETION = {
     "VolumeGroupSnapshotContent": "groupsnapshot.storage.kubernetes.io/deletion-secret-",
 }
 """Prefix of the annotations that hold the deletion secret: with "name" and "namespace" appended."""
-_VARIABLE = re.compile(r"\$\{([^}]*)\}")
+_VARIABLE = re.compile(r"\$\{([^${}]*)\}")
 _LABEL = re.compile(r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?")
 _SUBDOMAIN = re.compile(r"(?=.{1,253}$)[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*")
 

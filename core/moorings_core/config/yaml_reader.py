@@ -237,7 +237,7 @@ def duration_in(written: str, cursor: Cursor) -> float:
     """Parse a duration in the value at a cursor into seconds: from zero to ten years."""
     seconds = seconds_of(written)
     if seconds is None or seconds > 3650 * 86400:
-        raise cursor.fail(f"expected a duration such as 500ms, 1h30m or 7d, of at most 3650d, got {cursor.describe()}")
+        raise cursor.fail(f"expected a duration such as 15m, 1h30m, 500ms or 7d, of at most 3650d, got {cursor.describe()}")
     return seconds
 
 
@@ -250,7 +250,7 @@ def interval(cursor: Cursor) -> float:
     """Parse a duration of at least one second."""
     seconds = duration(cursor)
     if seconds < 1:
-        raise cursor.fail(f"expected a duration of at least 1s, got {cursor.describe()}")
+        raise cursor.fail(f"expected a duration such as 15m, of at least 1s, got {cursor.describe()}")
     return seconds
 
 

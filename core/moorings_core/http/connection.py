@@ -10,7 +10,6 @@ Transfer-Encoding is refused by the parser's strict mode (request smuggling). So
 from __future__ import annotations
 
 import asyncio
-import functools
 import math
 import socket
 from collections import deque
@@ -19,6 +18,7 @@ from typing import Any, cast
 
 import httptools
 
+from moorings_core.bounded_cache import memoize
 from moorings_core.limits import MAX_BODY_BYTES, MAX_HEADER_BYTES, MAX_UNAUTHENTICATED_SECONDS
 from moorings_core.log import get_logger
 
@@ -474,7 +474,7 @@ async def response_to(request: Request, handler: Handler) -> Response:
         return Response(500, b'{"kind":"Status","apiVersion":"v1","status":"Failure","reason":"InternalError","code":500}')
 
 
-@functools.lru_cache(1024)
+@memoize(1024)
 def _key(name: bytes) -> str:
     """Return a header's name in lower case, cached: there are few, and each request has them."""
     return name.decode("latin-1").lower()

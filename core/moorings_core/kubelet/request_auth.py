@@ -8,16 +8,14 @@ from __future__ import annotations
 import time
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import TypeVar
 
+from moorings_core.bounded_cache import BoundedCache
 from moorings_core.client.resources import SUBJECT_ACCESS_REVIEWS, TOKEN_REVIEWS
 from moorings_core.http.message import Request
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Forbidden, Unauthorized
 from moorings_core.ports.objects import Object
 
-K = TypeVar("K")
-V = TypeVar("V")
 SYSTEM_MASTERS = "system:masters"
 REMEMBER_SECONDS, REMEMBERED = 10.0, 1024
 VERBS = {"GET": "get", "HEAD": "get", "POST": "create", "PUT": "update", "PATCH": "patch", "DELETE": "delete"}
@@ -41,8 +39,8 @@ class RequestAuthorizer:
 
     def __init__(self, client: Client, node: str) -> None:
         self._client, self._node = client, node
-        self._users: dict[str, tuple[float, UserInfo]] = {}
-        self._allowed: dict[tuple[UserInfo, str, str], float] = {}
+        self._users = BoundedCache[str, tuple[float, UserInfo]](REMEMBERED)
+        self._allowed = BoundedCache[tuple[UserInfo, str, str], float](REMEMBERED)
 
     async def admit(self, request: Request) -> None:
         """Return where the caller may do what it asks for. Raises Unauthorized, Forbidden, ApiError."""
@@ -77,7 +75,7 @@ class RequestAuthorizer:
         if not status.get("authenticated"):
             raise Unauthorized(status.get("error") or "the token is not known")
         found = _as_caller(status["user"])
-        _remember(self._users, token, (time.monotonic() + REMEMBER_SECONDS, found))
+        self._users[token] = (time.monotonic() + REMEMBER_SECONDS, found)
         return found
 
     async def _may(self, caller: UserInfo, verb: str, subresource: str) -> bool:
@@ -90,16 +88,10 @@ class RequestAuthorizer:
         review = {"apiVersion": "authorization.k8s.io/v1", "kind": "SubjectAccessReview", "metadata": {}, "spec": spec}
         allowed = bool((await self._client.create(SUBJECT_ACCESS_REVIEWS, review))["status"]["allowed"])
         if allowed:
-            _remember(self._allowed, key, time.monotonic() + REMEMBER_SECONDS)
+            self._allowed[key] = time.monotonic() + REMEMBER_SECONDS
         return allowed
 
 
 def _as_caller(user: Mapping[str, Object]) -> UserInfo:
     extra = tuple((name, tuple(values)) for name, values in sorted((user.get("extra") or {}).items()))
     return UserInfo(str(user.get("username", "")), tuple(user.get("groups") or ()), str(user.get("uid", "")), extra)
-
-
-def _remember(kept: dict[K, V], key: K, value: V) -> None:
-    if len(kept) >= REMEMBERED:
-        kept.clear()
-    kept[key] = value

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 import numpy as np
 
+from moorings_core.bounded_cache import BoundedCache
 from moorings_core.ports.objects import Key, Object, key_of
 
 from .node_array_types import Booleans, Integers
@@ -26,7 +27,7 @@ class AttachRoom:
 
     def __init__(self, columns: NodeInfoTable, view: VolumeView, nodes: NodeView) -> None:
         self._columns, self._view, self._nodes = columns, view, nodes
-        self._room: dict[tuple[str, int], tuple[int, Integers]] = {}
+        self._room = BoundedCache[tuple[str, int], tuple[int, Integers]](MAX_COLUMNS)
         self._sources: dict[int, set[Key | str]] = {}
         """Of the nodes whose volumes were counted: their unique names, and the objects that were read"""
         self._readers: dict[Key | str, set[int]] = {}
@@ -83,8 +84,6 @@ class AttachRoom:
         for position in columns.usage_changes.since(seen).tolist():
             room[position] = self._at(driver, count, position)
         self._room[driver, count] = columns.usage_changes.last, room
-        if len(self._room) > MAX_COLUMNS:
-            del self._room[next(iter(self._room))]
         return room
 
     def _at(self, driver: str, count: int, position: int) -> int:

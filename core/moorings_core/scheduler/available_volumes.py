@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 import numpy as np
 
+from moorings_core.bounded_cache import LONG_KEY_TEXT, BoundedCache
 from moorings_core.component_helpers.node_affinity import matches_node_selector
 from moorings_core.component_helpers.storage_class import class_of
 from moorings_core.component_helpers.volume_matching import candidates, is_free, size
@@ -30,7 +31,7 @@ class ClassVolumes:
 
     def __init__(self) -> None:
         self.all, self.sizes = Accessible(), array("q")
-        self._kinds: dict[str, tuple[Object, bytearray]] = {}
+        self._kinds = BoundedCache[str, tuple[Object, bytearray]](MAX_CACHED_CLAIM_KINDS, LONG_KEY_TEXT)
 
     def put(self, volume: Object) -> None:
         """Add or replace a volume."""
@@ -51,9 +52,7 @@ class ClassVolumes:
         spec = claim["spec"]
         is_filled = bool(spec.get("dataSource") or spec.get("dataSourceRef") or move_of(claim))
         kind = json.dumps([is_filled, *(spec.get(field) for field in ASKED)], sort_keys=True)
-        self._kinds[kind] = known = self._kinds.pop(kind, None) or self._compare({**claim, "spec": {**spec, "resources": {}}})
-        if len(self._kinds) > MAX_CACHED_CLAIM_KINDS:
-            del self._kinds[next(iter(self._kinds))]
+        self._kinds[kind] = known = self._kinds.get(kind) or self._compare({**claim, "spec": {**spec, "resources": {}}})
         return np.array(known[1], bool) & (np.array(self.sizes) >= claim_size(claim))
 
     def _compare(self, claim: Object) -> tuple[Object, bytearray]:

@@ -7,6 +7,7 @@ from weakref import WeakValueDictionary
 
 import numpy as np
 
+from moorings_core.bounded_cache import LONG_KEY_TEXT, BoundedCache
 from moorings_core.log import get_logger
 
 from . import node_filters as filters
@@ -114,7 +115,7 @@ class EquivalenceCache:
     """The results of recently used classes (LRU)."""
 
     def __init__(self) -> None:
-        self._rows: dict[bytes, CachedFilterResults] = {}
+        self._rows = BoundedCache[bytes, CachedFilterResults](MAX_CLASSES, LONG_KEY_TEXT)
         self._scores = WeakValueDictionary[object, ResourceScores]()
 
     def of(self, pods: EquivalenceClass, columns: NodeInfoTable, *, singly: bool = False) -> CachedFilterResults:
@@ -122,8 +123,6 @@ class EquivalenceCache:
         row = self._rows.pop(pods.name, None) or CachedFilterResults(pods, self._scores_of(pods))
         row.refresh(columns, singly=singly)
         self._rows[pods.name] = row
-        if len(self._rows) > MAX_CLASSES:
-            del self._rows[next(iter(self._rows))]
         return row
 
     def _scores_of(self, pods: EquivalenceClass) -> ResourceScores:

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 import orjson
 
+from moorings_core.bounded_cache import BoundedCache
 from moorings_core.component_helpers.host_ports import HostPort
 from moorings_core.component_helpers.node_features import required_features
 from moorings_core.component_helpers.tolerations import Tolerations
@@ -90,7 +91,7 @@ class RecentTemplates:
     """The class of the last pod of each name prefix: to compare the next pod with it takes a tenth of the time to classify it."""
 
     def __init__(self) -> None:
-        self._last: dict[tuple[str, str], tuple[object, EquivalenceClass]] = {}
+        self._last = BoundedCache[tuple[str, str], tuple[object, EquivalenceClass]](MAX_TEMPLATES)
 
     def get(self, pod: Object, default_selector: Object) -> EquivalenceClass | None:
         """Return the class of a pod if it is known."""
@@ -100,8 +101,6 @@ class RecentTemplates:
     def put(self, pod: Object, default_selector: Object, pods: EquivalenceClass) -> None:
         """Remember the class of a pod."""
         self._last[_prefix(pod)] = _template(pod, default_selector), pods
-        if len(self._last) > MAX_TEMPLATES:
-            del self._last[next(iter(self._last))]
 
 
 def _prefix(pod: Object) -> tuple[str, str]:

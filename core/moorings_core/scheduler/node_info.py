@@ -16,6 +16,7 @@ import numpy as np
 import orjson
 from numpy.typing import NDArray
 
+from moorings_core.bounded_cache import BoundedCache
 from moorings_core.component_helpers.host_ports import HostPort, collides
 from moorings_core.ports.objects import Key, Object
 from moorings_core.scheme.selectors import LabelSelector
@@ -61,7 +62,7 @@ class NodeInfoTable:
         self._on_node: dict[str, dict[Key, PodInfo]] = {}
         self._users: dict[Key, set[Key]] = {}
         self._port_users: dict[tuple[str, int], Counter[str]] = {}
-        self._domains: dict[str, Domains] = {}
+        self._domains = BoundedCache[str, Domains](MAX_TOPOLOGY_KEYS)
         self._kinds, self._by_label, self.images = Domains(_kind), PodsByLabel(), NodeImages()
         self._matching_pods = MatchingPods(FIRST_CAPACITY)
         self.affinity_index = PodAffinityIndex(FIRST_CAPACITY)
@@ -265,10 +266,8 @@ class NodeInfoTable:
 
     def topology(self, key: str) -> Domains:
         """Return the domains of a label."""
-        found = self._domains.pop(key, None) or Domains(lambda node: node["metadata"].get("labels", {}).get(key))
+        found = self._domains.get(key) or Domains(lambda node: node["metadata"].get("labels", {}).get(key))
         self._domains[key] = found
-        if len(self._domains) > MAX_TOPOLOGY_KEYS:
-            del self._domains[next(iter(self._domains))]
         return found.refresh(self.nodes, self.node_changes)
 
     def kinds(self) -> Domains:

@@ -8,6 +8,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from random import Random
 
+from moorings_core.bounded_cache import LONG_KEY_TEXT, BoundedCache
+
 from .equivalence_cache import CachedFilterResults
 from .group_rules import GroupRules
 from .inter_pod_affinity import InterPodAffinity
@@ -114,7 +116,7 @@ class Rankings:
 
     def __init__(self, columns: NodeInfoTable) -> None:
         self._columns = columns
-        self._uses: dict[bytes, Use] = {}
+        self._uses = BoundedCache[bytes, Use](MAX_RANKINGS, LONG_KEY_TEXT)
 
     def best(self, row: CachedFilterResults, neighbours: InterPodAffinity | None, volumes: VolumeFilter | None, tie: Random) -> int | None:
         """Return the position of one of the best nodes; None: all nodes have to be evaluated."""
@@ -137,8 +139,6 @@ class Rankings:
         return use.streak >= WARM_UP or (use.ranking is not None and changes.are_few(use.ranking.seen, few))
 
     def _use(self, name: bytes) -> Use:
-        known = self._uses.pop(name, None)
+        known = self._uses.get(name)
         use = self._uses[name] = known or Use(self._columns.usage_changes.last)
-        if len(self._uses) > MAX_RANKINGS:
-            del self._uses[next(iter(self._uses))]
         return use

@@ -9,6 +9,8 @@ from collections import Counter
 
 import numpy as np
 
+from moorings_core.bounded_cache import LONG_KEY_TEXT, BoundedCache
+
 from .equivalence_cache import CachedFilterResults
 from .node_array_types import Booleans, Integers
 from .node_distance import distances
@@ -100,14 +102,12 @@ class UnschedulableClasses:
 
     def __init__(self, columns: NodeInfoTable) -> None:
         self._columns = columns
-        self._classes: dict[bytes, NodeStatuses | None] = {}
+        self._classes = BoundedCache[bytes, NodeStatuses | None](MAX_CLASSES, LONG_KEY_TEXT)
 
     def add(self, row: CachedFilterResults) -> None:
         """Note that a class fits nowhere; nothing is computed unless it comes again."""
         if not row.pods.ports and len(row.pods.checked) <= MAX_RESOURCES:
             self._classes[row.pods.name] = None
-        if len(self._classes) > MAX_CLASSES:
-            del self._classes[next(iter(self._classes))]
 
     def result(self, row: CachedFilterResults) -> ScheduleResult | None:
         """Return why a class still fits nowhere; None: all nodes have to be evaluated."""

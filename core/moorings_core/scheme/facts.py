@@ -8,6 +8,7 @@ from typing import Any
 
 import orjson
 
+from moorings_core.bounded_cache import memoize
 from moorings_core.ports.objects import Resource
 
 Definition = dict[str, Any]
@@ -27,7 +28,7 @@ def definition(name: str) -> Definition:
     return found
 
 
-@functools.cache
+@memoize(1024)
 def definition_of(group: str, version: str, kind: str) -> str:
     """Return the name of the definition of a kind, or "" when it has none."""
     return _by_kind().get((group, version, kind), "")

@@ -10,12 +10,14 @@ from __future__ import annotations
 import base64
 import datetime
 import functools
+import math
 import struct
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, NamedTuple
 
 import orjson
 
+from moorings_core.bounded_cache import memoize
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.objects import Object
 
@@ -81,7 +83,7 @@ def decode(body: bytes | memoryview, depth: int = 0) -> Object:
         raise ProtobufError(f"truncated or malformed ({error})") from error
 
 
-@functools.cache
+@memoize(1024)
 def message_of(api_version: str, kind: str) -> str:
     """Return the message of a kind, or ""."""
     group, _, version = api_version.rpartition("/")
@@ -135,7 +137,7 @@ def _varint(data: memoryview | bytes, position: int) -> tuple[int, int]:
         position += 1
         result |= (byte & 0x7F) << shift
         if byte < 0x80:
-            return result, position
+            return result & 0xFFFF_FFFF_FFFF_FFFF, position  # the tenth byte has room for 70 bits; Go drops the rest too
         shift += 7
         if shift > 63:
             raise ProtobufError("a number has more than 64 bits", position)
@@ -208,10 +210,11 @@ def _value(kind: str, wire: int, raw: Any, node: Schema | None, depth: int) -> A
         return bool(raw)
     if kind in _SIGNED:
         return raw - (1 << 64) if raw >= 1 << 63 else raw
-    if wire == 1:
-        return struct.unpack("<d", raw)[0]
-    if wire == 5:
-        return struct.unpack("<f", raw)[0]
+    if wire in (1, 5):
+        (number,) = struct.unpack("<d" if wire == 1 else "<f", raw)
+        if not math.isfinite(number):
+            raise ProtobufError(f"JSON has no number {number}")
+        return number
     special = _SPECIAL.get(kind)
     if special is not None:
         return special(raw, depth)

@@ -5,11 +5,11 @@ Source: apimachinery metav1.LabelSelectorAsSelector and fields.ParseSelector ("a
 
 from __future__ import annotations
 
-import functools
 import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
+from moorings_core.bounded_cache import memoize
 from moorings_core.ports.objects import Object, Resource
 
 from . import label_selector_parser
@@ -92,7 +92,7 @@ def from_label_selector(selector: Object | None) -> LabelSelector:
     return LabelSelector((*equal, *(_expression(e) for e in selector.get("matchExpressions") or ())))
 
 
-@functools.lru_cache(maxsize=32)
+@memoize(32)
 def parse_fields(text: str) -> FieldSelector:
     """Return the selector that a string stands for; a backslash escapes , = and itself. Raises ValueError.
 

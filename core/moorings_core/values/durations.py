@@ -28,7 +28,7 @@ def parse_nanoseconds(text: str, units: Mapping[str, int] = GO_UNITS) -> int:
         if len(whole) > _MAX_DIGITS:
             break
         fraction = fraction[:_MAX_DIGITS]
-        total += int(f"0{whole}{fraction}") * units[unit] // 10 ** len(fraction)
+        total += int(f"0{whole}{fraction}") * units[unit] // int(10 ** len(fraction))
         position = part.end()
         if position == len(text):
             return -total if text[0] == "-" else total

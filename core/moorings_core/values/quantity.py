@@ -5,9 +5,10 @@ Source: apimachinery's resource.Quantity: decimal suffixes n u m k M G T P E, bi
 
 from __future__ import annotations
 
-import functools
 import re
 from fractions import Fraction
+
+from moorings_core.bounded_cache import memoize
 
 _BINARY = {f"{letter}i": Fraction(1 << (10 * power)) for power, letter in enumerate("KMGTPE", 1)}
 _DECIMAL = {
@@ -15,17 +16,19 @@ _DECIMAL = {
     for suffix, exponent in zip(("n", "u", "m", "", "k", "M", "G", "T", "P", "E"), range(-9, 19, 3), strict=True)
 }
 _SUFFIXES = _BINARY | _DECIMAL
-_FORM = re.compile(r"([+-]?(?:\d+\.?\d*|\.\d+))(?:([eE][+-]?\d+)|(n|u|m|k|M|G|T|P|E|Ki|Mi|Gi|Ti|Pi|Ei|))")
+MAX_EXPONENT = 100
+"""Larger exponents count as this one: amounts have 64 bits, and computing 1e999999999 would take hours."""
+_FORM = re.compile(r"([+-]?(?:\d++\.?\d*+|\.\d++))(?:([eE][+-]?\d+)|(n|u|m|k|M|G|T|P|E|Ki|Mi|Gi|Ti|Pi|Ei|))")
 
 
-@functools.lru_cache(maxsize=4096)
+@memoize(4096)
 def parse(text: str) -> Fraction:
     """Return the exact value. Raises ValueError with upstream's rule."""
     match = _FORM.fullmatch(text)
     if match is None:
         raise ValueError("quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'")
     number, exponent, suffix = match.groups()
-    scale = Fraction(10) ** int(exponent[1:]) if exponent else _SUFFIXES[suffix]
+    scale = Fraction(10) ** max(-MAX_EXPONENT, min(int(exponent[1:]), MAX_EXPONENT)) if exponent else _SUFFIXES[suffix]
     return Fraction(number) * scale
 
 
@@ -39,14 +42,14 @@ def to_milli(quantity: str | float) -> int:
     return _ceil(parse(str(quantity)) * 1000)
 
 
-@functools.lru_cache(maxsize=4096)
+@memoize(4096)
 def compare(a: str | float, b: str | float) -> int:
     """Return -1, 0 or 1 as a is less than, equal to or more than b. Raises ValueError."""
     left, right = parse(str(a)), parse(str(b))
     return (left > right) - (left < right)
 
 
-@functools.lru_cache(maxsize=4096)
+@memoize(4096)
 def canonical(quantity: str | float) -> str:
     """Return the shortest form with the same kind of suffix: "1000m" is "1", "1024Mi" is "1Gi". Raises ValueError."""
     text = str(quantity)

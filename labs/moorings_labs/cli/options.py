@@ -14,6 +14,7 @@ WAIT = click.option("--wait", default=60.0, show_default=True, help="timeout of 
 DRY_RUN = click.option("--dry-run", is_flag=True, help="say what would happen, and change nothing")
 FORCE = click.option("--force", is_flag=True, help="also restart the containers of pods without an owner whose volumes move")
 NO_WAIT = click.option("--wait/--no-wait", default=True, help="wait until the volumes have moved; the cluster goes on without this command")
+UNITS = {unit: seconds_of(f"1{unit}") for unit in "smhd"}  # part of the released interface
 
 
 def _seconds(context: click.Context, parameter: click.Parameter, text: str | None) -> int | None:

@@ -11,6 +11,7 @@ from dataclasses import dataclass, replace
 from urllib.parse import unquote
 
 from moorings_core.api.context import ANONYMOUS, MASTERS, User
+from moorings_core.bounded_cache import BoundedCache
 from moorings_core.http.message import Request
 from moorings_core.ports.errors import BadRequest, Forbidden
 
@@ -50,7 +51,7 @@ class Impersonation:
 
     def __init__(self, access: UnionAuthorizer) -> None:
         self._access = access
-        self._last: dict[str, str] = {}
+        self._last = BoundedCache[str, str](MAX_CACHED_MODES)
         """The mode that last allowed a user: it is tried first, and its error is the one that is reported"""
 
     def impersonated_user(self, asked: Attributes, request: Request) -> User | None:
@@ -87,8 +88,6 @@ class Impersonation:
         return [last, *(m for m in modes if m != last)] if last in modes else modes
 
     def _remember(self, user: str, mode: str) -> None:
-        if len(self._last) >= MAX_CACHED_MODES:
-            self._last.clear()
         self._last[user] = mode
 
     def _check(self, mode: str, asked: Attributes, wish: ImpersonationRequest) -> None:

@@ -20,6 +20,7 @@ from typing import Any
 import jwt
 
 from moorings_core.api.context import User
+from moorings_core.bounded_cache import LONG_KEY_TEXT, BoundedCache
 from moorings_core.limits import MAX_ISSUER_DOCUMENT_BYTES
 from moorings_core.log import get_logger
 from moorings_core.ports.cluster import OidcConfig
@@ -55,7 +56,7 @@ class OidcIssuer:
         self._keys: list[jwt.PyJWK] | None = None
         self._fetching = threading.Lock()
         self._asked, self._problem = float("-inf"), ""
-        self._kept: dict[str, Mapping[str, Any]] = {}
+        self._kept = BoundedCache[str, Mapping[str, Any]](MAX_CACHED_TOKENS, LONG_KEY_TEXT)
         try:
             authority = pem(Path(config.ca_file).read_bytes(), config.ca_file).decode() if config.ca_file else None
             self._tls = ssl.create_default_context(cadata=authority)
@@ -78,8 +79,6 @@ class OidcIssuer:
                 claims = await asyncio.to_thread(self._verify, token)
             except (OSError, ValueError, jwt.PyJWTError) as error:
                 raise TokenRejected(f"oidc: verify token: {error}") from error
-            if len(self._kept) >= MAX_CACHED_TOKENS:
-                self._kept.clear()
             self._kept[token] = claims
         if claims["exp"] <= time.time():
             raise TokenRejected("oidc: verify token: oidc: token is expired")

@@ -14,6 +14,7 @@ from moorings_core.api.collection import Change
 from moorings_core.api.context import User
 from moorings_core.api.offload import on_loop
 from moorings_core.api.watch_cache import WatchCache
+from moorings_core.bounded_cache import BoundedCache
 from moorings_core.ports.objects import Key, Object
 
 from .attributes import RBAC, Attributes, Decision, quoted
@@ -73,7 +74,7 @@ class RbacAuthorizer:
         self._cache = cache
         self._subjects: dict[Subject, dict[tuple[str, str], BoundSubject]] = {}
         self._large: dict[tuple[str, str], LargeBinding] = {}
-        self._kept: dict[tuple[str, tuple[str, ...], str], Permissions] = {}
+        self._kept = BoundedCache[tuple[str, tuple[str, ...], str], Permissions](MAX_CACHED_PERMISSIONS)
         self._following = False
 
     def decide(self, asked: Attributes) -> Decision:
@@ -96,8 +97,6 @@ class RbacAuthorizer:
         key = (user.name, user.groups, namespace)
         found = self._kept.get(key)
         if found is None:
-            if len(self._kept) >= MAX_CACHED_PERMISSIONS:
-                self._kept.clear()
             found = self._kept[key] = self._collect(user, namespace)
         return found
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from moorings_core.api.collectors import LabelledHistogram
 from moorings_core.api.service_resolver import ServiceResolver
 from moorings_core.api.watch_cache import WatchCache
+from moorings_core.bounded_cache import BoundedCache
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.objects import Object, Resource
 from moorings_core.ports.store import Store
@@ -88,7 +89,7 @@ class Admission:
         self.plugins = LabelledHistogram(
             "apiserver_admission_controller_admission_duration_seconds", "Plugin duration", named, STEP_SECONDS
         )
-        self._known: dict[tuple[object, ...], tuple[tuple[str, Function], ...]] = {}
+        self._known = BoundedCache[tuple[object, ...], tuple[tuple[str, Function], ...]](MAX_KNOWN_PLACES)
 
     def set_authorizer(self, asker: AuthorizerFactory) -> None:
         """Set the authorizer that CEL expressions use."""
@@ -149,8 +150,6 @@ class Admission:
         place = (steps is MUTATE, a.operation, resource, a.subresource)
         found = self._known.get(place)
         if found is None:
-            if len(self._known) >= MAX_KNOWN_PLACES:
-                self._known.clear()
             found = self._known[place] = tuple((s.plugin, s.function) for s in steps if s.concerns(a.operation, resource, a.subresource))
         stage, begun = "admit" if steps is MUTATE else "validate", time.perf_counter()
         for plugin, function in found:

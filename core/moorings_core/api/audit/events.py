@@ -18,6 +18,7 @@ from moorings_core.api import codec
 from moorings_core.api.access.attributes import Attributes, Decision
 from moorings_core.api.context import Context, User
 from moorings_core.api.request_info import RequestInfo
+from moorings_core.bounded_cache import memoize
 from moorings_core.config.audit_policy import LEVELS, METADATA, REQUEST
 from moorings_core.http.message import Request
 from moorings_core.limits import (
@@ -69,7 +70,7 @@ def _plain_line(entry: Entry, trail: Trail, decision: Decision) -> bytes:
     return text.encode()
 
 
-@functools.lru_cache(maxsize=4096)
+@memoize(4096)
 def _about(verb: str, name: str, uid: str, groups: tuple[str, ...], remote: str, agent: str) -> str:
     made: Object = {"verb": verb, "user": _plain_user(name, uid, groups), "sourceIPs": [remote]} | ({"userAgent": agent} if agent else {})
     return orjson.dumps(made)[1:-1].decode()
@@ -80,7 +81,7 @@ def _text_reference(asked: Attributes, version: str, name: str) -> str:
     return f'{before},"name":{_text(name)}{after}' if name else f"{before}{after}"
 
 
-@functools.lru_cache(maxsize=4096)
+@memoize(4096)
 def _place(group: str, version: str, plural: str, namespace: str, subresource: str) -> tuple[str, str]:
     """Return the parts of an objectRef before and after the name."""
     before: Object = {"resource": plural, "apiVersion": version} | ({"namespace": namespace} if namespace else {})
@@ -89,7 +90,7 @@ def _place(group: str, version: str, plural: str, namespace: str, subresource: s
     return f',"objectRef":{orjson.dumps(before)[:-1].decode()}', f",{rest}" if after else "}"
 
 
-@functools.lru_cache(maxsize=1024)
+@memoize(1024)
 def _verdict(decision: Decision) -> str:
     said = {
         "authorization.k8s.io/decision": "allow" if decision.allowed else "forbid",
@@ -225,7 +226,7 @@ def _user(user: User) -> orjson.Fragment:
     return _plain_user(user.name, user.uid, user.groups)
 
 
-@functools.lru_cache(maxsize=1024)
+@memoize(1024)
 def _plain_user(name: str, uid: str, groups: tuple[str, ...]) -> orjson.Fragment:
     made: Object = {"username": name} | ({"uid": uid} if uid else {}) | ({"groups": list(groups)} if groups else {})
     return orjson.Fragment(orjson.dumps(made))

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from moorings_core.api.access.attributes import Attributes
+from moorings_core.bounded_cache import BoundedCache
 from moorings_core.config.audit_policy import METADATA, NOTHING, STAGES, GroupResources, Policy, Rule
 
 MAX_CACHED_DECISIONS = 4096
@@ -51,7 +52,7 @@ class PolicyRuleEvaluator:
     def __init__(self, policy: Policy) -> None:
         self._policy = policy
         self._names_count = any(resources.names for rule in policy.rules for resources in rule.resources)
-        self._kept: dict[tuple[object, ...], RequestAuditConfig | None] = {}
+        self._kept = BoundedCache[tuple[object, ...], RequestAuditConfig | None](MAX_CACHED_DECISIONS)
 
     def audit_config(self, asked: Attributes) -> RequestAuditConfig | None:
         """Return how a request is recorded, None for not at all. Decisions are cached."""
@@ -71,8 +72,6 @@ class PolicyRuleEvaluator:
             return self._kept[key]
         except KeyError:
             pass
-        if len(self._kept) >= MAX_CACHED_DECISIONS:
-            self._kept.clear()
         found = self._kept[key] = self._wanted(asked)
         return found
 

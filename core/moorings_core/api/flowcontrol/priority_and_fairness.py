@@ -22,6 +22,7 @@ from moorings_core.api.collectors import LabelledHistogram
 from moorings_core.api.context import User
 from moorings_core.api.request_info import RequestInfo
 from moorings_core.api.watch_cache import WatchCache
+from moorings_core.bounded_cache import BoundedCache
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import TooManyRequests
 from moorings_core.ports.objects import Object
@@ -170,7 +171,7 @@ class FlowControl:
         """Seats of the levels until the next adjustment"""
         self._schemas: list[Object] = []
         self._uids: dict[str, str] = {}
-        self._flows: dict[tuple[object, ...], Flow | None] = {}
+        self._flows = BoundedCache[tuple[object, ...], Flow | None](REMEMBERED)
         self._turns: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
         self.watch_tracker = WatchTracker()
         self.metrics = FlowMetrics(registry, self._levels, self._bounds)
@@ -244,8 +245,6 @@ class FlowControl:
             return self._flows[key]
         except KeyError:
             pass
-        if len(self._flows) >= REMEMBERED:
-            self._flows.clear()
         found = self._flows[key] = self._find(RequestDigest(user, verb, target, path))
         return found
 

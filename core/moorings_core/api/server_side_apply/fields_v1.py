@@ -12,6 +12,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
 from moorings_core.api.json_body import equal
+from moorings_core.bounded_cache import memoize
 from moorings_core.ports.objects import Object
 from moorings_core.scheme.custom_resources.schema import ANYTHING
 from moorings_core.scheme.schema import Schema
@@ -201,7 +202,7 @@ def _all(value: Any, schema: Schema | None, element: str, *, within: bool) -> Tr
     return made
 
 
-@functools.lru_cache(maxsize=1024)
+@memoize(1024)
 def _scalars(names: tuple[str, ...], *, itself: bool) -> Tree:
     """Return the fields of a built-in object without others in it: conditions and the like come in few shapes."""
     return dict.fromkeys([*([ITSELF] if itself else []), *(f"f:{name}" for name in sorted(names))], HELD)

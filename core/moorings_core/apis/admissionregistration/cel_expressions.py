@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
+from moorings_core.bounded_cache import LONG_KEY_TEXT, BoundedCache
 from moorings_core.limits import MAX_EXPRESSIONS, MAX_EXPRESSIONS_LENGTH
 from moorings_core.scheme.field_errors import FieldError, invalid
 
@@ -62,7 +63,7 @@ class Scope:
             self._schemas["params"] = {}
         self._expressions = None if expressions is None else [_escaped(text) for text in expressions]
         self._variables: dict[str, str] = {}
-        self._checkers: dict[tuple[Any, ...], Checker] = {}
+        self._checkers: BoundedCache[tuple[Any, ...], Checker] = BoundedCache(MAX_CHECKERS, LONG_KEY_TEXT)
         self._common = {} if objects else _common(params)
 
     def add_variable(self, name: str, type_name: str) -> None:
@@ -96,8 +97,6 @@ class Scope:
         used = {name: self._variables[name] for name in sorted({*WORD.findall(expression)}) if name in self._variables}
         key = (authorizer, bool(self._variables), *used.items())
         if key not in self._checkers:
-            if len(self._checkers) == MAX_CHECKERS:
-                del self._checkers[next(iter(self._checkers))]
             self._checkers[key] = self._checker(used if self._variables else None, authorizer=authorizer)
         return self._checkers[key]
 

@@ -13,6 +13,8 @@ from typing import Any
 
 import re2
 
+from moorings_core.bounded_cache import memoize
+
 from .declare import function, method
 
 TEXT, NUMBER, TEXTS = "string", "int", "list string"
@@ -158,6 +160,6 @@ def _find_some(text: str, pattern: str, most: int) -> list[str]:
     return found
 
 
-@functools.lru_cache(maxsize=256)
+@memoize(256)
 def _compiled(pattern: str) -> Any:
     return re2.compile(pattern)

@@ -38,7 +38,7 @@ class Threshold(NamedTuple):
     signal: str
     value: str
     minimum_reclaim: str = "0"
-    grace: int | None = None
+    grace: float | None = None
 
     @property
     def resource(self) -> str:

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from moorings_core.bounded_cache import LONG_KEY_TEXT, BoundedCache
 from moorings_core.ports.objects import Object, key_of
 from moorings_core.scheduler.node_array_types import Booleans
 
@@ -45,7 +46,7 @@ class Demands:
         self._catalog, self._tracker = catalog, tracker
         self.extended = ExtendedResources(catalog.nodes)
         self._classes: dict[str, Object] = {}
-        self._shapes: dict[str, Feasibility] = {}
+        self._shapes = BoundedCache[str, Feasibility](MAX_SHAPES, LONG_KEY_TEXT)
 
     def class_changed(self, old: Object | None, new: Object | None) -> None:
         """Take in a change of a DeviceClass."""
@@ -75,10 +76,8 @@ class Demands:
 
     def _answers(self, claims: Sequence[Object]) -> Feasibility:
         text = json.dumps([(each.get("requests"), each.get("constraints")) for each in claims])
-        found = self._shapes.pop(text) if text in self._shapes else Feasibility(Shape(claims, self._classes), self._catalog)
+        found = self._shapes[text] if text in self._shapes else Feasibility(Shape(claims, self._classes), self._catalog)
         self._shapes[text] = found
-        if len(self._shapes) > MAX_SHAPES:
-            del self._shapes[next(iter(self._shapes))]
         return found
 
 

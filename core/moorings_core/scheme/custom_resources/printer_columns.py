@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import datetime
-import functools
 import re
 from collections.abc import Callable, Sequence
 from typing import Any
 
 import orjson
 
+from moorings_core.bounded_cache import memoize
 from moorings_core.log import get_logger
 from moorings_core.ports.objects import Object
 from moorings_core.scheme.printer_column import NAME, Column, format_age
@@ -25,7 +25,7 @@ _STEP = re.compile(
 Path = Callable[[Any], list[Any]]
 
 
-@functools.lru_cache(maxsize=1024)
+@memoize(1024)
 def path(text: str) -> Path:
     """Compile a JSONPath into a function that finds its values, in order. Raises ValueError."""
     steps: list[Path] = []

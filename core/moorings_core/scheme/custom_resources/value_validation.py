@@ -5,13 +5,13 @@ Source: kube-openapi pkg/validation/validate (JSON Schema with OpenAPI's additio
 
 from __future__ import annotations
 
-import functools
 from collections.abc import Iterable, Sequence
 from typing import Any
 
 import orjson
 import re2
 
+from moorings_core.bounded_cache import memoize
 from moorings_core.ports.objects import Object
 from moorings_core.scheme.field_errors import FieldError, duplicate, invalid, required
 from moorings_core.values.string_formats import FORMATS
@@ -126,7 +126,7 @@ def _string(value: str, schema: Object, path: str) -> list[FieldError]:
     return found
 
 
-@functools.lru_cache(maxsize=1024)
+@memoize(1024)
 def compiled(pattern: str) -> Any:
     """Return a pattern of RE2, the dialect of Go. Raises re2.error."""
     options = re2.Options()

@@ -10,6 +10,7 @@ import ipaddress
 from collections.abc import Iterable, Mapping
 
 from moorings_core.api.access.node_view import MutableFields, NodeView
+from moorings_core.bounded_cache import memoize
 from moorings_core.config.cluster_file import load_text
 from moorings_core.ports import dns
 from moorings_core.ports.errors import MooringsError
@@ -115,7 +116,7 @@ def _ranges(text: str | None) -> set[str]:
     return set((text or "").replace(",", " ").split())
 
 
-@functools.lru_cache(maxsize=65536)
+@memoize(65536)
 def _span(cidr: str) -> tuple[int, int, int]:
     """Return IP version, first and last address; for an invalid range one that overlaps with none."""
     try:

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import re
-from collections import OrderedDict
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
 from moorings_core import cel
 from moorings_core.api.admission.match_conditions import MatchCondition, compile_expression, match_conditions
+from moorings_core.bounded_cache import BoundedCache
 from moorings_core.ports.objects import Object
 
 MAX_CACHED_POLICIES = 512
@@ -67,7 +67,7 @@ class CompiledPolicyCache:
 
     def __init__(self, main: Callable[[Object], list[CompiledExpression]]) -> None:
         self._main = main
-        self._known: OrderedDict[str, tuple[str, CompiledPolicy]] = OrderedDict()
+        self._known = BoundedCache[str, tuple[str, CompiledPolicy]](MAX_CACHED_POLICIES)
 
     def of(self, policy: Object) -> CompiledPolicy:
         """Return a compiled policy."""
@@ -76,8 +76,6 @@ class CompiledPolicyCache:
         if rules is None or version != metadata["resourceVersion"]:
             rules = compile_policy(policy, self._main(policy))
             self._known[metadata["uid"]] = (metadata["resourceVersion"], rules)
-            if len(self._known) > MAX_CACHED_POLICIES:
-                self._known.popitem(last=False)
         return rules
 
 
