@@ -428,7 +428,15 @@ def _json(obj: Object, status: int = 200) -> Response:
     return Response(status, orjson.dumps(obj), dict(JSON_HEADERS))
 
 
+def _drop_tracebacks(error: BaseException | None) -> None:
+    """Free a refused request now. A frame that holds its own exception is a cycle, and the server rarely collects cycles."""
+    while error is not None and error.__traceback__ is not None:
+        error.__traceback__ = None
+        error = error.__cause__ or error.__context__
+
+
 def _status(error: ApiError) -> Response:
+    _drop_tracebacks(error)
     headers = dict(JSON_HEADERS)
     retry = error.details.get("retryAfterSeconds")
     if retry:

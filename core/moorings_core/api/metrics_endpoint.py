@@ -23,6 +23,8 @@ READS = ("get", "list")
 SIZES = tuple(10**exponent for exponent in range(3, 10))
 CODES = {code: str(code) for code in (200, 201, 404, 409)}
 LABELS = ("verb", "group", "version", "resource", "subresource", "scope")
+MAX_LABEL_LENGTH = 253
+"""The longest name of an API group. Labels are parts of a path, which any client can choose."""
 
 
 class Requests(Collector):
@@ -37,6 +39,9 @@ class Requests(Collector):
     def count(self, labels: tuple[str, ...], seconds: float | None, size: int | None) -> None:
         """Count a request; labels: LABELS and the status. None: its duration, or its size in bytes, is not observed."""
         found = self._series.get(labels)
+        if found is None:
+            labels = tuple(label[:MAX_LABEL_LENGTH] for label in labels)
+            found = self._series.get(labels)
         if found is None:
             make_room(self._series, lambda known: known.count)
             found = self._series[labels] = _Series()

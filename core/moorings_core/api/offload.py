@@ -64,6 +64,8 @@ class Offload:
             except asyncio.CancelledError:
                 await asyncio.wait([running])  # a client that disconnects and retries still has one thread
                 raise
+            finally:
+                del running  # it holds the exception, whose traceback holds this frame: the cycle would keep the request in memory
 
 
 def _in_worker(loop: asyncio.AbstractEventLoop, function: Callable[[], T]) -> T:

@@ -56,6 +56,10 @@ class WatchCache:
         """Return the collection of a resource; resources that are stored as one share it."""
         return self._collection(*storage_group_resource(group, plural))
 
+    def existing_collection(self, group: str, plural: str) -> Collection | None:
+        """Return a collection without creating it, for names from a request that has not been checked yet."""
+        return self._collections.get(storage_group_resource(group, plural))
+
     def _collection(self, group: str, plural: str) -> Collection:
         found = self._collections.get((group, plural))
         if found is None:

@@ -36,7 +36,7 @@ from moorings_core.config import ConfigError, audit_policy, load_text, read
 from moorings_core.config.addons import run_addon, with_own_user
 from moorings_core.config.backends import create
 from moorings_core.config.validation import validate
-from moorings_core.kernel import core_dumps, open_file_limit
+from moorings_core.kernel import core_dumps, malloc_trim, open_file_limit
 from moorings_core.log import get_logger, setup_logging
 from moorings_core.pki import file_set
 from moorings_core.pki.csr_signing import sign
@@ -273,6 +273,7 @@ def tune_interpreter() -> None:
     tracebacks and tasks die in the young generations, which are still collected.
     """
     sys.setswitchinterval(SWITCH_SECONDS)
+    malloc_trim.unmap_large_blocks()
     gc.collect()
     gc.freeze()
     gc.set_threshold(10_000, 5, 1_000_000)

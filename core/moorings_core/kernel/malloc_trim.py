@@ -10,6 +10,7 @@ import ctypes
 
 TRIM_THRESHOLD, MMAP_THRESHOLD, ARENA_MAX = -1, -3, -8
 BIG = 64 << 10
+LARGE = 512 << 10
 
 
 def share_heap() -> None:
@@ -30,6 +31,16 @@ def save() -> None:
     if adjust := getattr(ctypes.CDLL(None), "mallopt", None):
         for what, value in ((MMAP_THRESHOLD, BIG), (TRIM_THRESHOLD, BIG), (ARENA_MAX, 1)):
             adjust(what, value)
+
+
+def unmap_large_blocks() -> None:
+    """Return blocks of LARGE bytes to the kernel when they are freed; does nothing where the C library has no such call.
+
+    By default glibc raises this threshold to the largest block seen, and then keeps some 50 MB after a few requests of 1 MB.
+    """
+    if adjust := getattr(ctypes.CDLL(None), "mallopt", None):
+        adjust(MMAP_THRESHOLD, LARGE)
+        adjust(TRIM_THRESHOLD, 4 * LARGE)
 
 
 def release() -> bool:

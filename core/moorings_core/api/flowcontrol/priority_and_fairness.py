@@ -203,7 +203,8 @@ class FlowControl:
             self.metrics.woken.observe(flow.names, woken)
             width, latency = work_estimates.write_seats(target, woken, flow.most)
         elif verb in ("list", "watch") and target is not None and flow.most > 1:
-            width = work_estimates.seats(verb, target, query, self._cache.collection(target.group, target.plural), flow.most)
+            collection = self._cache.existing_collection(target.group, target.plural)
+            width = 1 if collection is None else work_estimates.seats(verb, target, query, collection, flow.most)
         if flow.level.try_enter(width):
             flow.dispatched.count_dispatched()
             return Seat(flow, width=width, headers=flow.headers, latency=latency)

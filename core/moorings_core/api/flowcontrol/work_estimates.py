@@ -33,7 +33,7 @@ def seats(verb: str, target: RequestInfo, query: Mapping[str, str], collection: 
         return 1
     count = 1 if target.name or "metadata.name=" in query.get("fieldSelector", "") else len(collection.items)
     limit = query.get("limit", "")
-    if limit.isdigit() and 0 < int(limit) < count:
+    if limit.isdecimal() and len(limit) < 19 and 0 < int(limit) < count:
         count = int(limit)
     size = count * average(collection)
     if verb == "watch" or not (query.get("continue") or query.get("resourceVersionMatch") == "Exact"):
