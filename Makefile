@@ -5,7 +5,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .DEFAULT_GOAL := help
 AREAS := differential upstream runtimes clouds libvirt upgrades
 SPECS := conformance conformance-more conformance-storage conformance-gateway
-TESTS := test test-all test-share test-vm test-ipvs unit conformance-quick landing faults security bench bench-peers bench-growth $(AREAS) $(SPECS)
+TESTS := test test-all test-share test-vm test-ipvs unit conformance-quick landing faults fuzz security bench bench-peers bench-growth $(AREAS) $(SPECS)
 .PHONY: help setup python demo lint conformance-programs facts clean $(TESTS)
 $(TESTS): export MOORINGS_LAB_EGRESS := closed
 SHARE = $(shell cat .ci/share)
@@ -91,6 +91,10 @@ libvirt: python  ## machines and disks of libvirt, on an own daemon with qemu in
 
 faults: python  ## the fault matrix: every fault in a lab at work, or CELLS='agent: freeze'
 	@$(ALL) $@ --arguments='$(CELLS)'
+
+fuzz: python  ## our own parsers under atheris, ten minutes each; or FUZZ='http2 --seconds 60'
+	@uv sync -q --frozen --inexact --group fuzz
+	@python -m tests.fuzz $(FUZZ)
 
 upgrades: python  ## a lab of the first release is upgraded at work, and downgraded; needs the repository's history
 	@$(ALL) $@

@@ -71,4 +71,5 @@ async def serve(data):
 
 
 def check(data):
-    asyncio.run(serve(data))
+    with asyncio.Runner(loop_factory=asyncio.new_event_loop) as runner:
+        runner.run(serve(data))

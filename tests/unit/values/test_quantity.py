@@ -38,3 +38,11 @@ def test_invalid_quantities_are_rejected(text):
 def test_canonical_keeps_the_value(number, suffix):
     text = f"{number}{suffix}"
     assert compare(canonical(text), text) == 0
+
+
+@pytest.mark.timeout(20)
+def test_huge_exponents_and_long_texts_take_no_time():
+    assert compare("1e999999999", "8Ei") == 1
+    assert to_milli("1e-999999999") == 1
+    with pytest.raises(ValueError, match="quantities must match"):
+        parse("1" * 1_000_000 + "x")
