@@ -16,6 +16,7 @@ from typing import Any, NamedTuple
 import orjson
 import yaml
 
+from moorings_core.kernel.oom_score import without_oom_protection
 from moorings_core.limits import MAX_BODY_BYTES, MAX_BODY_DEPTH, MAX_YAML_IN_PROCESS_BYTES, MAX_YAML_SECONDS
 
 MERGE = "tag:yaml.org,2002:merge"
@@ -42,7 +43,7 @@ def parse(body: bytes) -> Document:
         return _Builder(body).document()
     command = (sys.executable, "-P", "-m", __name__)
     try:
-        done = subprocess.run(command, input=body, capture_output=True, timeout=MAX_YAML_SECONDS, check=False)
+        done = subprocess.run(without_oom_protection(command), input=body, capture_output=True, timeout=MAX_YAML_SECONDS, check=False)
     except subprocess.TimeoutExpired as error:
         raise YamlError(f"it takes longer than {MAX_YAML_SECONDS} seconds to parse; send JSON") from error
     if done.returncode:

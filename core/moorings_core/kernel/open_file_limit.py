@@ -13,6 +13,8 @@ from collections.abc import Sequence
 
 from moorings_core.log import get_logger
 
+from .oom_score import without_oom_protection
+
 log = get_logger(__name__)
 _initial: list[tuple[int, int]] = []
 
@@ -31,10 +33,11 @@ def raise_limit() -> None:
 
 
 def with_initial_limit(command: Sequence[str]) -> list[str]:
-    """Return a command that starts a program with the limit that this process had before it was raised.
+    """Return a command that starts a program with the limit that this process had before it was raised, and without its OOM protection.
 
     Programs that close every possible descriptor would take long with a large one. One that is not installed is the caller's to miss.
     """
+    command = without_oom_protection(command)
     prlimit = shutil.which("prlimit")
     if not _initial or prlimit is None or shutil.which(command[0]) is None:
         return list(command)

@@ -12,6 +12,7 @@ import threading
 from pathlib import Path
 
 from moorings_core.kernel import filesystems, mounts
+from moorings_core.kernel.oom_score import without_oom_protection
 from moorings_core.ports.objects import Object
 
 MKFS = {"ext4": ("mkfs.ext4", "-q", "-F", "-m0"), "ext3": ("mkfs.ext3", "-q", "-F", "-m0"), "xfs": ("mkfs.xfs", "-q", "-f")}
@@ -84,7 +85,7 @@ def _format_blank(device: Path, fs_type: str) -> None:
 def _run(*command: str, good: tuple[int, ...] = (0,)) -> str:
     """Return what a program says. Raises LocalVolumeError."""
     try:
-        done = subprocess.run(command, capture_output=True, text=True, timeout=MKFS_SECONDS, check=False)
+        done = subprocess.run(without_oom_protection(command), capture_output=True, text=True, timeout=MKFS_SECONDS, check=False)
     except (OSError, subprocess.TimeoutExpired) as error:
         raise LocalVolumeError(f"{command[0]}: {error}") from error
     if done.returncode not in good:
