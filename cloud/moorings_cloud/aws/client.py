@@ -104,6 +104,8 @@ def make_client(service: str, region: str, endpoint: str) -> Any:
         retries={"total_max_attempts": 1},
         user_agent_extra="moorings",
     )
+    if service == "s3" and endpoint:  # many S3-compatible servers reject the checksums that boto3 adds by default
+        config = config.merge(Config(request_checksum_calculation="when_required", response_checksum_validation="when_required"))
     try:
         return boto3.session.Session().client(service, region_name=region or None, endpoint_url=endpoint or None, config=config)
     except NoRegionError:

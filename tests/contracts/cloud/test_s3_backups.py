@@ -4,6 +4,7 @@ import boto3
 import pytest
 from moto.server import ThreadedMotoServer
 
+from moorings_cloud.aws.client import make_client
 from moorings_core.cli.scheduled_backup import target_of
 from moorings_core.ports.cluster import BackupsConfig
 from moorings_core.ports.errors import MooringsError
@@ -37,3 +38,13 @@ def test_files_are_the_objects_directly_below_the_prefix_on_all_pages(s3, monkey
 def test_a_bucket_that_does_not_exist_is_said(s3):
     with pytest.raises(MooringsError, match="NoSuchBucket"):
         target_of(BackupsConfig("s3://missing", endpoint=s3.meta.endpoint_url)).names()
+
+
+def test_another_s3_server_gets_no_optional_checksums(s3):
+    s3.create_bucket(Bucket="plain")
+    client = make_client("s3", "", s3.meta.endpoint_url)
+    headers = []
+    client.meta.events.register("before-send", lambda request, **_: headers.extend(request.headers))
+    client.put_object(Bucket="plain", Key="a", Body=b"a")
+    assert client.get_object(Bucket="plain", Key="a")["Body"].read() == b"a"
+    assert headers and not [name for name in headers if "checksum" in name.lower()]
