@@ -19,7 +19,7 @@ from moorings_core.client.http import HttpClient
 from moorings_core.client.kubeconfig import Credentials, Pem
 from moorings_core.client.signing_requests import certificate_for
 from moorings_core.pki import join_request, renewal
-from moorings_core.pki.authority import Certificate, key_pem
+from moorings_core.pki.authority import Certificate, hosts_of, key_pem
 from moorings_core.pki.join_token import JoinToken, fingerprint
 from moorings_core.pki.node_credentials import NodeCredentials
 from moorings_core.ports.errors import MooringsError, Unauthorized
@@ -39,11 +39,11 @@ def has_joined(files: NodeCredentials, token: JoinToken, node: str, addresses: S
         own = x509.load_pem_x509_certificate(files.read().cert_pem)
         bundle = b"".join(file.read_bytes() for file in (files.authority, files.former_authorities) if file.exists())
         authorities = x509.load_pem_x509_certificates(bundle)
-        hosts = {str(host.value) for host in own.extensions.get_extension_for_class(x509.SubjectAlternativeName).value}
-    except (OSError, ValueError, x509.ExtensionNotFound):
+        hosts = hosts_of(files.certificate.read_bytes())
+    except (OSError, ValueError):
         return False
     is_ours = token.fingerprint in {fingerprint(authority.public_key()) for authority in authorities}
-    return is_ours and {node, *addresses} <= hosts and datetime.now(UTC) < own.not_valid_after_utc
+    return is_ours and {node, *addresses} <= hosts and own.not_valid_before_utc <= datetime.now(UTC) < own.not_valid_after_utc
 
 
 async def join(url: str, token: JoinToken, files: NodeCredentials, node: str, addresses: Sequence[str]) -> None:

@@ -82,6 +82,9 @@ class ServerCertificates(Collector):
         while True:
             now = datetime.now(UTC)
             for name, found in self._validities.items():
+                if now < found.begin:
+                    advice = "this host's clock is behind, or was ahead when the certificate was issued"
+                    log.error("certificate not valid yet", file=str(self._pki / name), begins=found.begin.isoformat(), cause=advice)
                 if found.ends_soon(now):
                     text = f"{self._pki / name} {found.describe(now)} and is not renewed: {self._problems.get(name, 'not yet tried')}"
                     log.warning("certificate expiring", problem=text)

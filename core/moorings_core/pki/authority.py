@@ -17,14 +17,23 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from moorings_core import atomic_files
+from moorings_core.ports.errors import MooringsError
 
 CA_DAYS, LEAF_DAYS = 3650, 365
 CLOCK_SKEW = datetime.timedelta(minutes=5)
+LEAF_BACKDATING = datetime.timedelta(days=1)
+"""A new host's clock may be ahead by its time zone until it is synchronized; its first certificates have to outlast that correction"""
+CA_BACKDATING = datetime.timedelta(days=30)
+"""Longer, because a server renews its own certificates by itself as long as the CA is valid"""
 ADMINISTRATORS = "kubeadm:cluster-admins"
 """The group of administrators' certificates, kubeadm's name for it. It has its rights by a ClusterRoleBinding, so that they can be revoked
 from it, while the rights of system:masters can't be revoked. Source: kubeadm, ClusterAdminsGroupAndClusterRoleBinding"""
 KUBELET_CLIENT = "kube-apiserver-kubelet-client"
 """The user name of the API server at agents; a ClusterRoleBinding gives it system:kubelet-api-admin, and nothing else"""
+
+
+class IncompleteAuthority(MooringsError, ValueError):
+    """One of the two files of an existing CA is missing."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,8 +46,8 @@ class Certificate:
     def write(self, directory: Path, name: str) -> tuple[Path, Path]:
         """Write NAME.crt and NAME.key (0600) and return their paths."""
         cert, key = directory / f"{name}.crt", directory / f"{name}.key"
-        atomic_files.write(cert, self.cert_pem)
         atomic_files.write(key, self.key_pem)
+        atomic_files.write(cert, self.cert_pem)  # last: its presence says that the pair is complete
         return cert, key
 
 
@@ -65,7 +74,7 @@ class Authority:
         key = ec.generate_private_key(ec.SECP256R1())
         subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
         builder = (
-            _builder(subject, subject, key.public_key(), CA_DAYS)
+            _builder(subject, subject, key.public_key(), CA_DAYS, CA_BACKDATING)
             .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
             .add_extension(_key_usage(sign_certificates=True), critical=True)
         )
@@ -73,10 +82,13 @@ class Authority:
 
     @classmethod
     def load_or_create(cls, directory: Path, name: str) -> Authority:
-        """Load ca.crt and ca.key from directory, or make and write them."""
+        """Load ca.crt and ca.key from directory, or make and write them. Raises IncompleteAuthority."""
         cert, key = directory / "ca.crt", directory / "ca.key"
         if cert.exists() and key.exists():
             return cls(Certificate(cert.read_bytes(), key.read_bytes()))
+        if cert.exists() or (key.exists() and any(directory.glob("*.crt"))):
+            missing = key if cert.exists() else cert
+            raise IncompleteAuthority(f"{missing} is missing, and a new CA would lock out every node: copy it from a server or a backup")
         authority = cls.create(name)
         directory.mkdir(parents=True, exist_ok=True, mode=0o700)
         authority.certificate.write(directory, "ca")
@@ -96,7 +108,7 @@ class Authority:
         subject = x509.Name([*names, x509.NameAttribute(NameOID.COMMON_NAME, common_name)])
         usages = [ExtendedKeyUsageOID.CLIENT_AUTH] + ([ExtendedKeyUsageOID.SERVER_AUTH] if hosts else [])
         builder = (
-            _builder(subject, self._cert.subject, key.public_key(), days)
+            _builder(subject, self._cert.subject, key.public_key(), days, LEAF_BACKDATING)
             .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
             .add_extension(_key_usage(sign_certificates=False), critical=True)
             .add_extension(x509.ExtendedKeyUsage(usages), critical=False)
@@ -114,7 +126,15 @@ class Authority:
         return builder.not_valid_before(begin).not_valid_after(last).sign(self._key, hashes.SHA256())
 
 
-def _builder(subject: x509.Name, issuer: x509.Name, key: ec.EllipticCurvePublicKey, days: int) -> x509.CertificateBuilder:
+def hosts_of(pem: bytes) -> set[str]:
+    """Return the names and addresses that a certificate is valid for. Raises ValueError."""
+    extensions = (extension.value for extension in x509.load_pem_x509_certificate(pem).extensions)
+    return {str(host.value) for hosts in extensions if isinstance(hosts, x509.SubjectAlternativeName) for host in hosts}
+
+
+def _builder(
+    subject: x509.Name, issuer: x509.Name, key: ec.EllipticCurvePublicKey, days: int, backdating: datetime.timedelta
+) -> x509.CertificateBuilder:
     now = datetime.datetime.now(datetime.UTC)
     return (
         x509.CertificateBuilder()
@@ -122,7 +142,7 @@ def _builder(subject: x509.Name, issuer: x509.Name, key: ec.EllipticCurvePublicK
         .issuer_name(issuer)
         .public_key(key)
         .serial_number(x509.random_serial_number())
-        .not_valid_before(now - CLOCK_SKEW)
+        .not_valid_before(now - backdating)
         .not_valid_after(now + datetime.timedelta(days=days))
         .add_extension(x509.SubjectKeyIdentifier.from_public_key(key), critical=False)
     )

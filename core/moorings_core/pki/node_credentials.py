@@ -49,6 +49,17 @@ class NodeCredentials:
         """Whether all files exist; the kubeconfig is written last."""
         return self.kubeconfig.exists()
 
+    def node_name(self) -> str:
+        """Return the node that the certificate is for; "" if there is none, or it is damaged."""
+        from cryptography import x509
+
+        try:
+            subject = x509.load_pem_x509_certificate(self.certificate.read_bytes()).subject
+        except (FileNotFoundError, ValueError):
+            return ""
+        names = subject.get_attributes_for_oid(x509.NameOID.COMMON_NAME)
+        return str(names[0].value).partition("system:node:")[2] if names else ""
+
     def issue(self, authority: Authority, cluster: str, url: str, node: str, addresses: Sequence[str]) -> None:
         """Issue and write them. url: of the API; addresses: at which the API server calls the agent."""
         certificate = authority.issue(f"system:node:{node}", organizations=["system:nodes"], hosts=[node, *addresses, "127.0.0.1"])
