@@ -1,4 +1,4 @@
-"""Supervisor of a process' components: each runs until cancelled; one that fails is logged and restarted with back-off.
+"""Supervisor of a process' components: each runs until cancelled; one that fails is reported and restarted with back-off.
 
 And work that ends where something else happens.
 """
@@ -12,6 +12,7 @@ from collections.abc import Awaitable, Callable, Coroutine, Hashable, Mapping
 from functools import partial
 from typing import Any, TypeVar
 
+from moorings_core import problems
 from moorings_core.backoff import Backoff
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import first_cause
@@ -19,6 +20,8 @@ from moorings_core.ports.errors import first_cause
 log = get_logger(__name__)
 RESTART_FIRST, RESTART_MOST = 0.2, 10.0
 STABLE_SECONDS = 30.0
+RECOVERED_SECONDS = 15.0
+"""How long a restarted component has to run before its failure is no longer shown"""
 
 T = TypeVar("T")
 Run = Callable[[], Awaitable[None]]
@@ -48,11 +51,20 @@ async def until_stopped(work: Coroutine[Any, Any, None]) -> None:
 
 async def supervise(name: str, run: Run, failed: Callable[[str], None] | None = None) -> None:
     """Run a component until cancelled; `failed` gets the reason whenever it ends, and "" whenever it starts."""
+    report = partial(problems.report, name, topic=object())  # several components may have one name
+    try:
+        await _restart_forever(name, run, failed, report)
+    finally:
+        report("")
+
+
+async def _restart_forever(name: str, run: Run, failed: Callable[[str], None] | None, report: Callable[[str], None]) -> None:
     delay = RESTART_FIRST
     while True:
         started = time.monotonic()
         if failed is not None:
             failed("")
+        recovery = asyncio.get_running_loop().call_later(RECOVERED_SECONDS, report, "")
         try:
             await run()
             reason = "it ended by itself"
@@ -62,6 +74,9 @@ async def supervise(name: str, run: Run, failed: Callable[[str], None] | None = 
             cause = first_cause(error)
             reason = f"{type(cause).__name__}: {cause}"
             log.exception("component failed", component=name, error=reason)
+        finally:
+            recovery.cancel()
+        report(reason)
         if failed is not None:
             failed(reason)
         delay = RESTART_FIRST if time.monotonic() - started > STABLE_SECONDS else Backoff(RESTART_FIRST, RESTART_MOST).after(delay)

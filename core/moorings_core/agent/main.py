@@ -17,6 +17,7 @@ from moorings_core import release
 from moorings_core.backoff import Backoff
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.http import HttpClient
+from moorings_core.client.problem_reports import publish_problems, write_node_condition
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.config import load_text
 from moorings_core.config.addons import on_nodes, run_addon
@@ -145,6 +146,9 @@ async def _run_with(client: HttpClient, options: AgentOptions) -> None:
 def _report_expiry(options: AgentOptions) -> None:
     """The API server closes the connection of an expired certificate without a word."""
     found, now = validity(options.credentials.certificate.read_bytes()), datetime.now(UTC)
+    if now < found.begin:
+        advice = "correct this host's clock; if the server's was ahead when the node joined, join again"
+        log.error("the node's certificate is not valid yet", begins=found.begin.isoformat(), advice=advice)
     if found.end < now:
         by_hand = BY_HAND.format(node=options.node_name, directory=options.credentials.directory)
         log.error("the node's certificate has expired", problem=f"it {found.describe(now)}: {by_hand}, then start the agent again")
@@ -244,6 +248,7 @@ class Agent:
         found: dict[str, Run] = {
             "events": self._events.run,
             "node status": self._status.run,
+            "problems": partial(publish_problems, partial(write_node_condition, self._client, self._options.node_name), self._events),
             "memory": _release_memory,
             "pods": self._pods.run,
             "plugins": self._plugins.run,

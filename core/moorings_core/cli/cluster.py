@@ -15,6 +15,7 @@ from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import API_SERVER_LEASES, CONFIG_MAPS, EVENTS, LEASES, NODES
 from moorings_core.ports.errors import MooringsError, ServerTimeout, ServiceUnavailable
 from moorings_core.ports.simulation import REAL_NODES
+from moorings_core.store.swap_controller import IN_USE
 
 from . import cluster_findings as findings
 from .admin_connection import KUBECONFIG, cluster_config, with_client
@@ -64,14 +65,17 @@ async def _look(client: HttpClient) -> list[Finding]:
 async def _read(client: HttpClient, server: str, now: datetime) -> list[Finding]:
     config = await cluster_config(client)
     readiness = (await client.raw("GET", "/readyz", {"verbose": "true"})).body.decode(errors="replace")
+    config_map = await client.get(CONFIG_MAPS, "moorings", "kube-system")
+    store = json.loads((config_map["metadata"].get("annotations") or {}).get(IN_USE, "{}"))
     samples = await _metrics(client)
     ends = {file: value for name, file, value in samples if name == CERTIFICATES}
     return [
         *findings.servers((await client.list(LEASES, "kube-system", labels=API_SERVER_LEASES)).items, now),
-        *findings.store(config.server.store.backend, readiness, server),
+        *findings.store(store.get("backend", config.server.store.backend), readiness, server),
         *findings.nodes((await client.list(NODES, labels=REAL_NODES)).items),
         *findings.certificates(ends, (await client.list(EVENTS, fields="reason=CertificateExpiring")).items, server, now),
-        *findings.ca_rotation(await client.get(CONFIG_MAPS, "moorings", "kube-system")),
+        *findings.ca_rotation(config_map),
+        *findings.cloud(config.cloud.backend, config_map, server),
         *findings.backups(config.server.backups, next((value for name, _, value in samples if name == BACKUP), None), server, now),
     ]
 

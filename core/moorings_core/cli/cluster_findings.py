@@ -7,7 +7,9 @@ from datetime import UTC, datetime
 from typing import NamedTuple
 
 from moorings_core import release
-from moorings_core.api.identity_lease import address_of, live_servers
+from moorings_core.api.identity_lease import address_of, is_live, live_servers, status_of
+from moorings_core.client.problem_reports import node_problems
+from moorings_core.config import cloud_choice
 from moorings_core.pki.trust_bundle import RETIRE, TRUST, TrustBundle
 from moorings_core.pki.validity import WARNING
 from moorings_core.ports.cluster import BackupsConfig
@@ -44,6 +46,9 @@ def servers(leases: Sequence[Object], now: datetime) -> Iterator[Finding]:
     yield Finding("servers", f"{len(live)} running: {', '.join(live)}")
     for lease in leases:
         address = address_of(lease)
+        if is_live(lease, now.timestamp()):
+            for component, message in status_of(lease).get("problems", {}).items():
+                yield Finding("servers", f"{address}: {component}: {message}", SERVER_LOG.format(address))
         if address and address not in live:
             forget = f"if it is gone for good: kubectl -n kube-system delete lease {lease['metadata']['name']}"
             yield Finding(
@@ -72,6 +77,7 @@ def nodes(found: Sequence[Object]) -> Iterator[Finding]:
         for kind in (kind for kind in PRESSURES if state.get(kind, {}).get("status") == "True"):
             yield Finding("nodes", f"{name} has {kind}", f"kubectl describe node {name}")
         yield from (Finding("nodes", f"{name}: {annotations[key]}", AGENT_LOG.format(name)) for key in ERRORS if annotations.get(key))
+        yield from (Finding("nodes", f"{name}: {problem}", AGENT_LOG.format(name)) for problem in node_problems(node))
         if node["spec"].get("unschedulable"):
             yield Finding("nodes", f"{name} is cordoned", f"kubectl uncordon {name}")
 
@@ -96,6 +102,13 @@ def ca_rotation(config_map: Object) -> Iterator[Finding]:
     if found is not None and found.phase != RETIRE:
         verb = "rotate" if found.phase == TRUST else "finish"
         yield Finding("certificates", f"a CA rotation is in the phase {found.phase}: the old keys are still trusted", f"moorings ca {verb}")
+
+
+def cloud(backend: str, config_map: Object, server: str) -> Iterator[Finding]:
+    """Yield why the configured cloud is not in use. The error of a swap that was reverted needs no attention."""
+    error = (config_map["metadata"].get("annotations") or {}).get(cloud_choice.ERROR, "")
+    if error.startswith(f"{backend}: "):
+        yield Finding("cloud", error, SERVER_LOG.format(server))
 
 
 def backups(config: BackupsConfig, newest: float | None, server: str, now: datetime) -> Iterator[Finding]:

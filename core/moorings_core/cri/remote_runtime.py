@@ -13,6 +13,7 @@ import grpc
 import grpc.aio
 from google.protobuf.message import Message
 
+from moorings_core import problems
 from moorings_core.log import get_logger
 from moorings_core.ports.runtime import (
     POD_UID,
@@ -327,6 +328,7 @@ class CriRuntime:
         """Configure mirrors in the directory that containerd reads them from."""
         directory = (await self._settings()).registry_directory
         self._mirrors_problem = await asyncio.to_thread(registry_mirrors.configure, directory, mirrors)
+        problems.report("registry mirrors", self._mirrors_problem)
         if self._mirrors_problem:
             log.warning("registry mirrors are not in use", problem=self._mirrors_problem)
 
