@@ -17,7 +17,7 @@ from typing import Self
 
 import yaml
 
-from moorings_core.api.identity_lease import identity_of
+from moorings_core.api.identity_lease import candidate_of, identity_of
 from moorings_core.kernel.nftables import libnftables
 from moorings_labs.cluster import Cluster
 from moorings_labs.pytest_plugin import MOORINGS
@@ -91,9 +91,8 @@ class SplitControlPlane:
             shutil.copytree(self._root / "server/pki", self._root / part / "pki", ignore=others)
             (self._root / part / "cluster.yaml").write_text(_running(config, "api", part))
             self._start(part)
-            self._lab.wait_for(
-                f"the {part} is elected", lambda part=part, lease=lease: self._holder(lease) == identity_of(self._root / part), 90
-            )
+            name = candidate_of(identity_of(self._root / part, str(self._hosts[part].address)))
+            self._lab.wait_for(f"the {part} is elected", lambda name=name, lease=lease: self._holder(lease) == name, 90)
 
     def _holder(self, lease: str) -> str:
         return self._lab.get("lease", lease, "-n", "kube-system")["spec"].get("holderIdentity", "")

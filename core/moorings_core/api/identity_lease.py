@@ -10,7 +10,7 @@ import hashlib
 import json
 import socket
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
 from pathlib import Path
@@ -33,9 +33,21 @@ DEAD_AFTER = 40.0
 OF_FIRST_RELEASE = {"version": release.FIRST_VERSION, "period": 10.0, "formats": dict.fromkeys(release.FORMATS, 1), "caRotation": 0}
 
 
-def identity_of(data: Path) -> str:
-    """Return the name of the server whose data is in `data`: the same after every restart."""
-    return f"apiserver-{hashlib.sha256(f'{socket.gethostname()} {data.resolve()}'.encode()).hexdigest()[:26]}"
+def identity_of(data: Path, address: str = "") -> str:
+    """Return the name of a server: the same after every restart. Without an address it is the name that earlier releases use.
+
+    Cloned machines have the same host name and files, so only the address tells them apart.
+    """
+    text = f"{socket.gethostname()} {data.resolve()}" + (f" {address}" if address else "")
+    return f"apiserver-{hashlib.sha256(text.encode()).hexdigest()[:26]}"
+
+
+def candidate_of(identity: str) -> str:
+    """Return a server's name in elections.
+
+    The boot ID separates clones that advertise one shared address. Unlike a random ID, it lets a restarted leader resume at once.
+    """
+    return f"{identity}_{Path('/proc/sys/kernel/random/boot_id').read_text().strip()}"
 
 
 class IdentityLease:
@@ -43,13 +55,31 @@ class IdentityLease:
 
     def __init__(self, client: Client, name: str, address: str) -> None:
         self._client, self.name, self.address = client, name, address
-        self._status: dict[str, Any] = {"version": release.VERSION, "formats": release.CLUSTER_FORMATS}
+        self._status: dict[str, Any] = {"version": release.VERSION, "formats": release.CLUSTER_FORMATS, "startTime": time.time()}
         self._changed = asyncio.Event()
 
     def report(self, **status: Any) -> None:
         """Add to the status, which is written at once."""
         self._status |= status
         self._changed.set()
+
+    @property
+    def reference(self) -> Object:
+        """The Lease as the subject of Events."""
+        return {"apiVersion": LEASES.api_version, "kind": LEASES.kind, "metadata": {"name": self.name, "namespace": NAMESPACE}}
+
+    async def report_problems(self, messages: Mapping[str, str]) -> Object:
+        """Put the problems of components into the status; a `problem_reports.Writer`."""
+        if messages != self._status.get("problems", {}):
+            self.report(problems=dict(messages))
+        return self.reference
+
+    async def delete_former(self, name: str) -> None:
+        """Delete the Lease that this server has left under another name, unless a clone at another address holds it."""
+        with suppress(ApiError):
+            lease = await self._client.get(LEASES, name, NAMESPACE)
+            if address_of(lease) == self.address:
+                await self._client.delete(LEASES, name, NAMESPACE, version=lease["metadata"]["resourceVersion"])
 
     async def wait(self, seconds: float) -> None:
         """Wait until the next renewal is due."""

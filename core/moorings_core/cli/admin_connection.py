@@ -11,15 +11,21 @@ import click
 
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import CONFIG_MAPS
+from moorings_core.config import installation
 from moorings_core.config.cluster_file import parse
 from moorings_core.config.yaml_reader import parse_document
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
 
+from .host_options import unless_given
+
 T = TypeVar("T")
-ADMIN = Path("/var/lib/moorings/server/pki/admin.kubeconfig")
 KUBECONFIG = click.option(
-    "--kubeconfig", type=click.Path(dir_okay=False, path_type=Path), default=ADMIN, show_default=True, help="an administrator's kubeconfig"
+    "--kubeconfig",
+    type=click.Path(dir_okay=False, path_type=Path),
+    default=installation.SERVER_DATA / installation.ADMIN_KUBECONFIG,
+    callback=unless_given(installation.admin_kubeconfig),
+    help="an administrator's kubeconfig; default: that of the server on this host",
 )
 
 

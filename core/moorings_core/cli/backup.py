@@ -4,48 +4,58 @@ from __future__ import annotations
 
 import asyncio
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import click
 
-if TYPE_CHECKING:
-    from moorings_core.ports.cluster import ClusterConfig
-    from moorings_core.ports.store import Page
+from moorings_core.config import installation, load_file
+from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.store import Page
+from moorings_core.store import active_store, backup
+from moorings_core.store.cluster_identity import cluster_id
+from moorings_core.store.verification import restored_in_memory, verified_archive
+
+from .host_options import CONFIG, DATA, DRY_RUN
+from .server_store import existing_store
+
+
+class ForeignFile(MooringsError):
+    """The file that a backup would replace is not a backup of the same cluster."""
+
+    exit_code = 2
 
 
 @click.command()
 @click.argument("file", type=click.Path(dir_okay=False, path_type=Path))
-@click.option("--data", type=click.Path(file_okay=False, path_type=Path), default=Path("/var/lib/moorings/server"), show_default=True)
-@click.option("--config", "config_file", type=click.Path(exists=True, dir_okay=False, path_type=Path), help="the server's cluster file")
-def command(file: Path, data: Path, config_file: Path | None) -> None:
+@DATA
+@CONFIG
+@click.option("--force", is_flag=True, help="replace FILE even if it is not a backup of this cluster")
+@DRY_RUN
+def command(file: Path, data: Path, config_file: Path | None, force: bool = False, dry_run: bool = False) -> None:
     """Write all objects and keys of a server to a file that only you can read. Run it on the server, which may keep running.
 
     Example: moorings backup /root/cluster.backup
     """
-    count, revision = asyncio.run(_back_up(file, data, config_file))
-    click.echo(f"{count} objects at revision {revision} in {file}")
+    cluster, page = asyncio.run(read_store(load_file(config_file or installation.cluster_file(data)), data))
+    if file.exists() and not file.is_file():
+        raise ForeignFile(f"{file} is not a regular file")
+    if not force and file.exists() and file.stat().st_size and asyncio.run(_cluster_in(file)) != cluster:
+        raise ForeignFile(f"{file} exists and is not a backup of this cluster: choose another name, or give --force")
+    archive = asyncio.run(verified_archive(page, data / "pki"))
+    if not dry_run:
+        backup.save(archive, file)
+    click.echo(f"{'would put ' if dry_run else ''}{len(page.records)} objects at revision {page.revision} in {file}")
 
 
-async def _back_up(file: Path, data: Path, config_file: Path | None) -> tuple[int, int]:
-    from moorings_core.config import load_file
-    from moorings_core.store import backup
-
-    page = await read_store(load_file(config_file), data)
-    await asyncio.to_thread(backup.save, page, data / "pki", file)
-    return len(page.records), page.revision
-
-
-async def read_store(config: ClusterConfig, data: Path) -> Page:
-    """Return all objects of the store that a server uses, as stored. Raises StoreError."""
-    from moorings_core.config.backends import create
-    from moorings_core.ports.store import StoreContext, StoreError
-    from moorings_core.store import active_store
-
-    if not data.is_dir():
-        raise StoreError(f"no server data in {data}")
-    chosen = active_store.load(data, config.server.store)
-    store = await create("store", chosen.backend, StoreContext(data / chosen.directory), chosen.parameters)
+async def _cluster_in(file: Path) -> str:
     try:
-        return await store.list("")
-    finally:
-        await store.close()
+        with file.open("rb") as source:
+            return await cluster_id(await restored_in_memory(*backup.read(source)))
+    except MooringsError:
+        return ""
+
+
+async def read_store(config: ClusterConfig, data: Path) -> tuple[str, Page]:
+    """Return the ID of a server's cluster, and all its objects as stored. Raises StoreError."""
+    async with existing_store(data, active_store.load(data, config.server.store)) as store:
+        return await cluster_id(store), await store.inner.list("")

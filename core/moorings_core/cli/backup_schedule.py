@@ -15,6 +15,7 @@ from pathlib import Path
 from prometheus_client.core import GaugeMetricFamily
 from prometheus_client.registry import Collector
 
+from moorings_core import problems
 from moorings_core.client.events import EventRecorder
 from moorings_core.kernel import parent_death_signal
 from moorings_core.log import get_logger
@@ -38,10 +39,12 @@ class BackupSchedule(Collector):
         while True:
             try:
                 self._newest = await self._back_up()
+                problems.clear("backups")
                 pause = min(self._newest + self._config.every - time.time(), self._config.every)
             except (BackupNotWritten, OSError, TimeoutError) as error:
                 text = f"backup to {self._config.to} failed: {str(error) or 'it took more than an hour'}"
                 log.warning("scheduled backup failed", error=text)
+                problems.report("backups", text)
                 events.event(about, "Warning", "BackupFailed", text)
                 pause = min(RETRY_SECONDS, self._config.every)
             await asyncio.sleep(pause)

@@ -74,10 +74,14 @@ class CaRotationDriver:
             self._version = secret["metadata"]["resourceVersion"]
         return self._record.phase if self._record else ""
 
-    async def begin(self) -> None:
-        """Publish the first phase of a new rotation, once the one before has ended everywhere."""
+    async def require_upgraded(self) -> None:
+        """Raise RotationRefused if a server or node runs a release that cannot follow a rotation."""
         if old := await self._ask(_of_first_release):
             raise RotationRefused(f"release {release.FIRST_VERSION} can't follow a rotation: upgrade {some(old)} first")
+
+    async def begin(self) -> None:
+        """Publish the first phase of a new rotation, once the one before has ended everywhere."""
+        await self.require_upgraded()
         if self._record is not None:
             await self.resume()
         await self._publish(ca_rotation.begin(self._pki, self._record.serial + 1 if self._record else 1, datetime.now(UTC)))

@@ -18,9 +18,10 @@ import click
 from moorings_core.client.http import HttpClient
 from moorings_core.ports.errors import ApiError
 
-from .admin_connection import ADMIN, KUBECONFIG, cluster_config, with_client
+from .admin_connection import KUBECONFIG, cluster_config, with_client
 from .cis_checks import authorization, endpoints, settings, source_code, workloads
 from .cis_checks.check import Failed, Skipped, Target
+from .host_options import DATA
 
 Check = Callable[[Target], Awaitable[str]]
 ROWS: tuple[tuple[str, Check], ...] = (
@@ -56,7 +57,7 @@ class Row(NamedTuple):
 
 @click.command()
 @KUBECONFIG
-@click.option("--data", type=click.Path(file_okay=False, path_type=Path), default=ADMIN.parents[1], show_default=True, help="of the server")
+@DATA
 @click.option("-o", "--output", type=click.Choice(["text", "json"]), default="text", show_default=True)
 def command(kubeconfig: Path, data: Path, output: str) -> None:
     """Check the security of a running cluster; nothing is stored. The exit code is 1 if a check fails. Example: moorings cis"""

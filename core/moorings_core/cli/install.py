@@ -5,42 +5,50 @@ from __future__ import annotations
 import asyncio
 import ipaddress
 import os
+import shlex
 import socket
 import sys
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from urllib.parse import urlsplit
 
 import click
 
 from moorings_core import atomic_files
-from moorings_core.client.http import HttpClient
-from moorings_core.client.kubeconfig import KubeconfigError, load
+from moorings_core.api.identity_lease import identity_of
+from moorings_core.client.kubeconfig import load
+from moorings_core.client.problem_reports import node_problems
 from moorings_core.client.resources import NODES
-from moorings_core.config import read
+from moorings_core.config import installation, load_text, read
+from moorings_core.config.diff import changed_fields
+from moorings_core.config.installation import Flags
+from moorings_core.config.passwords import extract_passwords
 from moorings_core.config.validation import validate
 from moorings_core.pki.join_token import JoinToken
 from moorings_core.pki.node_credentials import NodeCredentials
-from moorings_core.ports.errors import ApiError, MooringsError
+from moorings_core.ports.errors import MooringsError
 
-from . import join, systemd_units
-from .admin_connection import connected
+from . import install_checks, install_wait, join, systemd_units
+from .admin_connection import cluster_config, with_client
+from .host_options import DRY_RUN, is_given
 from .node_name import node_name
+from .systemd_units import Restart
 
-ETC, DATA = Path("/etc/moorings"), Path("/var/lib/moorings/server")
-POLL_SECONDS = 0.2
+ETC = installation.CLUSTER_FILE.parent
+IDENTITY_FLAGS = ("--data", "--advertise", "--credentials", "--node-name", "--node-ip", "--root")
+"""Kept in spite of --reset-flags"""
 TOKEN_VARIABLE = "MOORINGS_TOKEN"
 DIRECTORY = click.Path(file_okay=False, resolve_path=True, path_type=Path)
 FOREGROUND = click.option("--foreground", is_flag=True, help="write no unit: run in the foreground, for any other init system")
 WAIT = click.option("--wait", type=click.FloatRange(0), default=120, show_default=True, help="seconds to wait until it is ready; 0: don't")
 MORE = click.argument("more", nargs=-1, metavar="[-- FLAGS]", type=click.UNPROCESSED)
+RESET = click.option("--reset-flags", is_flag=True, help="drop the FLAGS of earlier installations, except --root")
 
 
-class NotReady(MooringsError):
-    """What was installed has not become ready."""
-
-    exit_code = 3
+class NotApplied(MooringsError):
+    """The server runs with a cluster file that the rest of the cluster does not follow."""
 
 
 @click.group()
@@ -50,28 +58,52 @@ def command() -> None:
 
 @command.command()
 @click.option("--config", type=click.Path(exists=True, dir_okay=False, path_type=Path), help=f"the cluster file; it is copied to {ETC}")
-@click.option("--data", type=DIRECTORY, default=DATA, show_default=True)
+@click.option("--data", type=DIRECTORY, default=installation.SERVER_DATA, show_default=True, help="the data directory")
 @click.option("--advertise", help="the address at which nodes and pods reach this server; default: that of the default route")
 @FOREGROUND
 @WAIT
+@RESET
+@DRY_RUN
 @MORE
-def server(config: Path | None, data: Path, advertise: str | None, foreground: bool, wait: float, more: tuple[str, ...]) -> None:
-    """Install the control plane, or change its flags. FLAGS are further ones of `moorings server`.
+def server(
+    config: Path | None,
+    data: Path,
+    advertise: str | None,
+    foreground: bool,
+    wait: float,
+    more: tuple[str, ...],
+    reset_flags: bool = False,
+    dry_run: bool = False,
+) -> None:
+    """Install the control plane, or change its flags; those that you leave out are kept. FLAGS are further ones of `moorings server`.
 
     Example: moorings install server --config cluster.yaml --advertise 192.0.2.10
     """
-    installed = ETC / "cluster.yaml"
-    file = config or (installed if installed.exists() else None)
-    text = read(file) if file else ""
-    is_six = ":" in validate(text, str(file or "cluster.yaml")).config.services.cidrs[0]
-    address = _address(advertise, "--advertise") if advertise else _own_address("2001:db8::1" if is_six else "192.0.2.1", "--advertise")
+    installed = _installed("server", "data", foreground=foreground)
+    given = Flags.parse([*_given("data", data), *_given("advertise", advertise), *_given("config", config), *more])
+    flags = _kept(installed, reset=reset_flags).updated(given.values)
+    data = Path(flags.get("--data", data)).resolve()
+    file = flags.get("--config", installation.CLUSTER_FILE if installation.CLUSTER_FILE.exists() else "")
+    text = read(Path(file)) if file else ""
+    cluster = validate(text, file or "cluster.yaml").config
+    outside = "2001:db8::1" if ":" in cluster.services.cidrs[0] else "192.0.2.1"
+    address = _address(flags.get("--advertise") or _own_address(outside, "--advertise"), "--advertise")
+    flags = flags.updated({"--data": [str(data)], "--advertise": [address]} | ({"--config": [file]} if file else {}))
     if not foreground:
-        systemd_units.require_systemd()
-        atomic_files.write(file := installed, text.encode())
-    flags = [*(("--config", str(file)) if file else ()), "--data", str(data), "--advertise", address, *more]
-    _start("server", flags, foreground=foreground)
-    _await("server", data / "pki" / "admin.kubeconfig", _server_problem, wait)
-    click.echo(f"Next: export KUBECONFIG={data}/pki/admin.kubeconfig; moorings token create", err=True)
+        install_checks.check_flags("server", flags)
+        install_checks.check_server(installed, flags, cluster)
+        flags = flags.updated({"--config": [str(installation.CLUSTER_FILE)]})
+        systemd_units.require_own_unit("server", flags)
+    if dry_run:
+        click.echo(f"would start: moorings server {shlex.join(flags.words())}")
+        return
+    if not foreground:
+        atomic_files.write(installation.CLUSTER_FILE, text.encode())
+    restart = _start("server", flags, foreground=foreground)
+    kubeconfig = data / installation.ADMIN_KUBECONFIG
+    if _await("server", kubeconfig, partial(install_wait.server_problem, identity_of(data, address), restart), wait):
+        _compare_with_cluster(kubeconfig, text, is_new_file="--config" in given.values)
+    click.echo(f"Next: export KUBECONFIG={kubeconfig}; moorings token create", err=True)
 
 
 @command.command()
@@ -82,6 +114,8 @@ def server(config: Path | None, data: Path, advertise: str | None, foreground: b
 @click.option("--node-ip", "given", multiple=True, help="the node's addresses, IPv4 first; default: the one that reaches the server")
 @FOREGROUND
 @WAIT
+@RESET
+@DRY_RUN
 @MORE
 def agent(
     url: str | None,
@@ -92,30 +126,99 @@ def agent(
     foreground: bool,
     wait: float,
     more: tuple[str, ...],
+    reset_flags: bool = False,
+    dry_run: bool = False,
 ) -> None:
-    """Join a cluster and install the agent, or change its flags. FLAGS are further ones of `moorings agent`.
+    """Join a cluster and install the agent, or change its flags; those that you leave out are kept.
+
+    FLAGS are further ones of `moorings agent`.
 
     Example: moorings install agent --join https://192.0.2.10:6443 --token TOKEN -- --label disk=ssd
     """
-    files = NodeCredentials(credentials)
+    installed = _installed("agent", "credentials", foreground=foreground)
+    addresses = [_address(address, "--node-ip") for address in given]
+    flags = _kept(installed, reset=reset_flags).updated(Flags.parse([*_given("credentials", credentials), *more]).values)
+    files = NodeCredentials(Path(flags.get("--credentials", credentials)))
     if bool(url) != bool(token) or not (url or files.exist()):
-        raise click.UsageError(f"give --join and --token, or copy what `moorings credentials {node}` has made to {credentials}")
+        raise click.UsageError(f"give --join and --token, or copy what `moorings credentials {node}` has made to {files.directory}")
+    if not is_given("node") and (installed or not token):
+        node = files.node_name() or flags.get("--node-name", node)
+    extra = Flags.parse(more)
+    node = extra.get("--node-name", node)
+    url = _server_url(url) if url else load(files.kubeconfig).server
+    addresses = addresses or _node_addresses(installed, url)
+    addresses = list(dict.fromkeys([*addresses, *extra.values.get("--node-ip", ())]))
+    flags = flags.updated({"--credentials": [str(files.directory)], "--node-name": [node], "--node-ip": addresses})
+    join_token = _token(token) if token else None
+    install_checks.check_agent(installed, flags, joins=bool(token))
+    if not foreground:
+        install_checks.check_flags("agent", flags)
+        systemd_units.require_own_unit("agent", flags)
+    if dry_run:
+        if join_token and not join.has_joined(files, join_token, node, addresses):
+            click.echo(f"would join {url} and write new credentials to {files.directory}")
+        click.echo(f"would start: moorings agent {shlex.join(flags.words())}")
+        return
+    if join_token:
+        _join(url, join_token, files, node, addresses)
+    restart = _start("agent", flags, foreground=foreground)
+    if _await("agent", files.kubeconfig, partial(install_wait.node_problem, node, restart), wait):
+        for problem in node_problems(with_client(files.kubeconfig, lambda client: client.get(NODES, node))):
+            click.echo(f"warning: {problem}", err=True)
+
+
+def _installed(role: str, directory_option: str, *, foreground: bool) -> Flags | None:
+    """A process in the foreground that is given its own directory has nothing to do with the unit."""
     if not foreground:
         systemd_units.require_systemd()
-    url = _server_url(url) if url else load(files.kubeconfig).server
-    addresses = [_address(each, "--node-ip") for each in given] or [_own_address(urlsplit(url).hostname or "", "--node-ip")]
-    if token:
-        _join(url, token, files, node, addresses)
-    flags = ["--credentials", str(credentials), "--node-name", node, *(word for each in addresses for word in ("--node-ip", each))]
-    _start("agent", [*flags, *more], foreground=foreground)
-    _await("agent", files.kubeconfig, lambda client: _node_problem(client, node), wait)
+    return None if foreground and is_given(directory_option) else installation.installed_flags(role)
 
 
-def _join(url: str, text: str, files: NodeCredentials, node: str, addresses: Sequence[str]) -> None:
+def _given(option: str, value: object) -> list[str]:
+    return [f"--{option}", str(value)] if is_given(option) else []
+
+
+def _kept(installed: Flags | None, *, reset: bool) -> Flags:
+    return Flags({flag: values for flag, values in (installed or Flags()).values.items() if not reset or flag in IDENTITY_FLAGS})
+
+
+def _node_addresses(installed: Flags | None, url: str) -> list[str]:
+    """Return the installed addresses; if the host has lost the first one, the address that reaches the server takes its place."""
+    addresses = list((installed or Flags()).values.get("--node-ip", ()))
+    if addresses and _is_local(addresses[0]):
+        return addresses
+    return [_own_address(urlsplit(url).hostname or "", "--node-ip"), *filter(_is_local, addresses)]
+
+
+def _is_local(address: str) -> bool:
+    with suppress(OSError), socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, socket.SOCK_DGRAM) as probe:
+        probe.bind((address, 0))
+        return True
+    return False
+
+
+def _compare_with_cluster(kubeconfig: Path, text: str, *, is_new_file: bool) -> None:
+    """Agents follow the ConfigMap. It is left to `moorings apply`, because a change there can start swaps and volume moves."""
+    changes = changed_fields(with_client(kubeconfig, cluster_config), load_text(extract_passwords(text)[0]))
+    changes = [change for change in changes if not change.path.startswith("lab.")]
+    if not changes:
+        return
+    lines = "".join(f"  {change}\n" for change in changes)
+    advice = f"To apply it to the whole cluster: moorings apply -f {installation.CLUSTER_FILE}"
+    message = f"the server runs with this cluster file, but the cluster's configuration differs from it:\n{lines}{advice}"
+    if is_new_file and any(not change.path.startswith("server.") for change in changes):
+        raise NotApplied(message)
+    click.echo(f"warning: {message}", err=True)
+
+
+def _token(text: str) -> JoinToken:
     try:
-        token = JoinToken.parse(text)
+        return JoinToken.parse(text)
     except ValueError as error:
         raise click.UsageError(f"--token: {error}") from None
+
+
+def _join(url: str, token: JoinToken, files: NodeCredentials, node: str, addresses: Sequence[str]) -> None:
     if join.has_joined(files, token, node, addresses):
         click.echo(f"{node} has valid credentials of this cluster in {files.directory}; the token is not used", err=True)
         return
@@ -149,42 +252,20 @@ def _own_address(towards: str, flag: str) -> str:
         raise click.UsageError(f"this host's address is not found ({towards}: {error.strerror}): give {flag}") from None
 
 
-def _start(role: str, flags: list[str], *, foreground: bool) -> None:
+def _start(role: str, flags: Flags, *, foreground: bool) -> Restart:
     """In the foreground it does not return."""
-    words = [sys.executable, "-m", "moorings_core.cli", role, *flags]
+    words = [sys.executable, "-m", "moorings_core.cli", role, *flags.words()]
     if foreground:
         os.execve(sys.executable, words, {name: value for name, value in os.environ.items() if name != TOKEN_VARIABLE})
-    click.echo(f"{systemd_units.install(role, words)} is enabled and started", err=True)
+    restart = systemd_units.install(role, words)
+    click.echo(f"{installation.unit_file(role)} is enabled and started: moorings {role} {shlex.join(flags.words())}", err=True)
+    return restart
 
 
-def _await(role: str, kubeconfig: Path, problem_of: Callable[[HttpClient], Awaitable[str]], seconds: float) -> None:
-    problem = "no answer"
-
-    async def poll() -> None:
-        nonlocal problem
-        async with asyncio.timeout(seconds):
-            while problem := await _ask(kubeconfig, problem_of):
-                await asyncio.sleep(POLL_SECONDS)
-
-    try:
-        if seconds:
-            asyncio.run(poll())
-    except TimeoutError:
-        raise NotReady(f"the {role} is not ready after {seconds:g}s: {problem}. Next: journalctl -u moorings-{role}") from None
-
-
-async def _ask(kubeconfig: Path, problem_of: Callable[[HttpClient], Awaitable[str]]) -> str:
-    try:
-        return await connected(kubeconfig, problem_of)
-    except (ApiError, KubeconfigError, OSError) as error:
-        return str(error)
-
-
-async def _server_problem(client: HttpClient) -> str:
-    answer = await client.raw("GET", "/readyz")
-    return "" if answer.status == 200 else answer.body.decode(errors="replace")
-
-
-async def _node_problem(client: HttpClient, name: str) -> str:
-    conditions = ((await client.get(NODES, name)).get("status") or {}).get("conditions") or ()
-    return next(("" if c["status"] == "True" else str(c.get("message")) for c in conditions if c["type"] == "Ready"), "no status yet")
+def _await(role: str, kubeconfig: Path, probe: install_wait.Probe, seconds: float) -> bool:
+    """Return whether readiness was checked. Raises NotReady."""
+    if seconds:
+        asyncio.run(install_wait.until_ready(role, kubeconfig, probe, seconds))
+    else:
+        click.echo(f"--wait 0: not checking whether the {role} becomes ready", err=True)
+    return bool(seconds)

@@ -16,7 +16,7 @@ from typing import Any
 
 import click
 
-from moorings_core import release
+from moorings_core import problems, release
 from moorings_core.addresses import url_host
 from moorings_core.api.aggregator.proxy_identity import ProxyIdentity
 from moorings_core.api.audit.audit_log import AuditLog, LogFile
@@ -24,14 +24,14 @@ from moorings_core.api.audit.policy import PolicyRuleEvaluator, default_policy
 from moorings_core.api.config_passwords import keep_passwords
 from moorings_core.api.context import User
 from moorings_core.api.endpoint_reconciler import reconcile_endpoints
-from moorings_core.api.identity_lease import IdentityLease, identity_of
+from moorings_core.api.identity_lease import IdentityLease, candidate_of, identity_of
 from moorings_core.api.server import ApiServer, ServerOptions
 from moorings_core.api.watch_cache import store_key
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.http import HttpClient
 from moorings_core.client.kubeconfig import Credentials, Pem
 from moorings_core.client.leader_election import LeaderElector
-from moorings_core.client.resources import LEASES
+from moorings_core.client.problem_reports import publish_problems
 from moorings_core.config import ConfigError, audit_policy, load_text, read
 from moorings_core.config.addons import run_addon, with_own_user
 from moorings_core.config.backends import create
@@ -49,13 +49,13 @@ from moorings_core.ports.feature_gates import GENERIC_WORKLOAD
 from moorings_core.ports.objects import Key
 from moorings_core.ports.server import ServerContext
 from moorings_core.ports.store import Store, StoreContext
-from moorings_core.store import active_store as choices
 from moorings_core.store.encryption import EncryptedStore
 from moorings_core.store.swap import SwappableStore
 from moorings_core.store.swap_controller import StoreSwapController
 from moorings_core.supervise import Run, run_all
 from moorings_core.text_files import read_text
 
+from . import server_store
 from .addon_access import AddonTokens, reconcile_access, user_of
 from .backup_schedule import BackupSchedule
 from .ca_rotation_follower import CaRotationFollower
@@ -129,15 +129,16 @@ def configuration(text: str, source: str, *, is_new: bool) -> ClusterConfig:
 
 async def serve(config: ClusterConfig, text: str, paths: Paths, advertise: str, bind: str) -> None:
     """Serve until SIGTERM."""
+    choice = server_store.choose(paths.data, config.server.store)
     prepare_pki(paths.pki, config, advertise)
     release.require_directory_format("pki", paths.pki)
     file_set.finish(paths.pki)
     if (":" in advertise) != (":" in config.services.cidrs[0]):
         log.warning("pods cannot reach the API: --advertise has to be of the family of the first Services range", advertise=advertise)
-    choice = choices.load(paths.data, config.server.store)
     exchangeable = SwappableStore(await open_store(choice.backend, paths.data / choice.directory, choice.parameters))
     keyring = Keyring.load_or_create(paths.pki / "encryption.json")
     store = EncryptedStore(exchangeable, keyring, [stored_under(resource) for resource in config.server.encryption.resources])
+    await server_store.require_own_cluster(paths.data, choice, store)
     signer = TokenSigner.load_or_create(paths.pki / "sa.key", ISSUER)
     front_proxy = ProxyIdentity.load_or_create(paths.pki / "front-proxy", (paths.pki / "ca.crt").read_bytes())
     certificates = ServerCertificates(paths.pki)
@@ -148,25 +149,28 @@ async def serve(config: ClusterConfig, text: str, paths: Paths, advertise: str, 
     server = ApiServer(options, store)
     server.register_metrics(certificates)
     port = await server.start(bind or None, config.server.port)
+    choice = await server_store.record(paths.data, choice, store)
     await asyncio.to_thread(import_components, config)
     tune_interpreter()
     log.info("serving", address=advertise, port=port, store=choice.backend)
-    identity = identity_of(paths.data)
+    identity = identity_of(paths.data, advertise)
     own_lease = IdentityLease(server.client("system:apiserver"), identity, advertise)
+    own_lease.report(encryptionKey="", encrypted=config.server.encryption.resources, audit=config.server.audit.enabled)
+    await own_lease.delete_former(identity_of(paths.data))
     await reconcile_access(server.client("system:apiserver"), config)
     url = f"https://{url_host(bind or '127.0.0.1')}:{port}"
     own = Credentials(url, Pem(str(paths.pki / "ca.crt")), server_name=advertise)
-    election = ComponentElection(exchangeable, identity, config.timing.election)
+    election = ComponentElection(exchangeable, candidate_of(identity), config.timing.election)
     keeper = StoreSwapController(server.client("system:apiserver"), exchangeable, paths.data, choice, open_store, identity)
     events = EventRecorder(server.client("system:apiserver"), "kube-apiserver")
-    lease = {"apiVersion": LEASES.api_version, "kind": "Lease", "metadata": {"name": identity, "namespace": "kube-system"}}
     rotation = CaRotationFollower(paths.pki, keyring, certificates, server, own_lease)
     controllers = partial(rotation.with_present_keys, partial(controller_manager, server, config, paths.pki, certificates, signer))
     background: dict[str, Run] = {
         "CA rotation": rotation.run,
         "events": events.run,
-        "certificates": partial(certificates.run, events, lease),
-        "encryption": partial(reencrypt_on_key_change, store, keyring),
+        "problems": partial(publish_problems, own_lease.report_problems, events),
+        "certificates": partial(certificates.run, events, own_lease.reference),
+        "encryption": partial(reencrypt_on_key_change, store, keyring, own_lease),
         "identity": partial(reconcile_endpoints, server.client("system:apiserver"), own_lease, lambda: exchangeable.shared),
         "store": keeper.run,
         "passwords": partial(keep_passwords, server.client("system:apiserver")),
@@ -177,7 +181,7 @@ async def serve(config: ClusterConfig, text: str, paths: Paths, advertise: str, 
     if config.server.backups.to:
         schedule = BackupSchedule(config.server.backups, text, paths.data)
         server.register_metrics(schedule)
-        background["backups"] = partial(schedule.run, events, lease)
+        background["backups"] = partial(schedule.run, events, own_lease.reference)
     running = asyncio.create_task(run_all(background, server.components.note))
     stop = asyncio.Event()
     for number in (signal.SIGTERM, signal.SIGINT):
@@ -233,18 +237,21 @@ async def run_alone(elector: LeaderElector, store: SwappableStore, work: Run) ->
     await elector.run(go_on)
 
 
-async def reencrypt_on_key_change(store: EncryptedStore, keyring: Keyring) -> None:
+async def reencrypt_on_key_change(store: EncryptedStore, keyring: Keyring, lease: IdentityLease) -> None:
     """Re-encrypt objects that are not encrypted with the newest key, now and whenever the key file changes."""
     changed = True
     while True:
         if changed:
             count = await store.rewrite()
             log.info("encrypted again", objects=count, key=keyring.current)
+            lease.report(encryptionKey=keyring.current)
         await asyncio.sleep(KEYRING_SECONDS)
         try:
             changed = keyring.reload()
+            problems.clear("encryption")
         except BadKeyring as error:
             changed = False
+            problems.report("encryption", str(error))
             log.error("reading the encryption keys failed, keeping the previous ones", error=str(error))
 
 

@@ -5,20 +5,23 @@ from __future__ import annotations
 import re
 import subprocess
 from collections.abc import Sequence
+from datetime import UTC, datetime
 from pathlib import Path
+from typing import NamedTuple
 
 from moorings_core import atomic_files
+from moorings_core.config import installation
 from moorings_core.ports.errors import MooringsError
 
-DIRECTORY, BOOTED = Path("/etc/systemd/system"), Path("/run/systemd/system")
-"""The latter is there where systemd runs. Source: sd_booted(3)"""
+BOOTED = Path("/run/systemd/system")
+"""Exists where systemd runs. Source: sd_booted(3)"""
 SYSTEMCTL_SECONDS = 700
 UNIT = """\
 # Written by `moorings install {role}`, which replaces it. For changes of your own: systemctl edit moorings-{role}
 [Unit]
 Description=moorings {role}
 Wants=network-online.target
-After=network-online.target{after}
+After=network-online.target time-sync.target{after}
 StartLimitIntervalSec=0
 
 [Service]
@@ -40,6 +43,8 @@ TimeoutStopSec=600
 KillMode=process
 OOMScoreAdjust=-999
 """
+SERVER = "OOMScoreAdjust=-998\n"
+"""Below every pod and the children of the agent, above the agent itself"""
 SCOPES = ("cri-containerd-.scope.d", "crio-.scope.d")
 """Drop-in directories for the units of all containers, which they are under the cgroup driver systemd. Source: systemd.unit(5)"""
 AGENT_FIRST = """\
@@ -53,9 +58,16 @@ class SystemdError(MooringsError):
     """systemd is missing, or has refused."""
 
 
+class Restart(NamedTuple):
+    """The new process started after begin, and the previous one had exited by end."""
+
+    begin: datetime
+    end: datetime
+
+
 def unit(role: str, command: Sequence[str]) -> str:
     """Return the unit of "server" or "agent". Pure."""
-    after, more = (" containerd.service crio.service moorings-server.service", AGENT) if role == "agent" else ("", "")
+    after, more = (" containerd.service crio.service moorings-server.service", AGENT) if role == "agent" else ("", SERVER)
     return UNIT.format(role=role, after=after, command=" ".join(map(_quoted, command)), more=more)
 
 
@@ -72,14 +84,25 @@ def require_systemd() -> None:
         raise SystemdError("systemd does not run on this machine: add --foreground, and have your init system run that command")
 
 
-def install(role: str, command: Sequence[str]) -> Path:
-    """Write, enable and restart a unit; return its file. Raises SystemdError, OSError."""
-    file = DIRECTORY / f"moorings-{role}.service"
+def require_own_unit(role: str, flags: installation.Flags) -> None:
+    """Raise SystemdError if the unit is somebody else's, or a drop-in would keep these flags from taking effect."""
+    file = installation.unit_file(role)
+    if file.exists() and b"# Written by `moorings install" not in file.read_bytes():
+        raise SystemdError(f"{file} was not written by `moorings install`: move it away, and give its flags to this command")
+    source, _ = installation.start_command(role) or (file, "")
+    if source != file and flags != installation.installed_flags(role):
+        raise SystemdError(f"{source} overrides ExecStart, so new flags would have no effect: change them there, or remove the override")
+
+
+def install(role: str, command: Sequence[str]) -> Restart:
+    """Write, enable and restart a unit. Raises SystemdError, OSError."""
+    file = installation.unit_file(role)
+    begin = datetime.now(UTC)
     atomic_files.write(file, unit(role, command).encode(), 0o644)
     for scopes in SCOPES if role == "agent" else ():
-        atomic_files.write(DIRECTORY / scopes / "moorings.conf", AGENT_FIRST.encode(), 0o644)
+        atomic_files.write(file.parent / scopes / "moorings.conf", AGENT_FIRST.encode(), 0o644)
     for words in (("daemon-reload",), ("enable", file.name), ("restart", file.name)):
         done = subprocess.run(["systemctl", *words], capture_output=True, text=True, check=False, timeout=SYSTEMCTL_SECONDS)
         if done.returncode:
             raise SystemdError(f"systemctl {' '.join(words)} failed: {done.stderr.strip()}")
-    return file
+    return Restart(begin, datetime.now(UTC))

@@ -13,9 +13,11 @@ from moorings_core.client.resources import SECRETS
 from moorings_core.pki import join_token
 from moorings_core.pki.join_token import NAMESPACE, PREFIX, JoinToken
 from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.objects import Object
 from moorings_core.values.durations import seconds_of
 
 from .admin_connection import KUBECONFIG, with_client
+from .host_options import DRY_RUN
 from .node_name import node_name
 
 MAX_TTL = 30 * 86400
@@ -25,6 +27,10 @@ class NoSuchToken(MooringsError):
     """No join token has that id."""
 
     exit_code = 4
+
+
+class TokenRemains(MooringsError):
+    """A token still exists after its deletion."""
 
 
 @click.group()
@@ -71,14 +77,24 @@ def list_(kubeconfig: Path) -> None:
 @command.command()
 @click.argument("token", metavar="ID")
 @KUBECONFIG
-def delete(token: str, kubeconfig: Path) -> None:
+@DRY_RUN
+def delete(token: str, kubeconfig: Path, dry_run: bool = False) -> None:
     """Delete a token; a node that has joined with it stays. Example: moorings token delete k3x9ab"""
     identity = token.strip().lower().partition(".")[0]
 
     async def work(client: HttpClient) -> None:
-        known = (await client.list(SECRETS, NAMESPACE, labels=join_token.LABEL)).items
-        if PREFIX + identity not in {secret["metadata"]["name"] for secret in known}:
+        if (metadata := await _metadata(client, identity)) is None:
             raise NoSuchToken(f"no join token has the id {identity!r}: `moorings token list` shows them")
-        await client.delete(SECRETS, PREFIX + identity, NAMESPACE)
+        if dry_run:
+            click.echo(f"would delete the token {identity}")
+            return
+        await client.delete(SECRETS, metadata["name"], NAMESPACE, uid=metadata["uid"])
+        if await _metadata(client, identity):
+            raise TokenRemains(f"the Secret {NAMESPACE}/{metadata['name']} still exists: check its finalizers")
 
     with_client(kubeconfig, work)
+
+
+async def _metadata(client: HttpClient, identity: str) -> Object | None:
+    secrets = (await client.list(SECRETS, NAMESPACE, labels=join_token.LABEL)).items
+    return next((secret["metadata"] for secret in secrets if secret["metadata"]["name"] == PREFIX + identity), None)

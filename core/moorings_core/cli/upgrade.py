@@ -12,20 +12,20 @@ from moorings_core.api.identity_lease import list_live_leases
 from moorings_core.client.http import HttpClient
 from moorings_core.client.paging import pages_of
 from moorings_core.client.resources import CONFIG_MAPS, NODES, PODS, VOLUME_MOVES
-from moorings_core.config import ConfigError
-from moorings_core.config.backends import create
+from moorings_core.config import ConfigError, installation, load_file
 from moorings_core.config.validation import validate
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError, NotFound
 from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import REAL_NODES
-from moorings_core.ports.store import StoreContext
 from moorings_core.store import active_store
 
 from . import cluster_findings, upgrade_findings
-from .admin_connection import ADMIN, KUBECONFIG, cluster_config, with_client
+from .admin_connection import KUBECONFIG, cluster_config, with_client
 from .cluster import OUTPUT, report
 from .cluster_findings import Finding
+from .host_options import DATA
+from .server_store import existing_store
 
 
 @click.group()
@@ -35,7 +35,7 @@ def command() -> None:
 
 @command.command()
 @KUBECONFIG
-@click.option("--data", type=click.Path(file_okay=False, path_type=Path), default=ADMIN.parents[1], show_default=True, help="of the server")
+@DATA
 @OUTPUT
 def plan(kubeconfig: Path, data: Path, output: str) -> None:
     """Show what would change, and what is in the way; the exit code is 1 if anything is.
@@ -78,11 +78,14 @@ async def _open_store(config: ClusterConfig, data: Path) -> list[Finding]:
     if not (data / "pki").is_dir():
         return [Finding("store", f"not tried: {data} has no server's data; run this on a server, or give --data")]
     try:
-        chosen = active_store.load(data, config.server.store)
-        await (await create("store", chosen.backend, StoreContext(data / chosen.directory), chosen.parameters)).close()
+        file = installation.cluster_file(data)
+        chosen = active_store.recorded(data) or active_store.load(data, (load_file(file) if file else config).server.store)
+        if chosen.backend == "memory":
+            return [Finding("store", "memory: all objects are lost when the server restarts")]
+        async with existing_store(data, chosen):
+            return [Finding("store", f"{chosen.backend} opens with this release")]
     except MooringsError as error:
         return [Finding("store", "this release can't open it", str(error))]
-    return [Finding("store", f"{chosen.backend} opens with this release")]
 
 
 async def _moves(client: HttpClient) -> list[Object]:

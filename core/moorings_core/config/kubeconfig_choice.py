@@ -7,6 +7,7 @@ from pathlib import Path
 
 from moorings_core.ports.errors import MooringsError
 
+from . import installation
 from .backends import installed
 
 
@@ -17,13 +18,20 @@ class NoLabs(MooringsError):
 
 
 def kubeconfig_of(lab: str | None, given: Path | None) -> Path:
-    """Return the kubeconfig of a verb's cluster: the one given, a lab's, or the user's own. Raises MooringsError."""
+    """Return the kubeconfig of a verb's cluster: the one given, a lab's, the user's own, or this server's. Raises MooringsError."""
     if given is not None:
         return given
     if lab is None:
-        return Path(os.environ.get("KUBECONFIG") or "~/.kube/config").expanduser()
+        own = Path(os.environ.get("KUBECONFIG") or "~/.kube/config").expanduser()
+        return own if os.environ.get("KUBECONFIG") or own.exists() else server_kubeconfig() or own
     found = installed("kubeconfig").get("lab")
     if found is None:
         raise NoLabs(f"{lab}: labs are not installed here; use --kubeconfig")
     path: Path = found.load()(lab)
     return path
+
+
+def server_kubeconfig() -> Path | None:
+    """Return the administrator's kubeconfig if this host is a server and the user may see it."""
+    kubeconfig = installation.admin_kubeconfig()
+    return kubeconfig if os.access(kubeconfig, os.R_OK) else None

@@ -1,8 +1,8 @@
-"""The store in use: the cluster file's, until the store is swapped; that is recorded alongside the data."""
+"""The store in use and its cluster, recorded alongside the data at a server's first start, by a restore and by a swap."""
 
 from __future__ import annotations
 
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
@@ -23,11 +23,17 @@ class BadChoice(StoreError):
 
 @dataclass(frozen=True, slots=True)
 class ActiveStore:
-    """A store in use. directory: its files' place below the server's data."""
+    """A store in use. directory: its files' place below the server's data. cluster: the ID of the cluster in it, if known."""
 
     backend: str
     parameters: dict[str, Any] = field(default_factory=dict)
     directory: str = FIRST
+    cluster: str = ""
+
+    @property
+    def is_swapped(self) -> bool:
+        """Whether a swap chose it, rather than the cluster file."""
+        return self.directory != FIRST
 
     def matches(self, config: StoreConfig) -> bool:
         """Whether this is the store that a cluster file configures."""
@@ -35,13 +41,24 @@ class ActiveStore:
 
 
 def load(data: Path, config: StoreConfig) -> ActiveStore:
-    """Return the store in use of a server whose data is in `data`. Raises BadChoice."""
+    """Return the store in use of a server whose data is in `data`. Raises BadChoice.
+
+    Until a swap, the cluster file may change how the store is reached, such as etcd's members, but not the backend.
+    """
+    record = recorded(data)
+    if record is None:
+        return ActiveStore(config.backend, dict(config.parameters))
+    return record if record.is_swapped or record.backend != config.backend else replace(record, parameters=dict(config.parameters))
+
+
+def recorded(data: Path) -> ActiveStore | None:
+    """Return the record; earlier releases wrote one only at a swap, and without the cluster. Raises BadChoice."""
     path = data / FILE
     try:
         found = orjson.loads(path.read_bytes())
-        return ActiveStore(str(found["backend"]), dict(found["parameters"]), str(found["directory"]))
+        return ActiveStore(str(found["backend"]), dict(found["parameters"]), str(found["directory"]), str(found.get("cluster", "")))
     except FileNotFoundError:
-        return ActiveStore(config.backend, dict(config.parameters))
+        return None
     except (ValueError, KeyError, TypeError) as error:
         raise BadChoice(
             f"{path} does not say which store is in use: {error}; correct it, or remove it to use the cluster file's store"

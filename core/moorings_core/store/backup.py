@@ -6,11 +6,13 @@ A restored store goes on with greater revisions, so clients that watched the old
 
 from __future__ import annotations
 
+import gzip
 import hashlib
 import io
 import struct
 import tarfile
 import time
+import zlib
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import IO, Any
@@ -43,11 +45,14 @@ class StoreNotEmpty(StoreError):
     exit_code = 2
 
 
-def save(page: Page, keys: Path, path: Path) -> None:
-    """Write a backup atomically and durably to path, readable by its owner only. See `write`. Raises BackupNotWritten."""
+def save(archive: bytes, path: Path) -> None:
+    """Write a backup durably, readable by its owner only. It replaces path after it was read back. Raises BackupNotWritten."""
     try:
         with atomic_files.replacing(path) as file:
-            write(page, keys, file)
+            file.write(archive)
+            file.flush()
+            if Path(file.name).read_bytes() != archive:
+                raise OSError("it was read back with other content")
     except OSError as error:
         raise BackupNotWritten(f"no backup was written to {path}, what was there is unchanged: {error}") from error
 
@@ -73,11 +78,12 @@ def write(page: Page, keys: Path, file: IO[bytes]) -> None:
 def read(file: IO[bytes]) -> tuple[dict[str, Any], list[StoreEvent], dict[str, bytes]]:
     """Return (the backup's own description, objects by revision, key files by path). Raises BadBackup."""
     try:
-        with tarfile.open(fileobj=file, mode="r:gz") as archive:
+        with gzip.GzipFile(fileobj=file, mode="rb") as stream, tarfile.open(fileobj=stream, mode="r:") as archive:
             parts = {member.name: _content(archive, member) for member in archive if member.isfile()}
+            stream.read()  # gzip's checksum, the only one that covers the keys, is at the very end
         about: dict[str, Any] = orjson.loads(parts.pop("backup.json"))
         objects = parts.pop("objects")
-    except (tarfile.TarError, OSError, EOFError, KeyError, ValueError) as error:
+    except (tarfile.TarError, zlib.error, OSError, EOFError, KeyError, ValueError) as error:
         raise BadBackup(f"not a complete backup: {error}") from error
     if about.get("format") != FORMAT:
         raise BadBackup(f"this is a backup of the format {about.get('format')!r}, not {FORMAT}")

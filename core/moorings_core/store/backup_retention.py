@@ -10,21 +10,23 @@ from datetime import UTC, datetime, timedelta
 from moorings_core.ports.cluster import BackupsConfig
 
 STAMP = "%Y%m%dT%H%M%SZ"
+ID_LENGTH = 8
 
 
-def name_of(cluster: str, time: datetime) -> str:
-    """Return the name of a cluster's backup of that time."""
-    return f"{cluster}-{time:{STAMP}}.backup"
+def name_of(cluster: str, cluster_id: str, time: datetime) -> str:
+    """Return the name of a cluster's backup of that time. The ID tells it from an earlier cluster of the same name."""
+    return f"{cluster}-{time:{STAMP}}-{cluster_id[:ID_LENGTH]}.backup"
 
 
-def backups_of(cluster: str, names: Iterable[str], now: datetime) -> dict[str, datetime]:
+def backups_of(cluster: str, cluster_id: str, names: Iterable[str], now: datetime) -> dict[str, datetime]:
     """Return the times of a cluster's backups by name, the newest first.
 
     Those of the future are left out: made while the clock was wrong, they would hold up the schedule and displace all others.
+    So are names without an ID, from earlier releases: they may be another cluster's.
     """
     found = {}
     for name in sorted(names, reverse=True):
-        if matched := re.fullmatch(rf"{re.escape(cluster)}-(\d{{8}}T\d{{6}}Z)\.backup", name):
+        if matched := re.fullmatch(rf"{re.escape(cluster)}-(\d{{8}}T\d{{6}}Z)-{re.escape(cluster_id[:ID_LENGTH])}\.backup", name):
             with suppress(ValueError):
                 found[name] = datetime.strptime(matched[1], STAMP).replace(tzinfo=UTC)
     return {name: time for name, time in found.items() if time <= now}

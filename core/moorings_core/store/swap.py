@@ -1,7 +1,7 @@
 """Live swap of the store: no acknowledged write is lost, watches continue.
 
-Copy everything at a revision, follow the changes since, then let writes wait for the moment in which the rest is copied; the new
-store goes on with greater revisions, and objects keep theirs, so that clients that watch or update don't notice.
+Copy everything at a revision, follow the changes since, then let writes wait for the moment in which the rest is copied and both
+stores are compared. The new store continues with greater revisions and objects keep theirs, so clients that watch or update don't notice.
 """
 
 from __future__ import annotations
@@ -27,6 +27,8 @@ from moorings_core.ports.store import (
     recent_deletions,
     write_problem,
 )
+
+from .verification import require_equal
 
 log = get_logger(__name__)
 Answer = TypeVar("Answer")
@@ -195,6 +197,8 @@ class SwappableStore:
                 await self._idle.wait()
                 copied = await tail.reach(self.acknowledged)
                 await target.continue_from(max(copied, old.revision))
+                source, copy = await asyncio.gather(old.list(""), target.list(""))
+                require_equal(source.records, copy.records, "the new store")
             cancelled = await _to_its_end(chosen)
             self._handed_over = max(copied, old.revision)
         self._current = target

@@ -15,6 +15,7 @@ from typing import Any
 
 import orjson
 
+from moorings_core import problems
 from moorings_core.client.resources import API_SERVER_LEASES, CONFIG_MAPS, LEASES
 from moorings_core.config import load_text
 from moorings_core.log import get_logger
@@ -69,7 +70,7 @@ class StoreSwapController:
 
     async def _exchange(self, found: Object, wanted: StoreConfig) -> None:
         revision = self._store.revision
-        choice = ActiveStore(wanted.backend, dict(wanted.parameters), f"store-{revision}")
+        choice = ActiveStore(wanted.backend, dict(wanted.parameters), f"store-{revision}", self._choice.cluster)
         try:
             await self._alone()
             target = await open_for_copy(lambda: self._open(choice.backend, self._data / choice.directory, choice.parameters))
@@ -100,6 +101,7 @@ class StoreSwapController:
             raise StoreSwapRefused(f"other servers use the store, too: stop them and delete their leases first ({', '.join(others)})")
 
     async def _say(self, found: Object, error: str) -> None:
+        problems.report("store", error and f"the configured store is not in use: {error}", topic="swap")
         in_use = orjson.dumps({"backend": self._choice.backend, "parameters": self._choice.parameters}).decode()
         wanted = {IN_USE: in_use, ERROR: error or None}
         annotations = found["metadata"].get("annotations") or {}

@@ -10,7 +10,7 @@ import click
 from moorings_labs.bundled_files import ClusterFile
 from moorings_labs.lab_argument import with_lab_argument
 
-from .connection import KUBECONFIG
+from .connection import KUBECONFIG, hosts_kubeconfig
 from .options import DRY_RUN, FORCE, KEEP, NO_WAIT, given
 
 
@@ -37,7 +37,7 @@ def apply(
     from moorings_labs.apply_changes import ApplyOptions
 
     text, options = read(file), ApplyOptions(timeout, given(force=force, keepSeconds=keep), wait, dry_run)
-    if kubeconfig_file is not None:
+    if kubeconfig_file := hosts_kubeconfig(name, kubeconfig_file):
         asyncio.run(apply_file.to_hosts(kubeconfig_file, text, str(file), options))
     else:
         asyncio.run(apply_file.to_lab(name, text, str(file), options))

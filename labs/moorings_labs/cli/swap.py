@@ -10,7 +10,7 @@ import click
 
 from moorings_labs.lab_argument import with_lab_argument
 
-from .connection import KUBECONFIG, kubeconfig_of, with_client
+from .connection import KUBECONFIG, hosts_kubeconfig, kubeconfig_of, with_client
 from .options import DRY_RUN, FORCE, KEEP, NO_WAIT
 from .options import given as options_given
 
@@ -86,7 +86,7 @@ def swap_cloud_command(
     from moorings_labs.swap import swap_cloud
 
     kubeconfig, parameters = kubeconfig_of(name, kubeconfig_file), _parameters(given)
-    if kubeconfig_file is None:
+    if hosts_kubeconfig(name, kubeconfig_file) is None:
         parameters = parameters_in(find_lab(lab_argument.resolve(name)).layout, backend, parameters)
     seconds = asyncio.run(swap_cloud(kubeconfig, backend, parameters, drain, timeout))
     click.echo(f"the cloud is {backend} after {seconds:.2f} s, and nothing is left in the one before")

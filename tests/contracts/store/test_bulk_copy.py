@@ -10,6 +10,7 @@ from moorings_core.store.etcd.bulk_copy import split_transactions
 from moorings_core.store.etcd.group_commit import MAX_TRANSACTION_BYTES
 from moorings_core.store.etcd.store import EtcdStore
 from moorings_core.store.sqlite import SqliteStore
+from moorings_core.store.verification import verified_archive
 from moorings_testing.small_disk import small_disk
 
 LARGE = [20_000] * 300 + [1 << 20] * 4 + [100] * 300
@@ -73,11 +74,11 @@ async def test_a_failed_backup_keeps_the_previous_one(tmp_path):
     (tmp_path / "pki").mkdir()
     with small_disk(tmp_path / "small", "1m") as disk:
         place = disk.path / "backup"
-        backup.save(await store.list(""), tmp_path / "pki", place)
+        backup.save(await verified_archive(await store.list(""), tmp_path / "pki"), place)
         before = place.read_bytes()
         await store.receive([StoreEvent("core/secrets/a/large", os.urandom(2 << 20), 5)])
         with pytest.raises(backup.BackupNotWritten, match="No space left on device"):
-            backup.save(await store.list(""), tmp_path / "pki", place)
+            backup.save(await verified_archive(await store.list(""), tmp_path / "pki"), place)
         assert place.read_bytes() == before
         assert os.listdir(disk.path) == ["backup"]
     await store.close()

@@ -7,6 +7,7 @@ import yaml
 from moorings_core.ports.store import Page, Record
 from moorings_core.store import backup
 from moorings_core.store.etcd.store import EtcdStore
+from moorings_core.store.verification import verified_archive
 from tests.etcd_process import Etcd
 
 from .conftest import config_map
@@ -17,7 +18,7 @@ async def test_a_failed_restore_can_be_restarted(tmp_path):
     (tmp_path / "keys").mkdir()
     (tmp_path / "keys/sa.key").write_bytes(b"key")
     records = [Record(f"core/configmaps/default/{n}", b"x" * size, n + 1) for n, size in enumerate([100, 40_000, 100])]
-    backup.save(Page(records, 3), tmp_path / "keys", tmp_path / "backup")
+    backup.save(await verified_archive(Page(records, 3), tmp_path / "keys"), tmp_path / "backup")
     etcd = Etcd(tmp_path, "--max-request-bytes", "20000")
     config, data = tmp_path / "cluster.yaml", tmp_path / "server"
     config.write_text(yaml.safe_dump({"server": {"store": {"backend": "etcd", "parameters": {"endpoints": [etcd.endpoint]}}}}))
@@ -31,7 +32,7 @@ async def test_a_failed_restore_can_be_restarted(tmp_path):
         done = moorings("restore", tmp_path / "backup", "--data", data, "--config", config)
         assert done.stdout.startswith("3 objects of revision 3 restored")
         assert (data / "pki/sa.key").read_bytes() == b"key"
-        assert sorted(path.name for path in data.iterdir()) == ["pki"]
+        assert sorted(path.name for path in data.iterdir()) == ["pki", "store.json"]
         store = await EtcdStore.open(tmp_path, {"endpoints": [etcd.endpoint]})
         assert (await store.list("")).records == records
         await store.close()

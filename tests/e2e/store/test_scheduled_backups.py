@@ -25,7 +25,9 @@ def test_failures_are_events_then_backups_come_and_go_and_the_newest_restores_th
     target, times = tmp_path / "backups", set()
     target.write_text("in the way")
     server.start(backups={"to": str(target), "every": "1s", "keep": 2})
-    (event,) = server.wait_for("an event", lambda: server.get("events", "-n", "kube-system")["items"])
+    (event,) = server.wait_for(
+        "an event", lambda: server.get("events", "-n", "kube-system", "--field-selector=reason=BackupFailed")["items"]
+    )
     assert (event["reason"], "File exists" in event["message"], newest(server)) == ("BackupFailed", True, 0)
 
     server.kubectl("create", "secret", "generic", "kept", "--from-literal=a=b")

@@ -120,6 +120,9 @@ def test_two_servers_on_one_etcd_are_one_cluster(pair):
     assert refused.returncode == 1
     assert "other servers use the store, too" in refused.stderr
 
+    refused = moorings("rekey", "--data", one.data, check=False)
+    assert (refused.returncode, "the servers 127.0.0.2 use the same store" in refused.stderr) == (1, True)
+
     def leader() -> str:
         words = ("lease", "kube-controller-manager", "-n", "kube-system", "-o", "jsonpath={.spec.holderIdentity}")
         return one.kubectl("get", *words, check=False).stdout
@@ -178,3 +181,12 @@ def test_a_damaged_backup_is_refused_and_leaves_nothing(tmp_path, server, damage
     done = moorings("restore", broken, "--data", tmp_path / "restored", check=False)
     assert (done.returncode, "not a complete backup" in done.stderr) == (2, True)
     assert not (tmp_path / "restored").exists()
+
+
+def test_a_server_whose_store_was_lost_does_not_start_an_empty_cluster(server):
+    server.start()
+    server.wait_for("the store is recorded", (server.data / "store.json").exists)
+    server.stop()
+    (server.data / "store").rename(server.root / "lost")
+    server.launch_again()
+    assert (server.ended(), "the sqlite store is empty" in server.log) == (2, True)

@@ -4,24 +4,21 @@ import asyncio
 from datetime import UTC, datetime, timedelta
 
 import pytest
+from tests.server_data import make_data
 
 from moorings_core.cli import scheduled_backup
 from moorings_core.config import load_text
-from moorings_core.pki.encryption_keys import Keyring
 from moorings_core.ports.cluster import BackupsConfig
-from moorings_core.ports.store import PutRecord
-from moorings_core.store.active_store import FIRST
 from moorings_core.store.backup import BadBackup
 from moorings_core.store.backup_directory import DirectoryTarget
 from moorings_core.store.backup_retention import backups_of, expired, name_of
-from moorings_core.store.encryption import EncryptedStore, KeyMissing
-from moorings_core.store.sqlite import SqliteStore
+from moorings_core.store.encryption import KeyMissing
 
 NOW, HOUR = datetime(2027, 1, 1, tzinfo=UTC), timedelta(hours=1)
 
 
 def named(*hours):
-    return [name_of("moorings", NOW - each * HOUR) for each in hours]
+    return [name_of("moorings", "1234abcd", NOW - each * HOUR) for each in hours]
 
 
 @pytest.mark.parametrize(
@@ -30,8 +27,13 @@ def named(*hours):
     ids=["by number", "by age", "never the newest", "those of the future do not count", "none"],
 )
 def test_backups_expire_by_number_and_age(ages, deleted):
-    foreign = ["notes.txt", name_of("moorings-test", NOW - 99 * HOUR), "moorings-20269999T000000Z.backup", f"{named(99)[0]}.copy"]
-    found = backups_of("moorings", [*foreign, *named(*ages)], NOW)
+    foreign = [
+        "notes.txt",
+        name_of("moorings-test", "1234abcd", NOW - 99 * HOUR),
+        "moorings-20269999T000000Z-1234abcd.backup",
+        f"{named(99)[0]}.copy",
+    ]
+    found = backups_of("moorings", "1234abcd", [*foreign, *named(*ages)], NOW)
     assert expired(found, BackupsConfig("/b", keep=3, max_age=36_000), NOW) == named(*deleted)
 
 
@@ -39,16 +41,11 @@ def test_backups_expire_by_number_and_age(ages, deleted):
 def back_up(tmp_path):
     """A function that runs the schedule so many hours after NOW, for a store with one Secret, and returns what is kept."""
 
-    async def fill():
-        store = await SqliteStore.open(tmp_path / FIRST, {})
-        await EncryptedStore(store, Keyring.load_or_create(tmp_path / "pki/encryption.json"), ["/"]).commit([PutRecord("/s", b"x", 0)])
-        await store.close()
-
     def run(hours):
         scheduled_backup.run(load_text(f"server: {{backups: {{to: '{tmp_path}/b', keep: 1, every: 1H30m}}}}"), tmp_path, NOW + hours * HOUR)
         return DirectoryTarget(tmp_path / "b").names()
 
-    asyncio.run(fill())
+    asyncio.run(make_data(tmp_path, "1234abcd-0000"))
     return run
 
 
@@ -70,3 +67,10 @@ def test_one_that_is_read_back_changed_is_deleted_and_displaces_none(back_up, tm
     with pytest.raises(BadBackup, match="read back"):
         back_up(2)
     assert DirectoryTarget(tmp_path / "b").names() == named(0)
+
+
+def test_backups_of_an_earlier_cluster_with_the_same_name_are_neither_deleted_nor_counted(back_up, tmp_path):
+    earlier = ["moorings-20200101T000000Z.backup", *(name_of("moorings", "ffffffff", NOW - age * HOUR) for age in (0, 9999))]
+    for name in earlier:
+        DirectoryTarget(tmp_path / "b").put(name, b"")
+    assert sorted(back_up(0)) == sorted(earlier + named(0))

@@ -4,15 +4,18 @@ from __future__ import annotations
 
 import orjson
 
+from moorings_core.api.identity_lease import address_of, list_live_leases, status_of
 from moorings_core.client.resources import CONFIG_MAPS, NAMESPACES, NODES, PODS
 from moorings_core.config.parameters import declaration
 from moorings_core.limits import MAX_BODY_BYTES
 from moorings_core.ports import network
+from moorings_core.ports.objects import Object
 
 from .check import Failed, Skipped, Target, require_none
 
 ENFORCE = "pod-security.kubernetes.io/enforce"
 DRY_RUN = {"dryRun": "All"}
+OWN_FILE = "correct the cluster file on each server: moorings install server --config FILE"
 
 
 async def encryption(target: Target) -> str:
@@ -20,6 +23,8 @@ async def encryption(target: Target) -> str:
     resources = target.config.server.encryption.resources
     if "secrets" not in resources:
         raise Failed("Secrets are stored as they are; add secrets to server.encryption.resources")
+    servers = [address for address, status in await _servers(target) if "secrets" not in status.get("encrypted", resources)]
+    require_none(servers, "servers store Secrets unencrypted", OWN_FILE)
     return f"encrypted by the cluster file: {', '.join(resources)}"
 
 
@@ -27,7 +32,15 @@ async def audit_log(target: Target) -> str:
     """Requests are recorded."""
     if not target.config.server.audit.enabled:
         raise Failed("nothing is recorded; set server.audit.enabled")
+    require_none(
+        [address for address, status in await _servers(target) if status.get("audit") is False], "servers record nothing", OWN_FILE
+    )
     return "enabled by the cluster file"
+
+
+async def _servers(target: Target) -> list[tuple[str, Object]]:
+    """Return address and status of each server: it follows its own cluster file, which may differ from the ConfigMap."""
+    return [(address_of(lease), status_of(lease)) for lease in await list_live_leases(target.client)]
 
 
 async def pod_security(target: Target) -> str:
@@ -38,14 +51,30 @@ async def pod_security(target: Target) -> str:
     labelled = [each["metadata"] async for each in target.objects(NAMESPACES)]
     names = {each["name"] for each in labelled if (each.get("labels") or {}).get(ENFORCE) == "privileged"}
     require_none(names - set(levels.exempt_namespaces), "namespaces admit any pod", f"remove their label {ENFORCE}")
+    guarded = [
+        metadata for metadata in labelled if metadata["name"] not in levels.exempt_namespaces and "deletionTimestamp" not in metadata
+    ]
+    unlabelled = [metadata for metadata in guarded if ENFORCE not in (metadata.get("labels") or {})]
+    for metadata in (unlabelled or guarded)[:1]:
+        await _require_privileged_refused(target, metadata["name"])
     return f"{levels.enforce} is enforced; exempt: {', '.join(levels.exempt_namespaces) or 'none'}"
+
+
+async def _require_privileged_refused(target: Target, namespace: str) -> None:
+    container = {"name": "x", "image": "x", "securityContext": {"privileged": True}}
+    pod = {"metadata": {"generateName": "moorings-cis-"}, "spec": {"containers": [container]}}
+    answer = await target.client.raw("POST", PODS.path(namespace), DRY_RUN, body=orjson.dumps(pod))
+    if answer.status == 201:
+        raise Failed(f"a privileged pod passes a dry run in the namespace {namespace}; {OWN_FILE}")
+    if b"violates PodSecurity" not in answer.body:
+        raise Skipped(f"a privileged pod in {namespace} was refused for another reason: {answer.body.decode(errors='replace')[:300]}")
 
 
 async def seccomp(target: Target) -> str:
     """Containers without a profile get the runtime's."""
     if not target.config.kubelet.seccomp_default:
         raise Failed("containers without a profile are unconfined, as upstream; set kubelet.seccompDefault")
-    return "RuntimeDefault is the default"
+    return "RuntimeDefault is the default by the cluster file"
 
 
 async def network_policies(target: Target) -> str:

@@ -128,7 +128,7 @@ class NodeRestriction:
         if why := network.announced_ranges(self._view, new, old):
             return f"{who} {why}"
         labels, had = metadata.get("labels") or {}, before.get("labels") or {}
-        changed = sorted(k for k in {*labels, *had} if labels.get(k) != had.get(k) and _is_reserved(k))
+        changed = sorted(k for k in {*labels, *had} if labels.get(k) != had.get(k) and is_reserved_label(k))
         if not changed:
             return ""
         listed = ", ".join(changed)
@@ -259,7 +259,7 @@ _PARTS: dict[tuple[str, str], Part] = {
 }
 
 
-def _is_reserved(label: str) -> bool:
+def is_reserved_label(label: str) -> bool:
     """Whether a node may not set a label on itself: schedulers and users rely on it to isolate nodes."""
     domain, slash, _ = label.partition("/")
     if not slash or label in OWN_LABELS:

@@ -1,0 +1,37 @@
+"""Options that the verbs for hosts share. Their defaults follow this host's installation."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from pathlib import Path
+
+import click
+from click.core import ParameterSource
+
+from moorings_core.config import installation
+
+
+def is_given(name: str) -> bool:
+    """Whether the user has set a parameter of the running verb."""
+    return click.get_current_context().get_parameter_source(name) is not ParameterSource.DEFAULT
+
+
+def unless_given(installed: Callable[[], Path]) -> Callable[[click.Context, click.Parameter, Path], Path]:
+    """Return an option's callback that replaces its default with the installed path."""
+    return lambda _context, parameter, value: value if is_given(parameter.name or "") else installed()
+
+
+DATA = click.option(
+    "--data",
+    type=click.Path(file_okay=False, path_type=Path),
+    default=installation.SERVER_DATA,
+    callback=unless_given(installation.server_data),
+    help=f"the server's data directory; default: the installed server's, else {installation.SERVER_DATA}",
+)
+CONFIG = click.option(
+    "--config",
+    "config_file",
+    type=click.Path(exists=True, dir_okay=False, path_type=Path),
+    help="the server's cluster file; default: the installed server's",
+)
+DRY_RUN = click.option("--dry-run", is_flag=True, help="run the checks and show what would be done")

@@ -1,0 +1,15 @@
+"""Which cluster a store holds. Its ID is the UID of the namespace kube-system, which survives restores, store swaps and CA rotations."""
+
+from __future__ import annotations
+
+import orjson
+
+from moorings_core.ports.store import Store
+
+KEY = "core/namespaces//kube-system"
+
+
+async def cluster_id(store: Store) -> str:
+    """Return the ID of the cluster in a store that decrypts, "" if no server has started on it. Raises StoreError."""
+    record = await store.get(KEY)
+    return str(orjson.loads(record.value)["metadata"]["uid"]) if record else ""

@@ -1,0 +1,17 @@
+"""A server's data directory with a small cluster in it."""
+
+import json
+
+from moorings_core.pki.encryption_keys import Keyring
+from moorings_core.ports.store import PutRecord
+from moorings_core.store import cluster_identity
+from moorings_core.store.encryption import EncryptedStore
+from moorings_core.store.sqlite import SqliteStore
+
+
+async def make_data(data, cluster, *records):
+    store = await SqliteStore.open(data / "store", {})
+    namespace = PutRecord(cluster_identity.KEY, json.dumps({"metadata": {"uid": cluster}}).encode())
+    keyring = Keyring.load_or_create(data / "pki/encryption.json")
+    await EncryptedStore(store, keyring, ["core/secrets/"]).commit([namespace, PutRecord("core/secrets/a/b", b"x"), *records])
+    await store.close()
