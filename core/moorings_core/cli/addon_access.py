@@ -76,7 +76,9 @@ def wanted_access(addons: Sequence[Addon]) -> Named:
 
 def plan_access(wanted: Named, stored: Named) -> list[Write]:
     """Return the writes that lead from the stored roles and bindings to the wanted ones. Pure."""
-    writes: list[Write] = [Delete(resource, "", name) for resource, name in stored if (resource, name) not in wanted]
+    writes: list[Write] = [
+        Delete(resource, "", name, obj["metadata"]["uid"]) for (resource, name), obj in stored.items() if (resource, name) not in wanted
+    ]
     for place, obj in wanted.items():
         if place not in stored:
             writes.append(Create(place[0], obj))
