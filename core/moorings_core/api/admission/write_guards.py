@@ -45,11 +45,8 @@ class WriteGuards:
             guards.append(EscalationCheck(self.access, self.rbac, user, target))
         if target.group == CERTIFICATES and target.plural in (REQUESTS, BUNDLES):
             guards.append(CertificateSigningGuard(self.access, user))
-        if (target.group, target.plural, target.namespace) == (
-            "",
-            "configmaps",
-            cluster_file_guard.NAMESPACE,
-        ) and MASTERS not in user.groups:
+        in_system = target.namespace == cluster_file_guard.NAMESPACE
+        if in_system and (target.group, target.plural) in cluster_file_guard.RESOURCES and MASTERS not in user.groups:
             guards.append(cluster_file_guard.ClusterFileGuard(self.access, user))
         if (target.group, target.plural, target.subresource) == STATUS and MASTERS not in user.groups:
             guards.append(ClaimStatusGuard(self.access, asked))
