@@ -34,9 +34,14 @@ def move_of(obj: Object) -> str:
     return str((obj["metadata"].get("labels") or {}).get(MOVE, ""))
 
 
+def owning_moves(obj: Object) -> list[str]:
+    """Return the uids of an object's owners of the kind VolumeMove."""
+    return [owner["uid"] for owner in obj["metadata"].get("ownerReferences") or () if owner["kind"] == "VolumeMove"]
+
+
 def is_mover(pod: Object) -> bool:
     """Whether a pod stands for an agent's copier: none of its containers is ever started."""
-    return bool(move_of(pod)) and any(owner["kind"] == "VolumeMove" for owner in pod["metadata"].get("ownerReferences") or ())
+    return move_of(pod) in owning_moves(pod)
 
 
 def role_of(volume: Object) -> str:
