@@ -34,6 +34,7 @@ from .access.node_authorizer import NodeAuthorizer
 from .access.node_view import NodeIndexes
 from .access.oidc import OidcIssuer
 from .access.rbac import RbacAuthorizer
+from .access.registered_nodes import SecretsForRegisteredNodes
 from .access.service_account_tokens import ServiceAccountTokens
 from .admission.cel_authorizer import cel_authorizer
 from .admission.write_guards import WriteGuards
@@ -104,7 +105,8 @@ class ApiServer:
         authenticator = Authenticator(cache, accounts, options.tokens, issuers)
         rbac = RbacAuthorizer(cache)
         indexes = NodeIndexes(cache)
-        access = UnionAuthorizer({"node": NodeAuthorizer(cache, bootstrap_policy.node_rules(), indexes), "rbac": rbac})
+        nodes = NodeAuthorizer(cache, bootstrap_policy.node_rules(), indexes)
+        access = UnionAuthorizer({"node": nodes, "rbac": SecretsForRegisteredNodes(cache, rbac)})
         self.core.admission.set_authorizer(cel_authorizer(access))
         reviews = Reviews(cache, authenticator, accounts, access, rbac)
         readiness = health.readiness(self._write_problem, self._follow_problem, lambda: "process is shutting down" if self._closing else "")

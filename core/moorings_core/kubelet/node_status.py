@@ -114,6 +114,7 @@ class NodeStatus:
     ) -> None:
         self._client, self._facts, self._runtime, self._timing, self._events = client, facts, runtime, timing, events
         self._node: Object = {}
+        self._is_deleted = False
         self._agent_problem = agent_problem
         self._version = ("", "")
         self._written: Object = {}
@@ -167,6 +168,8 @@ class NodeStatus:
             await asyncio.sleep(self._timing.lease_renew)
 
     async def _renew_once(self) -> None:
+        if self._is_deleted:
+            return
         name = self._facts.name
         owner = {"apiVersion": "v1", "kind": "Node", "name": name, "uid": self._node["metadata"]["uid"]}
         now = datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
@@ -191,14 +194,12 @@ class NodeStatus:
             await asyncio.sleep((CALM_SECONDS if _ready(self._written) else CHECK_SECONDS) * self._timing.polling)
 
     async def _known(self) -> Object:
-        """Return the status that the API has of this node."""
+        """Return the status that the API has of this node. Raises NotFound."""
         name = self._facts.name
-        try:
-            before, self._node = self._node, await self._client.get(NODES, name)
-            for event in node_events.cordoned(name, before, self._node):
-                self._record(*event)
-        except NotFound:
-            await self.register()
+        before, self._node = self._node, await self._client.get(NODES, name)
+        self._is_deleted = False
+        for event in node_events.cordoned(name, before, self._node):
+            self._record(*event)
         return self._node.get("status") or {}
 
     def _record(self, type: EventType, reason: str, message: str) -> None:
@@ -206,6 +207,16 @@ class NodeStatus:
 
     async def report(self, *, ask: bool = False) -> None:
         """Write the status if it is not as it was written last; ask: if it is not as the API has it. Raises ApiError, RuntimeFailure."""
+        if self._is_deleted and not ask:
+            return
+        try:
+            await self._write_status(ask=ask)
+        except NotFound:  # as the kubelet, an agent registers once: a new Node would lack the cordon and the taints of the deleted one
+            if not self._is_deleted:
+                log.error("the Node was deleted; restart the agent to register it again", node=self._facts.name)
+            self._is_deleted = True
+
+    async def _write_status(self, *, ask: bool) -> None:
         if ask:
             self._written = await self._known()
         status = await self._status(self._written)
@@ -216,10 +227,7 @@ class NodeStatus:
         gone = dict.fromkeys(_reclaimed(known))
         allocatable = {"capacity": gone | status["capacity"], "allocatable": _extended(known) | gone | status["allocatable"]}
         patch = {"status": {k: v for k, v in status.items() if k != "addresses"} | addresses | allocatable}
-        try:
-            await self._client.patch(NODES, self._facts.name, "", patch, type="strategic", subresource="status")
-        except NotFound:
-            await self.register()
+        await self._client.patch(NODES, self._facts.name, "", patch, type="strategic", subresource="status")
         self._written, self._reported = status, time.monotonic()
         for event in node_events.changes(self._facts.name, known, status):
             self._record(*event)

@@ -163,3 +163,43 @@ async def test_labels_and_annotations_are_limited(server):
         for field, value in (("labels", {"a": "x" * 64}), ("labels", {"x" * 64: "a"}), ("annotations", {"a": "x" * (256 << 10)})):
             status, text = await ask("POST", f"{DEFAULT}/configmaps", {"metadata": {"name": "long", field: value}})
             assert status == 422 and f"metadata.{field}" in text
+
+
+@pytest.mark.security(5)
+async def test_writing_kube_system_does_not_allow_configuring_servers_and_agents(server):
+    grant(server, "tool", "*", ["configmaps", "secrets", "leases"], ["create", "patch"])
+    system = "/api/v1/namespaces/kube-system"
+    leases = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases"
+    owner = {"apiVersion": "v1", "kind": "Pod", "name": "gone", "uid": "1"}
+    changes = [{"annotations": {f"moorings.dev/{key}": "{}"}} for key in ("storage-drivers", "cloud", "cloud-leaving", "store")]
+    changes += [{"ownerReferences": [owner]}, {"finalizers": ["example.org/keep"]}]
+    as_server = {"labels": {"apiserver.kubernetes.io/identity": "kube-apiserver"}}
+    async with caller(server, "tool") as ask:
+        for patch in ({"immutable": True}, *({"metadata": change} for change in changes)):
+            assert_refused(await ask("PATCH", f"{system}/configmaps/moorings", patch), "escalate")
+        for plural, name in (("configmaps", "moorings-pod-blocks"), ("secrets", "moorings"), ("secrets", "moorings-ca-rotation")):
+            assert_refused(await ask("POST", f"{system}/{plural}", {"metadata": {"name": name}}), "escalate")
+        assert (await ask("PATCH", f"{system}/configmaps/moorings", {"metadata": {"annotations": {"example.org/note": "a"}}}))[0] == 200
+        assert (await ask("POST", leases, {"metadata": {"name": "own"}}))[0] == 201
+        assert_refused(await ask("PATCH", f"{leases}/own", {"metadata": as_server}), "escalate")
+    uid = server.get("service", "kubernetes")["metadata"]["uid"]
+    election = {"name": f"metal-{uid}", "annotations": {"moorings.dev/service": "default/kubernetes"}}
+    async with caller(server, "system:node:d", "system:nodes") as node:
+        assert_refused(await node("POST", leases, {"metadata": election | as_server}), "escalate")
+        assert (await node("POST", leases, {"metadata": election}))[0] == 201
+
+
+@pytest.mark.security(4)
+async def test_a_deleted_node_neither_lists_secrets_nor_renews_its_certificate(server):
+    server.kubectl("create", "namespace", "keys")
+    server.kubectl("-n", "keys", "create", "role", "read", "--verb=list", "--resource=secrets")
+    server.kubectl("-n", "keys", "create", "rolebinding", "read", "--role=read", "--group=system:nodes")
+    renewal = signing_request("renewal", "CN=system:node:e,O=system:nodes", "moorings.dev/node-renewal")
+    async with caller(server, "system:node:e", "system:nodes") as node:
+        assert (await node("POST", "/api/v1/nodes", {"metadata": {"name": "e"}}))[0] == 201
+        assert_refused(await node("PATCH", "/api/v1/nodes/e", {"metadata": {"labels": {"moorings.dev/simulated": "true"}}}), "labels")
+        assert (await node("GET", "/api/v1/namespaces/keys/secrets"))[0] == 200
+        assert (await node("POST", CSR, renewal))[0] == 201
+        server.kubectl("delete", "node", "e")
+        assert_refused(await node("GET", "/api/v1/namespaces/keys/secrets"), "not registered")
+        assert_refused(await node("POST", CSR, renewal), "not registered")

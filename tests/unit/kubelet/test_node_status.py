@@ -173,3 +173,22 @@ def test_a_reboot_is_recorded():
     known = {"nodeInfo": {"bootID": "a"}}
     [event] = node_events.changes("n", known, {"conditions": [], "nodeInfo": {"bootID": "b"}})
     assert event == ("Warning", "Rebooted", "Node n has been rebooted, boot id: b")
+
+
+async def test_a_deleted_node_comes_back_only_with_a_new_agent(client, status, tmp_path):
+    await client.delete(NODES, "n")
+    await status.report()
+    await status.report(ask=True)
+    await status._renew_once()
+    assert await items(client, NODES, "") == await items(client, LEASES, "kube-node-lease") == []
+    await (await registered(client, tmp_path, "192.0.2.1")).report()
+    assert await ready(client) == "True"
+
+
+async def test_an_agent_serves_a_node_that_an_administrator_creates_again(client, status):
+    await client.delete(NODES, "n")
+    await status.report(ask=True)
+    await client.create(NODES, {"metadata": {"name": "n"}})
+    await status.report(ask=True)
+    await status._renew_once()
+    assert (await ready(client), len(await items(client, LEASES, "kube-node-lease"))) == ("True", 1)

@@ -172,7 +172,8 @@ class NodeAuthorizer:
             return True
         if plural == "secrets" and any(key in self._secrets_of_volumes(pod) for pod in pods):  # in the namespace that the volume names
             return True
-        return plural == "secrets" and is_of_driver(NodeView(self._cache, node, self._indexes), key)
+        view = NodeView(self._cache, node, self._indexes)
+        return plural == "secrets" and bool(view.find("", "nodes", node)) and is_of_driver(view, key)
 
     def _secrets_of_volumes(self, pod: Object) -> Iterator[Key]:
         """Yield the secrets that a node needs to mount the volumes behind a pod's claims.

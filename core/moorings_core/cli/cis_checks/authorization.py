@@ -32,6 +32,7 @@ MAX_TOKEN_AGE = timedelta(hours=24)
 async def node_authorizer(target: Target) -> str:
     """A node without pods reaches nothing of other nodes' pods."""
     allowed = await _allowed(target, f"system:node:{UNKNOWN}", ["system:nodes"], OF_OTHER_NODES, "kube-system")
+    allowed = allowed or await _allowed(target, UNKNOWN, ["system:nodes"], OF_OTHER_NODES, "kube-system")  # as a registered node
     require_none(allowed, "every node may", "delete the bindings of the group system:nodes that allow it")
     return "a node reads no Secret, ConfigMap or token of other nodes' pods"
 

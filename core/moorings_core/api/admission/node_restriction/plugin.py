@@ -17,7 +17,9 @@ from moorings_core.api.access.node_view import NodeIndexes, NodeView
 from moorings_core.api.context import User
 from moorings_core.api.watch_cache import WatchCache
 from moorings_core.component_helpers.pod_references import config_maps, secrets
+from moorings_core.pki import renewal
 from moorings_core.ports.objects import Key, Object, Resource
+from moorings_core.ports.simulation import SIMULATED
 
 from . import network, snapshots, volumes
 from .snapshots import GROUP_SNAPSHOT, VOLUME_SNAPSHOT
@@ -211,6 +213,11 @@ class NodeRestriction:
             return ""
         return f"can only {operation.lower()} ResourceSlice with the same NodeName as the requesting node"
 
+    def _signing_request(self, operation: str, subresource: str, new: Object, old: Object) -> str:
+        if (new.get("spec") or {}).get("signerName") == renewal.SIGNER and not self._view.find("", "nodes", self.node):
+            return f"node {quoted(self.node)} is not registered, so it cannot renew its certificate"
+        return ""
+
     def _certificate(self, operation: str, subresource: str, new: Object, old: Object) -> str:
         if operation != "CREATE" or subresource:
             return f"unexpected operation {operation}" if operation != "CREATE" else f"unexpected subresource {subresource}"
@@ -241,6 +248,7 @@ _CHECKS: dict[tuple[str, str], Check] = {
     ("storage.k8s.io", "csinodes"): NodeRestriction._csi_node,
     ("resource.k8s.io", "resourceslices"): NodeRestriction._slice,
     ("certificates.k8s.io", "podcertificaterequests"): NodeRestriction._certificate,
+    ("certificates.k8s.io", "certificatesigningrequests"): NodeRestriction._signing_request,
 }
 Part = Callable[[NodeView, str, str, Object, Object], str]
 """The same for what parts of a node write beyond upstream's kubelet"""
@@ -264,7 +272,7 @@ def _is_reserved(label: str) -> bool:
     domain, slash, _ = label.partition("/")
     if not slash or label in OWN_LABELS:
         return False
-    if domain == RESERVED or domain.endswith(f".{RESERVED}"):
+    if label == SIMULATED or domain == RESERVED or domain.endswith(f".{RESERVED}"):
         return True
     if any(domain == own or domain.endswith(f".{own}") for own in ("kubelet.kubernetes.io", "node.kubernetes.io")):
         return False
