@@ -49,10 +49,19 @@ def reference_to(owner: Object) -> Object:
     }
 
 
-def by_controller(obj: Object) -> Iterable[str]:
-    """Index function "controller": the controller's uid, or "orphans/NAMESPACE" for an object without one."""
+def by_controller(obj: Object) -> tuple[str]:
+    """Index function "controller": "NAMESPACE/UID" of the controller, or "NAMESPACE" for an object without one.
+
+    Users can write any text as an owner's uid, so without the namespace their objects would count for others' workloads.
+    """
     reference = controller_of(obj)
-    return (str(reference["uid"]),) if reference else (f"orphans/{obj['metadata'].get('namespace', '')}",)
+    namespace = obj["metadata"].get("namespace", "")
+    return (f"{namespace}/{reference['uid']}" if reference else namespace,)
+
+
+def dependents_key(owner: Object) -> str:
+    """Return the value under which the index "controller" has the objects that an owner controls."""
+    return f"{owner['metadata'].get('namespace', '')}/{owner['metadata']['uid']}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,7 +91,7 @@ class ControllerRefManager:
         selector = selector_of(owner)
         owned: list[Object] = []
         others: list[Object] = []
-        for obj in view.by_index(self.dependent, "controller", owner["metadata"]["uid"]):
+        for obj in view.by_index(self.dependent, "controller", dependents_key(owner)):
             (owned if self.belongs(owner, obj) and selector.matches(obj["metadata"].get("labels") or {}) else others).append(obj)
         adopted = self.adopt(owner, view)
         return ClaimedObjects([*owned, *adopted.owned], [*self.release(owner, others), *adopted.intents], adopted.reads)
@@ -99,7 +108,7 @@ class ControllerRefManager:
         RecheckDeletionTimestamp).
         """
         metadata = owner["metadata"]
-        orphans = view.summary(self.dependent, "controller", f"orphans/{metadata['namespace']}", ByLabel).selected(selector_of(owner))
+        orphans = view.summary(self.dependent, "controller", metadata["namespace"], ByLabel).selected(selector_of(owner))
         wanted = [obj for obj in orphans if not obj["metadata"].get("deletionTimestamp") and self.belongs(owner, obj)]
         if not wanted or metadata.get("deletionTimestamp"):
             return ClaimedObjects((), (), ())

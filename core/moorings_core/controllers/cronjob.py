@@ -17,7 +17,7 @@ from moorings_core.ports.errors import AlreadyExists, NotFound
 from moorings_core.ports.objects import Object, key_of
 
 from . import timestamps, writes
-from .controller_ref import by_controller, controller_of, own_key, reference_to
+from .controller_ref import by_controller, controller_of, dependents_key, own_key, reference_to
 from .cron_schedule import Schedule
 from .framework import Answer, Intent, LiveRead, PendingEvent, Result, View, Watch, WorkKey
 from .job import finish_of
@@ -44,7 +44,7 @@ class CronJobController:
         owner = view.get(CRON_JOBS, key[1], key[0])
         if owner is None:
             return Result()
-        jobs = view.by_index(JOBS, "controller", owner["metadata"]["uid"])
+        jobs = view.by_index(JOBS, "controller", dependents_key(owner))
         missing = {LiveRead(JOBS, key[0], reference["name"]): reference for reference in _missing(owner, jobs)}
         if questions := missing.keys() - view.answers.keys():  # the cache of Jobs may be behind after a restart
             return Result(reads=list(questions))

@@ -132,7 +132,7 @@ class DaemonNode:
     def _replace(self, finished: Sequence[Object], *, alone: bool) -> None:
         """Replace failed pods, with exponential back-off."""
         for pod in finished:
-            failures = int((pod["metadata"].get("annotations") or {}).get(FAILURES, 0))
+            failures = _failures(pod)
             if (left := self._backoff(pod, failures)) > 0:
                 self.waits.append(left)
                 continue
@@ -169,3 +169,11 @@ def max_surge(owner: Object, nodes: int) -> int:
     if strategy.get("type", "RollingUpdate") != "RollingUpdate":
         return 0
     return deployment_rolling.scaled((strategy.get("rollingUpdate") or {}).get("maxSurge") or 0, nodes, round_up=True)
+
+
+def _failures(pod: Object) -> int:
+    """Return how many pods have failed before this one. Its node and its namespace's users can write any text there."""
+    try:
+        return max(int((pod["metadata"].get("annotations") or {}).get(FAILURES, 0)), 0)
+    except ValueError:
+        return 0

@@ -15,7 +15,7 @@ from moorings_core.ports.errors import AlreadyExists, NotFound
 from moorings_core.ports.objects import Object
 
 from . import deployment_progress, deployment_revisions, deployment_rolling, pods, writes
-from .controller_ref import ControllerRefManager, by_controller, controller_of, is_controlled_by, own_key, selector_of
+from .controller_ref import ControllerRefManager, by_controller, controller_of, dependents_key, is_controlled_by, own_key, selector_of
 from .deployment_rolling import ReplicaSets, SizedReplicaSet
 from .framework import Intent, LiveRead, PendingEvent, Result, View, Watch, WorkKey
 
@@ -81,8 +81,7 @@ class DeploymentController:
             for each in old:
                 each.replicas = 0
             return self._told(deployment, sets, now, _resize(deployment, sets))
-        uids = {each.obj["metadata"]["uid"] for each in sets.old}
-        if any(view.summary(PODS, "controller", uid, _Unfinished).count for uid in uids):
+        if any(view.summary(PODS, "controller", dependents_key(old_set.obj), _Unfinished).count for old_set in sets.old):
             return self._told(deployment, sets, now, [])  # a pod that is still going counts until it is gone
         if sets.new is None:
             return self._begin(deployment, sets, view, now)

@@ -15,7 +15,7 @@ from . import conditions, pods, selected_pods, timestamps, writes
 from .budget_custom_owners import UnknownScale, live_replicas, no_controller
 from .budget_owners import SCALED, OwnerScales, scale_facts
 from .budget_pods import BudgetPods, is_healthy
-from .controller_ref import by_controller, own_key
+from .controller_ref import by_controller, dependents_key, own_key
 from .framework import LiveRead, PendingEvent, Result, View, Watch, WorkKey
 from .framework.ledgers import Ledgers
 from .scale_targets import DEFINITIONS
@@ -182,10 +182,11 @@ def _budgets_of_owner(view: View, old: Object | None, new: Object | None) -> Ite
 
 def _budgets_of_custom_owner(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     """It has no known template: take the budgets of its pods, or those of its namespace if these are fewer."""
-    metadata = (new or old or {})["metadata"]
+    owner = new or old or {}
+    metadata = owner["metadata"]
     if old is not None and new is not None and scale_facts(old) == scale_facts(new):
         return ()
-    owned, budgets = (PODS, "controller", metadata["uid"]), (POD_DISRUPTION_BUDGETS, "namespace", metadata["namespace"])
+    owned, budgets = (PODS, "controller", dependents_key(owner)), (POD_DISRUPTION_BUDGETS, "namespace", metadata["namespace"])
     view.expect_work(min(view.count(*owned), view.count(*budgets)))
     if view.count(*budgets) <= view.count(*owned):
         return [key_of(budget) for budget in view.by_index(*budgets) if _counts_owners(budget)]

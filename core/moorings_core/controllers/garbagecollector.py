@@ -97,10 +97,12 @@ class GarbageCollector:
 
     def _dependents(self, owner: Object, view: View) -> Iterable[tuple[Resource, Object]]:
         uid = owner["metadata"].get("uid", "")
+        namespace = owner["metadata"].get("namespace")
         for word in list(self._owned):
             resource = self._resources[word]
             for obj in view.values(resource, "owner", uid):
-                yield resource, obj
+                if not namespace or obj["metadata"].get("namespace") == namespace:
+                    yield resource, obj
 
     def _waiting_owners(self, obj: Object, view: View) -> Iterable[WorkKey]:
         for reference in obj["metadata"].get("ownerReferences") or ():
@@ -218,7 +220,8 @@ def _own_policy(obj: Object) -> Propagation:
 
 def _delete(resource: Resource, obj: Object, propagation: Propagation) -> Intent:
     metadata = obj["metadata"]
-    write = Delete(resource, metadata.get("namespace", ""), metadata["name"], uid=metadata["uid"], propagation=propagation)
+    version = metadata["resourceVersion"]  # the object may have been orphaned or adopted since it was read
+    write = Delete(resource, metadata.get("namespace", ""), metadata["name"], uid=metadata["uid"], propagation=propagation, version=version)
     return Intent(write, ignored_errors=(NotFound,))
 
 

@@ -16,7 +16,7 @@ from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object
 
 from . import conditions, job_policies, pods, timestamps, writes
-from .controller_ref import ControllerRefManager, by_controller, own_key, selector_of
+from .controller_ref import ControllerRefManager, by_controller, dependents_key, own_key, selector_of
 from .framework import Intent, LiveRead, PendingEvent, Result, View, Watch, WorkKey
 from .job_backoff import MAX_DOUBLINGS, delay
 from .job_pod_counts import INDEX, RULES, TRACKING, JobPodCounts, is_tracked
@@ -62,7 +62,7 @@ class JobController:
         if first := adoption(self._pods.adopt(job, view)):
             return first
         rules = {name: job["spec"].get(name) for name in RULES}
-        counts = view.summary(PODS, "controller", job["metadata"]["uid"], JobPodCounts, selector_of(job), rules)
+        counts = view.summary(PODS, "controller", dependents_key(job), JobPodCounts, selector_of(job), rules)
         view.expect_work(counts.timers.count_due(now) + len(counts.pods["uncounted"]))
         counts.wake(now)
         result = _Step(job, JobPods(job, counts), view, now).result()
@@ -295,7 +295,8 @@ def _expire(job: Object, finished: Object, now: datetime, intents: Sequence[Inte
     left = ttl - timestamps.since(finished.get("lastTransitionTime"), now)
     if left > 0:
         return Result(intents, requeue_after=left)
-    write = Delete(JOBS, metadata["namespace"], metadata["name"], uid=metadata["uid"], propagation="Foreground")
+    version = metadata["resourceVersion"]  # its time to live may have been raised since it was read
+    write = Delete(JOBS, metadata["namespace"], metadata["name"], uid=metadata["uid"], propagation="Foreground", version=version)
     return Result([*intents, Intent(write, ignored_errors=(NotFound,))])
 
 

@@ -9,7 +9,7 @@ from moorings_core.client.resources import PODS
 from moorings_core.ports.objects import Key, Object, key_of
 
 from .controller_history import HASH
-from .controller_ref import ClaimedObjects, ControllerRefManager, selector_of
+from .controller_ref import ClaimedObjects, ControllerRefManager, dependents_key, selector_of
 from .framework import Result, View
 from .framework.ledgers import ChangeLog, Follower
 
@@ -30,7 +30,7 @@ class OwnedPods:
 
     def changes(self, view: View) -> Iterator[tuple[Object | None, Object | None]]:
         """Yield (old, new) of the selected pods that have changed."""
-        for old, new in self._follower.changes(view.summary(PODS, "controller", self._owner["metadata"]["uid"], ChangeLog), view):
+        for old, new in self._follower.changes(view.summary(PODS, "controller", dependents_key(self._owner), ChangeLog), view):
             before = old
             if old is not None and key_of(old) in self.unselected:
                 before = None

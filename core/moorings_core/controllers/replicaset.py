@@ -14,7 +14,7 @@ from moorings_core.ports.client import Create
 from moorings_core.ports.objects import Key, Object, Resource, key_of
 
 from . import conditions, pods, timestamps, writes
-from .controller_ref import ControllerRefManager, by_controller, controller_of, own_key, selector_of
+from .controller_ref import ControllerRefManager, by_controller, controller_of, dependents_key, own_key, selector_of
 from .framework import Intent, PendingEvent, Result, View, Watch, WorkKey, summarize
 from .replica_counts import DeletionOrder, ReplicaCounts
 
@@ -50,7 +50,7 @@ class ReplicaSetController:
             return Result(reads=adopted.reads)
         labels = ((owner["spec"].get("template") or {}).get("metadata") or {}).get("labels") or {}
         criteria = (selector_of(owner), labels, owner["spec"].get("minReadySeconds", 0))
-        own = view.summary(PODS, "controller", owner["metadata"]["uid"], ReplicaCounts, *criteria)
+        own = view.summary(PODS, "controller", dependents_key(owner), ReplicaCounts, *criteria)
         counts = (own, summarize(adopted.owned, ReplicaCounts, *criteria))
         missing = 0 if owner["metadata"].get("deletionTimestamp") else _replicas(owner) - sum(each.active for each in counts)
         doomed = self._doomed(owner, min(-missing, BURST), adopted.owned, own.unselected, view, now) if missing < 0 else ()
@@ -80,8 +80,8 @@ class ReplicaSetController:
     ) -> Sequence[Object]:
         """Return the pods to delete. Those of the other revisions of a Deployment crowd nodes as ours do."""
         reference = controller_of(owner)
-        siblings = view.by_index(self._resource, "controller", reference["uid"]) if reference else (owner,)
-        orders = {each["metadata"]["uid"]: view.summary(PODS, "controller", each["metadata"]["uid"], DeletionOrder) for each in siblings}
+        siblings = view.by_index(self._resource, "controller", by_controller(owner)[0]) if reference else (owner,)
+        orders = {each["metadata"]["uid"]: view.summary(PODS, "controller", dependents_key(each), DeletionOrder) for each in siblings}
         first = islice((pod for pod in orders[owner["metadata"]["uid"]] if key_of(pod) not in released), max(count, CANDIDATES))
         candidates = [*first, *filter(pods.is_active, adopted)]
         return pods.in_deletion_order(candidates, lambda node: sum(order.on_node[node] for order in orders.values()), now)[:count]

@@ -170,9 +170,14 @@ def can_be_provisioned(claim: Object, storage_class: Object) -> bool:
 
 
 def source_topology(claim: Object) -> Mapping[str, str]:
-    """Return the labels of the nodes that can reach the claim's data source."""
-    labels: Mapping[str, str] = json.loads(claim["metadata"].get("annotations", {}).get(SOURCE_TOPOLOGY) or "{}")
-    return labels
+    """Return the labels of the nodes that can reach the claim's data source. Users can write them: invalid ones match no node."""
+    try:
+        labels = json.loads(claim["metadata"].get("annotations", {}).get(SOURCE_TOPOLOGY) or "{}")
+    except (ValueError, RecursionError):
+        labels = None
+    if isinstance(labels, dict) and all(isinstance(value, str) for value in labels.values()):
+        return labels
+    return {SOURCE_TOPOLOGY: "not a label value"}
 
 
 def publishes_capacity(storage_class: Object, view: VolumeView) -> bool:

@@ -64,8 +64,8 @@ def test_replica_counts(seed):
         if rng.random() < 0.03:
             labels, min_ready = some_labels(rng), rng.choice([0, 10])
         kept, every = (
-            view.summary(PODS, "controller", "o", ReplicaCounts, selector, labels, min_ready),
-            view.by_index(PODS, "controller", "o"),
+            view.summary(PODS, "controller", "d/o", ReplicaCounts, selector, labels, min_ready),
+            view.by_index(PODS, "controller", "d/o"),
         )
         own = [pod for pod in every if selector.matches(pod["metadata"]["labels"])]
         active = list(filter(pods.is_active, own))
@@ -81,8 +81,8 @@ def test_replica_counts(seed):
 def test_deletion_order(seed):
     for view in changes(random.Random(seed), PODS, some_pod):
         kept, active = (
-            view.summary(PODS, "controller", "o", DeletionOrder),
-            list(filter(pods.is_active, view.by_index(PODS, "controller", "o"))),
+            view.summary(PODS, "controller", "d/o", DeletionOrder),
+            list(filter(pods.is_active, view.by_index(PODS, "controller", "d/o"))),
         )
         crowds = Counter((pods.deletion_class(pod), pods.node_of(pod)) for pod in active)
         ranks = [(pods.deletion_class(pod), -crowds[pods.deletion_class(pod), pods.node_of(pod)]) for pod in kept]

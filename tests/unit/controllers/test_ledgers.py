@@ -18,7 +18,7 @@ from hypothesis import strategies as st
 from moorings_core.client import resources as r
 from moorings_core.controllers import pods, timestamps, topology_hints
 from moorings_core.controllers.budget_owners import OWNERS, SCALED
-from moorings_core.controllers.controller_ref import controller_of, reference_to, selector_of
+from moorings_core.controllers.controller_ref import controller_of, dependents_key, reference_to, selector_of
 from moorings_core.controllers.daemonset import DaemonSetController
 from moorings_core.controllers.disruption import DisruptionController
 from moorings_core.controllers.endpoints import EndpointsController
@@ -210,7 +210,7 @@ class JobInBackOff(JobController):
         result = super().reconcile(key, view, now)
         for stored in (each for each in view.caches[r.JOBS] if each["metadata"]["name"] == key[1]):
             rules = {name: stored["spec"].get(name) for name in RULES}
-            counts = view.summary(r.PODS, "controller", stored["metadata"]["uid"], JobPodCounts, selector_of(stored), rules)
+            counts = view.summary(r.PODS, "controller", dependents_key(stored), JobPodCounts, selector_of(stored), rules)
             counts.wake(now)
             count = JobPods(stored, counts)
             assert (count.failed, list(count.pending_indexes())) == full_count_of_failures(stored, count, list(view.caches[r.PODS]), now)
