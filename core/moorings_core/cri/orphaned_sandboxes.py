@@ -9,6 +9,8 @@ import json
 import os
 import shutil
 import signal
+import socket as sockets
+import struct
 import subprocess
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
@@ -22,6 +24,9 @@ from .containerd_settings import NAMESPACE
 log = get_logger(__name__)
 PROC = Path("/proc")
 KIND, SANDBOX = "io.kubernetes.cri.container-type", "sandbox"
+PEER = struct.Struct("iII")
+Identity = tuple[str, list[bytes]]
+"""The PID namespace and the user IDs of a process"""
 DELETE_SECONDS = 30.0
 LOST_TASK = "cannot delete running task"
 """What containerd says of a container whose start its client did not wait for, as an agent that is killed: it has exited for containerd,
@@ -46,7 +51,7 @@ def shims(socket: Path) -> list[Shim]:
 
     Where containerd has given a start up, as without memory, it has removed the bundle, which said whether that was a sandbox.
     """
-    return [shim for shim in running_shims(socket) if is_sandbox(shim.bundle) or (shim.namespace == NAMESPACE and not shim.bundle.exists())]
+    return [shim for shim in running_shims(socket) if shim.namespace == NAMESPACE and (is_sandbox(shim.bundle) or not shim.bundle.exists())]
 
 
 def lost(running: Sequence[Shim], known: Collection[str], suspects: Collection[str]) -> list[Shim]:
@@ -77,24 +82,42 @@ def kill_shim(socket: Path, sandbox: str) -> None:
 
 
 def running_shims(socket: Path) -> Iterator[Shim]:
-    """Yield the shims of the containerd at a socket."""
+    """Yield the shims of the containerd at a socket: they have its user IDs and its PID namespace. Raises OSError.
+
+    Any process, in a pod too, can give itself a shim's command line, and `end` runs the program and deletes the directory that it names.
+    """
+    runtime = _identity(_listener(socket))
     for directory in PROC.iterdir():
-        if directory.name.isdigit() and (shim := _shim(directory, str(socket))) is not None:
+        if directory.name.isdigit() and (shim := _shim(directory, str(socket), runtime)) is not None:
             yield shim
 
 
-def _shim(directory: Path, socket: str) -> Shim | None:
+def _shim(directory: Path, socket: str, runtime: Identity) -> Shim | None:
     try:
         words = (directory / "cmdline").read_bytes().decode(errors="replace").split("\0")
         if not Path(words[0]).name.startswith("containerd-shim"):
             return None
         options = dict(zip(words[1::2], words[2::2], strict=False))
-        if options.get("-address") != socket:
+        if options.get("-address") != socket or _identity(directory) != runtime:
             return None
         bundle = Path(os.readlink(directory / "cwd"))
         return Shim(int(directory.name), options["-id"], options["-namespace"], words[0], bundle)
     except (OSError, KeyError):
         return None  # it ended while it was looked at
+
+
+def _listener(socket: Path) -> Path:
+    """Return the directory in /proc of the process that listens at a socket. Raises OSError. Source: unix(7), SO_PEERCRED."""
+    with sockets.socket(sockets.AF_UNIX) as connection:
+        connection.settimeout(DELETE_SECONDS)
+        connection.connect(str(socket))
+        pid, _, _ = PEER.unpack(connection.getsockopt(sockets.SOL_SOCKET, sockets.SO_PEERCRED, PEER.size))
+    return PROC / str(pid)
+
+
+def _identity(directory: Path) -> Identity:
+    users = [line for line in (directory / "status").read_bytes().split(b"\n") if line.startswith(b"Uid:")]
+    return os.readlink(directory / "ns/pid"), users
 
 
 def is_sandbox(bundle: Path) -> bool:

@@ -1,7 +1,11 @@
 """Orphaned sandboxes: shims missing in two successive lists."""
 
+import json
+import os
+import socket
 from pathlib import Path
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -21,11 +25,35 @@ def test_only_sandboxes_missing_in_two_lists_are_orphaned(running, known, suspec
     assert found == (running & suspects) - known
 
 
-def test_a_shim_of_the_runtime_whose_bundle_is_gone_counts_and_a_user_s_own_does_not(tmp_path, monkeypatch):
+def add_process(directory, words, cwd, pid_namespace="pid:[1]", user=0):
+    (directory / "ns").mkdir(parents=True)
+    (directory / "ns/pid").symlink_to(pid_namespace)
+    (directory / "status").write_text(f"Name:\t{words[0]}\nUid:\t{user}\t0\t0\t0\n")
+    (directory / "cmdline").write_text("\0".join(words))
+    (directory / "cwd").symlink_to(cwd)
+
+
+@pytest.mark.parametrize(
+    ("namespace", "bundle", "identity", "counts"),
+    [
+        ("k8s.io", "sandbox", {}, True),
+        ("k8s.io", "gone (deleted)", {}, True),
+        ("k8s.io", ".", {}, False),
+        ("default", "gone (deleted)", {}, False),
+        ("default", "sandbox", {}, False),
+        ("k8s.io", "sandbox", {"pid_namespace": "pid:[2]"}, False),
+        ("k8s.io", "sandbox", {"user": 1000}, False),
+    ],
+)
+def test_only_the_runtimes_own_shims_of_sandboxes_count(tmp_path, monkeypatch, namespace, bundle, identity, counts):
     monkeypatch.setattr(orphaned_sandboxes, "PROC", tmp_path)
-    (tmp_path / "bundle").mkdir()
-    for pid, namespace, bundle in ((1, "k8s.io", "gone (deleted)"), (2, "default", "gone (deleted)"), (3, "k8s.io", "bundle")):
-        (tmp_path / str(pid)).mkdir()
-        (tmp_path / f"{pid}/cmdline").write_text("\0".join(["containerd-shim", "-namespace", namespace, "-id", "a", "-address", "/socket"]))
-        (tmp_path / f"{pid}/cwd").symlink_to(tmp_path / bundle)
-    assert [shim.pid for shim in orphaned_sandboxes.shims(Path("/socket"))] == [1]
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "sandbox").mkdir()
+    (tmp_path / "sandbox/config.json").write_text(json.dumps({"annotations": {"io.kubernetes.cri.container-type": "sandbox"}}))
+    add_process(tmp_path / str(os.getpid()), ["containerd"], tmp_path)
+    words = ["containerd-shim", "-namespace", namespace, "-id", "a", "-address", "socket"]
+    add_process(tmp_path / str(os.getpid() + 1), words, tmp_path / bundle, **identity)
+    with socket.socket(socket.AF_UNIX) as listener:
+        listener.bind("socket")
+        listener.listen()
+        assert bool(orphaned_sandboxes.shims(Path("socket"))) is counts
