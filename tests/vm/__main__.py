@@ -2,7 +2,7 @@
 
 ipvs: every test of the IPVS proxy, as in CI; quick: a few of them. node: NFS, I/O limits and systemd's cgroups. The default is ipvs
 and node. install: server and agent under systemd, which takes a boot's whole time.
-eviction: a lab whose node runs out of memory and process ids, on cgroup v2.
+eviction: a lab whose node runs out of memory and process ids, and the memory limits of pods, on cgroup v2.
 """
 
 from __future__ import annotations
@@ -27,7 +27,12 @@ NODE = "io_limits or (systemd and not installed) or nfs"
 SERVICES = "cluster_ip or external_policy_local or removed_endpoint or fixed_port or exchanged or arp or policies_apply"
 QUICK = f"flow_limit_of or ipvs and ({SERVICES})"
 WITH_CGROUP_V2 = ["sh", "-c", 'mount -t cgroup2 cgroup2 /sys/fs/cgroup && exec "$@"', "sh"]
-EVICTION = ["-k", "memory_pressure or pid_pressure", "tests/e2e/lab/test_node_housekeeping.py"]
+EVICTION = [
+    "-k",
+    "memory_pressure or pid_pressure or memory_limits",
+    "tests/e2e/lab/test_node_housekeeping.py",
+    "tests/contracts/runtime/test_pods.py",
+]
 
 
 def main() -> None:

@@ -203,8 +203,9 @@ class Agent:
             has_apparmor(),
             sysctls.allowed(config.runtime.parameters.get("allowedUnsafeSysctls") or ()),
             config.kubelet,
+            self._facts.capacity(),
         )
-        images = ImageManager(runtime, config.timing, config.kubelet, client)
+        images = ImageManager(runtime, config.timing, config.kubelet, client, options.root / "image-pulls")
         volumes = VolumeManager(
             options.pods_root, self._csi, ImageVolumes(runtime, images, PullSecrets(client, self._events), self._events)
         )

@@ -10,6 +10,8 @@ from pathlib import Path
 from moorings_core.ports.runtime import CniDirectories, ContainerSpec, Namespaces, Resources, SandboxSpec, Security
 from moorings_core.protos import cri_pb2 as cri
 
+from . import memory_controls
+
 MODES = {"pod": cri.POD, "container": cri.CONTAINER, "node": cri.NODE, "target": cri.TARGET}
 PROTOCOLS = {"TCP": cri.TCP, "UDP": cri.UDP, "SCTP": cri.SCTP}
 PROPAGATIONS = {
@@ -165,6 +167,8 @@ def container_resources(limits: Resources) -> cri.LinuxContainerResources:
         cpu_shares=limits.cpu_shares,
         memory_limit_in_bytes=limits.memory,
         oom_score_adj=limits.oom_score_adj,
+        unified=memory_controls.unified_settings(),
+        memory_swap_limit_in_bytes=memory_controls.memory_and_swap_limit(limits.memory),
     )
 
 

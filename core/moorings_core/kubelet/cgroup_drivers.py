@@ -11,6 +11,7 @@ from __future__ import annotations
 import os
 import shutil
 import subprocess
+from contextlib import suppress
 from pathlib import Path
 from typing import Protocol
 
@@ -106,7 +107,10 @@ class Systemd:
         _systemctl("set-property", "--runtime", Path(path).name, *properties(limits, one=is_unified()))
 
     def remove(self, path: str) -> None:
-        """Stop the slice, and forget its properties."""
+        """Stop the slice, and forget its properties. Stopping would kill its processes, which may be those of another runtime."""
+        if _has_processes(path):
+            log.debug("cgroup still in use", path=path)
+            return
         unit = Path(path).name
         try:
             _systemctl("stop", unit)
@@ -152,6 +156,15 @@ def is_unified() -> bool:
 def hierarchies() -> list[Path]:
     """Return the root of each hierarchy: v2 has one."""
     return [ROOT] if is_unified() else [p for p in ROOT.iterdir() if p.is_dir() and not p.is_symlink()]
+
+
+def _has_processes(path: str) -> bool:
+    for hierarchy in hierarchies():
+        for directory, _, _ in os.walk(hierarchy / path.lstrip("/")):
+            with suppress(FileNotFoundError):  # systemd removes empty scopes at any time
+                if Path(directory, "cgroup.procs").read_text():
+                    return True
+    return False
 
 
 def _systemctl(*words: str) -> None:

@@ -27,9 +27,9 @@ PLACES = ((KUBEPODS,), (KUBEPODS, BURSTABLE), (KUBEPODS, BEST_EFFORT))
 class PodCgroups:
     """The cgroups of a node's pods."""
 
-    def __init__(self, driver: CgroupDriver) -> None:
+    def __init__(self, driver: CgroupDriver, capacity: Mapping[str, str] | None = None) -> None:
         self._driver = driver
-        self.weights = QosCpuShares(driver)
+        self.weights = QosCpuShares(driver, capacity)
         self.limits_of: Callable[[Object], Resources] = pod_resources
 
     def parent(self, pod: Object) -> str:

@@ -41,6 +41,7 @@ class NodeContext:
 
 RESOURCES = "moorings.dev/resources"
 """The annotation of a container that says with which limits it was made."""
+MAX_USER_ID = 2**31 - 1
 CPU_PERIOD = 100_000
 SHARES_PER_CPU, SHARES_LEAST, SHARES_MOST = 1024, 2, 262_144
 
@@ -171,6 +172,8 @@ def security(pod: Object, container: Object, image: ImageInfo, profiles: str = "
         if effective is None:
             words = f"image has non-numeric user ({image.user_name}), cannot verify user is non-root"
             raise MissingSource(f"container has runAsNonRoot and {words} {where}")
+        if not 0 <= effective <= MAX_USER_ID:  # a runtime that cuts it to 32 bits may get 0
+            raise MissingSource(f"container has runAsNonRoot and image has an invalid user id ({effective}) {where}")
         if effective == 0 and user == 0:
             raise MissingSource(f"container's runAsUser breaks non-root policy {where}")
         if effective == 0:
@@ -202,6 +205,8 @@ def _seccomp(context: Object, profiles: str) -> str:
 
 def _apparmor(context: Object) -> str:
     profile = context.get("appArmorProfile") or {}
+    if profile.get("localhostProfile") in ("Unconfined", "unconfined", "RuntimeDefault"):  # Pod Security admits every Localhost profile
+        raise MissingSource(f'"{profile["localhostProfile"]}" is not the name of a local AppArmor profile: set appArmorProfile.type')
     return str(profile.get("localhostProfile", "") if profile.get("type") == "Localhost" else profile.get("type", ""))
 
 

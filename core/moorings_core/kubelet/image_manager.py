@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import time
+from collections import deque
 from collections.abc import Awaitable, Callable, Sequence
+from contextlib import nullcontext
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
@@ -14,6 +16,7 @@ from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.objects import Object
 from moorings_core.ports.runtime import Credentials, ImageInfo, Runtime, RuntimeFailure, RuntimeUnreachable
 
+from .image_pull_records import ImagePullRecords
 from .image_puller import ImagePuller
 
 if TYPE_CHECKING:
@@ -24,9 +27,10 @@ NO_NAME = "invalid reference format"
 """In the answer of every runtime to what is no name of an image. Source: github.com/distribution/reference, ErrReferenceInvalidFormat"""
 FORGET_SECONDS = 600.0
 """How long after the end of its back-off a failure makes the next one longer"""
+MAX_VERIFIED_USES = 1024
 Tell = Callable[[Literal["Normal", "Warning"], str, str], None]
 Shown = Callable[[], Awaitable[Sequence[Credentials]]]
-"""What a registry may be shown, one after the other: asked for only where an image is pulled"""
+"""What a registry may be shown, one after the other: asked for only where an image is pulled or private"""
 
 
 class _Failure(NamedTuple):
@@ -56,22 +60,36 @@ class ImageNotReady(MooringsError):
 class ImageManager:
     """Brings images to this node."""
 
-    def __init__(self, runtime: Runtime, timing: Timing, config: KubeletConfig | None = None, client: Client | None = None) -> None:
-        """client: for the tokens of credential providers; without one there are none of these."""
+    def __init__(
+        self,
+        runtime: Runtime,
+        timing: Timing,
+        config: KubeletConfig | None = None,
+        client: Client | None = None,
+        records: Path | None = None,
+    ) -> None:
+        """client: for the tokens of credential providers; without one there are none of these.
+
+        records: the directory that says which images are private; without one every pod may use every image on the node.
+        """
         config = config or KubeletConfig()
         self._runtime, self._timing, self._puller = runtime, timing, ImagePuller(runtime, config)
         self._providers = _providers(config, client) if client else None
         self._failures: dict[tuple[str, str], _Failure] = {}
         """by pod's uid and image"""
+        self._records = ImagePullRecords(runtime, records) if records else None
+        self._verified: deque[tuple[str, str]] = deque(maxlen=MAX_VERIFIED_USES)
+        """Pod uids and image IDs: a container restarts without the API and the registry, even if its Secret has changed"""
 
     async def ensure(self, container: Object, tell: Tell, pod: Object, shown: Shown = _nothing) -> ImageInfo:
         """Return the container's image, fetching it where its policy says so. Each pod has its own back-off.
 
-        Raises ImageNotReady, RuntimeUnreachable, and what `shown` raises.
+        A private image counts as absent for a pod without its credentials.
+        Raises ImageNotReady, RuntimeFailure, OSError, and what `shown` raises.
         """
         name, policy = container["image"], container.get("imagePullPolicy", "IfNotPresent")
         found = await self._runtime.image(name)
-        if found is not None and policy != "Always":
+        if found is not None and policy != "Always" and await self._may_use(found, name, pod, tell, shown):
             tell("Normal", "Pulled", f'Container image "{name}" already present on machine')
             return found
         if policy == "Never":
@@ -80,7 +98,16 @@ class ImageManager:
             raise ImageNotReady("ErrImageNeverPull", text, 5)
         key = pod["metadata"]["uid"], name
         self._wait(key, tell)
-        return await self._pull(key, tell, [*await shown(), *await self._provided(name, pod, tell)])
+        return await self._pull(key, tell, await shown(), await self._provided(name, pod, tell))
+
+    async def _may_use(self, image: ImageInfo, name: str, pod: Object, tell: Tell, shown: Shown) -> bool:
+        use = pod["metadata"]["uid"], image.id
+        if self._records is None or use in self._verified or not await self._records.is_private(image.id):
+            return True
+        if not self._records.accepts(image.id, [*await shown(), *await self._provided(name, pod, tell)]):
+            return False
+        self._verified.append(use)
+        return True
 
     async def _provided(self, name: str, pod: Object, tell: Tell) -> Sequence[Credentials]:
         if self._providers is None:
@@ -101,12 +128,14 @@ class ImageManager:
         tell("Normal", "BackOff", f'Back-off pulling image "{name}"')
         raise ImageNotReady("ImagePullBackOff", f'Back-off pulling image "{name}": {known.reason}: {known.text}', known.until - now)
 
-    async def _pull(self, key: tuple[str, str], tell: Tell, shown: Sequence[Credentials]) -> ImageInfo:
+    async def _pull(self, key: tuple[str, str], tell: Tell, own: Sequence[Credentials], provided: Sequence[Credentials]) -> ImageInfo:
         name = key[1]
+        shown = [*own, *provided]
         tell("Normal", "Pulling", f'Pulling image "{name}"')
         begun = time.monotonic()
         try:
-            await self._fetch(name, shown, lambda text: tell("Normal", "Pulling", f'Pulling image "{name}": {text}'))
+            async with self._records.pulling(name) if self._records and shown else nullcontext():
+                accepted = await self._fetch(name, shown, lambda text: tell("Normal", "Pulling", f'Pulling image "{name}": {text}'))
         except RuntimeUnreachable:
             raise  # no fault of the image: its back-off stays as it is
         except RuntimeFailure as error:
@@ -120,22 +149,27 @@ class ImageManager:
         found = await self._runtime.image(name)
         if found is None:
             raise ImageNotReady("ErrImagePull", f'image "{name}" not found after it was pulled', self._timing.image_backoff)
+        if self._records is not None:
+            is_node_wide = accepted in provided and self._providers is not None and not self._providers.uses_pod_tokens
+            await self._records.record_pull(found.id, None if is_node_wide else accepted)
+            self._verified.append((key[0], found.id))
         tell("Normal", "Pulled", f'Successfully pulled image "{name}" in {time.monotonic() - begun:.3g}s')
         return found
 
-    async def _fetch(self, name: str, shown: Sequence[Credentials], report: Callable[[str], None]) -> None:
-        """Pull an image with the first credentials that the registry accepts, without any where there are none. Raises RuntimeFailure."""
+    async def _fetch(self, name: str, shown: Sequence[Credentials], report: Callable[[str], None]) -> Credentials | None:
+        """Pull an image with the first credentials that the registry accepts, if there are any, and return them. Raises RuntimeFailure."""
         if not shown:
             await self._puller.pull(name, None, report)
         for credentials in shown:
             try:
                 await self._puller.pull(name, credentials, report)
-                return
+                return credentials
             except RuntimeUnreachable:
                 raise
             except RuntimeFailure:
                 if credentials is shown[-1]:
                     raise
+        return None
 
 
 def _providers(config: KubeletConfig, client: Client) -> CredentialProviders | None:

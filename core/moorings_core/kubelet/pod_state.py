@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import glob
 from collections.abc import Callable, Coroutine, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -43,6 +44,7 @@ class PodSettings:
     unsafe_sysctls: tuple[str, ...] = ()
     """The unsafe sysctls that pods may set"""
     kubelet: KubeletConfig = field(default_factory=KubeletConfig)
+    capacity: Mapping[str, str] = field(default_factory=dict)
 
     def log_directory(self, pod: Object) -> Path:
         """Return where a pod's logs are."""
@@ -51,7 +53,7 @@ class PodSettings:
 
     def log_directories(self, uid: str) -> list[Path]:
         """Return where logs of a pod are of which only the uid is known."""
-        return list((self.root / log_paths.LOGS).glob(f"*_{uid}"))
+        return list((self.root / log_paths.LOGS).glob(f"*_{glob.escape(uid)}"))
 
 
 @dataclass(slots=True)

@@ -483,7 +483,7 @@ class PodWorkers:
 
 
 def _cgroups(settings: PodSettings) -> PodCgroups:
-    return PodCgroups(driver(settings.cgroup, systemd=settings.features.systemd_cgroups))
+    return PodCgroups(driver(settings.cgroup, systemd=settings.features.systemd_cgroups), settings.capacity)
 
 
 def _soonest(*delays: float | None) -> float | None:

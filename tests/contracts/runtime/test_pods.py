@@ -4,6 +4,7 @@ import asyncio
 import itertools
 import os
 import tempfile
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -14,7 +15,9 @@ from moorings_core.api.local_client import LocalClient
 from moorings_core.api.rest_storage import RestStorage
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import EVENTS, NAMESPACES, NODES, PODS, SERVICE_ACCOUNTS
+from moorings_core.cri.orphaned_sandboxes import running_shims
 from moorings_core.cri.remote_runtime import CriRuntime
+from moorings_core.kubelet.cgroup_drivers import ROOT, is_unified
 from moorings_core.kubelet.csi.csi_driver_lister import CsiDriverLister
 from moorings_core.kubelet.csi.driver_registration import PluginWatcher
 from moorings_core.kubelet.csi.node_stage_publish import CsiMounter
@@ -99,7 +102,7 @@ async def node(process):
     dns = ClusterDns.of(ClusterConfig().services)
     allocatable = {"cpu": "64", "memory": "64Gi", "pods": "110", "ephemeral-storage": "1Ti"}
     settings = PodSettings("n", ("192.0.2.1",), root, dns, lambda: ((), (), ()), timing, allocatable, f"/{process.name}/node")
-    pods = PodWorkers(client, runtime, images, volumes, settings, events)
+    pods = PodWorkers(client, runtime, images, volumes, replace(settings, capacity={"cpu": "8", "memory": "3Gi"}), events)
     tasks += [asyncio.create_task(events.run()), asyncio.create_task(pods.run())]
     with tempfile.TemporaryDirectory(dir=process.root) as shared:
         yield Node(client, pods, Path(shared))
@@ -203,3 +206,33 @@ async def test_a_deletion_interrupts_the_restart_of_an_unhealthy_container(node)
     await until(partial(is_killing, node, name), "the unhealthy container is restarted")
     await node.client.delete(PODS, name, "d", grace=1)
     await until(partial(has_no_pods, node.client), "the pod is deleted at once")
+
+
+async def test_memory_limits_cover_swap_child_processes_and_all_pods_together(node, process):
+    script = "until [ -e /said/go ]; do sleep 0.1; done; dd if=/dev/zero of=/dev/null bs=100M count=1; sleep 1; touch /said/survived"
+    limited = {"command": ["sh", "-c", script], "resources": {"limits": {"memory": "48Mi"}}, **node.mount}
+    name = await node.run(limited, volumes=[node.volume], restartPolicy="Never")
+    status = await node.until(name, is_ready)
+    kubepods = f"{process.name}/node/kubepods"
+    own = f"{kubepods}/burstable/*/{status['containerStatuses'][0]['containerID'].rpartition('/')[2]}"
+    if is_unified():
+        expected = {f"{kubepods}/memory.max": 3 << 30, f"{kubepods}/cpu.weight": 313, f"{own}/memory.swap.max": 0}
+    else:
+        expected = {f"memory/{kubepods}/memory.limit_in_bytes": 3 << 30, f"cpu/{kubepods}/cpu.shares": 8192}
+        if (ROOT / "memory/memory.memsw.limit_in_bytes").exists():
+            expected[f"memory/{own}/memory.memsw.limit_in_bytes"] = 48 << 20
+    assert {pattern: int(file.read_text()) for pattern in expected for file in ROOT.glob(pattern)} == expected
+    (node.shared / "go").touch()
+    await node.until(name, lambda status: status["phase"] != "Running")
+    assert (node.shared / "survived").exists() is not is_unified(), "only cgroup v2 kills all processes of a container"
+
+
+async def test_real_shims_are_found_and_a_process_with_their_command_line_is_not(node, process):
+    await node.until(await node.run({"command": ["sleep", "1000"]}), is_ready)
+    words = ["containerd-shim", "-c", "read line", "-namespace", "k8s.io", "-id", "guest", "-address", str(process.socket)]
+    guest = await asyncio.create_subprocess_exec(*words, executable="/bin/sh", stdin=asyncio.subprocess.PIPE)
+    try:
+        sandboxes = {shim.id for shim in running_shims(process.socket)}
+    finally:
+        await guest.communicate(b"\n")
+    assert sandboxes and "guest" not in sandboxes

@@ -90,3 +90,15 @@ async def test_a_class_without_a_group_gets_its_weight_once_it_has_one():
     kernel.missing = set()
     weights.apply()
     assert kernel.shares["/kubepods/besteffort"] == 2
+
+
+@pytest.mark.parametrize(("processes", "calls"), [("", [("stop", "pod.slice")]), ("7\n", [])])
+def test_a_slice_is_stopped_only_without_processes(tmp_path, monkeypatch, processes, calls):
+    commands = []
+    for name, value in {"ROOT": tmp_path, "CONTROL": tmp_path, "_systemctl": lambda *words: commands.append(words)}.items():
+        monkeypatch.setattr(f"moorings_core.kubelet.cgroup_drivers.{name}", value)
+    (tmp_path / "cgroup.controllers").touch()
+    (tmp_path / "pod.slice/a.scope").mkdir(parents=True)
+    (tmp_path / "pod.slice/a.scope/cgroup.procs").write_text(processes)
+    Systemd().remove("/pod.slice")
+    assert commands == calls

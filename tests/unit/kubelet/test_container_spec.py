@@ -127,3 +127,14 @@ def test_command_and_arguments_are_expanded_and_the_image_is_the_one_that_was_fo
 def test_an_ephemeral_container_sees_its_targets_processes():
     found = container_spec(pod(), container("debug"), 0, ROOT_IMAGE, {}, [], target="main-0")
     assert (found.namespaces.pid, found.namespaces.target) == ("target", "main-0")
+
+
+@pytest.mark.parametrize("name", ["Unconfined", "unconfined"])
+def test_a_local_apparmor_profile_cannot_mean_unconfined(name):
+    with pytest.raises(MissingSource, match="not the name of a local AppArmor profile"):
+        secured(appArmorProfile={"type": "Localhost", "localhostProfile": name})
+
+
+def test_run_as_non_root_refuses_an_image_user_that_overflows_to_root():
+    with pytest.raises(MissingSource, match="invalid user id"):
+        security(pod(securityContext={"runAsNonRoot": True}), container(), ROOT_IMAGE._replace(user=2**32))

@@ -63,7 +63,9 @@ class VolumeManager:
         self._given: dict[str, set[str]] = defaultdict(set)
 
     def pod_directory(self, uid: str) -> Path:
-        """Return the directory of everything that belongs to a pod."""
+        """Return the directory of everything that belongs to a pod. Raises VolumeError: a uid may come from any sandbox's label."""
+        if uid in ("", ".", "..") or "/" in uid:
+            raise VolumeError(f"{uid!r} is not the uid of a pod")
         return self._root / "pods" / uid
 
     async def setup(self, pod: Object, snapshot: Snapshot, allocatable: Mapping[str, str]) -> dict[str, str]:
@@ -215,7 +217,7 @@ class VolumeManager:
         real = os.path.realpath(directory)
         for path in sorted((m.path for m in mounts.mount_table() if m.path.startswith(f"{real}/")), reverse=True):
             mounts.unmount_all(path)
-        if any(m.path.startswith(f"{real}/") for m in mounts.mount_table()):
+        if any(f"{m.path}/".startswith(f"{real}/") for m in mounts.mount_table()):
             raise VolumeError(f"something is still mounted below {directory}")
         shutil.rmtree(directory)
 
