@@ -144,7 +144,7 @@ class OidcIssuer:
 
     def _fetch(self, url: str) -> dict[str, Any]:
         """Return a document of the issuer. Raises OSError, ValueError."""
-        if not url.startswith(("https://", "http://")):
+        if not url.startswith("https://"):
             raise ValueError(f"{url!r} is not a valid URL: https:// is expected")
         with urllib.request.urlopen(url, context=self._tls, timeout=FETCH_SECONDS) as answer:
             text = answer.read(MAX_ISSUER_DOCUMENT_BYTES + 1)

@@ -7,6 +7,7 @@ lost, the API goes on, and how many were lost is logged and counted.
 from __future__ import annotations
 
 import os
+import re
 import threading
 import time
 from collections import deque
@@ -122,7 +123,7 @@ class AuditLog:
         os.close(self._descriptor)
         self._descriptor = -1
         (directory / NAME).rename(directory / f"audit-{time.time_ns()}.log")
-        old = sorted(directory.glob("audit-*.log"))
+        old = sorted(path for path in directory.glob("audit-*.log") if re.fullmatch(r"audit-\d{19}", path.stem))
         for path in old[: max(len(old) - self._file.keep, 0)]:
             path.unlink()
         self._open()
