@@ -8,6 +8,7 @@ Source: upstream's pkg/kubelet/eviction, localStorageEviction.
 from __future__ import annotations
 
 import asyncio
+import errno
 import os
 import time
 from collections import Counter
@@ -24,6 +25,7 @@ from moorings_core.ports.objects import Object
 from moorings_core.ports.runtime import Runtime, RuntimeFailure
 from moorings_core.values.quantity import parse, render
 
+from . import deep_directories
 from .runtime_pod_status import CONTAINER, NAME, NAMESPACE
 from .volumes.volume_manager import PLUGINS
 
@@ -172,8 +174,11 @@ def measure(directory: Path) -> DiskUsage:
                     total, inodes = total + status.st_blocks * BLOCK, inodes + 1
                     if entry.is_dir(follow_symlinks=False):
                         waiting.append(entry.path)
-        except FileNotFoundError:
-            continue
+        except OSError as error:
+            if error.errno == errno.ENAMETOOLONG:
+                return DiskUsage(*deep_directories.usage(directory))
+            if error.errno not in (errno.ENOENT, errno.ENOTDIR, errno.ELOOP):  # the pod has removed or replaced a directory
+                raise
     return DiskUsage(total, inodes)
 
 

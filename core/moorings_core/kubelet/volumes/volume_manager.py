@@ -7,14 +7,13 @@ from __future__ import annotations
 
 import asyncio
 import os
-import shutil
 import time
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 
 from moorings_core.kernel import mounts
-from moorings_core.kubelet import directories
+from moorings_core.kubelet import deep_directories, directories
 from moorings_core.kubelet.containers import containers_of
 from moorings_core.kubelet.csi.capability import mount_options_of
 from moorings_core.kubelet.csi.node_stage_publish import CsiMounter
@@ -219,7 +218,7 @@ class VolumeManager:
             mounts.unmount_all(path)
         if any(f"{m.path}/".startswith(f"{real}/") for m in mounts.mount_table()):
             raise VolumeError(f"something is still mounted below {directory}")
-        shutil.rmtree(directory)
+        deep_directories.remove(directory)
 
 
 def container_mounts(
