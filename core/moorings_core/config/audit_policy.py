@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from .errors import ConfigError
 from .yaml_documents import read
 from .yaml_reader import Cursor, Parser, any_text, boolean, choice, free_form, list_of, parse_document, record, text
 
@@ -51,7 +52,10 @@ class Policy:
 def load(path: Path) -> Policy:
     """Read a policy file. Raises ConfigError with the line that is wrong, OSError."""
     cursor = parse_document(read(path), str(path))
-    return Policy() if cursor is None else _POLICY(cursor)
+    policy = Policy() if cursor is None else _POLICY(cursor)
+    if not policy.rules:
+        raise ConfigError(str(path), 1, "rules", "expected at least one rule; to record nothing, set server.audit.enabled to false")
+    return policy
 
 
 def _level(cursor: Cursor) -> int:

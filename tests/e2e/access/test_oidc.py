@@ -9,6 +9,10 @@ import jwt
 import pytest
 from cryptography.hazmat.primitives.asymmetric import rsa
 
+from moorings_core.api.access import oidc
+from moorings_core.api.access.service_account_tokens import TokenRejected
+from moorings_core.ports.cluster import OidcConfig
+
 from .issuer import Issuer
 
 
@@ -92,3 +96,14 @@ def test_an_invalid_issuer_configuration_is_reported_with_its_line(own_server, i
     own_server.launch(oidc=[{"issuer": issuer.url}])
     assert own_server.ended() == 2
     assert "cluster.yaml:3: server.oidc[0]: expected a field clientID" in own_server.log
+
+
+async def test_a_token_in_use_ends_when_its_key_is_withdrawn(issuer, monkeypatch):
+    monkeypatch.setattr(oidc, "KEYS_SECONDS", 0)
+    monkeypatch.setattr(oidc, "TOKEN_SECONDS", 0)
+    verifier = oidc.OidcIssuer(OidcConfig(issuer.url, "cluster", ca_file=str(issuer.authority)))
+    token = issuer.token()
+    assert (await verifier.user(token)).name == f"{issuer.url}#7"
+    issuer.turn_key()
+    with pytest.raises(TokenRejected, match="signature"):
+        await verifier.user(token)

@@ -7,7 +7,8 @@ import pytest
 from moorings_core.api.access.attributes import Attributes
 from moorings_core.api.audit.policy import PolicyRuleEvaluator, default_policy, fits
 from moorings_core.api.context import User
-from moorings_core.config.audit_policy import METADATA, NOTHING, REQUEST, RESPONSE, GroupResources, Policy, Rule
+from moorings_core.config.audit_policy import METADATA, NOTHING, REQUEST, RESPONSE, GroupResources, Policy, Rule, load
+from moorings_core.ports.errors import MooringsError
 
 from .world import agent, ask
 
@@ -101,3 +102,10 @@ def test_the_default_audit_policy_omits_only_routine_requests():
         Attributes(ANN, "post", path="/unknown"),
     ]
     assert [evaluator.audit_config(asked) is None for asked in (*quiet, *told)] == [True] * len(quiet) + [False] * len(told)
+
+
+@pytest.mark.parametrize("text", ["", "kind: Policy", "rules: []"])
+def test_a_policy_without_rules_is_refused(tmp_path, text):
+    (tmp_path / "policy.yaml").write_text(text)
+    with pytest.raises(MooringsError, match="at least one rule"):
+        load(tmp_path / "policy.yaml")

@@ -126,6 +126,7 @@ def test_nodes_read_class_secrets_of_their_drivers_without_sidecars(world):
     declared = obj("CSIDriver", "d")
     world.put(
         declared,
+        obj("Node", "one"),
         obj("CSINode", "one", spec={"drivers": [{"name": "d"}]}),
         obj("StorageClass", "slow", provisioner="d", parameters=parameters),
         marked(obj("PersistentVolumeClaim", "data", "x", spec={"storageClassName": "slow"}), annotations={SELECTED_NODE: "one"}),
@@ -156,6 +157,7 @@ def test_nodes_read_snapshot_list_secrets_of_their_drivers(world):
     }
     world.put(
         obj("CSIDriver", "d.example.com", spec={}),
+        obj("Node", "one"),
         obj("CSINode", "one", spec={"drivers": [{"name": "d.example.com"}]}),
         obj("VolumeSnapshotClass", "c", driver="d.example.com", parameters=parameters),
         obj("VolumeSnapshotContent", "content", spec={"driver": "d.example.com", "volumeSnapshotClassName": "c"}),
@@ -164,6 +166,8 @@ def test_nodes_read_snapshot_list_secrets_of_their_drivers(world):
     assert authorizer.decide(ask(ONE, "get", "secrets", "list-content", "keys")).allowed
     assert not authorizer.decide(ask(TWO, "get", "secrets", "list-content", "keys")).allowed
     assert not authorizer.decide(ask(ONE, "get", "secrets", "list-classless", "keys")).allowed
+    world.remove(obj("Node", "one"))
+    assert not authorizer.decide(ask(ONE, "get", "secrets", "list-content", "keys")).allowed
 
 
 NODES_ONLY = ("get", "nodes", "one")

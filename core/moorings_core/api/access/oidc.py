@@ -34,6 +34,8 @@ FETCH_SECONDS = 10.0
 LEEWAY_SECONDS = 60
 KEYS_SECONDS = 300.0
 """How long keys are cached: one that the issuer has withdrawn is rejected after that"""
+TOKEN_SECONDS = 10.0
+"""How long a verified token is not checked against the keys again"""
 COOLDOWN_SECONDS = 1.0
 """The least time between fetches of keys for tokens with an unknown one: any client can make up such tokens"""
 KEY_TYPES = {"R": "RSA", "P": "RSA", "E": "EC"}
@@ -56,7 +58,7 @@ class OidcIssuer:
         self._keys: list[jwt.PyJWK] | None = None
         self._fetching = threading.Lock()
         self._asked, self._problem = float("-inf"), ""
-        self._kept = BoundedCache[str, Mapping[str, Any]](MAX_CACHED_TOKENS, LONG_KEY_TEXT)
+        self._kept = BoundedCache[str, tuple[float, Mapping[str, Any]]](MAX_CACHED_TOKENS, LONG_KEY_TEXT)
         try:
             authority = pem(Path(config.ca_file).read_bytes(), config.ca_file).decode() if config.ca_file else None
             self._tls = ssl.create_default_context(cadata=authority)
@@ -73,13 +75,13 @@ class OidcIssuer:
 
     async def user(self, token: str) -> User:
         """Return the user of a token. Raises TokenRejected."""
-        claims = self._kept.get(token)
-        if claims is None:
+        expiry, claims = self._kept.get(token) or (0.0, {})
+        if expiry <= time.monotonic():
             try:
                 claims = await asyncio.to_thread(self._verify, token)
             except (OSError, ValueError, jwt.PyJWTError) as error:
                 raise TokenRejected(f"oidc: verify token: {error}") from error
-            self._kept[token] = claims
+            self._kept[token] = (time.monotonic() + TOKEN_SECONDS, claims)
         if claims["exp"] <= time.time():
             raise TokenRejected("oidc: verify token: oidc: token is expired")
         return user_of(claims, self._config)
