@@ -102,9 +102,9 @@ class ImageManager:
 
     async def _may_use(self, image: ImageInfo, name: str, pod: Object, tell: Tell, shown: Shown) -> bool:
         use = pod["metadata"]["uid"], image.id
-        if self._records is None or use in self._verified or not await self._records.is_private(image.id):
+        if self._records is None or use in self._verified or not await self._records.is_private(image.id, name):
             return True
-        if not self._records.accepts(image.id, [*await shown(), *await self._provided(name, pod, tell)]):
+        if not self._records.accepts(image.id, name, [*await shown(), *await self._provided(name, pod, tell)]):
             return False
         self._verified.append(use)
         return True
@@ -151,7 +151,7 @@ class ImageManager:
             raise ImageNotReady("ErrImagePull", f'image "{name}" not found after it was pulled', self._timing.image_backoff)
         if self._records is not None:
             is_node_wide = accepted in provided and self._providers is not None and not self._providers.uses_pod_tokens
-            await self._records.record_pull(found.id, None if is_node_wide else accepted)
+            await self._records.record_pull(found.id, name, None if is_node_wide else accepted)
             self._verified.append((key[0], found.id))
         tell("Normal", "Pulled", f'Successfully pulled image "{name}" in {time.monotonic() - begun:.3g}s')
         return found

@@ -4,8 +4,10 @@ An image without a record is open to all pods: it was pulled anonymously, or was
 before a pull begins, so an image never looks preloaded while its pull ends, or after a crash.
 Modelled on upstream's policy NeverVerifyPreloadedImages (KubeletEnsureSecretPulledImages).
 
-    pulled/SHA256-OF-IMAGE-ID   the hashes of the credentials that the registry has accepted, one on each line
-    pulling/RANDOM              a line with the IDs of the images from before the pull, then the name that is pulled
+A record's key is the image's ID. If that image was already open under another name, the key is ID@REPOSITORY and covers only the new name.
+
+    pulled/SHA256-OF-KEY        the hashes of the credentials that the registry has accepted, one on each line
+    pulling/RANDOM              a line with the keys of the images from before the pull, then the name that is pulled
 """
 
 from __future__ import annotations
@@ -19,7 +21,9 @@ from contextlib import asynccontextmanager, suppress
 from pathlib import Path
 
 from moorings_core import atomic_files
-from moorings_core.ports.runtime import Credentials, Runtime, RuntimeFailure
+from moorings_core.ports.runtime import Credentials, Runtime, RuntimeFailure, StoredImage
+
+from .image_pull_secrets import repository
 
 MAX_CREDENTIALS = 100
 """For each image. A pod with older credentials has the registry check them again"""
@@ -35,15 +39,15 @@ class ImagePullRecords:
         self._running: set[Path] = set()
         self._lock = asyncio.Lock()
 
-    async def is_private(self, image_id: str) -> bool:
+    async def is_private(self, image_id: str, name: str) -> bool:
         """Whether a pod needs credentials for an image that is on the node."""
         async with self._lock:
             await self._settle_intents()
-            return self._record(image_id).exists()
+            return self._record_of(image_id, name).exists()
 
-    def accepts(self, image_id: str, credentials: Sequence[Credentials]) -> bool:
+    def accepts(self, image_id: str, name: str, credentials: Sequence[Credentials]) -> bool:
         """Whether the image has been pulled with one of these credentials."""
-        return not set(self._hashes(image_id)).isdisjoint(_hash(image_id, entry) for entry in credentials)
+        return not set(self._hashes(image_id, name)).isdisjoint(_hash(image_id, entry) for entry in credentials)
 
     @asynccontextmanager
     async def pulling(self, name: str) -> AsyncIterator[None]:
@@ -53,8 +57,7 @@ class ImagePullRecords:
         try:
             async with self._lock:
                 await self._settle_intents()
-                present = [image.id for image in await self._runtime.images()]
-                await asyncio.to_thread(self._begin, intent, name, present)
+                await asyncio.to_thread(self._begin, intent, name, await self._runtime.images())
             yield
         finally:
             self._running.discard(intent)
@@ -62,20 +65,22 @@ class ImagePullRecords:
                 async with self._lock:
                     await self._settle_intents()
 
-    async def record_pull(self, image_id: str, credentials: Credentials | None) -> None:
+    async def record_pull(self, image_id: str, name: str, credentials: Credentials | None) -> None:
         """Record with which credentials the registry has served an image; None opens it to all pods."""
         async with self._lock:
             await self._settle_intents()
-            record = self._record(image_id)
+            record = self._record_of(image_id, name)
             if credentials is None:
                 record.unlink(missing_ok=True)
-            elif record.exists() and not self.accepts(image_id, [credentials]):
-                hashes = [*self._hashes(image_id), _hash(image_id, credentials)][-MAX_CREDENTIALS:]
+            elif record.exists() and not self.accepts(image_id, name, [credentials]):
+                hashes = [*self._hashes(image_id, name), _hash(image_id, credentials)][-MAX_CREDENTIALS:]
                 await asyncio.to_thread(atomic_files.write, record, "\n".join(hashes).encode())
 
-    def _begin(self, intent: Path, name: str, present: Sequence[str]) -> None:
-        for record in set(self._records.glob("[!.]*")) - {self._record(image_id) for image_id in present}:
+    def _begin(self, intent: Path, name: str, images: Sequence[StoredImage]) -> None:
+        for record in set(self._records.glob("[!.]*")) - {self._record(key) for image in images for key in _keys(image.id, *image.names)}:
             record.unlink()
+        named = [image for image in images if image.names]  # `ctr images rm NAME` leaves an image that has only its ID
+        present = [key for image in named for key in _keys(image.id, *image.names)]
         atomic_files.write(intent, f"{' '.join(present)}\n{name}".encode())
 
     async def _settle_intents(self) -> None:
@@ -84,19 +89,28 @@ class ImagePullRecords:
             has_ended = intent not in self._running
             present, _, name = intent.read_text(errors="replace").partition("\n")
             image = await self._runtime.image(name) if name else None
-            if image is not None and image.id not in present.split() and not self._record(image.id).exists():
-                await asyncio.to_thread(atomic_files.write, self._record(image.id), b"")
+            added = [key for key in _keys(image.id, name) if key not in present.split()] if image else []
+            if added and not self._record(added[0]).exists():
+                await asyncio.to_thread(atomic_files.write, self._record(added[0]), b"")
             if has_ended:
                 intent.unlink()
 
-    def _record(self, image_id: str) -> Path:
-        return self._records / hashlib.sha256(image_id.encode()).hexdigest()
+    def _record_of(self, image_id: str, name: str) -> Path:
+        by_id, by_name = map(self._record, _keys(image_id, name))
+        return by_id if by_id.exists() else by_name
 
-    def _hashes(self, image_id: str) -> list[str]:
+    def _record(self, key: str) -> Path:
+        return self._records / hashlib.sha256(key.encode()).hexdigest()
+
+    def _hashes(self, image_id: str, name: str) -> list[str]:
         try:
-            return self._record(image_id).read_text(errors="replace").split()
+            return self._record_of(image_id, name).read_text(errors="replace").split()
         except FileNotFoundError:
             return []
+
+
+def _keys(image_id: str, *names: str) -> list[str]:
+    return [image_id, *(f"{image_id}@{repository(name)}" for name in names)]
 
 
 def _hash(image_id: str, credentials: Credentials) -> str:

@@ -21,6 +21,7 @@ class Node:
 
     def __init__(self, directory):
         self.accepted = {OWNER, COLLEAGUE}
+        self.names = ("private:1",)
         self.has_image = asyncio.Event()
         self.may_answer = asyncio.Event()
         self.may_answer.set()
@@ -33,7 +34,7 @@ class Node:
         return IMAGE if self.has_image.is_set() else None
 
     async def images(self):
-        return [StoredImage(IMAGE.id, (), 1, False)] if self.has_image.is_set() else []
+        return [StoredImage(IMAGE.id, self.names, 1, False)] if self.has_image.is_set() else []
 
     async def pull(self, name, credentials=None):
         if credentials not in self.accepted:
@@ -76,6 +77,12 @@ async def test_a_preloaded_image_stays_open_after_a_pull_with_credentials(node):
     assert await node.run(OWNER, policy="Always") == await node.run(policy="Never") == "runs"
 
 
+async def test_the_nameless_remains_of_a_removed_image_are_not_preloaded(node):
+    node.has_image.set()
+    node.names = ()
+    assert [await node.run(OWNER, policy="Always"), await node.run()] == ["runs", "ErrImagePull"]
+
+
 async def test_an_image_that_is_loaded_after_a_failed_pull_is_open(node):
     assert await node.run(Credentials("owner", "wrong")) == "ErrImagePull"
     node.has_image.set()
@@ -104,3 +111,10 @@ async def test_a_damaged_record_keeps_the_image_private(node, tmp_path):
     (record,) = tmp_path.glob("pulled/*")
     record.write_bytes(b"\xff\0")
     assert [await node.run(), await node.run(OWNER)] == ["ErrImagePull", "runs"]
+
+
+async def test_a_private_name_of_a_preloaded_image_needs_credentials_and_the_loaded_name_does_not(node):
+    node.has_image.set()
+    node.names = ("docker.io/library/loaded:1",)
+    assert await node.run(OWNER, policy="Always") == "runs"
+    assert [await node.run(), await node.run(image="loaded:1", policy="Never")] == ["ErrImagePull", "runs"]
