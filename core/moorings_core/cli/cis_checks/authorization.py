@@ -32,8 +32,10 @@ MAX_TOKEN_AGE = timedelta(hours=24)
 async def node_authorizer(target: Target) -> str:
     """A node without pods reaches nothing of other nodes' pods."""
     allowed = await _allowed(target, f"system:node:{UNKNOWN}", ["system:nodes"], OF_OTHER_NODES, "kube-system")
-    allowed = allowed or await _allowed(target, UNKNOWN, ["system:nodes"], OF_OTHER_NODES, "kube-system")  # as a registered node
-    require_none(allowed, "every node may", "delete the bindings of the group system:nodes that allow it")
+    by_roles = await _allowed(target, UNKNOWN, ["system:nodes"], OF_OTHER_NODES, "kube-system")  # what registered nodes get
+    require_none(
+        list(dict.fromkeys([*by_roles, *allowed])), "every node may", "delete the bindings of the group system:nodes that allow it"
+    )
     return "a node reads no Secret, ConfigMap or token of other nodes' pods"
 
 
