@@ -30,6 +30,7 @@ KERNEL = """
     contracts/storage/test_drivers.py::TestImage
     contracts/storage/test_pool.py
     contracts/store/test_store.py
+    contracts/volume_copy/test_hidden_changes.py
     contracts/volume_copy/test_trees.py
     netns/cni/test_connectivity.py
     netns/cni/test_network_policy.py::test_rules_do_not_depend_on_pods_or_policies

@@ -21,7 +21,11 @@ POLICY = "storage.moorings.dev/reclaim-policy"
 """Annotation of a volume with a role, which is retained meanwhile: its own reclaim policy"""
 MOVED_AT, KEEP_UNTIL = "storage.moorings.dev/moved-at", "storage.moorings.dev/keep-until"
 INCOMPLETE = "storage.moorings.dev/incomplete"
-"""Annotation of a former volume that a move back to it has begun to overwrite"""
+"""Annotation of a former volume that a move back to it may have begun to overwrite: the uid of the first such move, or `true`"""
+READ_ON = "storage.moorings.dev/read-on-node"
+"""Annotation of a former volume: the node on which its move read it"""
+ANY_SECTOR_SIZE = "storage.moorings.dev/allow-sector-size-change"
+"""Annotation of a VolumeMove: with `true`, a raw block volume may get another logical sector size"""
 
 
 def annotation(obj: Object, name: str) -> str:

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import fcntl
 import os
 import stat
+import struct
 from pathlib import Path
 
 SECTOR = 512
+BLKSSZGET = 0x1268
 
 
 def is_present(path: str | Path) -> bool:
@@ -20,6 +23,11 @@ def is_present(path: str | Path) -> bool:
 def size(path: str | Path) -> int:
     """Return the bytes that a device offers. Raises OSError."""
     return int(_attribute(path, "size").read_text()) * SECTOR
+
+
+def sector_size(descriptor: int) -> int:
+    """Return the logical sector size of an open device, in bytes (linux/fs.h). Raises OSError."""
+    return int(struct.unpack("=i", fcntl.ioctl(descriptor, BLKSSZGET, bytes(4)))[0])
 
 
 def of_number(number: int) -> Path:

@@ -1,7 +1,7 @@
 """The copier process. Each line of its input and output is a JSON object; it ends with its input.
 
 in   {"receive": PATH, "address", "peer", "certificates"}      out  {"port": N}, and it serves
-in   {"target": PATH}, or {"address", "port", "peer", "certificates"}; then for each round
+in   {"target": PATH}, or {"address", "port", "peer", "certificates"}, with "any_sector_size"; then for each round
 in   {"source": PATH, "root", "is_final", "reads_all"}         out  {"progress": {...}} meanwhile, then {"result": {...}}
 out  {"error": TEXT, "kind": NAME OF THE EXCEPTION}, at any time, before it ends
 """
@@ -55,7 +55,8 @@ def _send(order: dict[str, Any]) -> None:
         target = LocalTarget(order["target"])
     else:
         target = RemoteTarget(order["address"], order["port"], order["peer"], Certificates(*order["certificates"]))
-    with closing(Copy(target, lambda progress: _say({"progress": _plain(progress)}))) as copy:
+    copy = Copy(target, lambda progress: _say({"progress": _plain(progress)}), any_sector_size=bool(order.get("any_sector_size")))
+    with closing(copy):
         for line in sys.stdin:
             _say({"result": _plain(copy.round(**json.loads(line)))})
 

@@ -1,7 +1,10 @@
 """Changed block tracking: which ranges of a large file or a device are as they were at the round before, so that they need no reading.
 
 On ext4, XFS and a device a range is unchanged if it lies where it lay, and the device has had no write there. On btrfs, which writes
-nothing in place, it is enough that its extent is the same. Whatever is not known for certain counts as changed.
+nothing in place, it is enough that its extent is the same. Everything else counts as changed.
+
+This is evidence, not proof: the trace does not see writes that bypass the device's queue, and extents can move away and back while a file
+is read. The final round relies on it only at the user's request.
 """
 
 from __future__ import annotations
@@ -24,13 +27,12 @@ UNTRACEABLE_FILE = extents.JOURNAL_DATA | extents.DAX | extents.NO_COW
 
 
 class ChangedBlocks:
-    """Tracking for one volume. keeps_times: whether every change of a file shows in its ctime."""
+    """Tracking for one volume."""
 
     def __init__(self, path: str, *, is_device: bool) -> None:
         mount = None if is_device else mounts.mount_of(path)
         fs_type = mount.fs_type if mount else ""
         is_plain = mount is not None and not any(option.startswith(UNTRACEABLE) for option in mount.super_options)
-        self.keeps_times = fs_type in (*IN_PLACE, *COPY_ON_WRITE)
         self._is_device, self._is_btrfs = is_device, is_plain and fs_type in COPY_ON_WRITE
         self._trace: WriteTrace | None = None
         self._written: Sequence[Range] | None = () if self._is_btrfs else None

@@ -15,6 +15,14 @@ class TargetFull(CopyFailed):
     """The data does not fit into the target."""
 
 
+class TargetUnfit(CopyFailed):
+    """A round has refused the target before writing to it."""
+
+
+class TargetTooSmall(TargetUnfit, TargetFull):
+    """The target was refused because of its size."""
+
+
 class CopyInterrupted(MooringsError):
     """The other side has gone; a new copy goes on with what the target has."""
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import islice
@@ -10,6 +9,7 @@ from itertools import islice
 from moorings_core.kernel.extents import Extent
 
 from .changed_blocks import ChangedBlocks
+from .direct_reader import DirectReader
 from .port import PAGE, PIECE, Target
 from .ranges import Range, pieces, within, without
 from .tree import Entry
@@ -24,7 +24,7 @@ class CopiedFile:
     """What the target has of a file.
 
     data: the ranges that are no holes. sums: the last piece of each MiB that it is known to have. extents: where the source's file lay
-    when it was read. settled: the source's file, if no change of it can leave this entry as it is. is_foreign: the bytes are not known.
+    when it was read. settled: the source's file, if a change will probably alter this entry. is_foreign: the bytes are not known.
     """
 
     size: int = 0
@@ -45,7 +45,7 @@ class FileCopier:
 
     def __init__(self, target: Target, advance: Callable[[int, int], None]) -> None:
         self._target, self._advance = target, advance
-        self._buffer = memoryview(bytearray(PIECE))
+        self._reader = DirectReader()
 
     def copy(self, source: int, path: str, size: int, data: Sequence[Range], copied: CopiedFile, blocks: ChangedBlocks) -> bool:
         """Bring the target's file to the source's; return False if that has shrunk meanwhile. Raises OSError, and as `Target`."""
@@ -54,8 +54,11 @@ class FileCopier:
         self._cut(path, size, data, copied)
         wanted = list(without(data, same))
         self._advance(_length(data) - _length(wanted), 0)
-        is_whole = all([self._piece(source, path, piece, known, copied) for piece, known in self._known(path, wanted, copied)])  # noqa: C419
-        copied.data, copied.extents, copied.is_foreign = data, extents if is_whole else (), False
+        self._reader.select(source)
+        known_pieces = self._known(path, wanted, copied, is_whole_file=not same)
+        is_whole = all([self._piece(path, piece, known, copied) for piece, known in known_pieces])  # noqa: C419
+        copied.extents = extents if is_whole else ()
+        copied.is_foreign = False
         return is_whole
 
     def _cut(self, path: str, size: int, data: Sequence[Range], copied: CopiedFile) -> None:
@@ -69,36 +72,32 @@ class FileCopier:
         if lost:
             copied.sums = {index: each for index, each in copied.sums.items() if not next(within(lost, each.start, each.end), None)}
         copied.size = size
+        copied.data = data
 
-    def _known(self, path: str, wanted: Iterable[Range], copied: CopiedFile) -> Iterator[tuple[Range, str]]:
+    def _known(self, path: str, wanted: Iterable[Range], copied: CopiedFile, *, is_whole_file: bool) -> Iterator[tuple[Range, str]]:
         """Yield the pieces to read, each with the checksum that it has in the target, "" where that is not known."""
         remaining = pieces(wanted, PIECE)
         while page := list(islice(remaining, PAGE // 8)):
-            if copied.is_foreign:
-                yield from zip(page, self._target.checksums(path, page), strict=True)
-                continue
-            for piece in page:
-                known = copied.sums.get(piece[0] // PIECE)
-                yield piece, known.checksum if known is not None and known[:2] == piece else ""
+            records = {piece: record for piece in page if (record := copied.sums.get(piece[0] // PIECE))}
+            sums = {piece: record.checksum for piece, record in records.items() if record[:2] == piece}
+            # A piece that earlier rounds updated in parts is probably equal, and reading it costs less than writing it again.
+            patched = [piece for piece in records if piece not in sums] if is_whole_file else []
+            if unknown := page if copied.is_foreign else patched:
+                sums.update(zip(unknown, self._target.checksums(path, unknown), strict=True))
+            yield from ((piece, sums.get(piece, "")) for piece in page)
 
-    def _piece(self, source: int, path: str, piece: Range, known: str, copied: CopiedFile) -> bool:
+    def _piece(self, path: str, piece: Range, known: str, copied: CopiedFile) -> bool:
         start, end = piece
-        data = self._buffer[: end - start]
-        count = _read(source, data, start)
-        data[count:] = bytes(len(data) - count)  # the file has shrunk: the target gets what its size says, and the next round mends it
+        data = self._reader.read(start, end)
+        count = len(data)
+        if count < end - start:  # the file has shrunk: the target gets what its size says, and the next round mends it
+            data = memoryview(bytes(data).ljust(end - start, b"\0"))
         found = checksum(data)
         if found != known:
             self._target.write(path, start, found, data)
         copied.sums[start // PIECE] = Written(start, end, found)
         self._advance(len(data), len(data) if found != known else 0)
         return count == len(data)
-
-
-def _read(source: int, buffer: memoryview, start: int) -> int:
-    count = 0
-    while count < len(buffer) and (more := os.preadv(source, [buffer[count:]], start + count)):
-        count += more
-    return count
 
 
 def _length(ranges: Iterable[Range]) -> int:

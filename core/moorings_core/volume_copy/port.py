@@ -24,6 +24,9 @@ class Target(Protocol):
     def room(self) -> int:
         """Return the bytes of data that it can hold, with those that it has."""
 
+    def sector_size(self) -> int | None:
+        """Return the logical sector size of a device; None for a file system, or if the receiver is too old to report it."""
+
     def listing(self, start: int) -> Sequence[Listed]:
         """Return one page of the files that it had at the first call, directories before what is in them."""
 

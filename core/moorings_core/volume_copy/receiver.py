@@ -75,7 +75,9 @@ def _answer(channel: Channel, target: LocalTarget) -> None:
             raise ValueError(f"no call {name!r}")
         result = None
         try:
-            if not failure and name != "check":
+            if not failure and name == "check":
+                result = target.sector_size()
+            elif not failure:
                 result = getattr(target, name)(*arguments, *([data] if name == "write" else []))
         except CopyFailed as error:
             failure = ["full" if isinstance(error, TargetFull) else "failed", str(error)]

@@ -38,6 +38,10 @@ class RemoteTarget:
     def room(self) -> int:
         return int(self._ask("room"))
 
+    def sector_size(self) -> int | None:
+        size = self._ask("check")  # older receivers answer this call with null, but would hang up on an unknown one
+        return size if isinstance(size, int) else None
+
     def listing(self, start: int) -> Sequence[Listed]:
         return list(self._ask("listing", start))
 

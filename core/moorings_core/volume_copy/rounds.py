@@ -5,10 +5,10 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Sequence
 
-from moorings_core.kernel import filesystems
+from moorings_core.kernel import block_devices, filesystems
 
 from .changed_blocks import ChangedBlocks
-from .errors import CopyFailed, CopyInterrupted, TargetFull
+from .errors import CopyFailed, CopyInterrupted, TargetTooSmall, TargetUnfit
 from .file_copy import CopiedFile, FileCopier
 from .port import Target
 from .progress import Meter, Progress
@@ -19,10 +19,13 @@ from .tree_copy import TreeCopier
 class Copy:
     """The copy of one volume. It keeps nothing on a disk: a new one compares what the target has by checksums, and goes on from there.
 
-    After an error it can't be used any more.
+    After an error it can't be used any more. any_sector_size: a device may be copied to one with another logical sector size.
     """
 
-    def __init__(self, target: Target, report: Callable[[Progress], None] = lambda progress: None) -> None:
+    def __init__(
+        self, target: Target, report: Callable[[Progress], None] = lambda progress: None, *, any_sector_size: bool = False
+    ) -> None:
+        self._any_sector_size = any_sector_size
         self._target, self._meter = target, Meter(report)
         self._tree = TreeCopier(target, self._meter)
         self._device: CopiedFile | None = None
@@ -34,11 +37,11 @@ class Copy:
             self._tracked[1].close()
         self._target.close()
 
-    def round(self, source: str, root: Sequence[int] = (), *, is_final: bool = False, reads_all: bool = False) -> Progress:
+    def round(self, source: str, root: Sequence[int] = (), *, is_final: bool = False, reads_all: bool = True) -> Progress:
         """Copy what has changed of a mount point or a device. Raises CopyFailed, CopyInterrupted.
 
-        root: its `root_of` when it was mounted. is_final: nothing writes any more. reads_all: every byte is read and compared, whatever
-        times and traces say; a final round does that by itself on file systems whose times may miss a change.
+        root: its `root_of` when it was mounted. is_final: nothing writes any more. reads_all: a final round reads and compares
+        every byte; without it, it skips the ranges of large files and devices that `changed_blocks` reports as unchanged.
         """
         self._meter.begin()
         try:
@@ -47,9 +50,9 @@ class Copy:
             is_device = not os.path.isdir(source)
             blocks = self._blocks(source, is_device=is_device)
             if is_device:
-                self._copy_device(source, blocks, reads_all=reads_all)
+                self._copy_device(source, blocks, reads_all=is_final and reads_all)
             else:
-                self._tree.copy(source, blocks, is_final=is_final, reads_all=reads_all or (is_final and not blocks.keeps_times))
+                self._tree.copy(source, blocks, is_final=is_final, reads_all=is_final and reads_all)
         except OSError as error:
             raise CopyFailed(f"reading the volume: {error.strerror}") from error
         self._target.sync()
@@ -72,13 +75,25 @@ class Copy:
             size = self._meter.progress.total = os.lseek(descriptor, 0, os.SEEK_END)
             if self._device is None or self._device.size != size:
                 if size > (room := self._target.room()):
-                    raise TargetFull(f"the device has {size:,} bytes, and the new one {room:,}")
+                    raise TargetTooSmall(f"the device has {size:,} bytes, and the new one {room:,}")
+                if not self._any_sector_size:
+                    _require_same_sectors(block_devices.sector_size(descriptor), self._target.sector_size())
                 self._target.sync()
                 self._device = CopiedFile.found(size)
             if reads_all:
                 self._device.extents = ()
             os.fsync(descriptor)
             blocks.begin_round()
-            os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_DONTNEED)  # a file system on the device writes past its page cache
             if not FileCopier(self._target, self._meter.advance).copy(descriptor, ROOT, size, [(0, size)], self._device, blocks):
                 raise CopyFailed("the device has shrunk")
+
+
+def _require_same_sectors(old: int, new: int | None) -> None:
+    override = "or give --allow-sector-size-change if the application does not depend on it"
+    if new is None:
+        raise TargetUnfit(f"the agent of the new volume's node does not report its sector size: upgrade that agent, {override}")
+    if new != old:
+        raise TargetUnfit(
+            f"the device has sectors of {old} bytes and the new one of {new}, which can break partition tables, file systems and "
+            f"direct I/O: use `moorings volume move` with another --class, {override}"
+        )

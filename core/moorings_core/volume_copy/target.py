@@ -8,7 +8,7 @@ import stat
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
 
-from moorings_core.kernel import extents, filesystems
+from moorings_core.kernel import block_devices, extents, filesystems
 
 from . import ranges, verification
 from .errors import CopyFailed, of_target, shown
@@ -41,6 +41,11 @@ class LocalTarget:
                 return os.lseek(self._file("."), 0, os.SEEK_END)
             space = os.statvfs(self._root)
             return (space.f_bfree if space.f_blocks else 1 << 50) * space.f_frsize + sum(entry.used for _, entry in self._files())
+
+    def sector_size(self) -> int | None:
+        """Return the logical sector size of a device."""
+        with _about("."):
+            return None if self._tree else block_devices.sector_size(self._file("."))
 
     def listing(self, start: int) -> Sequence[Listed]:
         """Return one page of the files."""

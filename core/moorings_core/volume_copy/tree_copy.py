@@ -1,7 +1,8 @@
 """Rounds of copying a directory tree: names, hard links, bytes and attributes of whatever has changed.
 
-A file counts as unchanged if stat(2) says what it said, and its ctime was then older than the sync before. A write through a mapping
-stamps a file only when a page becomes dirty, so a younger ctime may hide later writes (as in git's racy-git.txt).
+While pods run, a round skips files for which stat(2) says what it said before. That only saves work and proves nothing: a direct write
+stamps the file when it begins and may land much later, a mapping stamps it only when a page becomes dirty, and the clock can be set back.
+The final round therefore opens every file, whatever its times are.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from contextlib import closing
 from moorings_core.kernel import extents, filesystems
 
 from .changed_blocks import ChangedBlocks
-from .errors import CopyFailed, TargetFull, shown
+from .errors import CopyFailed, TargetTooSmall, shown
 from .file_copy import CopiedFile, FileCopier
 from .port import Target
 from .progress import Meter
@@ -40,7 +41,7 @@ class TreeCopier:
         self._copied: dict[Identity, CopiedFile] = {}
 
     def copy(self, source: str, blocks: ChangedBlocks, *, is_final: bool, reads_all: bool) -> None:
-        """Do one round, without sync. is_final: nothing writes any more. Raises OSError, and as `Target`."""
+        """Do one round, without sync. is_final: nothing writes any more. reads_all: ignore `blocks`. Raises OSError, and as `Target`."""
         settled_before = time.time_ns() - SETTLED_NANOSECONDS
         filesystems.sync(source)
         blocks.begin_round()
@@ -48,13 +49,15 @@ class TreeCopier:
             entries = self._without_sockets(tree.scan())
             if source != self._source:
                 self._change_source(source, entries)
-            changed = self._changed(entries, blocks, reads_all=reads_all)
+            changed = self._changed(entries, blocks, is_final=is_final, reads_all=reads_all)
             self._meter.progress.total = sum(entry.used for entry in changed.values())
             for path, entry in self._bring_names(entries, changed):
                 is_whole = self._copy_file(tree, path, entry, blocks)
                 if is_final and not is_whole:
-                    raise CopyFailed(f"{shown(path)} has changed after its pods were stopped: another process writes to the volume")
+                    raise _still_written(path)
                 self._copied[entry.identity].settled = entry if is_whole and entry.ctime < settled_before else None
+            if is_final:
+                _require_unchanged(entries, self._without_sockets(tree.scan()))
 
     def _without_sockets(self, entries: dict[str, Entry]) -> dict[str, Entry]:
         sockets = [path for path, entry in entries.items() if entry.identity.kind == stat.S_IFSOCK]
@@ -76,19 +79,19 @@ class TreeCopier:
 
     def _list_target(self, needed: int) -> None:
         if needed > (room := self._target.room()):
-            raise TargetFull(f"the volume has {needed:,} bytes of data, and the new one room for {room:,}")
+            raise TargetTooSmall(f"the volume has {needed:,} bytes of data, and the new one room for {room:,}")
         while page := self._target.listing(len(self._names)):
             for path, kind, inode, size in page:
                 self._names[path] = identity = Identity(kind, FOREIGN, inode)
                 self._copied[identity] = CopiedFile.found(size)
 
-    def _changed(self, entries: Mapping[str, Entry], blocks: ChangedBlocks, *, reads_all: bool) -> dict[Identity, Entry]:
+    def _changed(self, entries: Mapping[str, Entry], blocks: ChangedBlocks, *, is_final: bool, reads_all: bool) -> dict[Identity, Entry]:
         found = {}
         for entry in entries.values():
             copied = self._copied.get(entry.identity)
             if copied is not None and reads_all:
-                copied.extents, copied.settled = (), None
-            if copied is None or copied.settled != entry or not blocks.is_untouched(copied.extents):
+                copied.extents = ()
+            if is_final or copied is None or copied.settled != entry or not blocks.is_untouched(copied.extents):
                 found[entry.identity] = entry
         return found
 
@@ -107,6 +110,8 @@ class TreeCopier:
             if path not in self._names:
                 touched.add(path.rpartition("/")[0])
                 self._add_name(path, entry, holders, changed)
+            elif self._names[path] != entry.identity:  # another directory has taken this path
+                touched.add(path)
             if entry.identity.kind != stat.S_IFDIR and changed.pop(entry.identity, None) is not None:
                 yield path, entry
         for path in kept.values():
@@ -155,3 +160,16 @@ class TreeCopier:
     def _copy_attributes(self, path: str, entry: Entry, file: int | str) -> None:
         extended = {name: os.getxattr(file, name, follow_symlinks=isinstance(file, int)).hex() for name in attribute_names(file)}
         self._target.set_attributes(path, (entry.uid, entry.gid), entry.mode, (entry.atime, entry.mtime), extended)
+
+
+def _require_unchanged(before: Mapping[str, Entry], after: Mapping[str, Entry]) -> None:
+    """Raise CopyFailed if two scans show a writer that the move has not stopped."""
+    for path in before.keys() ^ after.keys():
+        raise _still_written(path)
+    for path, entry in after.items():
+        if (entry.identity, entry.size, entry.ctime) != (before[path].identity, before[path].size, before[path].ctime):
+            raise _still_written(path)
+
+
+def _still_written(path: str) -> CopyFailed:
+    return CopyFailed(f"{shown(path)} has changed after its pods were stopped: another process writes to the volume")

@@ -10,9 +10,9 @@ from contextlib import asynccontextmanager, suppress
 
 from moorings_core.kernel.parent_death_signal import tied
 from moorings_core.ports.objects import Object
-from moorings_core.volume_copy.errors import CopyFailed, CopyInterrupted, TargetFull
+from moorings_core.volume_copy.errors import CopyFailed, CopyInterrupted, TargetFull, TargetTooSmall, TargetUnfit
 
-ERRORS = {kind.__name__: kind for kind in (CopyFailed, CopyInterrupted, TargetFull)}
+ERRORS = {kind.__name__: kind for kind in (CopyFailed, CopyInterrupted, TargetFull, TargetTooSmall, TargetUnfit)}
 
 
 class Copier:

@@ -13,10 +13,10 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
 
-from moorings_core.component_helpers.volume_moves import COPYING, HOLDING
+from moorings_core.component_helpers.volume_moves import ANY_SECTOR_SIZE, COPYING, HOLDING, annotation
 from moorings_core.ports.errors import MooringsError, ServerTimeout, ServiceUnavailable, TooManyRequests, reason_of
 from moorings_core.ports.objects import Object
-from moorings_core.volume_copy.errors import CopyFailed, TargetFull
+from moorings_core.volume_copy.errors import CopyFailed, TargetFull, TargetUnfit
 from moorings_core.volume_copy.tree import root_of
 
 from .copier import Copier, copier
@@ -49,6 +49,7 @@ class Sender:
         """Copy until cancelled. Raises what interrupts that, once it is in the status; returns when the move can't succeed."""
         move = self._move
         await move.until(self._may_copy)
+        is_first_session = not move.side("sender")
         self._said |= {name: value for name, value in move.side("sender").items() if name == "error"}
         await move.write("sender", self._said, ("/metadata/resourceVersion", move.object["metadata"]["resourceVersion"]))
         try:
@@ -56,7 +57,9 @@ class Sender:
         except (MooringsError, OSError, TimeoutError) as error:
             has_resumed = self._final_attempt not in (0, move.status.get("attempt"))  # then pods may have written during the last round
             is_fatal = isinstance(error, CopyFailed) and not has_resumed
-            advice = ": move it again with a larger --size, or to another --class" if isinstance(error, TargetFull) else ""
+            if isinstance(error, TargetUnfit) and is_first_session and self._said["round"] == 1:
+                self._said["round"] = 0  # tells the controller that the target is as it was
+            advice = _advice_for_room(move.spec) if isinstance(error, TargetFull) else ""
             await self._say(error=f"{reason_of(error)}{advice}"[:1024], failed=is_fatal, converged=False)
             if not is_fatal:
                 raise
@@ -71,8 +74,9 @@ class Sender:
 
     async def _copy(self) -> None:
         source, frozen = self._move.side("source")["volume"], self._move.side("snapshot").get("volume")
+        options = {"any_sector_size": annotation(self._move.object, ANY_SECTOR_SIZE) == "true"}
         live = await self._source(source)
-        async with copier(await self._target()) as process:
+        async with copier(await self._target() | options) as process:
             if frozen:
                 await self._round(process, await self._source(frozen))
             await self._hold_when_asked(partial(self._round, process, live))
@@ -115,7 +119,7 @@ class Sender:
         finally:
             stopping.cancel()
             await asyncio.gather(stopping, return_exceptions=True)
-        seconds = await do_round(is_final=True, reads_all=bool(self._move.spec.get("readAll")))
+        seconds = await do_round(is_final=True, reads_all=bool(self._move.spec.get("readAll", True)))
         await self._say(verifiedAttempt=self._final_attempt, finalRoundMilliseconds=round(seconds * 1000))
 
     async def _stop_pods(self) -> None:
@@ -160,6 +164,12 @@ async def converge(do_round: Round) -> float:
         seconds = await do_round()
         shortest, stalled = (seconds, 0) if seconds < SHRINKS * shortest else (shortest, stalled + 1)
     return seconds
+
+
+def _advice_for_room(spec: Object) -> str:
+    if spec.get("volumeName"):
+        return ": delete data first, or use `moorings volume move --class` to get a new volume of the former class"
+    return ": move it again with a larger --size, or to another --class"
 
 
 async def _no_round(**options: bool) -> float:

@@ -10,7 +10,7 @@ import pytest
 
 from moorings_core.kernel import block_trace
 from moorings_core.kernel.block_trace import WriteTrace
-from moorings_core.volume_copy.errors import TargetFull
+from moorings_core.volume_copy.errors import TargetFull, TargetUnfit
 from moorings_core.volume_copy.ranges import merged
 from moorings_core.volume_copy.rounds import Copy
 from moorings_core.volume_copy.target import LocalTarget
@@ -40,8 +40,32 @@ def test_a_device_is_copied_over_old_content_and_then_by_its_writes_and_discards
         assert copy.round(device).written == 5 * MIB, "what is zero on both stays thin"
         write(device, 9 * MIB, os.urandom(4096))
         subprocess.run(["blkdiscard", "--force", "--offset", str(MIB), "--length", "8192", device], check=True, capture_output=True)
-        assert copy.round(device, is_final=True).written == 4096 + 8192
+        assert copy.round(device, is_final=True, reads_all=False).written == 4096 + 8192
         assert Path(new).read_bytes()[: 32 * MIB] == Path(device).read_bytes()
+
+
+def test_a_write_that_bypasses_the_trace_and_the_page_cache_is_copied(tmp_path, device):
+    with loop_device(tmp_path / "new.img", 32) as new, closing(Copy(LocalTarget(new))) as copy, open(device, "rb") as cached:
+        copy.round(device)
+        cached.read(MIB)
+        with (tmp_path / "old.img").open("r+b") as backing:
+            backing.write(b"behind the device")
+        copy.round(device, is_final=True)
+        subprocess.run(["cmp", tmp_path / "old.img", tmp_path / "new.img"], check=True)
+
+
+@pytest.mark.parametrize(("old_size", "new_size"), [(512, 4096), (4096, 512)])
+def test_another_sector_size_is_refused_before_any_write_unless_it_is_allowed(tmp_path, device, old_size, new_size):
+    write(device, 0, b"x" * 4096)
+    with loop_device(tmp_path / "new.img", 32) as new:
+        for path, size in ((device, old_size), (new, new_size)):
+            subprocess.run(["losetup", "--sector-size", str(size), path], check=True)
+        with closing(Copy(LocalTarget(new))) as copy, pytest.raises(TargetUnfit, match=f"{old_size} bytes and the new one of {new_size}"):
+            copy.round(device)
+        assert b"x" not in Path(new).read_bytes()
+        with closing(Copy(LocalTarget(new), any_sector_size=True)) as copy:
+            copy.round(device, is_final=True)
+        subprocess.run(["cmp", device, new], check=True)
 
 
 def test_a_smaller_device_is_refused(tmp_path, device):

@@ -154,7 +154,7 @@ def test_of_a_large_file_only_the_changed_blocks_are_read_and_written(source, ta
             else:
                 os.pwrite(descriptor, page, offset)
         before = bytes_read()
-        progress = copy.round(str(source), is_final=True)
+        progress = copy.round(str(source), is_final=True, reads_all=False)
         read = bytes_read() - before
     os.close(descriptor)
     most = 6 * MIB if way == "mapped" else MIB  # a mapping makes whole folios dirty
@@ -168,7 +168,7 @@ def bytes_read():
         return int(counters.readline().split()[1])
 
 
-def test_a_write_through_a_mapping_that_changes_no_time_is_copied(source, target, copy, monkeypatch):
+def test_a_write_through_a_mapping_that_was_dirty_during_a_round_is_copied(source, target, copy, monkeypatch):
     (source / "small").write_bytes(bytes(4096))
     scan = tree.Tree.scan
     with (source / "small").open("r+b") as file, mmap.mmap(file.fileno(), 0) as mapped:
@@ -180,9 +180,7 @@ def test_a_write_through_a_mapping_that_changes_no_time_is_copied(source, target
         with monkeypatch.context() as patched:
             patched.setattr(tree.Tree, "scan", dirty_then_scan)
             copy.round(str(source))
-        stamped = (source / "small").stat().st_ctime_ns
         mapped[:1] = b"2"
-        assert (source / "small").stat().st_ctime_ns == stamped
     copy.round(str(source), is_final=True)
     assert (target / "small").read_bytes()[:1] == b"2"
 

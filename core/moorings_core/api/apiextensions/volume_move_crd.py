@@ -40,10 +40,10 @@ def _spec() -> Object:
         "zone": _about(NAME, "The zone in which the new volume is made."),
         "volumeName": _about(NAME, "A former volume of the claim, in place of a new one."),
         "discardChanges": _about(BOOLEAN, "With volumeName: nothing is copied, the claim gets the data as it was."),
-        "readAll": _about(BOOLEAN, "While the pods are held every byte is read and compared, not only what has changed."),
+        "readAll": _about(BOOLEAN, "Default true: every byte is compared while the pods are held. False trusts changed block tracking."),
         "force": _about(BOOLEAN, "The containers of pods without a controller are restarted, too."),
-        "keepSeconds": _about(INTEGER | {"minimum": 0, "maximum": 1 << 32}, "How long the old volume is kept; default: until forgotten."),
-        "after": _about(TEXT, "NAMESPACE/NAME of a move that has to end first."),
+        "keepSeconds": _about(INTEGER | {"minimum": 0, "maximum": 1 << 32}, "Until the old volume is forgotten, from completion on."),
+        "after": _about(TEXT, "NAMESPACE/NAME of a move that has to end first, unless the pods of another namespace hold it up."),
     }
     return structure(fields, required=["claimName"]) | {"x-kubernetes-validations": [rule("self == oldSelf", "Value is immutable")]}
 
