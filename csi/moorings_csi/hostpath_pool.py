@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import os
 import shutil
+import subprocess
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
 from moorings_core.atomic_files import sync_directory
+from moorings_core.kernel import filesystems
+from moorings_core.kernel.parent_death_signal import tied
 
 from .errors import StorageError
 from .failpoints import failpoint
@@ -113,9 +116,18 @@ class HostPathPool:
             half = path.with_name(f".{path.name}")
             if half.exists():
                 shutil.rmtree(half)
-            shutil.copytree(self._path(source), half, symlinks=True)
+            _copy_tree(self._path(source), half)
             half.rename(path)
         sync_directory(self._directory)
 
     def _path(self, record: Record) -> Path:
         return self._directory / record.data
+
+
+def _copy_tree(source: Path, target: Path) -> None:
+    """Copy durably, with the owners, hard links, holes and special files that shutil.copytree would lose. Raises StorageError."""
+    result = subprocess.run(tied(["cp", "-a", "--", str(source), str(target)]), capture_output=True, check=False)
+    if result.returncode:
+        shutil.rmtree(target, ignore_errors=True)
+        raise StorageError(f"copying {source} failed: {result.stderr[:300].decode(errors='replace').strip()}")
+    filesystems.sync(target)

@@ -6,6 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
 
 import pytest
+from tests.loop_filesystems import described
 
 from moorings_core.kernel import btrfs, loop_devices, mounts
 from moorings_csi.driver import DriverOptions, open_ledger
@@ -196,6 +197,20 @@ def test_a_clone_is_a_volume_of_its_own(pool):
     assert read(pool, clone, MIB) == old
     with pytest.raises(SizeOutOfRange):
         pool.volumes.create(request("c", required=16 * MIB, block=volume.block, source=f"volume:{volume.id}"))
+
+
+@pytest.mark.parametrize("kind", ["btrfs", "hostpath"])
+def test_a_clone_of_a_directory_keeps_owners_hard_links_holes_and_pipes(pool):
+    volume = pool.volumes.create(request())
+    source = pool.pool.attach(volume)
+    (source / "file").write_text("data")
+    os.truncate(source / "file", 8 * MIB)
+    os.chown(source / "file", 999, 999)
+    os.link(source / "file", source / "link")
+    os.mkfifo(source / "pipe")
+    clone = pool.pool.attach(pool.volumes.create(request("b", source=f"volume:{volume.id}")))
+    assert described(clone) == described(source)
+    assert (clone / "file").stat().st_blocks * 512 < MIB
 
 
 def test_a_source_that_is_not_there_is_named(pool):
