@@ -23,9 +23,10 @@ from moorings_core.ports.cluster import ClusterConfig
 from . import add_remove_node, apply_changes, change_plan, lab_argument, lab_lifecycle, node_overrides, preflight
 from .apply_changes import ApplyOptions
 from .change_plan import ApplyMethod, NotChangeable, PlannedChange
+from .drain import DrainRefused
 from .egress import control as egress
 from .egress import settings
-from .lab import find_lab, need_server
+from .lab import LabError, find_lab, need_server
 from .load_balancer_pool import with_pools
 from .locks import locked
 from .storage.verbs import await_moves
@@ -80,7 +81,12 @@ async def _change_members(lab: str, wanted: ClusterConfig, steps: Sequence[Plann
     for node in (each for each in wanted.lab.nodes if each.name in names):
         await add_remove_node.add(lab, node, timeout)
     for name in sorted(names - {each.name for each in wanted.lab.nodes}):
-        await add_remove_node.remove(lab, name, timeout)
+        try:
+            await add_remove_node.remove(lab, name, timeout)
+        except (DrainRefused, LabError) as refusal:
+            # The --force of `apply` only restarts pods; it must never cost a node's data.
+            refusal.args = (str(refusal).replace("--force removes", f"`moorings node remove {lab}/{name} --force` removes"),)
+            raise
 
 
 async def to_hosts(kubeconfig: Path, text: str, source: str, options: ApplyOptions) -> None:

@@ -19,6 +19,7 @@ from moorings_core.ports.simulation import REAL_NODES
 from . import cluster_findings as findings
 from .admin_connection import KUBECONFIG, cluster_config, with_client
 from .cluster_findings import SERVER_LOG, Finding
+from .volume_findings import stranded_volumes
 
 CERTIFICATES, BACKUP = "moorings_certificate_expiration_timestamp_seconds", "moorings_backup_last_success_timestamp_seconds"
 OUTPUT = click.option("-o", "--output", type=click.Choice(["text", "json"]), default="text", show_default=True)
@@ -71,6 +72,7 @@ async def _read(client: HttpClient, server: str, now: datetime) -> list[Finding]
         *findings.store(config.server.store.backend, readiness, server),
         *findings.nodes((await client.list(NODES, labels=REAL_NODES)).items),
         *findings.certificates(ends, (await client.list(EVENTS, fields="reason=CertificateExpiring")).items, server, now),
+        *await stranded_volumes(client),
         *findings.ca_rotation(await client.get(CONFIG_MAPS, "moorings", "kube-system")),
         *findings.backups(config.server.backups, next((value for name, _, value in samples if name == BACKUP), None), server, now),
     ]

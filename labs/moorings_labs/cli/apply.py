@@ -11,7 +11,7 @@ from moorings_labs.bundled_files import ClusterFile
 from moorings_labs.lab_argument import with_lab_argument
 
 from .connection import KUBECONFIG
-from .options import DRY_RUN, FORCE, KEEP, NO_WAIT, given
+from .options import DRY_RUN, FORCE, KEEP, NO_WAIT, TRUST_TRACKING, given
 
 
 @click.command()
@@ -20,11 +20,20 @@ from .options import DRY_RUN, FORCE, KEEP, NO_WAIT, given
 @DRY_RUN
 @FORCE
 @KEEP
+@TRUST_TRACKING
 @NO_WAIT
 @click.option("--timeout", default=60.0, show_default=True, help="timeout of each step but the moves of volumes, in seconds")
 @KUBECONFIG
 def apply(
-    file: Path, name: str | None, dry_run: bool, force: bool, keep: int | None, wait: bool, timeout: float, kubeconfig_file: Path | None
+    file: Path,
+    name: str | None,
+    dry_run: bool,
+    force: bool,
+    keep: int | None,
+    wait: bool,
+    timeout: float,
+    kubeconfig_file: Path | None,
+    trust_tracking: bool,
 ) -> None:
     """Make a running cluster what a cluster file says. It shows first what changes live, what restarts, and what can't change.
 
@@ -36,7 +45,7 @@ def apply(
     from moorings_labs import apply_file
     from moorings_labs.apply_changes import ApplyOptions
 
-    text, options = read(file), ApplyOptions(timeout, given(force=force, keepSeconds=keep), wait, dry_run)
+    text, options = read(file), ApplyOptions(timeout, given(force=force, keepSeconds=keep) | {"readAll": not trust_tracking}, wait, dry_run)
     if kubeconfig_file is not None:
         asyncio.run(apply_file.to_hosts(kubeconfig_file, text, str(file), options))
     else:

@@ -13,6 +13,9 @@ OUTPUT = click.option("-o", "--output", type=click.Choice(["json", "yaml", "wide
 WAIT = click.option("--wait", default=60.0, show_default=True, help="timeout of each step, in seconds")
 DRY_RUN = click.option("--dry-run", is_flag=True, help="say what would happen, and change nothing")
 FORCE = click.option("--force", is_flag=True, help="also restart the containers of pods without an owner whose volumes move")
+TRUST_TRACKING = click.option(
+    "--trust-tracking", is_flag=True, help="shorten the pause: do not compare the blocks that changed block tracking reports as unchanged"
+)
 NO_WAIT = click.option("--wait/--no-wait", default=True, help="wait until the volumes have moved; the cluster goes on without this command")
 UNITS = {unit: seconds_of(f"1{unit}") for unit in "smhd"}  # part of the released interface
 
@@ -26,7 +29,9 @@ def _seconds(context: click.Context, parameter: click.Parameter, text: str | Non
     return math.ceil(seconds)
 
 
-KEEP = click.option("--keep", metavar="DURATION", callback=_seconds, help="forget old volumes after this time, such as 7d; default: never")
+KEEP = click.option(
+    "--keep", metavar="DURATION", callback=_seconds, help="forget old volumes this long after their move, such as 7d; default: never"
+)
 
 
 def given(**fields: Any) -> dict[str, Any]:

@@ -11,7 +11,7 @@ import click
 from moorings_labs.lab_argument import with_lab_argument
 
 from .connection import KUBECONFIG, kubeconfig_of, with_client
-from .options import DRY_RUN, FORCE, KEEP, NO_WAIT
+from .options import DRY_RUN, FORCE, KEEP, NO_WAIT, TRUST_TRACKING
 from .options import given as options_given
 
 if TYPE_CHECKING:
@@ -100,6 +100,7 @@ def swap_cloud_command(
     "-p", "--parameter", "given", multiple=True, metavar="NAME=VALUE", help="parameter of the new backend, as in the cluster file"
 )
 @KEEP
+@TRUST_TRACKING
 @FORCE
 @DRY_RUN
 @NO_WAIT
@@ -113,10 +114,13 @@ def swap_storage_command(storage_class: str, backend: str, name: str | None, kub
     from moorings_labs.storage import verbs
 
     parameters, spec = _parameters(options["given"]), options_given(force=options["force"], keepSeconds=options["keep"])
+    spec["readAll"] = not options["trust_tracking"]
 
     async def work(client: Client) -> None:
         moves = await verbs.swap(client, storage_class, backend, parameters, spec, None if options["dry_run"] else options["timeout"])
         await verbs.await_moves(client, moves, wait=options["wait"])
+        if options["wait"] and not options["dry_run"]:
+            await verbs.confirm_swap(client, storage_class)
 
     with_client(name, kubeconfig_file, work)
 

@@ -7,18 +7,20 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
+from click.core import ParameterSource
 
 from moorings_labs.lab_argument import OPTION, with_lab_argument
 
 from .connection import KUBECONFIG, with_client
-from .options import DRY_RUN, FORCE, KEEP, NO_WAIT, OUTPUT, given
+from .options import DRY_RUN, FORCE, KEEP, NO_WAIT, OUTPUT, TRUST_TRACKING, given
 
 if TYPE_CHECKING:
     from moorings_core.ports.objects import Key
 
 MODES = ("ReadWriteOnce", "ReadWriteOncePod", "ReadWriteMany", "ReadOnlyMany")
 NAMESPACE = click.option("-n", "--namespace", default="default", show_default=True, help="the namespace of the claim")
-READ_ALL = click.option("--read-all", is_flag=True, help="compare every byte while the pods are held, not only what has changed")
+READ_ALL = click.option("--read-all", is_flag=True, help="compare every byte while the pods are held; this is the default")
+ANY_SECTOR_SIZE = click.option("--allow-sector-size-change", is_flag=True, help="let a raw block volume get another logical sector size")
 
 
 @click.group()
@@ -43,20 +45,23 @@ def _size(context: click.Context, parameter: click.Parameter, text: str | None) 
 @click.option("--zone", metavar="NAME", help="the zone in which it is made")
 @KEEP
 @READ_ALL
+@TRUST_TRACKING
+@ANY_SECTOR_SIZE
 @FORCE
 @DRY_RUN
 @NO_WAIT
 @KUBECONFIG
 def move(claim: str, name: str | None, namespace: str, kubeconfig_file: Path | None, dry_run: bool, wait: bool, **options: Any) -> None:
-    """Move a claim's data to a new volume. The claim stays as it is, and its pods are held only for the last changes.
+    """Move a claim's data to a new volume. The claim stays as it is, and its pods are held once, for the final comparison.
 
     Example: moorings volume move data-db-0 --class fast
     """
     from moorings_labs.storage import verbs
 
     spec = given(storageClassName=options["storage_class"], size=options["size"], accessModes=list(options["modes"]))
-    spec |= given(nodeName=options["node"], zone=options["zone"], **_common(options))
-    with_client(name, kubeconfig_file, lambda client: verbs.move(client, _key(claim, namespace), spec, dry_run=dry_run, wait=wait))
+    spec |= given(nodeName=options["node"], zone=options["zone"]) | _common(options)
+    flags = {"dry_run": dry_run, "wait": wait, "any_sector_size": options["allow_sector_size_change"]}
+    with_client(name, kubeconfig_file, lambda client: verbs.move(client, _key(claim, namespace), spec, **flags))
 
 
 @volume.command()
@@ -66,6 +71,8 @@ def move(claim: str, name: str | None, namespace: str, kubeconfig_file: Path | N
 @click.option("--discard", is_flag=True, help="copy nothing: the claim gets the data as it was at the move")
 @KEEP
 @READ_ALL
+@TRUST_TRACKING
+@ANY_SECTOR_SIZE
 @FORCE
 @DRY_RUN
 @NO_WAIT
@@ -77,8 +84,9 @@ def back(claim: str, name: str | None, namespace: str, kubeconfig_file: Path | N
     """
     from moorings_labs.storage import verbs
 
-    spec = given(discardChanges=options["discard"], **_common(options))
-    with_client(name, kubeconfig_file, lambda client: verbs.back(client, _key(claim, namespace), spec, dry_run=dry_run, wait=wait))
+    spec = given(discardChanges=options["discard"]) | _common(options)
+    flags = {"dry_run": dry_run, "wait": wait, "any_sector_size": options["allow_sector_size_change"]}
+    with_client(name, kubeconfig_file, lambda client: verbs.back(client, _key(claim, namespace), spec, **flags))
 
 
 @volume.command()
@@ -97,22 +105,35 @@ def moves(name: str | None, namespace: str, output: str, kubeconfig_file: Path |
 @click.argument("claim")
 @with_lab_argument
 @NAMESPACE
+@DRY_RUN
+@click.option("--timeout", default=120.0, show_default=True, help="seconds to wait for the move to end")
 @KUBECONFIG
-def cancel(claim: str, name: str | None, namespace: str, kubeconfig_file: Path | None) -> None:
+def cancel(claim: str, name: str | None, namespace: str, kubeconfig_file: Path | None, dry_run: bool, timeout: float) -> None:
     """End the move of a claim. Before the switch the claim keeps its volume, and the new one is deleted."""
     from moorings_labs.storage import verbs
 
-    with_client(name, kubeconfig_file, lambda client: verbs.cancel(client, _key(claim, namespace)))
+    with_client(name, kubeconfig_file, lambda client: verbs.cancel(client, _key(claim, namespace), dry_run=dry_run, timeout=timeout))
 
 
 @volume.command()
 @click.argument("claim", required=False)
 @OPTION
 @NAMESPACE
-@click.option("--all", "every", is_flag=True, allow_from_autoenv=False, help="those of all claims in all namespaces")
+@click.option("--all", "every", is_flag=True, allow_from_autoenv=False, help="those of all claims: in the namespace of -n, else in all")
+@click.option("-A", "--all-namespaces", is_flag=True, allow_from_autoenv=False, help="with --all: in all namespaces")
+@DRY_RUN
 @click.option("--timeout", default=120.0, show_default=True, help="seconds for which each deletion is waited for")
 @KUBECONFIG
-def forget(claim: str | None, name: str | None, namespace: str, every: bool, timeout: float, kubeconfig_file: Path | None) -> None:
+def forget(
+    claim: str | None,
+    name: str | None,
+    namespace: str,
+    every: bool,
+    timeout: float,
+    kubeconfig_file: Path | None,
+    all_namespaces: bool,
+    dry_run: bool,
+) -> None:
     """Give up the old volumes of a moved claim: they are deleted, unless their reclaim policy is Retain.
 
     Example: moorings volume forget data-db-0
@@ -121,11 +142,20 @@ def forget(claim: str | None, name: str | None, namespace: str, every: bool, tim
 
     if every == (claim is not None):
         raise click.UsageError("name one claim, or give --all")
-    with_client(name, kubeconfig_file, lambda client: verbs.forget(client, None if claim is None else _key(claim, namespace), timeout))
+    is_scoped = click.get_current_context().get_parameter_source("namespace") is not ParameterSource.DEFAULT
+    if all_namespaces and (is_scoped or not every):
+        raise click.UsageError("-A needs --all, and can't be combined with -n or a claim")
+    if not namespace:
+        raise click.UsageError("-n is empty: name a namespace, or give --all -A for all of them")
+    key = None if claim is None else _key(claim, namespace)
+    scope = namespace if is_scoped else ""
+    with_client(name, kubeconfig_file, lambda client: verbs.forget(client, key, timeout, namespace=scope, dry_run=dry_run))
 
 
 def _common(options: dict[str, Any]) -> dict[str, Any]:
-    return {"keepSeconds": options["keep"], "readAll": options["read_all"], "force": options["force"]}
+    if options["read_all"] and options["trust_tracking"]:
+        raise click.UsageError("give either --read-all or --trust-tracking")
+    return given(keepSeconds=options["keep"], force=options["force"]) | {"readAll": not options["trust_tracking"]}
 
 
 def _key(claim: str, namespace: str) -> Key:

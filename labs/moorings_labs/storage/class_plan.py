@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import Any, NamedTuple
 
 from moorings_core.api.bootstrap import storage_objects
+from moorings_core.component_helpers.storage_class import DEFAULT
 from moorings_core.config.parameters import declaration
 from moorings_core.config.storage_choice import Drivers, drivers
 from moorings_core.controllers.volumes.moves.preflight import Refused
@@ -16,6 +17,8 @@ from moorings_core.ports.objects import Object
 OF_VOLUMES = ("provisioner", "parameters")
 """Fields of a StorageClass that make its volumes other ones"""
 OF_CLASS = ("reclaimPolicy", "volumeBindingMode", "allowVolumeExpansion")
+CARRIED_OVER = ("mountOptions", "allowedTopologies")
+"""Fields of a StorageClass that no entry of `storage` can set"""
 
 
 class ClassChange(NamedTuple):
@@ -26,12 +29,34 @@ class ClassChange(NamedTuple):
 
     @property
     def wanted(self) -> Object:
-        """The StorageClass of the entry."""
-        return storage_objects(self.entry)[0][1]
+        """The StorageClass of the entry, with those parts of the present one that an entry can't express."""
+        wanted = storage_objects(self.entry)[0][1]
+        if self.present is None:
+            return wanted
+        live = self.present["metadata"]
+        annotations = {name: value for name, value in (live.get("annotations") or {}).items() if name not in DEFAULT}
+        annotations |= wanted["metadata"].get("annotations", {})
+        metadata = wanted["metadata"] | {"labels": live.get("labels") or {}, "annotations": annotations}
+        return wanted | {field: self.present[field] for field in CARRIED_OVER if self.present.get(field)} | {"metadata": metadata}
 
     def differs(self, fields: Sequence[str]) -> bool:
         """Whether the present class has other values."""
         return self.present is not None and any((self.present.get(each) or None) != (self.wanted.get(each) or None) for each in fields)
+
+
+def class_change(entry: StorageConfig, previous: StorageConfig | None, present: Object | None) -> ClassChange:
+    """Return the change to an entry. Policies that neither it nor the previous entry sets stay as the live class has them."""
+    if present is None:
+        return ClassChange(entry, None)
+    # The API defaults all of them but allowVolumeExpansion.
+    policies = {field: present.get(field, False) for field in OF_CLASS if previous is None or field not in previous.parameters}
+    parameters = {**policies, **entry.parameters}
+    wanted = ClassChange(entry, None).wanted
+    if previous is None and wanted["provisioner"] == present["provisioner"]:
+        parameters.setdefault("class", (present.get("parameters") or {}) | wanted["parameters"])
+        if not parameters["class"]:
+            del parameters["class"]
+    return ClassChange(replace(entry, parameters=parameters), present)
 
 
 def provisioner(backend: str, parameters: Mapping[str, Any]) -> str:
@@ -58,7 +83,7 @@ def kept_after(running: Drivers, storage: Sequence[StorageConfig]) -> Drivers:
             if other := [name for name, value in _shared(backend, entry.parameters).items() if has.get(name) != value]:
                 raise Refused(
                     f"storage[{entry.name}].parameters.{other[0]} can't change: all volumes of {backend} are in one pool, which has "
-                    f"{has.get(other[0], 'the default')}. Swap its classes to another backend, `moorings volume forget --all`, and back"
+                    f"{has.get(other[0], 'the default')}. Swap its classes to another backend, `moorings volume forget --all -A`, and back"
                 )
         if backend not in firsts or _shared(backend, firsts[backend]) != has:
             kept[backend] = parameters

@@ -8,10 +8,10 @@ from __future__ import annotations
 import asyncio
 import json
 from collections.abc import AsyncIterator, Collection, Sequence
-from contextlib import asynccontextmanager, suppress
-from dataclasses import dataclass
+from contextlib import asynccontextmanager
+from dataclasses import dataclass, replace
 
-from moorings_core.api.bootstrap import DEFAULT_CLASS, create_missing, storage_objects
+from moorings_core.api.bootstrap import create_missing, storage_objects
 from moorings_core.client.resources import CONFIG_MAPS, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, STORAGE_CLASSES
 from moorings_core.component_helpers.storage_class import class_of
 from moorings_core.component_helpers.volume_moves import move_of
@@ -23,14 +23,14 @@ from moorings_core.controllers.framework import View
 from moorings_core.controllers.volumes.moves.preflight import Refused, check_pods, driver_of, is_ephemeral, source_of
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import StorageConfig
-from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Key, Object, key_of
 from moorings_labs.progress import say
 
 from . import moves, new_drivers
-from .class_plan import OF_CLASS, OF_VOLUMES, ClassChange, kept_after
-from .cluster_view import read_view
-from .former_volumes import FORMER_CLASS, drop_unused_drivers
+from .class_objects import create_helper, delete_class, find_helper, replace_class
+from .class_plan import CARRIED_OVER, OF_VOLUMES, ClassChange, class_change, kept_after, provisioner
+from .cluster_view import listed, read_view
+from .former_volumes import drop_unused_drivers
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,13 +48,18 @@ class StorageSwap:
     left_out: Sequence[str]
     under_way: Sequence[Object]
     spec: Object
+    warnings: Sequence[str] = ()
+    removed_classes: Sequence[Object] = ()
+    """The StorageClasses that the removed entries have made"""
 
     @classmethod
     async def prepare(cls, client: Client, storage: Sequence[StorageConfig], names: Collection[str], spec: Object) -> StorageSwap:
         """Check what can be without the new drivers; nothing changes. names: the classes that are meant. Raises Refused, ApiError."""
         stored, view = await client.get(CONFIG_MAPS, NAME, NAMESPACE), await read_view(client)
-        running = drivers(load_text(stored["data"][FILE]).storage, kept_drivers(stored))
-        changes = [ClassChange(each, view.get(STORAGE_CLASSES, each.name)) for each in storage if each.name in names]
+        entries = {entry.name: entry for entry in load_text(stored["data"][FILE]).storage}
+        running = drivers(list(entries.values()), kept_drivers(stored))
+        changed = [entry for entry in storage if entry.name in names]
+        changes = [class_change(entry, entries.get(entry.name), view.get(STORAGE_CLASSES, entry.name)) for entry in changed]
         found = {change.entry.name: _claims_of(change, view) for change in changes}
         ephemeral = [claim for claims in found.values() for claim in claims if is_ephemeral(claim)]
         under_way = [move for claims in found.values() for claim in claims for move in moves.unfinished(view, key_of(claim))]
@@ -64,23 +69,41 @@ class StorageSwap:
         notes = [f"{key_of(claim)}: is ephemeral and is not moved: the pod that follows gets the new backend" for claim in ephemeral]
         removed = sorted(set(names) - {each.name for each in storage})
         under_way.sort(key=timestamps.created)
-        return cls(client, storage, changes, removed, running, kept_after(running, storage), keys, notes, under_way, spec)
+        for change in changes:
+            for suffix in ["former"] * change.differs(["provisioner"]) + ["next"] * bool(keys[change.entry.name]):
+                await find_helper(client, change.entry.name, suffix)
+        warnings = [*_carried_over(changes), *moves.budget_warnings(view, [key for claims in keys.values() for key in claims])]
+        classes = [live for name in removed if name in entries and (live := _class_made_by(entries[name], view))]
+        return cls(
+            client, storage, changes, removed, running, kept_after(running, storage), keys, notes, under_way, spec, warnings, classes
+        )
+
+    def outside_file(self, name: str) -> StorageSwap:
+        """Return this swap for a class that was made with kubectl. In the stored file, the next `apply` would delete it."""
+        storage = [entry for entry in self.storage if entry.name != name]
+        return replace(self, storage=storage, kept=kept_after(drivers(self.storage, self.running), storage))
 
     @property
     def notes(self) -> list[str]:
         """What becomes of each claim."""
-        return [*(f"{key}: moves to a new volume of class {name}" for name, keys in self.claims.items() for key in keys), *self.left_out]
+        moved = [f"{key}: moves to a new volume of class {name}" for name, keys in self.claims.items() for key in keys]
+        return [*moved, *self.left_out, *self.warnings]
 
     async def apply(self, timeout: float) -> list[Object]:
         """Swap, and return the moves that the cluster goes on with. Raises Refused, SwapRefused, SwapTimeout; then nothing has changed."""
-        starting = {name: given for name, given in drivers(self.storage, {}).items() if name not in self.running}
+        wanted = drivers(self.storage, self.kept)
+        starting = {name: given for name, given in wanted.items() if name not in self.running}
+        # An interrupted swap may have listed a driver as running that never started.
+        swapped_to = {change.entry.backend: wanted[change.entry.backend] for change in self.changes if change.differs(["provisioner"])}
         async with self._trying(starting):
-            await new_drivers.registered(self.client, starting, timeout)
+            await new_drivers.registered(self.client, starting | swapped_to, timeout)
             planned = [each for change in self.changes for each in await self._plan(change, timeout)]
+            await moves.require_schedulable(self.client, planned)
+        planned.sort(key=lambda move: key_of(move.claim))  # a namespace whose pods can't be held is passed over as a whole
         for change in self.changes:
-            await _replace_class(self.client, change)
-        for name in self.removed:
-            await _delete_class(self.client, name)
+            await replace_class(self.client, change)
+        for storage_class in self.removed_classes:
+            await delete_class(self.client, storage_class)
         for each in planned:
             say(str(each))
         made = await moves.create(self.client, planned, self.under_way[-1] if self.under_way else None)
@@ -106,16 +129,24 @@ class StorageSwap:
         name, claims = change.entry.name, self.claims[change.entry.name]
         if not claims:
             return []
-        trial = change.wanted | {"metadata": {"name": f"{name}-next"}}
-        await create_missing(self.client, [(STORAGE_CLASSES, trial)])
+        trial = await create_helper(self.client, change.wanted, "next")
         try:
             await new_drivers.capacities_published(self.client, trial, timeout)
             planned = moves.plan(await read_view(self.client), claims, self.spec | {"storageClassName": f"{name}-next"})
         except Refused as refusal:
             raise Refused(str(refusal).replace(f"{name}-next", f"{name} on {change.entry.backend}")) from None
         finally:
-            await asyncio.shield(_delete_class(self.client, f"{name}-next"))
+            await asyncio.shield(delete_class(self.client, trial))
         return [each._replace(spec=each.spec | {"storageClassName": name}) for each in planned]
+
+
+async def left_behind(client: Client, name: str) -> list[Key]:
+    """Return the claims whose volumes have a class but not its driver, apart from ephemeral ones. Raises ApiError."""
+    driver = (await client.get(STORAGE_CLASSES, name))["provisioner"]
+    volumes = await listed(client, PERSISTENT_VOLUMES)
+    old = {volume["metadata"]["name"] for volume in volumes if class_of(volume) == name and driver_of(volume) != driver}
+    claims = [claim for claim in await listed(client, PERSISTENT_VOLUME_CLAIMS) if claim["spec"].get("volumeName") in old]
+    return [key_of(claim) for claim in claims if not is_ephemeral(claim) and "deletionTimestamp" not in claim["metadata"]]
 
 
 def _claims_of(change: ClassChange, view: View) -> list[Object]:
@@ -140,21 +171,18 @@ def _refusal(key: Key, view: View, spec: Object) -> str:
     return ""
 
 
-async def _replace_class(client: Client, change: ClassChange) -> None:
-    """A class can't change, so it is made again. That of another driver stays under a second name: it restores that driver's snapshots."""
-    name, present = change.entry.name, change.present
-    if present is not None and change.differs(["provisioner"]):
-        await _delete_class(client, f"{name}-former")
-        await client.create(STORAGE_CLASSES, present | {"metadata": {"name": f"{name}-former", "labels": {FORMER_CLASS: "true"}}})
-    if change.differs((*OF_VOLUMES, *OF_CLASS)):
-        await _delete_class(client, name)
-    await create_missing(client, [(STORAGE_CLASSES, change.wanted)])
-    await client.patch(STORAGE_CLASSES, name, "", {"metadata": {"annotations": {DEFAULT_CLASS: "true" if change.entry.default else None}}})
+def _class_made_by(entry: StorageConfig, view: View) -> Object | None:
+    live = view.get(STORAGE_CLASSES, entry.name)
+    return live if live is not None and live["provisioner"] == provisioner(entry.backend, entry.parameters) else None
 
 
-async def _delete_class(client: Client, name: str) -> None:
-    with suppress(NotFound):
-        await client.delete(STORAGE_CLASSES, name)
+def _carried_over(changes: Sequence[ClassChange]) -> list[str]:
+    return [
+        f"class {change.entry.name} keeps its {field}, which must suit the new volumes: {json.dumps(change.wanted[field])}"
+        for change in changes
+        for field in CARRIED_OVER
+        if field in change.wanted and change.differs(OF_VOLUMES)
+    ]
 
 
 async def _write(client: Client, kept: Drivers, text: str | None = None) -> None:

@@ -8,11 +8,10 @@ import sys
 from collections.abc import Sequence
 from fractions import Fraction
 
-from moorings_core.client.resources import EVENTS, VOLUME_MOVES
+from moorings_core.client.resources import EVENTS, PERSISTENT_VOLUME_CLAIMS, VOLUME_MOVES
 from moorings_core.component_helpers.volume_moves import COMPLETED, COPYING, FAILED, HOLDING, PROVISIONING, phase_of
-from moorings_core.controllers.volumes.moves.objects import NEW
 from moorings_core.controllers.volumes.moves.start import is_over
-from moorings_core.controllers.volumes.moves.state import own_name
+from moorings_core.controllers.volumes.moves.state import NEW, own_name
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import MooringsError, NotFound, ServerTimeout, ServiceUnavailable
 from moorings_core.ports.objects import Object
@@ -24,7 +23,7 @@ COLUMNS = ("namespace", "claim", "phase", "progress", "left", "message")
 
 
 class MoveFailed(MooringsError):
-    """Moves have failed or were cancelled; their claims have the old volumes."""
+    """Moves have failed or were cancelled; the text says which volume each claim has."""
 
 
 def row(move: Object, said: str = "") -> Row:
@@ -76,8 +75,8 @@ async def follow(client: Client, moves: Sequence[Object]) -> None:
         for number, move in enumerate(moves, 1):
             counted = f"({number}/{len(moves)}) " if len(moves) > 1 else ""
             last = await _follow_one(client, move, counted)
-            if last["phase"] != COMPLETED:
-                failures.append(f"{last['namespace']}/{last['claim']} keeps its old volume: {last['message']}")
+            if failure := await _read_back(client, last):
+                failures.append(f"{last['namespace']}/{last['claim']} {failure}")
     except asyncio.CancelledError:
         say("\nthe cluster goes on by itself: `moorings volume moves` shows how far it is, `moorings volume cancel` ends a move")
         raise
@@ -85,11 +84,27 @@ async def follow(client: Client, moves: Sequence[Object]) -> None:
         raise MoveFailed("\n  ".join(failures))
 
 
+async def _read_back(client: Client, last: Row) -> str:
+    """Return what is wrong with the claim of a move that has ended, or ""."""
+    try:
+        volume = (await client.get(PERSISTENT_VOLUME_CLAIMS, str(last["claim"]), str(last["namespace"])))["spec"].get("volumeName")
+    except NotFound:
+        return "was deleted"
+    if last["phase"] == COMPLETED:
+        return "" if volume == last["to"] else f"has the volume {volume} instead of {last['to']}"
+    if volume == last["to"]:
+        return f"has its new volume, but its pods were not seen Ready: {last['message']}"
+    return f"keeps its old volume: {last['message']}"
+
+
 async def _follow_one(client: Client, move: Object, counted: str) -> Row:
     shown, said = row(move), ""
+    uid = move["metadata"]["uid"]
     while True:
         try:
             move = await client.get(VOLUME_MOVES, move["metadata"]["name"], move["metadata"]["namespace"])
+            if move["metadata"]["uid"] != uid:
+                raise NotFound("another move has its name")
             shown = row(move, await driver_says(client, move))
         except NotFound:
             return shown if shown["phase"] == COMPLETED else shown | {"phase": FAILED, "message": "the move was cancelled"}

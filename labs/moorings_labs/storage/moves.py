@@ -9,7 +9,9 @@ from typing import NamedTuple
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PODS, VOLUME_MOVES
 from moorings_core.component_helpers.storage_class import class_of
 from moorings_core.component_helpers.volume_matching import size
+from moorings_core.component_helpers.volume_moves import ANY_SECTOR_SIZE
 from moorings_core.controllers.framework import View
+from moorings_core.controllers.volumes.moves import budgets
 from moorings_core.controllers.volumes.moves.controller import OF_CLAIM
 from moorings_core.controllers.volumes.moves.placement import MovePlan, name_of, plan_move
 from moorings_core.controllers.volumes.moves.preflight import Refused, must_end_first
@@ -32,7 +34,9 @@ class PlannedMove(NamedTuple):
         to = f"its former volume {name_of(wanted.volume)}" if wanted.volume else to
         where = f"on {plan.target_node}" if plan.source_node == plan.target_node else f"from {plan.source_node} to {plan.target_node}"
         lost = "; what was written since it left is not copied" if self.spec.get("discardChanges") else ""
-        return f"{key_of(self.claim)}: to {to}, {wanted.size}, {'/'.join(wanted.access_modes)}, {where}; {self._pods()}{lost}"
+        compares = self.users and not lost and self.spec.get("readAll", True)
+        pause = "; the pause includes reading all data once" if compares else ""
+        return f"{key_of(self.claim)}: to {to}, {wanted.size}, {'/'.join(wanted.access_modes)}, {where}; {self._pods()}{lost}{pause}"
 
     def _pods(self) -> str:
         names = ", ".join(map(name_of, self.users))
@@ -69,20 +73,39 @@ def plan(view: View, claims: Sequence[Key], spec: Object) -> list[PlannedMove]:
     return planned
 
 
+def budget_warnings(view: View, claims: Sequence[Key]) -> list[str]:
+    """Return a warning for each claim whose pods a PodDisruptionBudget does not allow to be held at present."""
+    return [f"warning: the move of {key} {reason}" for key in claims if (reason := budgets.obstacle(view, users(view, key)))]
+
+
+async def require_schedulable(client: Client, moves: Sequence[PlannedMove]) -> None:
+    """Raise Refused if a move would delete a pod whose replacement can't be scheduled. Raises ApiError."""
+    for move in moves:
+        if move.plan.relocates:
+            from . import rescheduling  # the scheduler imports numpy, which most moves do not need
+
+            require_none(await rescheduling.refusals(client, move.plan, set(map(key_of, move.users))))
+
+
 def require_none(refusals: Sequence[str]) -> None:
     """Raise Refused where there are reasons."""
     if refusals:
         raise Refused("\n  ".join(("nothing was changed:", *refusals)))
 
 
-async def create(client: Client, moves: Sequence[PlannedMove], after: Object | None = None) -> list[Object]:
+async def create(
+    client: Client, moves: Sequence[PlannedMove], after: Object | None = None, *, any_sector_size: bool = False
+) -> list[Object]:
     """Create VolumeMoves, each of which waits for the one before, and goes with its claim. Raises ApiError."""
     made: list[Object] = []
     for each in moves:
         claim, before = each.claim["metadata"], made[-1] if made else after
         owner = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "name": claim["name"], "uid": claim["uid"]}
         metadata = {"generateName": f"{claim['name'][:50].rstrip('.-')}-", "namespace": claim["namespace"], "ownerReferences": [owner]}
-        spec = each.spec | ({"after": "/".join(key_of(before))} if before else {})
+        if any_sector_size:
+            metadata["annotations"] = {ANY_SECTOR_SIZE: "true"}
+        # Older agents compare everything only if the field says so.
+        spec = {"readAll": True} | each.spec | ({"after": "/".join(key_of(before))} if before else {})
         move = {"apiVersion": VOLUME_MOVES.api_version, "kind": VOLUME_MOVES.kind, "metadata": metadata, "spec": spec}
         made.append(await client.create(VOLUME_MOVES, move))
     return made

@@ -11,7 +11,7 @@ import click
 
 from moorings_core.client.resources import CONFIG_MAPS, PERSISTENT_VOLUME_CLAIMS, STORAGE_CLASSES, VOLUME_MOVES
 from moorings_core.component_helpers.storage_class import class_of, is_default
-from moorings_core.component_helpers.volume_moves import FORMER_OF, KEEP_UNTIL, RESUMING, annotation, phase_of
+from moorings_core.component_helpers.volume_moves import COMPLETED, FORMER_OF, KEEP_UNTIL, RESUMING, annotation, phase_of
 from moorings_core.config import load_text, with_storage
 from moorings_core.config.backends import UnknownBackend, installed
 from moorings_core.config.cloud_choice import FILE, NAME, NAMESPACE
@@ -21,14 +21,17 @@ from moorings_core.controllers import timestamps
 from moorings_core.controllers.volumes.moves.preflight import Refused
 from moorings_core.controllers.volumes.moves.start import is_over
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import MooringsError, NotFound
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.errors import Conflict, MooringsError, NotFound
+from moorings_core.ports.objects import Key, Object, key_of
 from moorings_labs import output
 from moorings_labs.progress import say
+from moorings_labs.swap import SwapTimeout
 
 from . import class_plan, following, former_volumes, moves
-from .class_swap import StorageSwap
+from .class_swap import StorageSwap, left_behind
 from .cluster_view import listed, read_view
+
+CANCEL_SECONDS = 120.0
 
 
 class NoSuchThing(MooringsError):
@@ -37,47 +40,57 @@ class NoSuchThing(MooringsError):
     exit_code = 4
 
 
-async def move(client: Client, claim: Key, spec: Object, *, dry_run: bool, wait: bool) -> None:
-    """Move one claim."""
+async def move(client: Client, claim: Key, spec: Object, *, dry_run: bool, wait: bool, any_sector_size: bool = False) -> None:
+    """Move one claim. A return to a former volume first ends a move that only waits for the pods to be Ready."""
     view = await read_view(client, claim.namespace)
-    if running := moves.unfinished(view, claim):
+    unfinished = moves.unfinished(view, claim)
+    if running := [other for other in unfinished if not (spec.get("volumeName") and phase_of(other) == RESUMING)]:
         advice = f"`moorings volume moves` shows it, `moorings volume cancel -n {claim.namespace} {claim.name}` ends it"
         raise Refused(f"{claim} is being moved already ({phase_of(running[0])}): {advice}")
     planned = moves.plan(view, [claim], spec)
-    (click.echo if dry_run else say)(str(planned[0]))
+    await moves.require_schedulable(client, planned)
+    for line in (str(planned[0]), *moves.budget_warnings(view, [claim])):
+        (click.echo if dry_run else say)(line)
     if not dry_run:
-        await await_moves(client, await moves.create(client, planned), wait=wait)
+        await _delete(client, unfinished, CANCEL_SECONDS)
+        await await_moves(client, await moves.create(client, planned, any_sector_size=any_sector_size), wait=wait)
 
 
-async def back(client: Client, claim: Key, spec: Object, *, dry_run: bool, wait: bool) -> None:
-    """Return a claim to the volume that it had last; a move that only waits for the pods to be Ready ends first."""
-    uid = (await client.get(PERSISTENT_VOLUME_CLAIMS, claim.name, claim.namespace))["metadata"]["uid"]
-    kept = [each for each in await former_volumes.former_volumes(client, claim) if each["metadata"]["labels"][FORMER_OF] == uid]
-    if not kept:
-        raise NoSuchThing(f"no former volume of {claim} is kept: `moorings volume moves` lists those that are")
-    if not dry_run:
-        await _delete(client, [each for each in await _unfinished(client, claim) if phase_of(each) == RESUMING])
-    await move(client, claim, spec | {"volumeName": kept[-1]["metadata"]["name"]}, dry_run=dry_run, wait=wait)
+async def back(client: Client, claim: Key, spec: Object, *, dry_run: bool, wait: bool, any_sector_size: bool = False) -> None:
+    """Return a claim to the volume that it had last."""
+    former = {"volumeName": (await _former_volumes_of(client, claim))[-1]["metadata"]["name"]}
+    await move(client, claim, spec | former, dry_run=dry_run, wait=wait, any_sector_size=any_sector_size)
 
 
-async def cancel(client: Client, claim: Key) -> None:
+async def cancel(client: Client, claim: Key, *, dry_run: bool = False, timeout: float = CANCEL_SECONDS) -> None:
     """End the moves of a claim: one that has not switched yet is undone."""
     running = await _unfinished(client, claim)
     if not running:
         raise NoSuchThing(f"{claim} is not being moved: `moorings volume moves` lists the moves")
-    await _delete(client, running)
-    click.echo(f"{claim} has the volume {(await client.get(PERSISTENT_VOLUME_CLAIMS, claim.name, claim.namespace))['spec']['volumeName']}")
+    if dry_run:
+        click.echo("\n".join(f"{claim}: move {other['metadata']['name']} would end; {_effect_of_cancel(other)}" for other in running))
+        return
+    await _delete(client, running, timeout)
+    volume = (await client.get(PERSISTENT_VOLUME_CLAIMS, claim.name, claim.namespace))["spec"].get("volumeName")
+    click.echo(f"{claim} has the volume {volume}" if volume else f"{claim} has no volume")
 
 
-async def forget(client: Client, claim: Key | None, timeout: float) -> None:
-    """Give up the former volumes of a claim, or of all."""
-    kept = await former_volumes.former_volumes(client, claim)
-    if claim is not None and not kept:
-        raise NoSuchThing(f"no former volume of {claim} is kept: `moorings volume moves` lists those that are")
+async def forget(client: Client, claim: Key | None, timeout: float, *, namespace: str = "", dry_run: bool = False) -> None:
+    """Give up the former volumes of a claim; without one, those of a namespace or of all. One that fails does not stop the others."""
+    kept = await (former_volumes.former_volumes(client) if claim is None else _former_volumes_of(client, claim))
+    kept = [volume for volume in kept if namespace in ("", former_volumes.claim_of(volume).namespace)]
+    if not kept:
+        say(f"no former volumes are kept in {f'namespace {namespace}' if namespace else 'any namespace'}")
+    failures: list[MooringsError] = []
     for volume in kept:
-        click.echo(await former_volumes.forget(client, volume, timeout))
-    for backend in await former_volumes.drop_unused_drivers(client):
+        try:
+            click.echo(await former_volumes.forget(client, volume, timeout, dry_run=dry_run))
+        except (Refused, SwapTimeout, Conflict) as error:
+            failures.append(error)
+    for backend in () if dry_run else await former_volumes.drop_unused_drivers(client):
         click.echo(f"the driver of {backend} has no volumes left, and ends")
+    if failures:
+        raise failures[0] if len(failures) == 1 else Refused("\n  ".join(map(str, failures)))
 
 
 async def show(client: Client, namespace: str, form: str) -> None:
@@ -112,14 +125,22 @@ async def swap(client: Client, name: str, backend: str, given: Mapping[str, Any]
     if wrong:
         raise click.UsageError("; ".join(f"--parameter {each[0].rpartition('.')[2]}: {each[1]}" for each in wrong))
     prepared = await StorageSwap.prepare(client, wanted, [name], spec)
+    if name not in {entry.name for entry in storage}:
+        prepared = prepared.outside_file(name)
     if timeout is None:
         click.echo("\n".join((f"class {name} would be served by {backend}; room is checked once its driver runs", *prepared.notes)))
         return []
-    for note in prepared.left_out:
+    for note in (*prepared.left_out, *prepared.warnings):
         say(note)
     made = await prepared.apply(timeout)
     click.echo(f"class {name} is served by {backend}; {len(made)} volume{'' if len(made) == 1 else 's'} to move")
     return made
+
+
+async def confirm_swap(client: Client, name: str) -> None:
+    """Read back that the volumes of a class have its driver; a claim may have been bound while the swap was planned."""
+    if claims := await left_behind(client, name):
+        raise following.MoveFailed(f"still on the former backend of class {name}: {', '.join(map(str, claims))}; run the swap again")
 
 
 async def await_moves(client: Client, made: Sequence[Object], *, wait: bool) -> None:
@@ -139,12 +160,40 @@ async def _unfinished(client: Client, claim: Key) -> list[Object]:
     ]
 
 
-async def _delete(client: Client, running: Sequence[Object]) -> None:
-    for metadata in (each["metadata"] for each in running):
-        with suppress(NotFound):
-            await client.delete(VOLUME_MOVES, metadata["name"], metadata["namespace"])
-            while await client.get(VOLUME_MOVES, metadata["name"], metadata["namespace"]):
-                await asyncio.sleep(following.POLL_SECONDS)
+async def _former_volumes_of(client: Client, claim: Key) -> list[Object]:
+    """Return at least one. While a claim exists, the volumes of an earlier claim with the same name are not its own."""
+    by_name = kept = await former_volumes.former_volumes(client, claim)
+    with suppress(NotFound):
+        uid = (await client.get(PERSISTENT_VOLUME_CLAIMS, claim.name, claim.namespace))["metadata"]["uid"]
+        kept = [volume for volume in by_name if volume["metadata"]["labels"][FORMER_OF] == uid]
+    if by_name and not kept:
+        raise NoSuchThing(
+            f"only volumes of an earlier claim {claim} are kept: `moorings volume forget --all -n {claim.namespace}` includes them"
+        )
+    if not kept:
+        raise NoSuchThing(f"no former volume of {claim} is kept: `moorings volume moves` lists those that are")
+    return kept
+
+
+def _effect_of_cancel(running: Object) -> str:
+    if phase_of(running) in (RESUMING, COMPLETED):
+        return "the claim has switched already, and both volumes stay"
+    return f"the claim keeps its volume, and the {'former one stays' if running['spec'].get('volumeName') else 'new one is deleted'}"
+
+
+async def _delete(client: Client, running: Sequence[Object], timeout: float) -> None:
+    for other in running:
+        namespace, name = key_of(other)
+        uid = other["metadata"]["uid"]
+        try:
+            async with asyncio.timeout(timeout):
+                await client.delete(VOLUME_MOVES, name, namespace, uid=uid)
+                while (await client.get(VOLUME_MOVES, name, namespace))["metadata"]["uid"] == uid:
+                    await asyncio.sleep(following.POLL_SECONDS)
+        except NotFound:
+            continue
+        except TimeoutError:
+            raise SwapTimeout(f"move {name} has not ended after {timeout:g}s: see `moorings volume moves -n {namespace}`") from None
 
 
 def _kept(volume: Object) -> output.Row:

@@ -8,7 +8,10 @@ import subprocess
 import pytest
 
 from moorings_labs.pytest_plugin import MOORINGS
+from moorings_testing import volume
 from tests.e2e.lab.test_storage import claim, pod
+from tests.loop_filesystems import loop_device
+from tests.unit.volumes.move_scenes import on_node
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(240)]
 BUDGET = """
@@ -60,6 +63,8 @@ def test_a_claim_moves_returns_and_forgets_and_only_its_volume_name_changes(db):
 
     db.moorings("back", "data-db-0")
     assert (db.volume()["metadata"]["name"], db.has_every_record()) == (old, True)
+    db.lab.moorings("volume", "forget", "--all", "-n", "default")
+    assert "would be deleted" in db.moorings("forget", "--all", "--dry-run").stdout
     assert "is deleted" in db.moorings("forget", "data-db-0").stdout
     assert db.volumes() == {old}
     db.lab.wait_for("nothing of the moves is left", db.is_tidy)
@@ -74,6 +79,32 @@ def test_a_return_that_discards_gives_the_data_as_it_was_and_a_kept_volume_goes_
     db.moorings("back", "data", "--discard", "--force", "--keep", "0s")
     assert db.lab.exec("app", "cat", "/data/file", namespace=db.namespace).stdout == "old\n"
     db.lab.wait_for("the other volume is deleted", lambda: len(db.volumes()) == 1)
+
+
+def test_a_return_that_does_not_fit_leaves_the_old_volume_for_one_that_discards(db):
+    db.lab.apply(claim("data", "16Mi") + pod("app", "data"), db.namespace)
+    db.lab.wait_ready("app", namespace=db.namespace)
+    db.lab.exec("app", "sh", "-c", "echo old > /data/file", namespace=db.namespace)
+    db.moorings("move", "data", "--size", "64Mi", "--force")
+    db.lab.exec("app", "dd", "if=/dev/urandom", "of=/data/file", "bs=1M", "count=30", namespace=db.namespace)
+    assert "delete data first" in db.moorings("back", "data", "--force", check=False).stderr
+    db.moorings("back", "data", "--discard", "--force")
+    assert db.lab.exec("app", "cat", "/data/file", namespace=db.namespace).stdout == "old\n"
+
+
+def test_a_block_device_gets_another_sector_size_only_on_request(db, tmp_path):
+    with loop_device(tmp_path / "disk.img", 32) as device:
+        subprocess.run(["losetup", "--sector-size", "512", device], check=True)
+        disk = volume("disk", size="32Mi", storage_class="disk", csi=None, local={"path": device}, volumeMode="Block", **on_node("node-1"))
+        db.lab.apply(json.dumps(disk))
+        db.start("disk", block=True)
+        refused = db.moorings("move", "data-db-0", "--class", "local", "--node", "node-2", check=False)
+        assert (refused.returncode, "sectors of 512 bytes and the new one of 4096" in refused.stderr) == (1, True), refused.stderr
+        assert db.get("pod", "db-0")["status"]["containerStatuses"][0]["restartCount"] == 0
+        db.moorings("move", "data-db-0", "--class", "local", "--allow-sector-size-change")
+        db.goes_on()
+        db.lab.kubectl("delete", "pv", "disk")
+    db.lab.kubectl("patch", "pv", *db.volumes(), "-p", '{"spec": {"persistentVolumeReclaimPolicy": "Delete"}}')
 
 
 def test_another_zone_size_and_access_mode_replace_the_pod_beside_its_new_volume(db):
@@ -92,7 +123,7 @@ def test_another_zone_size_and_access_mode_replace_the_pod_beside_its_new_volume
 
 def test_a_block_device_moves_on_its_node_and_to_another(db):
     db.start(block=True, node="node-1")
-    for words in (["--class", "subvolumes"], ["--class", "local", "--node", "node-2"]):
+    for words in (["--class", "subvolumes"], ["--class", "local", "--node", "node-2", "--trust-tracking"]):
         before = db.volume()["metadata"]["name"]
         db.moorings("move", "data-db-0", *words)
         db.goes_on()

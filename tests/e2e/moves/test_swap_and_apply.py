@@ -85,6 +85,10 @@ def test_apply_adds_and_removes_nodes_and_with_a_kubeconfig_leaves_restarts_to_t
     nodes = "lab: {nodes: [{name: server, roles: [server]}, {name: %s}]}\n"
     lab, file = make_lab(nodes % "one"), tmp_path / "cluster.yaml"
     file.write_text(nodes % "two")
+    lab.kubectl("run", "bare", "--image=moorings.dev/busybox:1", "--", "sleep", "3600")
+    lab.wait_ready("bare")
+    assert f"`moorings node remove {lab.name}/one --force`" in lab.moorings("apply", "-f", str(file), "--force", check=False).stderr
+    lab.kubectl("delete", "pod", "bare", "--now")
     assert "adds nodes, or drains and removes them:" in lab.moorings("apply", "-f", str(file)).stdout
     assert [each["metadata"]["name"] for each in lab.get("nodes")["items"]] == ["two"]
 

@@ -18,6 +18,7 @@ def volume_controllers() -> Sequence[Controller]:
     from .pv_controller_base import PersistentVolumeController
     from .reschedule_provisioning import SelectedNodeController
     from .stale_storage_capacities import StaleCapacityController
+    from .stranded_volumes import StrandedVolumeController
     from .vac_protection import AttributesClassProtection
 
     return (
@@ -29,4 +30,5 @@ def volume_controllers() -> Sequence[Controller]:
         StaleCapacityController(),
         VolumeMoveController(),
         FormerVolumeController(),
+        StrandedVolumeController(),
     )

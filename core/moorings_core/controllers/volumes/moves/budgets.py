@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 
 from moorings_core.client.resources import POD_DISRUPTION_BUDGETS
 from moorings_core.controllers import pods, timestamps, writes
-from moorings_core.controllers.framework import Intent
+from moorings_core.controllers.framework import Intent, View
 from moorings_core.ports.objects import Object
 from moorings_core.scheme.selectors import from_label_selector
 
@@ -19,9 +19,9 @@ from .state import MoveState
 RENEW_SECONDS = 60.0
 
 
-def obstacle(state: MoveState, users: Sequence[Object]) -> str:
+def obstacle(view: View, users: Sequence[Object]) -> str:
     """Return which budget does not let pods be held now, or ""."""
-    for budget, names in _selecting(state, users):
+    for budget, names in _selecting(view, users):
         status = budget.get("status") or {}
         needed = len(names - _disrupted(budget).keys())
         is_current = status.get("observedGeneration", 0) >= budget["metadata"].get("generation", 0)
@@ -34,7 +34,7 @@ def obstacle(state: MoveState, users: Sequence[Object]) -> str:
 def take(state: MoveState, users: Sequence[Object]) -> list[Intent]:
     """Take a disruption for each ready pod, or renew it; there is no `obstacle`."""
     intents = []
-    for budget, names in _selecting(state, users):
+    for budget, names in _selecting(state.view, users):
         had = _disrupted(budget)
         due = {name for name in names if name not in had or timestamps.since(had[name], state.now) > RENEW_SECONDS}
         if due:
@@ -54,10 +54,10 @@ def give_back(state: MoveState) -> list[Intent]:
     return intents
 
 
-def _selecting(state: MoveState, users: Sequence[Object]) -> Iterator[tuple[Object, set[str]]]:
+def _selecting(view: View, users: Sequence[Object]) -> Iterator[tuple[Object, set[str]]]:
     """Yield each budget with the names of the healthy pods that count for it."""
     healthy = [pod["metadata"] for pod in users if pods.is_ready(pod) and not pods.is_terminating(pod)]
-    for budget in state.view.within(POD_DISRUPTION_BUDGETS, state.namespace) if healthy else ():
+    for budget in view.within(POD_DISRUPTION_BUDGETS, healthy[0]["namespace"]) if healthy else ():
         if budget["spec"].get("selector") is not None:
             selector = from_label_selector(budget["spec"]["selector"])
             yield budget, {pod["name"] for pod in healthy if selector.matches(pod.get("labels") or {})}

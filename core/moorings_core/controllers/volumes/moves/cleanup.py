@@ -15,8 +15,10 @@ from moorings_core.component_helpers.volume_moves import (
     MOVED_AT,
     OUTGOING,
     POLICY,
+    READ_ON,
     ROLE,
     annotation,
+    is_former,
     role_of,
 )
 from moorings_core.controllers import pods, timestamps, writes
@@ -25,11 +27,11 @@ from moorings_core.ports.client import Delete
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object
 
-from .objects import NEW, SNAPSHOT
-from .state import MoveState, patch
+from .objects import SNAPSHOT
+from .state import NEW, MoveState, patch
 from .switch import misplaced, reference
 
-UNMARKED = {"annotations": dict.fromkeys((ROLE, POLICY, INCOMPLETE, MOVED_AT, KEEP_UNTIL)), "labels": {FORMER_OF: None}}
+UNMARKED = {"annotations": dict.fromkeys((ROLE, POLICY, INCOMPLETE, MOVED_AT, KEEP_UNTIL, READ_ON)), "labels": {FORMER_OF: None}}
 
 
 def replace_pods(state: MoveState) -> list[Intent]:
@@ -69,6 +71,15 @@ def settle_switched(state: MoveState) -> list[Intent]:
     return intents
 
 
+def start_expiry(state: MoveState) -> list[Intent]:
+    """Start the time for which the old volume of a completed move is kept."""
+    source = state.volume("source")
+    if "keepSeconds" not in state.spec or source is None or not is_former(source) or annotation(source, KEEP_UNTIL):
+        return []
+    until = timestamps.stamp(state.now + timedelta(seconds=state.spec["keepSeconds"]))
+    return [patch(PERSISTENT_VOLUMES, source, {"metadata": {"annotations": {KEEP_UNTIL: until}}})]
+
+
 def settle_undone(state: MoveState) -> list[Intent]:
     """Make the old volume an ordinary one again. The new one is deleted whatever its class says; a former one is kept as before."""
     source, target = state.volume("source"), state.volume("target")
@@ -80,17 +91,24 @@ def settle_undone(state: MoveState) -> list[Intent]:
         return intents
     if state.spec.get("volumeName"):
         named = reference(state.claim) if state.claim else {"name": state.spec["claimName"], "uid": state.status["claimUID"]}
-        back = {"metadata": {"annotations": {ROLE: FORMER}}, "spec": {"claimRef": named}}
+        is_intact = annotation(target, INCOMPLETE) == state.uid and _wrote_nothing(state)
+        back = {"metadata": {"annotations": {ROLE: FORMER, **({INCOMPLETE: None} if is_intact else {})}}, "spec": {"claimRef": named}}
         return [*intents, *([patch(PERSISTENT_VOLUMES, target, back)] if role_of(target) == INCOMING else [])]
     if role_of(target) or target["spec"].get("persistentVolumeReclaimPolicy") != "Delete":
         intents.append(patch(PERSISTENT_VOLUMES, target, {"metadata": UNMARKED, "spec": {"persistentVolumeReclaimPolicy": "Delete"}}))
     return intents
 
 
+def _wrote_nothing(state: MoveState) -> bool:
+    """Whether no sender has begun, or the first one has refused the target. A later attempt may have dropped a sender's status."""
+    sender = state.side("sender")
+    return state.status.get("attempt") == 1 and (not sender or (bool(sender.get("failed")) and sender.get("round") == 0))
+
+
 def _kept(state: MoveState) -> Object:
     annotations = {ROLE: FORMER, MOVED_AT: state.now.isoformat(timespec="milliseconds")}
-    if "keepSeconds" in state.spec:
-        annotations[KEEP_UNTIL] = timestamps.stamp(state.now + timedelta(seconds=state.spec["keepSeconds"]))
+    if not state.spec.get("discardChanges"):
+        annotations[READ_ON] = state.side("source")["node"]
     return {"annotations": annotations, "labels": {FORMER_OF: state.status["claimUID"]}}
 
 

@@ -8,6 +8,7 @@ from datetime import datetime
 from moorings_core.client import resources
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, VOLUME_MOVES
 from moorings_core.component_helpers import volume_moves as moves
+from moorings_core.component_helpers.pod_references import claims as claims_of
 from moorings_core.component_helpers.volume_moves import move_of, phase_of, role_of
 from moorings_core.controllers import pods, timestamps, writes
 from moorings_core.controllers.controller_ref import controller_of
@@ -16,9 +17,8 @@ from moorings_core.controllers.volumes.attachdetach import claim_keys
 from moorings_core.ports.objects import Object, Resource, key_of
 
 from . import budgets, cleanup, hold, placement, start, switch
-from .objects import NEW
 from .start import FINALIZER, is_over
-from .state import BY_CLAIM, BY_MOVE, MoveState
+from .state import BY_CLAIM, BY_MOVE, NEW, MoveState
 
 OF_CLAIM, AFTER = "claim", "after"
 GONE_SECONDS = 60.0
@@ -90,14 +90,21 @@ def _resume(state: MoveState) -> Result:
         return state.wait("waits for the new volume to be bound")
     if waiting := _waiting_movers(state):
         return waiting
+    if phase_of(state.move) == moves.COMPLETED and (intents := cleanup.start_expiry(state)):
+        return state.do(intents)
     if phase_of(state.move) == moves.COMPLETED or pods.is_terminating(state.move):
         return _finish(state)
     ready = sum(pods.is_ready(pod) and not pods.is_terminating(pod) for pod in state.users)
     is_expected = state.users or timestamps.since(state.status.get("switchTime"), state.now) < GONE_SECONDS
-    if ready < min(state.status.get("readyPods", 0), len(state.users) or 1) and is_expected:
+    if ready < min(state.status.get("readyPods", 0), len(state.users) or 1) and (is_expected or _has_unscheduled_pod(state)):
         return state.wait(f"waits for its pods to be Ready; `moorings volume back -n {state.namespace} {state.spec['claimName']}` returns")
     said = f"the old volume {state.side('source')['volume']} is kept"
     return state.update(phase=moves.COMPLETED, message=said, completionTime=timestamps.stamp(state.now))
+
+
+def _has_unscheduled_pod(state: MoveState) -> bool:
+    unscheduled = (pod for pod in state.view.within(PODS, state.namespace) if not pod["spec"].get("nodeName") and pods.is_active(pod))
+    return any(state.spec["claimName"] in claims_of(pod) for pod in unscheduled)
 
 
 def _undo(state: MoveState) -> Result:

@@ -7,7 +7,8 @@ from collections.abc import Sequence
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PODS
 from moorings_core.component_helpers.pod_references import claims
 from moorings_core.component_helpers.volume_matching import size
-from moorings_core.component_helpers.volume_moves import COPYING, HOLD, HOLDING, SWITCHING
+from moorings_core.component_helpers.volume_moves import COPYING, HOLD, HOLDING, SWITCHING, phase_of
+from moorings_core.component_helpers.volume_nodes import is_node_path, reaches
 from moorings_core.controllers import pods
 from moorings_core.controllers.framework import Intent, LiveRead, Result
 from moorings_core.ports.client import ObjectList
@@ -17,8 +18,8 @@ from moorings_core.ports.objects import Object
 from . import budgets
 from .cleanup import drop_snapshot
 from .objects import sides, sync_movers
-from .placement import reaches
-from .preflight import Refused, check_pods, must_end_first, requested
+from .placement import check_relocation
+from .preflight import Refused, check_access_modes, check_pods, kubectl, must_end_first, requested
 from .state import MoveState, patch, users_of
 
 
@@ -29,6 +30,8 @@ def copying(state: MoveState, target: Object) -> Result:
         return state.do(release(state))
     nodes = {pod["spec"]["nodeName"] for pod in state.users}
     if len(nodes) == 1 and state.side("source")["node"] not in nodes:
+        if is_node_path(target) or is_node_path(state.volume("source") or target):
+            return state.fail(f"the pods have left node {state.side('source')['node']}, and the volume's path has other data elsewhere")
         unused = {"unused": "the pods have gone to another node"} if state.side("snapshot").get("volume") else state.side("snapshot")
         return _again(state, "", sender=None, receiver=None, snapshot=unused, **sides(state, nodes.pop()))
     if intents := [*sync_movers(state), *([] if state.side("snapshot").get("volume") else drop_snapshot(state, blindly=False))]:
@@ -54,6 +57,13 @@ def holding(state: MoveState) -> Result:
     if lost := [side for side in ("source", "target") if not state.is_node_ready(side)]:
         return _again(state, f"node {state.side(lost[0])['node']} is not Ready")
     return state.do([*sync_movers(state), *budgets.take(state, state.users)])
+
+
+def waits_for_pods(state: MoveState) -> bool:
+    """Whether a move has made its copy but may not stop the pods, which can last indefinitely."""
+    target = state.volume("target")
+    is_copied = phase_of(state.move) == COPYING and not _not_copied(state)
+    return is_copied and target is not None and bool(_not_holdable(state, state.users, target))
 
 
 def release(state: MoveState) -> list[Intent]:
@@ -87,7 +97,7 @@ def _begin_hold(state: MoveState, target: Object) -> Result:
     if state.spec.get("discardChanges") and not users:
         return state.update(phase=SWITCHING, message="", readyPods=0)
     names = ", ".join(pod["metadata"]["name"] for pod in users[:5])
-    said = f"holds {names} for the last changes" if users else "copies the last changes"
+    said = f"holds {names} for the final comparison" if users else "makes the final comparison"
     return state.update(phase=HOLDING, message=said, readyPods=ready, session=state.side("sender").get("session"))
 
 
@@ -97,7 +107,7 @@ def _not_copied(state: MoveState) -> str:
         return ""
     for side in ("source", "target"):
         if not state.is_node_ready(side):
-            return f"waits for node {state.side(side)['node']}, which is not Ready"
+            return f"waits for node {state.side(side)['node']}, which is not Ready{_dead_node_advice(state) if side == 'source' else ''}"
     if error := state.side("receiver").get("error") or sender.get("error"):
         return f"tries again: {error}"
     if not sender:
@@ -105,17 +115,26 @@ def _not_copied(state: MoveState) -> str:
     return "" if sender.get("converged") else "copies while the pods run" if state.users else "copies"
 
 
+def _dead_node_advice(state: MoveState) -> str:
+    if not state.spec.get("discardChanges"):
+        return ""
+    return f"; if it is powered off, `{kubectl('delete pod', state.users[0])} --force` lets the move continue"
+
+
 def _not_holdable(state: MoveState, users: Sequence[Object], target: Object) -> str:
     node = state.side("source")["node"]
     try:
         relocates = not reaches(state.view.get(NODES, node) or {"metadata": {"name": node}}, target)
         check_pods(users, force=bool(state.spec.get("force")), relocates=relocates)
+        check_access_modes(users, target["spec"]["accessModes"])
+        if relocates and (destination := state.view.get(NODES, state.side("target")["node"])) is not None:
+            check_relocation(users, state.spec["claimName"], destination, state.view)
     except Refused as refusal:
         return f"waits: {refusal}"
     for pod in users:
         if must_end_first(pod) or pod["spec"]["nodeName"] != node:
             return f"waits for pod {pod['metadata']['name']} to end: its containers would not be restarted"
-    return budgets.obstacle(state, users)
+    return budgets.obstacle(state.view, users)
 
 
 def _again(state: MoveState, why: str, **more: object) -> Result:

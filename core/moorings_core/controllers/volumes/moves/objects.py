@@ -19,9 +19,9 @@ from moorings_core.ports.client import Create
 from moorings_core.ports.errors import AlreadyExists
 from moorings_core.ports.objects import Object
 
-from .state import MoveState
+from .state import NEW, MoveState
 
-NEW, SNAPSHOT = "new", "snapshot"
+SNAPSHOT = "snapshot"
 RESOURCES = {"cpu": "10m", "memory": "32Mi"}
 """What a mover pod asks for, since quotas may demand that"""
 

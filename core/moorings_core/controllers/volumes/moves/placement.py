@@ -2,23 +2,34 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from fractions import Fraction
 from typing import NamedTuple
 
-from moorings_core.client.resources import CSI_DRIVERS, CSI_NODES, CSI_STORAGE_CAPACITIES, NODES
+from moorings_core.client.resources import (
+    CSI_DRIVERS,
+    CSI_NODES,
+    CSI_STORAGE_CAPACITIES,
+    NODES,
+    PERSISTENT_VOLUME_CLAIMS,
+    PERSISTENT_VOLUMES,
+)
 from moorings_core.component_helpers.csi_names import CAPACITY_DRIVER
-from moorings_core.component_helpers.node_affinity import is_selected, matches_node_selector
+from moorings_core.component_helpers.node_affinity import is_selected
+from moorings_core.component_helpers.pod_references import claims
 from moorings_core.component_helpers.storage_class import allows_topology
 from moorings_core.component_helpers.tolerations import Tolerations
 from moorings_core.component_helpers.volume_matching import size
+from moorings_core.component_helpers.volume_moves import READ_ON, annotation
+from moorings_core.component_helpers.volume_nodes import is_node_path, reaches
 from moorings_core.controllers import conditions
 from moorings_core.controllers.framework import View
 from moorings_core.ports.objects import Object
 from moorings_core.scheme.selectors import from_label_selector
 from moorings_core.values.quantity import render
 
-from .preflight import Refused, Wanted, check_pods, driver_of, source_of, wanted_volume
+from .preflight import Refused, Wanted, check_access_modes, check_pods, driver_of, is_ephemeral, source_of, wanted_volume
 
 ZONE, BY_CLASS = "topology.kubernetes.io/zone", "class of move"
 
@@ -40,6 +51,9 @@ def plan_move(spec: Object, claim: Object | None, users: Sequence[Object], view:
     assert claim is not None
     wanted = wanted_volume(spec, claim, source, view)
     check_pods(users, force=bool(spec.get("force")), relocates=False)
+    check_access_modes(users, wanted.access_modes)
+    if not users and not spec.get("discardChanges") and _is_ambiguous(source, view):
+        raise Refused(f"no pod shows which node has the data of volume {name_of(source)}: start its pod, or {_pin_advice(source)}")
     readers = [users[0]["spec"]["nodeName"]] if users else [name_of(node) for node in view.all(NODES) if _reads(node, source, view)]
     if not readers and not spec.get("discardChanges"):
         raise Refused(f"no Ready node reaches volume {name_of(source)}: `kubectl get nodes`")
@@ -48,13 +62,27 @@ def plan_move(spec: Object, claim: Object | None, users: Sequence[Object], view:
     node, room = _with_room(near or candidates, candidates, wanted, view, taken)
     relocates = bool(users) and not near
     check_pods(users, force=bool(spec.get("force")), relocates=relocates)
+    if relocates:
+        check_relocation(users, spec["claimName"], node, view)
+    former = wanted.volume
+    if former is not None and _is_ambiguous(former, view) and (relocates or annotation(former, READ_ON) != name_of(node)):
+        raise Refused(f"the path of volume {name_of(former)} may hold other data on {name_of(node)}: {_pin_advice(former)}")
     return MovePlan(source, wanted, name_of(node) if near or not readers else readers[0], name_of(node), relocates, room)
 
 
-def reaches(node: Object, volume: Object) -> bool:
-    """Whether a volume's node affinity admits a node."""
-    required = (volume["spec"].get("nodeAffinity") or {}).get("required")
-    return not required or matches_node_selector(required, node)
+def check_relocation(users: Sequence[Object], moved_claim: str, node: Object, view: View) -> None:
+    """Raise Refused if taints, selectors or other volumes would keep the replacements of pods off the new volume's node."""
+    if users and not _takes(node, users):
+        raise Refused(f"node {name_of(node)} would not take the claim's pods: see their nodeSelector and its taints")
+    for pod in users:
+        for name in sorted(set(claims(pod)) - {moved_claim}):
+            claim = view.get(PERSISTENT_VOLUME_CLAIMS, name, pod["metadata"]["namespace"])
+            volume = view.get(PERSISTENT_VOLUMES, claim["spec"].get("volumeName") or "") if claim and not is_ephemeral(claim) else None
+            if volume is not None and (is_node_path(volume) or not reaches(node, volume)):
+                raise Refused(
+                    f"pod {name_of(pod)} also uses claim {name}, whose data is not available on {name_of(node)}: move that claim to "
+                    "a class that both nodes reach first, or scale the workload to 0 and move each of its claims"
+                )
 
 
 def name_of(obj: Object) -> str:
@@ -65,6 +93,17 @@ def name_of(obj: Object) -> str:
 def class_of_capacity(capacity: Object) -> Iterable[str]:
     """Index function."""
     return (capacity["storageClassName"],)
+
+
+def _is_ambiguous(volume: Object, view: View) -> bool:
+    """Nodes that are not Ready count: the data may be on one of them."""
+    return is_node_path(volume) and sum(reaches(node, volume) for node in view.all(NODES)) > 1
+
+
+def _pin_advice(volume: Object) -> str:
+    term = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": [annotation(volume, READ_ON) or "NODE"]}]}
+    change = json.dumps({"spec": {"nodeAffinity": {"required": {"nodeSelectorTerms": [term]}}}}, separators=(",", ":"))
+    return f"name its node with `kubectl patch pv {name_of(volume)} -p '{change}'`"
 
 
 def _reads(node: Object, volume: Object, view: View) -> bool:
@@ -118,7 +157,7 @@ def _with_room(
         return found[0], name_of(found[1])
     free = max((_free(each, taken) for _, each in _placed(preferred[:1], capacities)), default=0)
     other = next(_placed(others, enough), None)
-    helps = f"--node {name_of(other[0])} has room" if other else "`moorings volume forget` frees old volumes, or give the pool more"
+    helps = f"--node {name_of(other[0])} has room" if other else "`moorings volume forget` frees old volumes, or choose another class"
     has = render(Fraction(free >> 20 << 20), binary=True)
     raise Refused(f"not enough room: the volume needs {wanted.size}, and class {name} has {has} on {name_of(preferred[0])}; {helps}")
 

@@ -95,6 +95,16 @@ def check_pods(users: Sequence[Object], *, force: bool, relocates: bool) -> None
             raise Refused(f"pod {name} has no owner: --force restarts its containers on the new volume, or `{kubectl('delete pod', pod)}`")
 
 
+def check_access_modes(users: Sequence[Object], modes: Sequence[str]) -> None:
+    """Raise Refused if a volume with these access modes can't be made, or can't serve all pods of the claim."""
+    if "ReadWriteOncePod" not in modes:
+        return
+    if len(set(modes)) > 1:
+        raise Refused("ReadWriteOncePod can't be combined with another --access-mode")
+    if len(users) > 1:
+        raise Refused(f"{len(users)} pods use the claim, and a ReadWriteOncePod volume serves one: `kubectl scale --replicas=1` first")
+
+
 def must_end_first(pod: Object) -> bool:
     """Whether stopping its containers would end a pod, such as that of a Job."""
     policy = pod["spec"].get("restartPolicy", "Always")
@@ -127,7 +137,9 @@ def _former(spec: Object, claim: Object, view: View) -> Wanted:
             f"the claim has grown to {requested(claim)}, and {name} has {capacity}: `moorings volume move --class {class_of(volume)}`"
         )
     if spec.get("discardChanges") and annotation(volume, INCOMPLETE):
-        raise Refused(f"an earlier return has overwritten a part of {name}: only a return that copies, without --discard, completes it")
+        raise Refused(
+            f"an earlier return may have overwritten a part of {name}: only a return that copies, without --discard, completes it"
+        )
     return Wanted(None, volume, capacity, volume["spec"]["accessModes"])
 
 

@@ -21,15 +21,15 @@ from moorings_core.component_helpers.volume_moves import (
 )
 from moorings_core.controllers import timestamps, writes
 from moorings_core.controllers.controller_ref import controller_of
-from moorings_core.controllers.framework import Result
+from moorings_core.controllers.framework import Result, View
 from moorings_core.controllers.volumes.pv_claim_binder import SELECTED_NODE
 from moorings_core.ports.objects import Object
 
-from . import snapshot
-from .objects import NEW, create_claim, sides
+from . import hold, snapshot
+from .objects import create_claim, sides
 from .placement import name_of, plan_move
 from .preflight import Refused
-from .state import MoveState, patch
+from .state import NEW, MoveState, patch
 from .switch import reference
 
 FINALIZER = "storage.moorings.dev/move"
@@ -48,9 +48,13 @@ def workloads_of(move: Object) -> Iterable[str]:
 
 def pending(state: MoveState) -> Result:
     """Begin a move that can succeed, once it is its turn."""
-    namespace, _, name = state.spec.get("after", "").partition("/")
-    if (before := state.view.get(VOLUME_MOVES, name, namespace)) is not None and not is_over(before):
-        return Result(state.wait(f"waits for the move of {namespace}/{before['spec']['claimName']}").intents)
+    if (before := _predecessor(state.move, state.view)) is not None:
+        namespace = before["metadata"]["namespace"]
+        waiting = state.wait(f"waits for the move of {namespace}/{before['spec']['claimName']}")
+        if namespace == state.namespace:
+            return Result(waiting.intents)
+        if not _is_held_up(before, state):
+            return waiting
     try:
         plan = plan_move(state.spec, state.claim, state.users, state.view, {})
     except Refused as refusal:
@@ -69,15 +73,24 @@ def pending(state: MoveState) -> Result:
     return state.update(phase=PROVISIONING, message="", source=source, target=target, **begun)
 
 
+def uses_volume(move: Object, name: str) -> bool:
+    """Whether an unfinished move returns to a volume, or still needs it as its way back."""
+    source = (move.get("status") or {}).get("source") or {}
+    return not is_over(move) and name in (move["spec"].get("volumeName"), source.get("volume"))
+
+
 def provisioning(state: MoveState, source: Object) -> Result:
     """Get the new volume, then the snapshot."""
+    if state.spec.get("volumeName") and state.volume("target") is None:
+        return state.fail(f"the former volume {state.spec['volumeName']} is no longer kept")
     if state.spec.get("discardChanges"):
         return state.update(phase=COPYING, **sides(state, state.side("source")["node"]))
     new, target = state.own_claim(NEW), state.side("target")
     if new is None:
         return state.do([create_claim(state, NEW, target["node"], target["size"], _new_spec(state, source))])
     if (former := state.volume("target")) is not None and is_former(former) and state.spec.get("volumeName"):
-        marks = {"metadata": {"annotations": {ROLE: INCOMING, INCOMPLETE: "true"}}, "spec": {"claimRef": reference(new)}}
+        first_writer = annotation(former, INCOMPLETE) or state.uid
+        marks = {"metadata": {"annotations": {ROLE: INCOMING, INCOMPLETE: first_writer}}, "spec": {"claimRef": reference(new)}}
         return state.do([patch(PERSISTENT_VOLUMES, former, marks)])
     if annotation(new, SELECTED_NODE) != target["node"]:  # how provisioners give a claim back
         return state.fail(f"the driver has refused the new volume on {target['node']}: {events_of(state)} says why")
@@ -93,6 +106,23 @@ def provisioning(state: MoveState, source: Object) -> Result:
 def events_of(state: MoveState) -> str:
     """Return the command that shows what the driver says of the new volume."""
     return f"`kubectl -n {state.namespace} events --for pvc/{state.name_of(NEW)}`"
+
+
+def _predecessor(move: Object, view: View) -> Object | None:
+    namespace, _, name = move["spec"].get("after", "").partition("/")
+    before = view.get(VOLUME_MOVES, name, namespace)
+    return None if before is None or is_over(before) else before
+
+
+def _is_held_up(move: Object, state: MoveState) -> bool:
+    """Whether a move waits for pods that may not be stopped, itself or behind other moves of its namespace."""
+    namespace = move["metadata"]["namespace"]
+    for _ in range(state.view.count(VOLUME_MOVES, "namespace", namespace)):  # `after` may form a cycle
+        before = _predecessor(move, state.view)
+        if phase_of(move) != PENDING or before is None or before["metadata"]["namespace"] != namespace:
+            break
+        move = before
+    return hold.waits_for_pods(MoveState(move, state.view, state.now))
 
 
 def _new_spec(state: MoveState, source: Object) -> Object:

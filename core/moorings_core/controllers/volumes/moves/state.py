@@ -9,7 +9,7 @@ from functools import cached_property
 from typing import Any
 
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, VOLUME_MOVES
-from moorings_core.component_helpers.volume_moves import FAILED, HOLD, annotation, is_mover, move_of, phase_of
+from moorings_core.component_helpers.volume_moves import FAILED, FORGOTTEN, HOLD, annotation, is_mover, move_of, phase_of, role_of
 from moorings_core.controllers import conditions, timestamps, writes
 from moorings_core.controllers.framework import Intent, PendingEvent, Result, View
 from moorings_core.controllers.volumes.attachdetach import claim_keys
@@ -17,6 +17,7 @@ from moorings_core.ports.client import Patch
 from moorings_core.ports.objects import Object, Resource
 
 BY_CLAIM, BY_MOVE = "claim on node", "move"
+NEW = "new"
 POLL_SECONDS = 1.0
 """Nodes, budgets and snapshots wake no move: one that has begun looks at them as often"""
 
@@ -54,7 +55,10 @@ class MoveState:
     def claim(self) -> Object | None:
         """The claim, None where it is gone or another one has its name."""
         found = self.view.get(PERSISTENT_VOLUME_CLAIMS, self.spec["claimName"], self.namespace)
-        return found if found is not None and self.status.get("claimUID") in (None, found["metadata"]["uid"]) else None
+        owners = self.move["metadata"].get("ownerReferences") or ()
+        planned = (owner["uid"] for owner in owners if (owner["kind"], owner["name"]) == ("PersistentVolumeClaim", self.spec["claimName"]))
+        uid = self.status.get("claimUID") or next(planned, None)
+        return found if found is not None and uid in (None, found["metadata"]["uid"]) else None
 
     @property
     def hold(self) -> str:
@@ -76,8 +80,14 @@ class MoveState:
         return self.status.get(name) or {}
 
     def volume(self, side: str) -> Object | None:
-        """Return the PersistentVolume of "source" or "target"."""
-        return self.view.get(PERSISTENT_VOLUMES, self.side(side).get("volume", ""))
+        """Return the PersistentVolume of "source" or "target"; None if it is gone, is another claim's, or is a forgotten target."""
+        volume = self.view.get(PERSISTENT_VOLUMES, self.side(side).get("volume", ""))
+        if volume is None:
+            return None
+        holder = volume["spec"].get("claimRef") or {}
+        is_of_move = (holder.get("namespace"), holder.get("name")) == (self.namespace, self.name_of(NEW))
+        is_of_claim = holder.get("uid", "") == self.status.get("claimUID")
+        return volume if (is_of_move or is_of_claim) and (side == "source" or role_of(volume) != FORGOTTEN) else None
 
     def name_of(self, part: str) -> str:
         """Return the name of an object that the move makes."""

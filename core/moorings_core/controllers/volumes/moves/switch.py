@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES
 from moorings_core.component_helpers.volume_moves import HOLD, INCOMING, MOVED_FROM, OUTGOING, POLICY, ROLE, annotation, role_of
+from moorings_core.component_helpers.volume_nodes import reaches
 from moorings_core.controllers.framework import Result
 from moorings_core.controllers.volumes.pv_claim_binder import OLD_PROVISIONER, PROVISIONER, SELECTED_NODE
 from moorings_core.ports.objects import Object
 
-from .placement import name_of, reaches
+from .placement import name_of
 from .preflight import driver_of
 from .state import MoveState, patch
 
