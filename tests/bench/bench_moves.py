@@ -124,13 +124,14 @@ def measure(site: Site) -> None:
     figure("move: the same with reading it back by checksums", copies[0] * 1000 / idle["firstRoundMilliseconds"], "ratio")
     figure(f"move: pause by stopping, copying and starting, {GIB} GiB", by_hand, "s")
     site.start("writer", WRITER, "data")
-    for name, storage_class in (("image to btrfs", "subvolumes"), ("btrfs to image", "local")):
+    directions = (("image to btrfs", "subvolumes"), ("btrfs to image", "local"))
+    for flag, (direction, storage_class) in itertools.product(("--read-all", "--trust-tracking"), directions):
+        name = f"{direction}, {flag}"
+        has_budget = flag == "--trust-tracking"
         began = time.monotonic()
-        pause, rate = site.pause(
-            lambda storage_class=storage_class: print(" ", site.move("move", "--class", storage_class), file=sys.stderr)
-        )
-        figure(f"move: pause of a writer, {GIB} GiB, 50 MB/s, {name}", pause, "s", "<= 2")
-        figure(f"move: of that by stopping, copying and starting, {name}", pause / by_hand, "ratio", "<= 0.1")
+        pause, rate = site.pause(lambda words=("--class", storage_class, flag): print(" ", site.move("move", *words), file=sys.stderr))
+        figure(f"move: pause of a writer, {GIB} GiB, 50 MB/s, {name}", pause, "s", "<= 2" if has_budget else "")
+        figure(f"move: of that by stopping, copying and starting, {name}", pause / by_hand, "ratio", "<= 0.1" if has_budget else "")
         figure(f"move: what the writer wrote meanwhile, {name}", rate, "MB/s")
         figure(f"move: all of it, {name}", time.monotonic() - began, "s")
         lab.moorings("volume", "forget", "data")
