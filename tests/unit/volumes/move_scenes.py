@@ -10,10 +10,12 @@ from moorings_core.api.local_client import LocalClient
 from moorings_core.client.resources import CONFIG_MAPS, NAMESPACES, NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, VOLUME_MOVES
 from moorings_core.component_helpers import volume_moves as marks
 from moorings_core.component_helpers.volume_matching import BOUND_BY_CONTROLLER
+from moorings_core.controllers.controller_ref import reference_to
 from moorings_core.controllers.volumes.moves.controller import VolumeMoveController
 from moorings_core.controllers.volumes.moves.former_volumes import FormerVolumeController
 from moorings_core.controllers.volumes.moves.start import FINALIZER
 from moorings_core.controllers.volumes.moves.state import NEW, own_name
+from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Key
 from moorings_labs.storage.cluster_view import read_view
 from moorings_testing import claim, node, pod, volume
@@ -48,12 +50,13 @@ class Scene:
             await self.client.patch(NODES, name, "", {"spec": {"taints": None}})
         return self
 
-    async def bound(self, name, namespace="default", labels=None, **spec):
+    async def bound(self, name, namespace="default", move=None, **spec):
         """Create a claim on the volume NAMESPACE-NAME."""
         metadata = {"annotations": {BOUND_BY_CONTROLLER: "yes", "pv.kubernetes.io/bind-completed": "yes"}}
-        made = await self.api.create(
-            claim(name, namespace, storage_class="slow", volume=f"{namespace}-{name}", labels=labels, metadata=metadata)
-        )
+        if move:
+            metadata |= {"labels": {marks.MOVE: move["metadata"]["uid"]}, "ownerReferences": [reference_to(move)]}
+        wanted = claim(name, namespace, storage_class="slow", volume=f"{namespace}-{name}", metadata=metadata)
+        made = await self._controller_client.create(PERSISTENT_VOLUME_CLAIMS, wanted)
         await self.api.create(volume(f"{namespace}-{name}", storage_class="slow", claim=made, **spec))
         status = {"status": {"phase": "Bound", "capacity": {"storage": "1Gi"}}}
         return await self.client.patch(PERSISTENT_VOLUME_CLAIMS, name, namespace, status, subresource="status")
@@ -79,7 +82,7 @@ class Scene:
         """Create a move that is ready to hold the pods."""
         source = {"volume": moved["spec"]["volumeName"], "node": "n1", "pod": "sender"}
         made = await self.move(moved, {}, phase="Copying", source=source, sender={"converged": True})
-        new = await self.bound(own_name(made, NEW), labels={marks.MOVE: made["metadata"]["uid"]}, **on_node(target_node))
+        new = await self.bound(own_name(made, NEW), move=made, **on_node(target_node))
         target = {"volume": new["spec"]["volumeName"], "node": target_node, "pod": "receiver"}
         await self.client.patch(VOLUME_MOVES, "move", "default", {"status": {"target": target}}, subresource="status")
 
@@ -102,6 +105,14 @@ class Scene:
         view = await read_view(self.client)
         result = controller.reconcile(key, view, datetime.now(UTC))
         if result.reads:
-            answers = {read: await self._controller_client.list(read.resource, read.namespace) for read in result.reads}
+            answers = {read: await self._answer(read) for read in result.reads}
             result = controller.reconcile(key, replace(view, answers=answers), datetime.now(UTC))
         return await self._controller_client.commit([intent.write for intent in result.intents])
+
+    async def _answer(self, read):
+        if not read.name:
+            return await self._controller_client.list(read.resource, read.namespace)
+        try:
+            return await self._controller_client.get(read.resource, read.name, read.namespace)
+        except NotFound as error:
+            return error

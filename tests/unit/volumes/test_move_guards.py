@@ -2,9 +2,19 @@
 
 import pytest
 
-from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, POD_DISRUPTION_BUDGETS, PODS, VOLUME_MOVES
+from moorings_core.api.apiextensions import snapshot_crds
+from moorings_core.client.resources import (
+    NODES,
+    PERSISTENT_VOLUME_CLAIMS,
+    PERSISTENT_VOLUMES,
+    POD_DISRUPTION_BUDGETS,
+    PODS,
+    VOLUME_MOVES,
+    VOLUME_SNAPSHOTS,
+)
 from moorings_core.component_helpers import volume_moves as marks
 from moorings_core.controllers.volumes.moves.preflight import Refused
+from moorings_core.controllers.volumes.moves.state import own_name
 from moorings_labs.storage import verbs
 from moorings_testing import claim, node, pod, volume
 
@@ -153,6 +163,15 @@ async def test_a_failed_move_does_not_delete_a_volume_that_has_gone_to_another_c
     await scene.move(await scene.bound("data"), {}, phase="Failed", target={"volume": "new"})
     await scene.reconcile()
     assert (await scene.volume("new"))["spec"]["persistentVolumeReclaimPolicy"] == "Retain"
+
+
+async def test_a_move_does_not_delete_a_users_snapshot_that_has_the_name_of_its_own(scene):
+    await scene.api.create(*(definition for _, definition in snapshot_crds.objects()))
+    name = own_name(await scene.move(await scene.bound("data"), {}, phase="Failed"), "snapshot")
+    snapshot = {"metadata": {"name": name, "namespace": "default"}, "spec": {"source": {"persistentVolumeClaimName": "data"}}}
+    stored = await scene.client.create(VOLUME_SNAPSHOTS, snapshot)
+    await scene.reconcile()
+    assert await scene.client.get(VOLUME_SNAPSHOTS, name, "default") == stored
 
 
 async def test_a_waiting_move_does_not_take_a_later_claim_of_the_same_name(scene):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from datetime import timedelta
 
-from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, VOLUME_SNAPSHOTS
+from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
 from moorings_core.component_helpers.volume_matching import size
 from moorings_core.component_helpers.volume_moves import (
     FORMER,
@@ -23,8 +23,6 @@ from moorings_core.component_helpers.volume_moves import (
 )
 from moorings_core.controllers import pods, timestamps, writes
 from moorings_core.controllers.framework import Intent
-from moorings_core.ports.client import Delete
-from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object
 
 from .objects import SNAPSHOT
@@ -47,13 +45,10 @@ def drop_own(state: MoveState) -> list[Intent]:
     return [writes.delete(resource, obj) for resource, obj in own if not pods.is_terminating(obj)]
 
 
-def drop_snapshot(state: MoveState, *, blindly: bool) -> list[Intent]:
-    """Delete the snapshot and its claim. blindly: also where there is no claim, so that no cache tells of the snapshot."""
+def drop_snapshot_claim(state: MoveState) -> list[Intent]:
+    """Delete the claim into which the snapshot was restored. The snapshot itself goes when the move ends."""
     claim = state.own_claim(SNAPSHOT)
-    intents = [writes.delete(PERSISTENT_VOLUME_CLAIMS, claim)] if claim is not None and not pods.is_terminating(claim) else []
-    if intents or blindly:
-        intents.append(Intent(Delete(VOLUME_SNAPSHOTS, state.namespace, state.name_of(SNAPSHOT)), ignored_errors=(NotFound,)))
-    return intents
+    return [writes.delete(PERSISTENT_VOLUME_CLAIMS, claim)] if claim is not None and not pods.is_terminating(claim) else []
 
 
 def settle_switched(state: MoveState) -> list[Intent]:

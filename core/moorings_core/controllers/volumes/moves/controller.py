@@ -12,11 +12,13 @@ from moorings_core.component_helpers.pod_references import claims as claims_of
 from moorings_core.component_helpers.volume_moves import move_of, phase_of, role_of
 from moorings_core.controllers import pods, timestamps, writes
 from moorings_core.controllers.controller_ref import controller_of
-from moorings_core.controllers.framework import Result, View, Watch, WorkKey
+from moorings_core.controllers.framework import LiveRead, Result, View, Watch, WorkKey
 from moorings_core.controllers.volumes.attachdetach import claim_keys
+from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.objects import Object, Resource, key_of
 
 from . import budgets, cleanup, hold, placement, start, switch
+from .objects import SNAPSHOT
 from .start import FINALIZER, is_over
 from .state import BY_CLAIM, BY_MOVE, NEW, MoveState
 
@@ -131,7 +133,17 @@ def _waiting_movers(state: MoveState) -> Result | None:
 
 
 def _finish(state: MoveState) -> Result:
-    return state.do([*cleanup.drop_snapshot(state, blindly=True), writes.without_finalizer(VOLUME_MOVES, state.move, FINALIZER)])
+    """Delete the snapshot, if this move has made it, and let the move go. No cache has snapshots."""
+    question = LiveRead(resources.VOLUME_SNAPSHOTS, state.namespace, state.name_of(SNAPSHOT))
+    snapshot = state.view.answers.get(question)
+    if snapshot is None:
+        return Result(reads=[question])
+    if isinstance(snapshot, ApiError) and not isinstance(snapshot, NotFound):
+        raise snapshot
+    intents = cleanup.drop_snapshot_claim(state)
+    if isinstance(snapshot, dict) and move_of(snapshot) == state.uid:
+        intents.append(writes.delete(resources.VOLUME_SNAPSHOTS, snapshot))
+    return state.do([*intents, writes.without_finalizer(VOLUME_MOVES, state.move, FINALIZER)])
 
 
 def _is_adopted(view: View) -> bool:

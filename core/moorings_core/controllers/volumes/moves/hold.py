@@ -16,7 +16,7 @@ from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Object
 
 from . import budgets
-from .cleanup import drop_snapshot
+from .cleanup import drop_snapshot_claim
 from .objects import sides, sync_movers
 from .placement import check_relocation
 from .preflight import Refused, check_access_modes, check_pods, kubectl, must_end_first, requested
@@ -34,7 +34,7 @@ def copying(state: MoveState, target: Object) -> Result:
             return state.fail(f"the pods have left node {state.side('source')['node']}, and the volume's path has other data elsewhere")
         unused = {"unused": "the pods have gone to another node"} if state.side("snapshot").get("volume") else state.side("snapshot")
         return _again(state, "", sender=None, receiver=None, snapshot=unused, **sides(state, nodes.pop()))
-    if intents := [*sync_movers(state), *([] if state.side("snapshot").get("volume") else drop_snapshot(state, blindly=False))]:
+    if intents := [*sync_movers(state), *([] if state.side("snapshot").get("volume") else drop_snapshot_claim(state))]:
         return state.do(intents)
     if why := _not_copied(state) or _not_holdable(state, state.users, target):
         return _again(state, why) if state.hold else state.wait(why)

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from moorings_core.client.resources import STORAGE_CLASSES, VOLUME_SNAPSHOT_CLASSES, VOLUME_SNAPSHOTS
 from moorings_core.component_helpers.storage_class import class_of
-from moorings_core.component_helpers.volume_moves import annotation
+from moorings_core.component_helpers.volume_moves import annotation, move_of
 from moorings_core.controllers import timestamps
 from moorings_core.controllers.framework import Intent, LiveRead, Result
 from moorings_core.controllers.volumes.pv_claim_binder import SELECTED_NODE
@@ -43,6 +43,8 @@ def prepare(state: MoveState, source: Object) -> Result:
         return _take(
             state, [each for each in (kinds.items if isinstance(kinds, ObjectList) else ()) if each["driver"] == driver_of(source)]
         )
+    if move_of(snapshot) != state.uid:
+        return _unused(state, f"another VolumeSnapshot has the name {state.name_of(SNAPSHOT)}")
     return _restore(state, snapshot, source, min(classes, key=lambda each: each["metadata"]["name"] != class_of(source)))
 
 
