@@ -20,6 +20,7 @@ from moorings_core.store.swap_controller import IN_USE
 from . import cluster_findings as findings
 from .admin_connection import KUBECONFIG, cluster_config, with_client
 from .cluster_findings import SERVER_LOG, Finding
+from .volume_findings import stranded_volumes
 
 CERTIFICATES, BACKUP = "moorings_certificate_expiration_timestamp_seconds", "moorings_backup_last_success_timestamp_seconds"
 OUTPUT = click.option("-o", "--output", type=click.Choice(["text", "json"]), default="text", show_default=True)
@@ -74,6 +75,7 @@ async def _read(client: HttpClient, server: str, now: datetime) -> list[Finding]
         *findings.store(store.get("backend", config.server.store.backend), readiness, server),
         *findings.nodes((await client.list(NODES, labels=REAL_NODES)).items),
         *findings.certificates(ends, (await client.list(EVENTS, fields="reason=CertificateExpiring")).items, server, now),
+        *await stranded_volumes(client),
         *findings.ca_rotation(config_map),
         *findings.cloud(config.cloud.backend, config_map, server),
         *findings.backups(config.server.backups, next((value for name, _, value in samples if name == BACKUP), None), server, now),

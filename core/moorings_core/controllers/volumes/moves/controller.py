@@ -8,17 +8,19 @@ from datetime import datetime
 from moorings_core.client import resources
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, VOLUME_MOVES
 from moorings_core.component_helpers import volume_moves as moves
+from moorings_core.component_helpers.pod_references import claims as claims_of
 from moorings_core.component_helpers.volume_moves import move_of, phase_of, role_of
 from moorings_core.controllers import pods, timestamps, writes
 from moorings_core.controllers.controller_ref import controller_of
-from moorings_core.controllers.framework import Result, View, Watch, WorkKey
+from moorings_core.controllers.framework import LiveRead, Result, View, Watch, WorkKey
 from moorings_core.controllers.volumes.attachdetach import claim_keys
+from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.objects import Object, Resource, key_of
 
 from . import budgets, cleanup, hold, placement, start, switch
-from .objects import NEW
+from .objects import SNAPSHOT
 from .start import FINALIZER, is_over
-from .state import BY_CLAIM, BY_MOVE, MoveState
+from .state import BY_CLAIM, BY_MOVE, NEW, MoveState
 
 OF_CLAIM, AFTER = "claim", "after"
 GONE_SECONDS = 60.0
@@ -90,14 +92,21 @@ def _resume(state: MoveState) -> Result:
         return state.wait("waits for the new volume to be bound")
     if waiting := _waiting_movers(state):
         return waiting
+    if phase_of(state.move) == moves.COMPLETED and (intents := cleanup.start_expiry(state)):
+        return state.do(intents)
     if phase_of(state.move) == moves.COMPLETED or pods.is_terminating(state.move):
         return _finish(state)
     ready = sum(pods.is_ready(pod) and not pods.is_terminating(pod) for pod in state.users)
     is_expected = state.users or timestamps.since(state.status.get("switchTime"), state.now) < GONE_SECONDS
-    if ready < min(state.status.get("readyPods", 0), len(state.users) or 1) and is_expected:
+    if ready < min(state.status.get("readyPods", 0), len(state.users) or 1) and (is_expected or _has_unscheduled_pod(state)):
         return state.wait(f"waits for its pods to be Ready; `moorings volume back -n {state.namespace} {state.spec['claimName']}` returns")
     said = f"the old volume {state.side('source')['volume']} is kept"
     return state.update(phase=moves.COMPLETED, message=said, completionTime=timestamps.stamp(state.now))
+
+
+def _has_unscheduled_pod(state: MoveState) -> bool:
+    unscheduled = (pod for pod in state.view.within(PODS, state.namespace) if not pod["spec"].get("nodeName") and pods.is_active(pod))
+    return any(state.spec["claimName"] in claims_of(pod) for pod in unscheduled)
 
 
 def _undo(state: MoveState) -> Result:
@@ -124,7 +133,17 @@ def _waiting_movers(state: MoveState) -> Result | None:
 
 
 def _finish(state: MoveState) -> Result:
-    return state.do([*cleanup.drop_snapshot(state, blindly=True), writes.without_finalizer(VOLUME_MOVES, state.move, FINALIZER)])
+    """Delete the snapshot, if this move has made it, and let the move go. No cache has snapshots."""
+    question = LiveRead(resources.VOLUME_SNAPSHOTS, state.namespace, state.name_of(SNAPSHOT))
+    snapshot = state.view.answers.get(question)
+    if snapshot is None:
+        return Result(reads=[question])
+    if isinstance(snapshot, ApiError) and not isinstance(snapshot, NotFound):
+        raise snapshot
+    intents = cleanup.drop_snapshot_claim(state)
+    if isinstance(snapshot, dict) and move_of(snapshot) == state.uid:
+        intents.append(writes.delete(resources.VOLUME_SNAPSHOTS, snapshot))
+    return state.do([*intents, writes.without_finalizer(VOLUME_MOVES, state.move, FINALIZER)])
 
 
 def _is_adopted(view: View) -> bool:
