@@ -17,6 +17,10 @@ LEAST_BURST, LONGEST_BURST = 1 << 16, 0.25
 not be limited for its first minutes."""
 QUEUE = 0.1
 """Seconds at full rate that packets may wait."""
+MAX_BUFFER = 1 << 28
+"""Bytes of a burst, and of the queue behind it: the kernel takes their sum as 32 bits."""
+MAX_RATE = 10**15
+"""Bits a second; a higher limit is lowered to this."""
 
 
 def wanted(attachment: Attachment, *, ingress: bool) -> TokenBucket | None:
@@ -25,7 +29,8 @@ def wanted(attachment: Attachment, *, ingress: bool) -> TokenBucket | None:
     rate, burst = (limits.ingress_rate, limits.ingress_burst) if ingress else (limits.egress_rate, limits.egress_burst)
     if not rate:
         return None
-    most = max(int(rate / 8 * LONGEST_BURST), LEAST_BURST)
+    rate = min(rate, MAX_RATE)
+    most = _buffer(rate / 8 * LONGEST_BURST)
     return TokenBucket(max(rate // 8, 1), min(max(burst // 8, LEAST_BURST), most))
 
 
@@ -34,7 +39,11 @@ def requests(attachment: Attachment, *, ingress: bool) -> list[Request]:
     bucket = wanted(attachment, ingress=ingress)
     if bucket is None:
         return []
-    return [put_bucket(attachment.index, bucket, bucket.burst + max(int(bucket.rate * QUEUE), LEAST_BURST))]
+    return [put_bucket(attachment.index, bucket, bucket.burst + _buffer(bucket.rate * QUEUE))]
+
+
+def _buffer(size: float) -> int:
+    return min(max(int(size), LEAST_BURST), MAX_BUFFER)
 
 
 def differences(attachment: Attachment, where: rtnetlink.Connection, link: int, *, ingress: bool) -> list[str]:

@@ -37,6 +37,8 @@ def cni() -> None:
 @click.option("--backend", default="vxlan", show_default=True, help="with --kubeconfig: the transport to other nodes")
 @click.option("--cloud-metadata", is_flag=True, help="with --kubeconfig: let pods reach the cloud's metadata service")
 @click.option("--log-level", default="INFO", show_default=True)
+@click.option("--cleanup", is_flag=True, help="remove the plugin, its tunnel, routes and rules from this machine, and exit")
+@click.option("--dry-run", is_flag=True, help="with --cleanup: only print what would be removed")
 def serve(
     bin_dir: Path,
     conf_dir: Path,
@@ -53,6 +55,8 @@ def serve(
     block_size: int,
     cloud_metadata: bool,
     log_level: str,
+    cleanup: bool = False,
+    dry_run: bool = False,
 ) -> None:
     """Install the CNI plugin and a configuration list, and serve CNI calls until stopped; pods stay connected after that.
 
@@ -66,7 +70,15 @@ def serve(
     from moorings_core.supervise import until_stopped
 
     from . import standalone
+    from .cleanup import require_no_server
+    from .cleanup import run as clean_up
 
+    if cleanup:
+        for step in clean_up(standalone.Options(bin_dir, conf_dir, root, run_directory), dry_run=dry_run):
+            click.echo(f"would {step}" if dry_run else step)
+        return
+    if dry_run:
+        raise click.UsageError("--dry-run goes with --cleanup")
     if bool(block_size) != bool(cidrs and kubeconfig):
         raise click.UsageError("--block-size goes with --kubeconfig and --pod-cidr, the range that nodes claim blocks from")
     if bool(cidrs) == bool(kubeconfig) and not block_size:
@@ -77,6 +89,7 @@ def serve(
     open_file_limit.raise_limit()
     ours = ranges(cidrs)
     options = standalone.Options(bin_dir, conf_dir, root, run_directory, ours, inside, mtu, sticky_addresses, block_size, cloud_metadata)
+    require_no_server(options)
     name = node_name or socket.gethostname()
     work = standalone.serve_cluster(options, kubeconfig, name, addresses, backend) if kubeconfig else standalone.serve(options)
     asyncio.run(until_stopped(work))

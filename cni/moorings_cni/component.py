@@ -9,11 +9,15 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from ipaddress import ip_network
+from itertools import islice
 from pathlib import Path
 from typing import Any
 
+from moorings_core import problems
+from moorings_core.agent.network_swap_plan import view_of
 from moorings_core.agent.peers import facts, read, spec_ranges
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NAMESPACES, NODES
@@ -30,7 +34,7 @@ from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object, key_of
 from moorings_core.ports.simulation import REAL_NODES
 
-from . import egress_addresses, install, routes, uplink
+from . import egress_addresses, install, routes, tunnel_device, uplink
 from .ipam import Ipam
 from .journal import Journal
 from .masquerade import Masquerade
@@ -44,6 +48,8 @@ from .server import Server
 log = get_logger(__name__)
 PERIOD, CALM = 2.0, 0.25
 MIN_MTU = 1280
+ROUTING_TRANSPORTS = frozenset({"vxlan", "routed", "underlay"})
+"""Known to give each peer a route. A transport of another package may rely on the default route"""
 
 
 class CniComponent:
@@ -93,6 +99,7 @@ class CniComponent:
                 tasks.create_task(self._namespaces.run())
                 tasks.create_task(self.policies.run())
                 tasks.create_task(self._peers.run())
+                tasks.create_task(network.neighbours.run())
                 tasks.create_task(self._listen(monitor))
                 tasks.create_task(self._listen_to_rules(rules))
                 with suppress(TimeoutError):  # what the kernel has is right until more is known
@@ -104,6 +111,7 @@ class CniComponent:
                 log.info("pod network is ready", ranges=",".join(ipam.cidrs), mtu=network.mtu)
                 await self._keep(network, server, blocks)
         finally:
+            problems.clear("network")
             await server.close()
             monitor.close()
             rules.close()
@@ -136,24 +144,33 @@ class CniComponent:
             self._wake.clear()
             try:
                 await self._reconcile(network, blocks)
+                problems.clear("network")
                 if network.ipam.cidrs:
                     return
                 raise NotReady("this node has no pod range yet")
             except (NetworkError, RtnetlinkError, OSError) as error:
+                if network.ipam.cidrs:
+                    problems.report("network", f"pods can't be connected: {error}")
                 if str(error) != said:
                     log.info("pod network is waiting", reason=error)
                     said = str(error)
             await self._next()
 
     async def _keep(self, network: PodNetwork, server: Server, blocks: NodeBlocks | None) -> None:
+        has_failed = False
         while True:
             await self._next()
             try:
                 await self._reconcile(network, blocks)
                 await network.sweep()
                 await server.repair()
+                problems.clear("network")
+                has_failed = False
             except (NetworkError, RtnetlinkError, OSError) as error:
                 log.warning("repairing the pod network failed", error=error)
+                if has_failed:  # a single failure is usually a pod that was deleted during the repair
+                    problems.report("network", f"repairing the pod network failed: {error}")
+                has_failed = True
 
     async def _next(self) -> None:
         """Wait for a change or the period; what comes right after a change is handled with it."""
@@ -195,19 +212,29 @@ class CniComponent:
             addresses = read(mine, self._context.addresses).peer.addresses if mine else self._context.addresses
             await self._peers.update()
             zones = self._zones(cidrs, addresses, await self._sources())
-            network.mtu = await asyncio.to_thread(self._prepare_node, network, zones, addresses)
+            peers = list(islice(self._peers.of_nodes, uplink.SAMPLED_PEERS))
+            network.mtu = await asyncio.to_thread(self._prepare_node, network, zones, addresses, peers)
+            network.cluster_ranges = self._cluster_ranges(mine, cidrs) if mine else ()
         await network.repair()
+
+    def _cluster_ranges(self, mine: Object, cidrs: Sequence[str]) -> list[str]:
+        """Return the pod CIDRs in which the default route leads to nothing."""
+        view = view_of(mine)
+        if self._parameters.get("outside") or not view.sends or not view.accepts <= ROUTING_TRANSPORTS:
+            return []
+        return self._peers.of_nodes.ranges_of_pods_only(cidrs, [*self._context.addresses, *self._parameters.get("noMasquerade", ())])
 
     def _zones(self, cidrs: Sequence[str], addresses: Sequence[str], sources: egress_addresses.Sources) -> Zones:
         barred = () if self._parameters.get("cloudMetadata") else METADATA
         inside = [*self._context.addresses, *addresses, *self._parameters.get("noMasquerade", ())]
         return zones_of(cidrs, self._context.config.network.pod_cidrs, inside, sources, barred=barred)
 
-    def _prepare_node(self, network: PodNetwork, zones: Zones, addresses: tuple[str, ...]) -> int:
+    def _prepare_node(self, network: PodNetwork, zones: Zones, addresses: tuple[str, ...], peers: Sequence[str]) -> int:
         """Enable forwarding and write the rules; return the MTU for pods. Raises NetworkError, OSError."""
         uplink.enable_forwarding({ip_network(cidr).version for cidr in zones.own})
-        self._masquerade.ensure(zones, network.ipam.attachments.values())
-        return self._mtu(addresses)
+        tunnel = tunnel_device.find(str(self._parameters.get("device", tunnel_device.DEVICE)))
+        self._masquerade.ensure(replace(zones, tunnel=tunnel), network.ipam.attachments.values())
+        return self._mtu(addresses, peers)
 
     async def _sources(self) -> egress_addresses.Sources:
         asking = [namespace for namespace in self._namespaces.items.values() if egress_addresses.requested(namespace)]
@@ -221,12 +248,12 @@ class CniComponent:
         if any(egress_addresses.requested(namespace) for namespace in (old, new) if namespace):
             self._wake.set()
 
-    def _mtu(self, addresses: tuple[str, ...]) -> int:
+    def _mtu(self, addresses: tuple[str, ...], peers: Sequence[str]) -> int:
         """Return the MTU for pods: the largest that every transport the cluster may swap to can carry."""
         configured = self._context.config.network.mtu
         if configured:
             return configured
-        found = uplink.find(addresses).link.mtu - self._overhead(addresses)
+        found = uplink.smallest_mtu(uplink.links_to(uplink.find(addresses), peers)) - self._overhead(addresses)
         if found < MIN_MTU:
             log.warning("MTU for pods is below 1280 bytes, the minimum of IPv6", mtu=found)
         return found

@@ -10,6 +10,7 @@ preferred_lft 0`): the kernel could choose them as source address for other traf
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable
+from functools import lru_cache
 from ipaddress import ip_address
 
 from moorings_core.kernel import rtnetlink
@@ -20,7 +21,6 @@ log = get_logger(__name__)
 ANNOTATION = "moorings.dev/egress-addresses"
 Sources = dict[str, tuple[str, ...]]
 """Namespace -> at most one address of each IP version."""
-_said: set[tuple[str, str]] = set()
 
 
 def sources(namespaces: Iterable[Object], have: Collection[str]) -> Sources:
@@ -33,7 +33,7 @@ def sources(namespaces: Iterable[Object], have: Collection[str]) -> Sources:
             if mine:
                 found[name] = tuple(mine[version] for version in sorted(mine))
             else:
-                _say(name, text, "this node has none of the namespace's egress addresses: pods leave with the node's address")
+                _warn_once(name, "this node has none of the namespace's egress addresses: pods leave with the node's address")
     return found
 
 
@@ -43,22 +43,24 @@ def requested(namespace: Object) -> str:
 
 
 def own_addresses() -> set[str]:
-    """Return the addresses of this network namespace's links."""
+    """Return the global addresses of this network namespace's links."""
     with rtnetlink.connect() as connection:
-        return {str(entry.address.ip) for entry in connection.addresses()}
+        return {str(entry.address.ip) for entry in connection.addresses() if not entry.scope}
 
 
 def _addresses(name: str, text: str) -> list[str]:
     found = []
+    invalid = ""
     for part in filter(None, (part.strip() for part in text.split(","))):
         try:
             found.append(str(ip_address(part)))
         except ValueError:
-            _say(name, text, f"{ANNOTATION}: {part!r} is not an IP address; expected addresses separated by commas")
+            invalid = invalid or part
+    if invalid:
+        _warn_once(name, f"{ANNOTATION}: {invalid[:60]!r} is not an IP address; expected addresses separated by commas")
     return found
 
 
-def _say(namespace: str, text: str, problem: str) -> None:
-    if (namespace, text) not in _said:
-        _said.add((namespace, text))
-        log.warning("egress address not used", namespace=namespace, problem=problem)
+@lru_cache(maxsize=4096)
+def _warn_once(namespace: str, problem: str) -> None:
+    log.warning("egress address not used", namespace=namespace, problem=problem)

@@ -14,15 +14,34 @@ from pathlib import Path
 CONFIG_NAME = "10-moorings.conflist"
 CAPABILITIES = ("portMappings", "bandwidth", "ipRanges", "dns", "ips", "mac")
 PLUGIN, IPAM, LOOPBACK = "moorings-cni", "moorings-ipam", "loopback"
+SIGNATURE = b"the network server of this node is not running"
+"""In the client of every release, in both languages"""
+MAX_SCRIPT = 1 << 16
 
 
 def executables(directory: Path, socket: Path, spool: Path) -> None:
-    """Install the client under its own name, as an IPAM plugin and, for containerd, as `loopback`. Raises OSError."""
+    """Install the client under its own name, as an IPAM plugin and as `loopback` unless the host has one. Raises OSError."""
     spool.mkdir(parents=True, exist_ok=True)
     directory.mkdir(parents=True, exist_ok=True)
     text = script(socket, spool)
     for name in (PLUGIN, IPAM, LOOPBACK):
-        write(directory / name, text, 0o755)
+        path = directory / name
+        if name != LOOPBACK or not os.path.lexists(path) or own_script(path):
+            write(path, text, 0o755)
+
+
+def own_script(path: Path) -> str:
+    """Return the text of an installed client; "" if the file is missing or another program's."""
+    if path.is_symlink() or not path.is_file() or path.stat().st_size > MAX_SCRIPT:
+        return ""
+    content = path.read_bytes()
+    return content.decode(errors="replace") if SIGNATURE in content else ""
+
+
+def installed_socket(directory: Path) -> Path | None:
+    """Return the socket that the installed plugin calls, if there is one."""
+    match = re.search(r"""['"](/[^'"]*/cni\.sock)['"]""", own_script(directory / PLUGIN))
+    return Path(match[1]) if match else None
 
 
 def configuration(directory: Path) -> None:
@@ -73,7 +92,7 @@ def interpreter() -> str:
 
 def write(path: Path, text: str, mode: int) -> None:
     """Replace a file atomically unless it has that text already."""
-    if path.is_file() and path.read_text() == text and path.stat().st_mode & 0o777 == mode:
+    if path.is_file() and path.read_bytes() == text.encode() and path.stat().st_mode & 0o777 == mode:
         return
     new = path.with_name(f".{path.name}.new")
     new.write_text(text)

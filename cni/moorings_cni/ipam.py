@@ -11,7 +11,8 @@ from __future__ import annotations
 
 import threading
 from bisect import bisect_left
-from collections.abc import Mapping, Sequence
+from collections import Counter
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import asdict
 from ipaddress import ip_address, ip_network
 
@@ -66,7 +67,7 @@ class Ipam:
             elif "delete" in entry:
                 gone = self._known.pop(AttachmentKey(*entry["delete"]), None)
                 if self.sticky and gone and gone.pod and not gone.foreign:
-                    self._names[gone.pod] = gone.slot
+                    self._remember(gone)
         self._slots = {attachment.slot for attachment in self._known.values()}
         self._gateway = any(not a.host_link and not a.foreign for a in self._known.values())
         self._slots |= {1} if self._gateway else set()
@@ -214,13 +215,19 @@ class Ipam:
         if before and before not in self._slots and not ranges and before in self._all:
             return before
         free = (s for s in self._from(self._next) if s not in self._slots and self._inside(s, ranges))
-        kept = set(self._names.values())
-        last = 0
+        holders = {slot: name for name, slot in self._names.items()}
+        reserved: dict[str, int] = {}
         for slot in free:
-            if slot not in kept:
+            if slot not in holders:
                 return slot
-            last = last or slot
-        return last
+            reserved[holders[slot]] = slot
+        return reserved[_first_of_largest_namespace(reserved)] if reserved else 0
+
+    def _remember(self, attachment: Attachment) -> None:
+        self._names = {name: slot for name, slot in self._names.items() if slot != attachment.slot}
+        self._names[attachment.pod] = attachment.slot
+        if len(self._names) > MAX_STICKY_NAMES:
+            del self._names[_first_of_largest_namespace(self._names)]
 
     def _from(self, start: int) -> list[int]:
         place = bisect_left(self._all, start)
@@ -254,12 +261,16 @@ class Ipam:
             self._slots.discard(known.slot if known else slot)
             if known:
                 if self.sticky and known.pod and not known.foreign:
-                    self._names[known.pod] = known.slot
-                    if len(self._names) > MAX_STICKY_NAMES:
-                        del self._names[next(iter(self._names))]
+                    self._remember(known)
                 self._journal.append({"delete": list(key)})
                 if self._journal.lines > COMPACT_AT + 2 * len(self._known):
                     self._compact()
+
+
+def _first_of_largest_namespace(pods: Collection[str]) -> str:
+    """Return the pod that loses its sticky address: a namespace with many short-lived pods must not displace the others."""
+    counts = Counter(pod.partition("/")[0] for pod in pods)
+    return max(pods, key=lambda pod: counts[pod.partition("/")[0]])
 
 
 def capacity(cidrs: Sequence[str]) -> int:

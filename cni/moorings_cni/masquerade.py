@@ -8,18 +8,17 @@ the rules of neither, and keep the address that it should not have.
 
 from __future__ import annotations
 
-import socket
 import threading
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from ipaddress import ip_address
 
 from moorings_core.kernel import nftables
-from moorings_core.kernel.conntrack import Conntrack
 from moorings_core.kernel.nftables import Batch, BatchError, Connection, SetSpec
 from moorings_core.log import get_logger
 from moorings_core.ports.network import Attachment, AttachmentKey, NetworkError
 
-from . import nat_rules
+from . import forward_chain, nat_rules, stale_flows
 from .nat_rules import INET, TABLE, Contents, Zones
 
 log = get_logger(__name__)
@@ -45,20 +44,31 @@ class Masquerade:
         attachments: those that existed at the start, used by the first call only; `open_ports` adds later ones.
         """
         with self._lock:
-            if self._wired is None:
-                self._wired = {attachment.key: attachment for attachment in attachments}
             connection = self._connect()
+            if self._wired is None:
+                self._inherit_peers(connection)
+                self._wired = {attachment.key: attachment for attachment in attachments}
+            if not any(self._peers.get(name) for name in nat_rules.NODE_SETS):  # the guard would shut out every node
+                zones = replace(zones, tunnel=None)
             generation = connection.generation()
             if zones == self._zones and generation == self._seen:
                 return False
-            _open_forward(connection, zones)
+            forward_chain.ensure(connection, zones.own)
             before, wired = self._zones, self._wired.values()
-            whole = before is None or self._state(connection) != self._wanted
+            whole = before is None or before.tunnel != zones.tunnel or self._state(connection) != self._wanted
             if whole or zones != before:
-                self._write(connection, None if whole else nat_rules.contents(before or zones, wired), nat_rules.contents(zones, wired))
+                self._write(
+                    connection, None if whole else nat_rules.contents(before or zones, wired), nat_rules.contents(zones, wired), zones
+                )
                 self._zones = zones
             self._seen = connection.generation()
             return whole or zones != before
+
+    def _inherit_peers(self, connection: Connection) -> None:
+        """Keep the nodes that an earlier process has written until the API answers."""
+        for name in connection.sets(INET, TABLE) & {*nat_rules.peer_contents(()), *nat_rules.NODE_SETS} - self._peers.keys():
+            spec = nat_rules.address_set(name)
+            self._peers[name] = {str(ip_address(key)) for key in connection.dump(spec) if len(key) == (4 if name.endswith("4") else 16)}
 
     def change_peers(self, before: Contents | None, after: Contents) -> None:
         """Take in the addresses of some other nodes (see `nat_rules.peer_contents`); before None: after has all.
@@ -114,10 +124,10 @@ class Masquerade:
             self._connection = nftables.connect()
         return self._connection
 
-    def _write(self, connection: Connection, before: Contents | None, now: Contents) -> None:
+    def _write(self, connection: Connection, before: Contents | None, now: Contents, zones: Zones) -> None:
         """Write the differences; where they are unknown or refused, the whole table; an incompatible table is recreated."""
         self._zones = None  # until it is known what the table holds
-        whole = nat_rules.text({**now, **{name: frozenset(addresses) for name, addresses in self._peers.items()}})
+        whole = nat_rules.text({**now, **{name: frozenset(addresses) for name, addresses in self._peers.items()}}, zones.tunnel)
         ways = [whole, f"add table inet {TABLE}\ndelete table inet {TABLE}\n{whole}"]
         if before is not None:
             ways.insert(0, nat_rules.changes(before, now))
@@ -158,7 +168,8 @@ class Masquerade:
                 after[spec.name] = {key: value for key, value in sets.get(spec.name, {}).items() if key not in gone}
         self._commit(connection, batch, attachment)
         sets |= after  # not read again: that takes longer than all the rest, and would accept changes by other programs
-        _forget(attachment, opened=add)
+        if add:
+            stale_flows.delete_to_host_ports(attachment)
 
     @staticmethod
     def _commit(connection: Connection, batch: Batch, attachment: Attachment) -> None:
@@ -172,47 +183,3 @@ class Masquerade:
         names = sorted(connection.sets(INET, TABLE))
         sets = {name: connection.dump(SetSpec(INET, TABLE, name, 4)) for name in names if not name.startswith("__")}
         return connection.rules(INET, TABLE), sets
-
-
-def _open_forward(connection: Connection, zones: Zones) -> None:
-    """Accept pods' packets where another program, such as Docker, set the iptables FORWARD chain's policy to drop.
-
-    An accept in a table of our own cannot overrule that; a rule in that chain can.
-    """
-    for number, family in ((2, "ip"), (10, "ip6")):
-        mine = [cidr for cidr in zones.own if (":" in cidr) == (family == "ip6")]
-        if not mine or "FORWARD" not in connection.chains(number, "filter"):
-            continue
-        chain = f"{family} filter FORWARD"
-        try:
-            listed = nftables.run_sync(f"list chain {chain}")
-            if "policy drop" not in listed:
-                continue
-            wanted = [f"{family} {side} {cidr} accept" for cidr in mine for side in ("saddr", "daddr")]
-            missing = [f"insert rule {chain} {rule}" for rule in wanted if rule not in listed]
-            if missing:
-                nftables.run_sync("\n".join(missing))
-                log.info("forwarding of pod packets allowed", chain=chain)
-        except nftables.NftablesError as error:
-            log.warning("the FORWARD chain may drop pod packets", chain=chain, error=str(error).replace("\n", " "))
-
-
-def _forget(attachment: Attachment, *, opened: bool) -> None:
-    """Delete UDP flows that would go on past the change: they never end while a client keeps sending from one port.
-
-    After opening those that do not go to the pod yet, after closing those that still do.
-    """
-    ports = [port for port in attachment.ports if port.protocol == "udp"]
-    if not ports:
-        return
-    conntrack = Conntrack()
-    try:
-        for port in ports:
-            for address in attachment.addresses:
-                family = socket.AF_INET6 if ":" in address else socket.AF_INET
-                flows = conntrack.flows(family, socket.IPPROTO_UDP, port.host_ip, port.host_port)
-                conntrack.delete(flow for flow in flows if (flow.reply.source == address) != opened)
-    except OSError as error:
-        log.warning("deleting stale UDP conntrack entries failed", pod=attachment.pod, error=error)
-    finally:
-        conntrack.close()

@@ -22,8 +22,12 @@ from moorings_core.ports.network import Attachment, NetworkError, PortMapping
 TABLE = "moorings_net"
 INET = 1
 PROTOCOLS = {"tcp": socket.IPPROTO_TCP, "udp": socket.IPPROTO_UDP, "sctp": 132}
+FORWARD_MARK = 0x1000
+"""Set on packets of Services only while they pass iptables' FORWARD chain: see `forward_chain`"""
+NODE_SETS = ("nodes4", "nodes6")
 
-RULES = """
+RULES = (
+    """
 add table inet TABLE
 flush table inet TABLE
 table inet TABLE {
@@ -35,6 +39,8 @@ table inet TABLE {
     set peers6 { type ipv6_addr; }
     set tunnel_ends4 { type ipv4_addr; }
     set tunnel_ends6 { type ipv6_addr; }
+    set nodes4 { type ipv4_addr; }
+    set nodes6 { type ipv6_addr; }
     set hairpin4 { type ipv4_addr . ipv4_addr; }
     set hairpin6 { type ipv6_addr . ipv6_addr; }
     set other4 { type iface_index . ipv4_addr; }
@@ -61,8 +67,24 @@ table inet TABLE {
         type filter hook prerouting priority raw; policy accept;
         iif >= POD_LINKS jump pods
     }
+    chain mark_service {
+        ct reply ip saddr @inside4 meta mark set meta mark | FORWARD_MARK return
+        ct reply ip6 saddr @inside6 meta mark set meta mark | FORWARD_MARK return
+        ct reply ip saddr @nodes4 meta mark set meta mark | FORWARD_MARK return
+        ct reply ip6 saddr @nodes6 meta mark set meta mark | FORWARD_MARK return
+    }
+    chain before_forward {
+        type filter hook forward priority filter - 1; policy accept;
+        ct status dnat jump mark_service
+    }
+    chain after_forward {
+        type filter hook forward priority filter + 1; policy accept;
+        ct status dnat meta mark & FORWARD_MARK != 0 meta mark set meta mark ^ FORWARD_MARK
+    }
     chain forward {
         type filter hook forward priority filter; policy accept;
+        ct state invalid ip saddr @own4 ip daddr != @inside4 ip daddr != @peers4 drop
+        ct state invalid ip6 saddr @own6 ip6 daddr != @inside6 ip6 daddr != @peers6 drop
         iif >= POD_LINKS ip daddr @barred4 tcp dport != 53 reject with icmpx admin-prohibited
         iif >= POD_LINKS ip6 daddr @barred6 tcp dport != 53 reject with icmpx admin-prohibited
     }
@@ -100,12 +122,60 @@ table inet TABLE {
         ip6 saddr @own6 ip6 daddr != @inside6 ip6 daddr != { ff00::/8, fe80::/10 } masquerade fully-random
     }
 }
-""".replace("TABLE", TABLE).replace("POD_LINKS", str(POD_LINKS))
-METADATA = ("169.254.0.0/16", "fd00:ec2::254/128")
+""".replace("TABLE", TABLE)
+    .replace("POD_LINKS", str(POD_LINKS))
+    .replace("FORWARD_MARK", str(FORWARD_MARK))
+)
+TUNNEL_RULES = """
+table inet TABLE {
+    chain from_node {
+        ip saddr @nodes4 accept
+        ip6 saddr @nodes6 accept
+        drop
+    }
+    chain not_as_node {
+        ip daddr @inside4 ip daddr != @nodes4 accept
+        ip6 daddr @inside6 ip6 daddr != @nodes6 accept
+        drop
+    }
+    chain tunnel_input {
+        type filter hook input priority filter - 10; policy accept;
+        TUNNEL goto from_node
+    }
+    chain tunnel_output {
+        type filter hook output priority raw; policy accept;
+        TUNNEL fib saddr type local notrack
+    }
+    chain tunnel_postrouting {
+        type filter hook postrouting priority srcnat - 5; policy accept;
+        TUNNEL ip saddr @own4 goto not_as_node
+        TUNNEL ip6 saddr @own6 goto not_as_node
+        TUNNEL ct status dnat goto not_as_node
+    }
+}
+add rule inet TABLE arriving TUNNEL fib daddr type local notrack
+""".replace("TABLE", TABLE)
+"""Policies trust the source inside the tunnel, so only nodes may send to it, and nothing else may get a node's address by masquerade.
+
+These rules are in the same table as the others so that an older release removes them: it would not keep the sets of nodes up to date.
+"""
+METADATA = ("169.254.0.0/16", "fd00:ec2::254/128", "fd20:ce::254/128")
 """Where clouds serve a machine's credentials to whatever runs on it, by HTTP; the resolvers and clocks there stay open.
 
-Source: Amazon EC2 user guide, Retrieve instance metadata.
+Source: Amazon EC2 user guide, Retrieve instance metadata. The last address is Compute Engine's, as public block lists have it.
 """
+
+
+@dataclass(frozen=True, slots=True)
+class Tunnel:
+    """The UDP port and network identifier of the node's VXLAN device."""
+
+    port: int
+    vni: int
+
+    def rules(self) -> str:
+        """Return the rules that guard it. The identifier follows 8 bytes of UDP header and 4 of flags. Source: RFC 7348, section 5."""
+        return TUNNEL_RULES.replace("TUNNEL", f"udp dport {self.port} @th,96,24 {self.vni}")
 
 
 @dataclass(frozen=True, slots=True)
@@ -120,12 +190,13 @@ class Zones:
     inside: tuple[str, ...] = ()
     sources: tuple[tuple[str, tuple[str, ...]], ...] = ()
     barred: tuple[str, ...] = ()
+    tunnel: Tunnel | None = None
 
 
 Element = tuple[SetSpec, bytes, bytes]
 FIELDS = {"other": ("ia", ""), "hairpin": ("aa", ""), "source": ("a", "a"), "port": ("ps", "as"), "address": ("aps", "as")}
 """Of keys and data: i(nterface), a(ddress), p(rotocol), s(ervice: a port)."""
-NAMES = tuple(f"{name}{version}" for name in ("own", "inside", "barred", "peers", "tunnel_ends", *FIELDS) for version in (4, 6))
+NAMES = tuple(f"{name}{version}" for name in ("own", "inside", "barred", "peers", "tunnel_ends", "nodes", *FIELDS) for version in (4, 6))
 READ: Mapping[str, Callable[[bytes], str]] = {
     "i": lambda part: str(struct.unpack("=I", part)[0]),
     "a": lambda part: str(ip_address(part)),
@@ -136,10 +207,10 @@ Contents = Mapping[str, frozenset[str]]
 """Set or map -> its elements as nft writes them."""
 
 
-def text(now: Contents) -> str:
+def text(now: Contents, tunnel: Tunnel | None = None) -> str:
     """Return the table with all that it holds as nft text: safe to run over itself, one transaction. Pure."""
     emptied = "".join(f"flush {'map' if FIELDS.get(name[:-1], ('', ''))[1] else 'set'} inet {TABLE} {name}\n" for name in NAMES)
-    return RULES + emptied + changes({}, now)
+    return RULES + (tunnel.rules() if tunnel else "") + emptied + changes({}, now)
 
 
 def changes(before: Contents, now: Contents) -> str:
@@ -171,6 +242,11 @@ def peer_contents(reached: Collection[str], tunnelled: Collection[str] = ()) -> 
     """
     kinds = ("peers", reached), ("tunnel_ends", tunnelled)
     return {f"{name}{version}": frozenset(a for a in some if (":" in a) == (version == 6)) for name, some in kinds for version in (4, 6)}
+
+
+def node_contents(addresses: Collection[str]) -> Contents:
+    """Return what the sets of all Nodes' addresses have to hold. Pure."""
+    return {name: frozenset(address for address in addresses if (":" in address) == name.endswith("6")) for name in NODE_SETS}
 
 
 def address_set(name: str) -> SetSpec:

@@ -14,7 +14,8 @@ from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object
 
 from .masquerade import Masquerade
-from .nat_rules import Contents, peer_contents
+from .nat_rules import Contents, node_contents, peer_contents
+from .node_addresses import NodeAddresses
 
 log = get_logger(__name__)
 
@@ -29,7 +30,14 @@ class PeerAddresses:
         self._agreed = PeerCache(context.name, context.addresses)
         self._tunnels: list[TunnelTransport] = []
         self._changed, self._turn = asyncio.Event(), asyncio.Lock()
-        nodes.on_change(lambda old, new: self._changed.set() if self._agreed.notes(old, new) else None)
+        self.of_nodes = NodeAddresses(context.config.network.pod_cidrs)
+        self._has_written_nodes = False
+        nodes.on_change(self._note)
+
+    def _note(self, old: Object | None, new: Object | None) -> None:
+        if self._agreed.notes(old, new):
+            self.of_nodes.note(old, new)
+            self._changed.set()
 
     async def run(self) -> None:
         """Follow until cancelled."""
@@ -41,13 +49,21 @@ class PeerAddresses:
         """Pass on what has changed. What the kernel refuses is left to the next `Masquerade.ensure`."""
         async with self._turn:
             mine = self._nodes.get(self._context.name)
-            if mine is None:
+            if mine is None or not self._nodes.has_synced:
                 return
+            await self._update_nodes()
             change = await self._agreed.update(mine, self._nodes.items.values(), self._context.config.network.pod_cidrs, self._tunnels)
             if change is None:
                 self._tunnels = self._tunnels_of(mine)
             if change is None or any(change):
                 await asyncio.to_thread(self._write, change)
+
+    async def _update_nodes(self) -> None:
+        removed, added = self.of_nodes.take_changes()
+        if removed or added:
+            before = node_contents(removed) if self._has_written_nodes else None
+            self._has_written_nodes = True
+            await asyncio.to_thread(self._change, before, node_contents(added))
 
     def _tunnels_of(self, mine: Object) -> list[TunnelTransport]:
         sending = view_of(mine).sends or {self._context.config.network.backend}
@@ -56,8 +72,11 @@ class PeerAddresses:
     def _write(self, change: PeerChange | None) -> None:
         found = self._agreed.view(peers=change is None)
         before = None if change is None else self._contents(found.own, change.before)
+        self._change(before, self._contents(found.own, found.peers if change is None else change.after))
+
+    def _change(self, before: Contents | None, after: Contents) -> None:
         try:
-            self._masquerade.change_peers(before, self._contents(found.own, found.peers if change is None else change.after))
+            self._masquerade.change_peers(before, after)
         except NetworkError as error:
             log.warning("updating the addresses of nodes failed", error=error)
 

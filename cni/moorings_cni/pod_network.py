@@ -14,9 +14,10 @@ from moorings_core.kernel.rtnetlink import RtnetlinkError
 from moorings_core.log import get_logger
 from moorings_core.ports.network import Attachment, AttachmentKey, NetworkError, NotReady, PodRequest
 
-from . import veth
+from . import stale_flows, veth
 from .ipam import Ipam
 from .masquerade import Masquerade
+from .pod_neighbours import PodNeighbours
 from .veth import key_text
 
 log = get_logger(__name__)
@@ -41,6 +42,9 @@ class PodNetwork:
         self.on_reserve: Callable[[], None] = lambda: None
         """Called after each allocation of an address, successful or not."""
         self.mtu = 0
+        self.cluster_ranges: Sequence[str] = ()
+        """Ranges in which an address without a route of its own is unreachable."""
+        self.neighbours = PodNeighbours(lambda: ipam.attachments.values())
         self._locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
         self._wiring: set[AttachmentKey] = set()
 
@@ -70,7 +74,7 @@ class PodNetwork:
             try:
                 await self._wire(attachment)
             except (RtnetlinkError, OSError, NetworkError) as error:
-                await asyncio.to_thread(self._undo, attachment)
+                await self._undo(attachment)
                 raise NetworkError(f"{key_text(pod.key)}: {error}") from error
             finally:
                 self._wiring.discard(pod.key)
@@ -82,9 +86,7 @@ class PodNetwork:
             attachment = self.ipam.get(key)
             if attachment is None:
                 return
-            await asyncio.to_thread(self._unwire, attachment)
-            if self._gate:
-                await self._gate.forget(attachment)
+            await self._remove(attachment)
 
     async def check(self, key: AttachmentKey) -> Attachment:
         """Compare everything of an attachment with the kernel. Raises NetworkError."""
@@ -165,18 +167,28 @@ class PodNetwork:
         self.masquerade.open_ports(attachment)
         self.ipam.sync(position)
 
-    def _undo(self, attachment: Attachment) -> None:
+    async def _undo(self, attachment: Attachment) -> None:
         """Leave nothing of a failed attach. What cannot be undone stays written down, for DEL to try again."""
         try:
-            self._unwire(attachment)
+            await self._remove(attachment)
         except (RtnetlinkError, OSError, NetworkError) as error:
             log.warning("undoing a failed attachment failed", attachment=key_text(attachment.key), error=error)
+
+    async def _remove(self, attachment: Attachment) -> None:
+        """The address is released last, so that its next pod inherits neither flows nor policies."""
+        await asyncio.to_thread(self._unwire, attachment)
+        if self._gate:
+            await self._gate.forget(attachment)
+        await asyncio.to_thread(self.ipam.release, attachment.key)
 
     def _unwire(self, attachment: Attachment) -> None:
         self.masquerade.close_ports(attachment)
         if attachment.host_link:
             veth.unwire(attachment)
-        self.ipam.release(attachment.key)
+        self.neighbours.forget(attachment)
+        # Another IPAM plugin may have given the address out again before a spooled DEL arrives.
+        in_use = {address for other in self.ipam.attachments.values() if other.key != attachment.key for address in other.addresses}
+        stale_flows.delete_of_addresses(set(attachment.addresses) - in_use)
 
     def _check(self, key: AttachmentKey) -> Attachment:
         attachment = self.ipam.get(key)
@@ -185,7 +197,7 @@ class PodNetwork:
         wrong: list[str] = []
         if attachment.host_link:
             with rtnetlink.connect() as node:
-                wrong = veth.host_differences(attachment, node)
+                wrong = veth.host_differences(self.neighbours.current(attachment), node)
             wrong += veth.pod_differences(attachment)
         wrong += [] if self.masquerade.intact() else ["the pod rules in nftables were changed"]
         if wrong:
@@ -204,6 +216,7 @@ class PodNetwork:
             if attachment.host_link and attachment.host_link not in links:
                 log.info("attachment without link released", attachment=key_text(attachment.key))
                 self._unwire(attachment)
+                self.ipam.release(attachment.key)
 
     def _vanished(self) -> Sequence[AttachmentKey]:
         settled = [a for a in self.ipam.attachments.values() if a.key not in self._wiring]
@@ -211,4 +224,6 @@ class PodNetwork:
 
     def _repair(self) -> Sequence[str]:
         settled = [a for a in self.ipam.attachments.values() if a.host_link and a.key not in self._wiring]
-        return veth.repair(settled, () if self.ipam.lends else self.ipam.cidrs)
+        self.neighbours.poll(settled)
+        current = [self.neighbours.current(attachment) for attachment in settled]
+        return veth.repair(current, () if self.ipam.lends else self.ipam.cidrs, self.cluster_ranges)

@@ -31,7 +31,6 @@ from .server import Server
 
 log = get_logger(__name__)
 PERIOD, CALM = 2.0, 0.25
-USUAL_MTU = 1500
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,6 +71,7 @@ async def serve(options: Options) -> None:
         install.configuration(options.conf_dir)
         log.info("pod network is ready", ranges=",".join(options.cidrs), mtu=network.mtu)
         async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(network.neighbours.run())
             tasks.create_task(_listen(monitor, changed))
             tasks.create_task(_listen_to_rules(rules, changed))
             while True:
@@ -110,21 +110,13 @@ async def _keep(options: Options, network: PodNetwork, masquerade: Masquerade) -
     zones = zones_of(options.cidrs, options.inside, await asyncio.to_thread(_own_addresses))
     await asyncio.to_thread(uplink.enable_forwarding, {ip_network(cidr).version for cidr in options.cidrs})
     await asyncio.to_thread(masquerade.ensure, zones, network.ipam.attachments.values())
-    network.mtu = options.mtu or await asyncio.to_thread(default_route_mtu)
+    network.mtu = options.mtu or await asyncio.to_thread(uplink.default_route_mtu)
     await network.repair()
 
 
 def _own_addresses() -> list[str]:
     with rtnetlink.connect() as connection:
         return [str(entry.address.ip) for entry in connection.addresses() if not entry.address.is_loopback and entry.scope == 0]
-
-
-def default_route_mtu() -> int:
-    """Return the smallest MTU of the interfaces with a default route; without any, that of Ethernet."""
-    with rtnetlink.connect() as connection:
-        links = {link.index: link.mtu for link in connection.links()}
-        ways = [r.link for family in (2, 10) for r in connection.routes(family) if not r.destination.prefixlen and r.link]
-    return min((links[index] for index in ways if index in links), default=USUAL_MTU)
 
 
 async def serve_cluster(options: Options, kubeconfig: Path, name: str, addresses: tuple[str, ...], backend: str) -> None:

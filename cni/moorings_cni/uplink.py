@@ -3,15 +3,20 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from ipaddress import IPv4Interface, IPv6Interface, ip_address
+from itertools import islice
 
 from moorings_core.kernel import rtnetlink, sysctl
 from moorings_core.kernel.rtnetlink import Link
 from moorings_core.ports.network import NotReady
 
 LOOSE = 2
+LOOPBACK_INDEX = 1
+ETHERNET_MTU = 1500
+SAMPLED_PEERS = 32
+"""Addresses whose routes are looked up: a node has few links, however many peers it has"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,6 +49,33 @@ def find(addresses: Sequence[str]) -> Uplink:
                 local = tuple(a for a in addresses if any(str(m.ip) == a for m in mine))
                 return Uplink(links[entry.link], mine, local)
     raise NotReady(f"no interface of this node has one of its addresses: {', '.join(addresses) or 'none given'}")
+
+
+def links_to(under: Uplink, peers: Iterable[str]) -> list[Link]:
+    """Return the links by which packets leave for other nodes. With routing to the host, the node's address is on none of them."""
+    if _carries_packets(under.link):
+        return [under.link]
+    with rtnetlink.connect() as connection:
+        routes = [connection.route_to(ip_address(address)) for address in islice(peers, SAMPLED_PEERS)]
+        indexes = {route.link for route in routes if route}
+        return [link for link in connection.links() if link.index in indexes and _carries_packets(link)]
+
+
+def smallest_mtu(links: Sequence[Link]) -> int:
+    """Return the MTU between nodes for the result of `links_to`; a cautious one while no peer has a route."""
+    return min(link.mtu for link in links) if links else min(default_route_mtu(), ETHERNET_MTU)
+
+
+def default_route_mtu() -> int:
+    """Return the smallest MTU of the interfaces with a default route; without any, that of Ethernet."""
+    with rtnetlink.connect() as connection:
+        links = {link.index: link.mtu for link in connection.links() if _carries_packets(link)}
+        ways = [r.link for family in (2, 10) for r in connection.routes(family) if not r.destination.prefixlen and r.link]
+    return min((links[index] for index in ways if index in links), default=ETHERNET_MTU)
+
+
+def _carries_packets(link: Link) -> bool:
+    return link.index != LOOPBACK_INDEX and link.kind != "dummy"
 
 
 def enable_forwarding(versions: set[int]) -> None:

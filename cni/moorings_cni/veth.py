@@ -1,6 +1,6 @@
 """The veth pair of a pod, with host addresses in the pod and host routes on the node. The same for every transport.
 
-The pod sees one gateway that no interface has (169.254.1.1, fe80::1); permanent neighbour entries on both sides lead there and
+The pod sees one gateway (169.254.1.1, fe80::1); permanent neighbour entries on both sides lead there and
 back, so nothing depends on ARP, proxy ARP or a default route of the node. `expected` says what there is to be, `differences`
 compares, `wire` makes it in two system calls: one in the node's namespace, one in the pod's.
 """
@@ -11,6 +11,7 @@ import hashlib
 import os
 from collections.abc import Sequence
 from collections.abc import Set as AbstractSet
+from dataclasses import replace
 from ipaddress import IPv4Network, IPv6Network, ip_address, ip_interface, ip_network
 
 from moorings_core.kernel import rtnetlink, sysctl
@@ -28,6 +29,8 @@ HOST_MAC = "ee:ee:ee:ee:ee:ee"
 GATEWAY4, GATEWAY6 = "169.254.1.1", "fe80::1"
 IGNORE_ALL = 8
 """arp_ignore: do not reply for all local addresses. Source: Documentation/networking/ip-sysctl.rst"""
+GATEWAY6_ADDRESS = ip_interface(f"{GATEWAY6}/64")
+LAST_METRIC = 0x7FFFFFFF
 PROTOCOL = 78
 """Of routes to this node's own pods (rtm_protocol)."""
 
@@ -71,6 +74,7 @@ def host_requests(attachment: Attachment) -> list[Request]:
     settings = host_settings(attachment)
     requests = [rtnetlink.set_link(attachment.index, up=True, mtu=attachment.mtu, alias=attachment.pod[:255], ipv4=settings)]
     requests += [rtnetlink.put_neighbour(neighbour) for neighbour in host_neighbours(attachment)]
+    requests += [rtnetlink.add_address(attachment.index, GATEWAY6_ADDRESS)] if GATEWAY6 in attachment.gateways else []
     requests += bandwidth.requests(attachment, ingress=True)
     return requests + [rtnetlink.put_route(route) for route in host_routes(attachment)]
 
@@ -78,7 +82,7 @@ def host_requests(attachment: Attachment) -> list[Request]:
 def host_settings(attachment: Attachment) -> dict[int, int]:
     """Return the IPv4 settings of the node's end that are not the kernel's defaults.
 
-    ARP is never answered: it is not needed here, and a request creates a neighbour entry for whatever sender it names, of which a node
+    The kernel answers no ARP (`pod_neighbours` does): a request creates a neighbour entry for any sender it names, of which a node
     has a thousand. A pod with host ports may be sent packets from 127.0.0.1, which `nat_rules` lets in from nowhere.
     """
     local = any(":" not in address for address in attachment.addresses) and bool(attachment.ports)
@@ -152,6 +156,7 @@ def host_differences(attachment: Attachment, node: rtnetlink.Connection) -> list
     if link is None:
         return [f"host interface {attachment.host_link} is missing"]
     found = [] if link.up else [f"host interface {link.name} is down"]
+    found += [] if link.mac == HOST_MAC else [f"host interface {link.name} has MAC {link.mac}, not {HOST_MAC}"]
     found += [] if link.mtu == attachment.mtu else [f"host interface {link.name} has mtu {link.mtu}, not {attachment.mtu}"]
     found += [] if link.ipv4.items() >= host_settings(attachment).items() else [f"host interface {link.name} has other IPv4 settings"]
     found += bandwidth.differences(attachment, node, link.index, ingress=True)
@@ -202,20 +207,27 @@ def orphans(known: Sequence[str]) -> list[str]:
     return [link.name for link in mine if link.name not in known and link.mac == HOST_MAC]
 
 
-def repair(attachments: Sequence[Attachment], cidrs: Sequence[str]) -> list[str]:
-    """Put back what is missing at the node's ends of live attachments; return their links. Sees to the ranges' routes too."""
+def repair(attachments: Sequence[Attachment], cidrs: Sequence[str], cluster: Sequence[str] = ()) -> list[str]:
+    """Put back what is missing at the node's ends of live attachments; return their links. Sees to the ranges' routes too.
+
+    cluster: ranges that must not fall through to the default route. Any other route to them has precedence.
+    """
     done: list[str] = []
+    wanted = {*map(range_route, cidrs), *(replace(range_route(cidr), metric=LAST_METRIC) for cidr in cluster)}
     with rtnetlink.connect() as node:
         found = [route for family in (2, 10) for route in node.routes(family, PROTOCOL)]
-        routes, wanted = {_place(route) for route in found}, {ip_network(cidr) for cidr in cidrs}
+        routes = {_place(route) for route in found}
         entries = frozenset(n for family in (2, 10) for n in node.neighbours(family, first=POD_LINKS))
         links = {link.name: link for link in node.links()}
-        requests = [rtnetlink.put_route(range_route(c)) for c in cidrs if (ip_network(c), 0) not in routes]
-        mine = [route for route in found if route.type == UNREACHABLE]
-        requests += [rtnetlink.delete_route(route) for route in mine if route.destination not in wanted]
+        without_gateway = {attachment.index for attachment in attachments if GATEWAY6 in attachment.gateways}
+        if without_gateway:
+            without_gateway -= {entry.link for entry in node.addresses() if entry.address == GATEWAY6_ADDRESS}
+        mine = {route for route in found if route.type == UNREACHABLE}
+        requests = [*map(rtnetlink.delete_route, mine - wanted), *map(rtnetlink.put_route, wanted - mine)]
         for attachment in attachments:
             link = links.get(attachment.host_link)
-            if link and not _right(attachment, link, routes, entries):
+            if link and (link.index in without_gateway or not _right(attachment, link, routes, entries)):
+                requests += [] if link.mac == HOST_MAC else [rtnetlink.set_link(attachment.index, mac=HOST_MAC)]
                 requests += host_requests(attachment)
                 done.append(attachment.host_link)
         node.apply(requests)
@@ -230,6 +242,7 @@ def _right(attachment: Attachment, link: Link, routes: AbstractSet[object], entr
     wanted = {_place(route) for route in host_routes(attachment)}
     return (
         link.up
+        and link.mac == HOST_MAC
         and link.ipv4.items() >= host_settings(attachment).items()
         and wanted <= routes
         and entries.issuperset(host_neighbours(attachment))

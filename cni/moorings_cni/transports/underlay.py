@@ -11,7 +11,7 @@ from __future__ import annotations
 import asyncio
 import socket
 import struct
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from ipaddress import IPv4Address, IPv4Network, ip_network
@@ -23,6 +23,7 @@ from moorings_cni.routes import State
 from moorings_cni.transports import routed
 from moorings_cni.transports.unreachable import Problems
 from moorings_cni.uplink import Uplink
+from moorings_core.addresses import Address, Network
 from moorings_core.kernel import rtnetlink, sysctl
 from moorings_core.kernel.rtnetlink import Connection, Link, Request
 from moorings_core.kernel.rtnetlink.objects import SCOPE_LINK
@@ -42,7 +43,9 @@ class Underlay:
     name = "underlay"
     own_annotations = ()
 
-    def __init__(self, parameters: Mapping[str, Any]) -> None:
+    def __init__(self, parameters: Mapping[str, Any], cluster: Sequence[str] = ()) -> None:
+        """cluster: the ranges of all pods."""
+        self._pod_ranges = {ip_network(cidr, strict=False) for cidr in cluster}
         self._outside = bool(parameters.get("outside"))
         self._under: Uplink | None = None
         self._problems = Problems()
@@ -96,7 +99,9 @@ class Underlay:
         self._problems.check()
 
     def _answers(self, connection: Connection, under: Uplink, own: Peer) -> list[Request]:
-        wanted, have = _answered(own), connection.proxies(2, under.link.index)
+        self._pod_ranges.update(map(ip_network, own.pod_cidrs))
+        wanted = _answered(own)
+        have = pod_proxies(connection, under.link.index, self._pod_ranges)
         requests = [rtnetlink.put_proxy(under.link.index, address) for address in sorted(wanted - have)]
         return requests + [rtnetlink.delete_proxy(under.link.index, address) for address in sorted(have - wanted)]
 
@@ -119,8 +124,13 @@ class Underlay:
         with rtnetlink.connect() as connection:
             for link in connection.links():
                 if self._under is None or self._under.link.index == link.index:
-                    mine = connection.proxies(2, link.index)
+                    mine = pod_proxies(connection, link.index, self._pod_ranges)
                     connection.apply([rtnetlink.delete_proxy(link.index, address) for address in mine])
+
+
+def pod_proxies(connection: Connection, link: int, pod_ranges: Collection[Network]) -> set[Address]:
+    """Return a link's proxy ARP entries for pods. Any others are the administrator's."""
+    return {address for address in connection.proxies(2, link) if any(address in network for network in pod_ranges)}
 
 
 def desired_state(under: Uplink, peers: Sequence[Peer]) -> tuple[State, list[str]]:
@@ -159,7 +169,7 @@ def _hosts(cidr: str) -> set[IPv4Address]:
 
 
 def _transport(context: NodeContext, parameters: Mapping[str, Any]) -> Underlay:
-    return Underlay(parameters)
+    return Underlay(parameters, context.config.network.pod_cidrs)
 
 
 backend = Backend(_transport)

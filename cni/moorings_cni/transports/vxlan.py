@@ -20,6 +20,7 @@ from typing import Any
 from moorings_cni import routes, uplink
 from moorings_cni.backend import Backend
 from moorings_cni.routes import State
+from moorings_cni.tunnel_device import ALIAS, DEVICE, is_ours
 from moorings_core.addresses import Address, parse_network
 from moorings_core.kernel import ethtool, rtnetlink
 from moorings_core.kernel.namespaces import call_in_new
@@ -30,7 +31,8 @@ from moorings_core.ports.network import VTEP_MAC, NetworkError, Peer, PeerChange
 from moorings_core.ports.node import NodeContext
 
 log = get_logger(__name__)
-DEVICE, VNI, PORT = "moorings.vx", 1, 8472
+VNI = 1
+PORT = 8472
 OVERHEAD4, OVERHEAD6 = 50, 70
 PROBE_MTU = 1280
 
@@ -41,8 +43,9 @@ class Vxlan:
     name = "vxlan"
     own_annotations = (VTEP_MAC,)
 
-    def __init__(self, parameters: Mapping[str, Any], cluster: Sequence[str] = ()) -> None:
-        """cluster: the ranges of all pods."""
+    def __init__(self, parameters: Mapping[str, Any], cluster: Sequence[str] = (), node: str = "") -> None:
+        """cluster: the ranges of all pods; node: the name of this node."""
+        self._node = node
         self._cluster = [network for text in cluster if (network := parse_network(text))]
         self._vni = int(parameters.get("vni", VNI))
         self._port = int(parameters.get("port", PORT))
@@ -58,12 +61,13 @@ class Vxlan:
 
     def tunnelled(self, own: Peer, peers: Sequence[Peer]) -> frozenset[str]:
         """Return the nodes' own addresses that pods reach through the tunnel."""
-        return frozenset(filter(None, (_end(peer, ":" in own.addresses[0]) for peer in peers))) if own.addresses else frozenset()
+        ends = (_end(peer, ":" in own.addresses[0]) for peer in peers if not peer.foreign)
+        return frozenset(filter(None, ends)) if own.addresses else frozenset()
 
     async def accept(self, own: Peer, peers: Sequence[Peer]) -> None:
-        """Create the device, which accepts frames for this node's MAC from any sender."""
+        """Create the device. It accepts frames from any sender: `nat_rules` lets only those of Nodes reach it."""
         self._asked = own.annotations.get(VTEP_MAC, "")
-        await asyncio.to_thread(lambda: self._accept(_split(own, peers)[0]))
+        await asyncio.to_thread(lambda: self._accept(*_split(own, peers)))
 
     async def carry(self, own: Peer, peers: Sequence[Peer]) -> None:
         """Route the peers' ranges into the device."""
@@ -86,10 +90,11 @@ class Vxlan:
         """Delete the rules and the device; its routes and entries go with it."""
         await asyncio.to_thread(self._withdraw)
 
-    def _accept(self, own: Peer) -> Link:
+    def _accept(self, own: Peer, peers: Sequence[Peer]) -> Link:
         under = uplink.find(own.addresses)
         local = under.local[0]
-        mtu = under.link.mtu - self.overhead([local])
+        carriers = uplink.links_to(under, (address for peer in peers for address in peer.addresses))
+        mtu = uplink.smallest_mtu(carriers) - self.overhead([local])
         with rtnetlink.connect() as connection:
             link = self._device_for(connection, vtep_mac(own), local)
             if link is None:
@@ -103,11 +108,12 @@ class Vxlan:
                     raise NetworkError(f"{self._device} vanished while it was being made")
             if ethtool.transmit_checksum(self._device) != self._offload:
                 ethtool.set_transmit_checksum(self._device, self._offload)
-            if not link.up or link.mtu != mtu:
-                connection.apply([rtnetlink.set_link(link.index, up=True, mtu=mtu)])
+            if not link.up or link.mtu != mtu or link.alias != ALIAS:
+                connection.apply([rtnetlink.set_link(link.index, up=True, mtu=mtu, alias=ALIAS)])
             connection.apply(_addresses(connection, link, own))
         uplink.loosen_reverse_path_filter(self._device)
-        uplink.loosen_reverse_path_filter(under.link.name)
+        for carrier in carriers:
+            uplink.loosen_reverse_path_filter(carrier.name)
         return link
 
     def _device_for(self, connection: Connection, mac: str, local: str) -> Link | None:
@@ -120,6 +126,8 @@ class Vxlan:
             return link
         if link.kind != "vxlan":
             raise NetworkError(f"interface {self._device} is there already and is a {link.kind or 'device'}")
+        if not is_ours(link, (mac, _derived(self._node))):
+            raise NetworkError(f"interface {self._device} belongs to another program: choose another network.parameters.device")
         connection.apply([rtnetlink.delete_link(link.index)])
         return None
 
@@ -127,7 +135,7 @@ class Vxlan:
         under, named = uplink.find(own.addresses), (own, peers)
         own, peers = _split(own, peers)
         with rtnetlink.connect() as connection:
-            link = connection.link(self._device) or self._accept(own)
+            link = self._own_device(connection) or self._accept(own, peers)
             outside = [entry.address for entry in connection.addresses() if entry.link != link.index]
             desired = replace(desired_state(link.index, under.local, peers), rules=self._rules(own, outside))
             requests = routes.plan(desired, routes.actual(connection, link.index))
@@ -149,7 +157,12 @@ class Vxlan:
     def _withdraw(self) -> None:
         with rtnetlink.connect() as connection:
             rules = [rule for family in (2, 10) for rule in connection.rules(family, routes.PROTOCOL)]
-            connection.apply([*map(rtnetlink.delete_rule, rules), rtnetlink.delete_link(name=self._device)])
+            link = self._own_device(connection)
+            connection.apply([*map(rtnetlink.delete_rule, rules), *([rtnetlink.delete_link(link.index)] if link else [])])
+
+    def _own_device(self, connection: Connection) -> Link | None:
+        link = connection.link(self._device)
+        return link if link and is_ours(link, (self._asked, _derived(self._node))) else None
 
 
 class _Carried:
@@ -239,7 +252,7 @@ def desired_state(link: int, local: Sequence[str], peers: Sequence[Peer]) -> Sta
         for cidr, hop in zip(peer.pod_cidrs, hops, strict=True):
             found[1][Neighbour(link, ip_address(hop), vtep_mac(peer))] = None
             found[0].append(routes.to_range(cidr, link, hop, routes.same_family(local, cidr), onlink=True))
-        if hop := routes.same_family(hops, node):
+        if not peer.foreign and (hop := routes.same_family(hops, node)):
             way = routes.to_range(f"{node}/{128 if six else 32}", link, hop, "", onlink=True)
             ends.setdefault(node, replace(way, table=routes.NODES))
     return State((*found[0], *ends.values()), tuple(found[1]), tuple(found[2]))
@@ -268,7 +281,7 @@ def _end(peer: Peer, six: bool) -> str:
 
 
 def _transport(context: NodeContext, parameters: Mapping[str, Any]) -> Vxlan:
-    return Vxlan(parameters, context.config.network.pod_cidrs)
+    return Vxlan(parameters, context.config.network.pod_cidrs, context.name)
 
 
 def _check(parameters: Mapping[str, Any]) -> None:

@@ -15,6 +15,7 @@ from typing import Any
 
 import yaml
 
+from moorings_core import problems
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import NODES
 from moorings_core.client.shared_informer import SharedInformer
@@ -102,6 +103,7 @@ class NetworkSwap:
                     await self._next()
         finally:
             monitor.close()
+            problems.clear("network", "transport")
 
     async def _listen(self, monitor: Monitor) -> None:
         while True:
@@ -277,6 +279,9 @@ class NetworkSwap:
 
     async def _announce(self, mine: Object, step: SwapStep) -> None:
         error = "; ".join(f"{name}: {words}" for name, words in sorted(self._errors.items()))
+        is_stuck = not step.announce_sends and view_of(mine).accepts == step.announce_accepts
+        waiting = f"no routes to other nodes: the Nodes' annotations {ACCEPTS} have no transport in common" if is_stuck else ""
+        problems.report("network", error or waiting, "transport")
         wanted = {ACCEPTS: joined(step.announce_accepts), SENDS: joined(step.announce_sends), ERROR: error or None}
         have = mine["metadata"].get("annotations") or {}
         if all(_same(name, value, have.get(name)) for name, value in wanted.items()):

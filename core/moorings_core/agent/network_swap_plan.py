@@ -105,7 +105,7 @@ def swap_target(desired: str, nodes: Sequence[NodeView], self_name: str, now: st
 
     It accepts the desired transport and every one that any node may be sending by (a node whose agent is dead may still
     forward). It sends by the desired one once every live node accepts it; until then by what it sends by `now`; a node that
-    sends by nothing yet takes any that all accept.
+    sends by nothing yet takes any that all participants accept, preferably one that is in use.
     """
     accept = frozenset({desired}).union(*(node.sends for node in nodes))
     common = _accepted_by_all(nodes)
@@ -114,7 +114,9 @@ def swap_target(desired: str, nodes: Sequence[NodeView], self_name: str, now: st
     if now:
         return SwapTarget(accept, now)
     mine = next((node.sends for node in nodes if node.name == self_name), frozenset())
-    choices = sorted(mine & common) or sorted(accept & common)
+    common = _accepted_by_all(_participants(nodes, self_name))
+    in_use = frozenset[str]().union(*(node.sends for node in nodes))
+    choices = sorted(mine & common) or sorted(in_use & common) or sorted(accept & common)
     return SwapTarget(accept, choices[0] if choices else "")
 
 
@@ -124,7 +126,8 @@ def next_step(desired: str, nodes: Sequence[NodeView], self_name: str, actual: T
     goal = swap_target(desired, nodes, self_name, actual.sends)
     unwanted = frozenset(actual.accepts) - goal.accept
     sends = frozenset(filter(None, (actual.sends, goal.send)))
-    send = goal.send if goal.send in mine.sends and goal.send in _accepted_by_all(nodes) else ""
+    awaited = nodes if actual.sends else _participants(nodes, self_name)
+    send = goal.send if goal.send in mine.sends and goal.send in _accepted_by_all(awaited) else ""
     if send or goal.send == actual.sends:
         sends = frozenset(filter(None, (goal.send,)))
     elif not actual.sends:
@@ -138,6 +141,11 @@ def next_step(desired: str, nodes: Sequence[NodeView], self_name: str, actual: T
     )
 
 
+def _participants(nodes: Sequence[NodeView], self_name: str) -> list[NodeView]:
+    """Return the nodes that a first transport waits for. One that accepts nothing may never run moorings, and has no traffic to lose."""
+    return [node for node in nodes if node.accepts or node.name == self_name]
+
+
 def _accepted_by_all(nodes: Sequence[NodeView]) -> frozenset[str]:
     live = [node.accepts for node in nodes if node.live]
     return frozenset.intersection(*live) if live else frozenset()
@@ -147,7 +155,7 @@ def view_of(node: Object) -> NodeView:
     """Return what a Node object announces. Pure.
 
     A node counts as live unless its Ready condition is Unknown (its lease ran out). One that is not ready and has announced
-    nothing has no pods that could be reached; one that is ready without announcing is waited for.
+    nothing has no pods that could be reached; one that is ready without announcing is waited for in a swap.
     """
     metadata = node["metadata"]
     annotations = metadata.get("annotations") or {}

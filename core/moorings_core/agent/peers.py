@@ -109,8 +109,9 @@ def resolve_part(own: Object, nodes: Sequence[Object], addresses: Sequence[str],
     for node in sorted(by_age, key=lambda node: not view_of(node).live):
         name, peer = node["metadata"]["name"], readings[node["metadata"]["name"]].peer
         hosts = ledger.addresses(peer, wrong[name]) if name != mine.peer.name else ()
-        if hosts and cidrs[name] and (view_of(node).live or ACCEPTS in peer.annotations):
-            found.append(replace(peer, addresses=hosts, pod_cidrs=cidrs[name], annotations=macs[name]))
+        is_foreign = ACCEPTS not in peer.annotations
+        if hosts and cidrs[name] and (view_of(node).live or not is_foreign):
+            found.append(replace(peer, addresses=hosts, pod_cidrs=cidrs[name], annotations=macs[name], foreign=is_foreign))
     own_peer = replace(mine.peer, annotations=macs[mine.peer.name])
     return PeerView(own_peer, tuple(found), {name: tuple(words) for name, words in wrong.items() if words})
 

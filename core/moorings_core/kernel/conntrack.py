@@ -23,6 +23,7 @@ TUPLE_ORIGINAL, TUPLE_REPLY, PROTOINFO, FILTER = 1, 2, 4, 25
 CLOSED = (b"\7", b"\10")
 """TCP_CONNTRACK_TIME_WAIT and TCP_CONNTRACK_CLOSE. Source: linux/netfilter/nf_conntrack_tcp.h"""
 LIMIT, BUCKETS = "net/netfilter/nf_conntrack_max", Path("/sys/module/nf_conntrack/parameters/hashsize")
+FILTER_SOURCE_IP = 1 << 0
 FILTER_DESTINATION_IP, FILTER_PROTOCOL, FILTER_DESTINATION_PORT = 1 << 1, 1 << 3, 1 << 5
 
 
@@ -84,6 +85,22 @@ class Conntrack:
             and destination in ("", flow.original.destination)
             and port in (0, flow.original.destination_port)
         ]
+
+    def flows_of(self, address: str) -> list[Flow]:
+        """Return the flows of any protocol that an address has started or answers. Raises OSError.
+
+        IPv6 addresses are compared here, because the kernel's filter (ctnetlink_filter_match_tuple) does not match them reliably.
+        """
+        family = socket.AF_INET6 if ":" in address else socket.AF_INET
+        packed = socket.inet_pton(family, address)
+        source = wire.nested(1, wire.attribute(1, packed))
+        filters = [
+            wire.nested(direction, source) + wire.nested(FILTER, wire.attribute(direction, struct.pack("=I", FILTER_SOURCE_IP)))
+            for direction in (TUPLE_ORIGINAL, TUPLE_REPLY)
+        ]
+        dumps = (self._ask(GET, wire.F_DUMP, family, body) for body in (filters if family == socket.AF_INET else [b""]))
+        flows = (_flow(message.body, family) for dump in dumps for message in dump if packed in message.body)
+        return [flow for flow in flows if socket.inet_ntop(family, packed) in (flow.original.source, flow.reply.source)]
 
     def delete(self, flows: Iterable[Flow]) -> int:
         """Delete flows; one that has gone meanwhile is as good as deleted. Return how many were there."""

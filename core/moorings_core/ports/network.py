@@ -155,6 +155,8 @@ class Peer:
     addresses: tuple[str, ...]
     pod_cidrs: tuple[str, ...]
     annotations: Mapping[str, str] = field(default_factory=dict)
+    foreign: bool = False
+    """It has never announced a transport, so it may have no tunnel end"""
 
 
 class PeerChange(NamedTuple):

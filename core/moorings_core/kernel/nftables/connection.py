@@ -21,6 +21,8 @@ NETLINK_CAP_ACK, NETLINK_EXT_ACK = 10, 11
 SO_SNDBUFFORCE, SO_RCVBUFFORCE = 32, 33
 SEND_BUFFER, RECEIVE_BUFFER = 64 << 20, 8 << 20
 SET_COUNT = 20  # NFTA_SET_COUNT
+RULE_HANDLE = 3  # NFTA_RULE_HANDLE
+RULE_USERDATA = 7  # NFTA_RULE_USERDATA
 DUMP_TRIES = 8
 TOO_FAST = "the ruleset changes too fast to be dumped"
 
@@ -175,6 +177,12 @@ class Connection:
             if string(parts[1]) == table:
                 found.setdefault(string(parts[2]), []).append(parts.get(4, b""))
         return {chain: tuple(rules) for chain, rules in found.items()}
+
+    def comments(self, family: int, table: str, chain: str) -> dict[int, str]:
+        """Return handle -> comment of a chain's rules that have one: the first item of their user data, of type 0."""
+        rules = (attribute_map(answer.body) for answer in self._ask(wire.GETRULE, wire.F_DUMP, family, text(1, table) + text(2, chain)))
+        user_data = {int.from_bytes(rule[RULE_HANDLE]): rule.get(RULE_USERDATA, b"") for rule in rules}
+        return {handle: data[2:].partition(b"\0")[0].decode(errors="replace") for handle, data in user_data.items() if data[:1] == b"\0"}
 
     def _named(self, kind: int, family: int, name: int, body: bytes = b"") -> list[tuple[str, str]]:
         parsed = [attribute_map(answer.body) for answer in self._ask(kind, wire.F_DUMP, family, body)]

@@ -120,6 +120,14 @@ class Connection:
         found = self._dump(wire.GETROUTE, wire.NEWROUTE, body, objects.route)
         return [r for r in found if r.table in tables and protocol in (0, r.protocol)]
 
+    def route_to(self, address: wire.Ip) -> Route | None:
+        """Return the route that the kernel chooses for an address, as `ip route get` does; None if it is unreachable."""
+        self._sequence += 1
+        body = wire.ROUTE.pack(wire.family_of(address), address.max_prefixlen, 0, 0, 0, 0, 0, 0, 0) + wire.attribute(1, address.packed)
+        self._socket.send(wire.message(wire.GETROUTE, 0, self._sequence, body))
+        answers = wire.messages(self._socket.recv(BUFFER))
+        return next((objects.route(answer.body) for answer in answers if answer.type == wire.NEWROUTE), None)
+
     def rules(self, family: int, protocol: int) -> list[Rule]:
         """Return the routing rules of a family that go by the source, made by a protocol."""
         found = self._dump(wire.GETRULE, wire.NEWRULE, wire.RULE.pack(family, 0, 0, 0, 0, 0, 0, 0, 0), objects.rule)

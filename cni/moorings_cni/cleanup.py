@@ -1,0 +1,90 @@
+"""`moorings cni serve --cleanup`: removes what the pod network has put on a host, and nothing of other programs."""
+
+from __future__ import annotations
+
+import socket
+from collections.abc import Callable, Iterator
+from contextlib import closing
+from functools import partial
+from typing import NamedTuple
+
+from moorings_core.kernel import nftables, rtnetlink
+from moorings_core.kernel.rtnetlink import Request
+from moorings_core.ports.network import NetworkError
+
+from . import forward_chain, install, nat_rules, routes, tunnel_device, veth
+from .network_policy import static_rules
+from .standalone import Options
+from .transports.underlay import pod_proxies
+
+
+class Removal(NamedTuple):
+    """One step of the cleanup."""
+
+    description: str
+    apply: Callable[[], object]
+
+
+def require_no_server(options: Options) -> None:
+    """Raise NetworkError if a server answers on our socket or the installed plugin's: its pods would look like leftovers."""
+    for path in filter(None, (options.run / "cni.sock", install.installed_socket(options.bin_dir))):
+        with socket.socket(socket.AF_UNIX) as client:
+            client.settimeout(1)
+            try:
+                client.connect(str(path))
+            except (FileNotFoundError, ConnectionRefusedError):
+                continue
+        raise NetworkError(f"a moorings agent or `moorings cni serve` is running on {path}: stop it first")
+
+
+def run(options: Options, *, dry_run: bool) -> Iterator[str]:
+    """Remove everything and yield each step. Raises NetworkError while the network is in use, and if anything is left afterwards."""
+    require_no_server(options)
+    if links := veth.orphans(known=()):
+        raise NetworkError(f"{len(links)} pod(s) are still connected, one by {links[0]}: drain the node or stop them first")
+    for removal in _plan(options):
+        if not dry_run:
+            removal.apply()
+        yield removal.description
+    if not dry_run and (left := _plan(options)):
+        raise NetworkError(f"the cleanup did not last, is an agent running? Still to do: {left[0].description}")
+
+
+def _plan(options: Options) -> list[Removal]:
+    return [
+        *_files(options),
+        *(Removal(request.label, partial(_apply, request)) for request in _requests()),
+        *(Removal(command, partial(nftables.run_sync, command)) for command in _nft_commands()),
+    ]
+
+
+def _files(options: Options) -> list[Removal]:
+    plugins = [options.bin_dir / name for name in (install.PLUGIN, install.IPAM, install.LOOPBACK)]
+    paths = [options.conf_dir / install.CONFIG_NAME, *filter(install.own_script, plugins)]
+    return [Removal(f"delete file {path}", path.unlink) for path in paths if path.exists()]
+
+
+def _requests() -> list[Request]:
+    """The routes of the node's own ranges go last: an interrupted cleanup finds the proxy ARP entries by them."""
+    with rtnetlink.connect() as node:
+        links = node.links()
+        own_routes = [route for family in (2, 10) for route in node.routes(family, veth.PROTOCOL)]
+        own_ranges = [route.destination for route in own_routes if route.metric != veth.LAST_METRIC]
+        return [
+            *(rtnetlink.delete_proxy(link.index, address) for link in links for address in pod_proxies(node, link.index, own_ranges)),
+            *routes.plan(routes.State(), routes.actual(node)),
+            *(rtnetlink.delete_link(link.index, link.name) for link in links if tunnel_device.is_ours(link)),
+            *map(rtnetlink.delete_route, own_routes),
+        ]
+
+
+def _apply(request: Request) -> None:
+    with rtnetlink.connect() as node:
+        node.apply([request])
+
+
+def _nft_commands() -> list[str]:
+    with closing(nftables.connect()) as connection:
+        tables = connection.tables(nat_rules.INET) & {nat_rules.TABLE, static_rules.TABLE}
+        rules = [command for family in forward_chain.FAMILIES for command in forward_chain.deletions(connection, family)]
+    return [*rules, *(f"delete table inet {table}" for table in sorted(tables))]
