@@ -7,7 +7,7 @@ depends on what is known alone, not on the order in which it came.
 from __future__ import annotations
 
 import sys
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from itertools import chain
@@ -22,6 +22,7 @@ from .label_groups import LabelGroups
 from .model import PROTOCOLS, IpBlock, Peer, Pod, Policy, Selector
 from .peer_index import AddressIndex, LabelIndex
 from .set_elements import CLOSED, SIDES, Class, Entries, NamedPortPeers, Suffix, Term, entries, peer_terms, suffixes
+from .size_limits import MAX_ELEMENTS, RANGE_COST, TooLarge, within_limits
 
 NAMES = {number: name for name, number in PROTOCOLS.items()}
 
@@ -35,7 +36,7 @@ class LocalPod:
 
 
 class Compiler:
-    """What is known, and the elements that follow from it."""
+    """What is known, and the elements that follow from it. Computing them raises TooLarge until enough namespaces are closed."""
 
     def __init__(self) -> None:
         self._pods: dict[Key, Pod] = {}
@@ -44,6 +45,11 @@ class Compiler:
         self._pod_labels, self._namespace_labels = LabelIndex[Key](), LabelIndex[str]()
         self._ports, self._addresses = LabelIndex[Key](), AddressIndex()
         self._policies: dict[str, dict[Key, Policy]] = {}
+        self._in_effect: dict[str, dict[Key, Policy]] = {}
+        self.closed: dict[str, str] = {}
+        """Namespaces whose policies allow nothing on this node, with the reason"""
+        self.problems: list[str] = []
+        """The policies in the namespaces of this node's pods whose rules were dropped"""
         self._local: dict[Key, LocalPod] = {}
         self._rules: dict[Key, dict[str, Entries | None]] = {}
         self._terms: Class = frozenset()
@@ -51,7 +57,7 @@ class Compiler:
         self._classes = _Classes()
         self._of_pod: dict[Key, dict[str, Class]] = {}
         self._claims: dict[str, dict[Key, int]] = {}
-        self._of_local: dict[Key, dict[Element, bytes]] = {}
+        self._of_local: dict[Element, bytes] = {}
         self._pieces: dict[Element, bytes] = {}
         self._piece_classes: list[Class] = []
         self._elements = _Elements()
@@ -65,18 +71,35 @@ class Compiler:
         return bool(self._policies)
 
     def policies(self, namespace: str) -> Mapping[Key, Policy]:
-        """Return a namespace's policies."""
-        return self._policies.get(namespace, {})
+        """Return a namespace's policies as they are enforced."""
+        if namespace in self._policies and namespace not in self._in_effect:
+            reason = self.closed.get(namespace)
+            limited = within_limits(self._policies[namespace].values())
+            self._in_effect[namespace] = {policy.key: policy.closed(reason) if reason else policy for policy in limited}
+        return self._in_effect.get(namespace, {})
 
-    def local(self, key: Key) -> LocalPod | None:
-        """Return how a pod is wired on this node, if it is."""
-        return self._local.get(key)
+    def set_closed(self, namespace: str, reason: str) -> None:
+        """Let a namespace's policies allow nothing until one of them changes; without a reason, restore them."""
+        if reason:
+            self.closed[namespace] = reason
+        else:
+            self.closed.pop(namespace, None)
+        self._in_effect.pop(namespace, None)
+        self._stale_rules = True
+
+    def demand(self) -> Counter[str]:
+        """Return by namespace the size of the policies of all its pods on this node, where there is any."""
+        sizes = Counter[str]()
+        for key, local in self._local.items():
+            if pod := self._known(key, local):
+                sizes[key.namespace] += sum(policy.size for policy in self.policies(key.namespace).values() if policy.selects(pod))
+        return +sizes
 
     def set_policy(self, key: Key, policy: Policy | None) -> None:
         """Take in what a policy is now; None: it is gone."""
         mine = self._policies.setdefault(key.namespace, {})
         if mine.get(key) != policy:
-            self._stale_rules = True
+            self.set_closed(key.namespace, "")
         if policy is not None:
             mine[key] = policy
         else:
@@ -168,6 +191,10 @@ class Compiler:
 
     def _read_rules(self) -> None:
         """Find out what each pod of this node may, and what has to be known about peers for that."""
+        if self.demand().total() > MAX_ELEMENTS:
+            raise TooLarge
+        in_use = (policy for namespace in {key.namespace for key in self._local} for policy in self.policies(namespace).values())
+        self.problems = sorted(f"NetworkPolicy {policy.key} allows nothing: {policy.problem}" for policy in in_use if policy.problem)
         self._rules = {key: self._rules_of(key, local) for key, local in self._local.items()}
         wanted = peer_terms(one for rules in self._rules.values() for one in rules.values() if one is not None)
         changed = wanted ^ self._terms
@@ -285,19 +312,23 @@ class Compiler:
         return local.addresses if local else ()
 
     def _expand(self) -> None:
-        cache: dict[Entries, list[Suffix]] = {}
-        for key in self._of_local.keys() | self._local.keys():
-            fresh: dict[Element, bytes] = {}
-            for direction, allowed in self._rules.get(key, {}).items():
-                if allowed is None:
-                    continue
-                if allowed not in cache:
-                    cache[allowed] = suffixes(allowed, self._classes.numbers)
-                for address in self._local[key].addresses:
-                    fresh |= _pod_elements(SIDES[direction], address, cache[allowed])
-            self._elements.replace(self._of_local.pop(key, {}), fresh)
-            if fresh:
-                self._of_local[key] = fresh
+        """All pods' elements are replaced together: those of an address that passes from one pod to the next are the same."""
+        users = defaultdict[Entries, list[tuple[str, str]]](list)
+        for key, rules in self._rules.items():
+            for direction, allowed in rules.items():
+                if allowed is not None:
+                    users[allowed] += [(SIDES[direction], address) for address in self._local[key].addresses]
+        fresh: dict[Element, bytes] = {}
+        cost = 0
+        for allowed, places in users.items():
+            expanded = suffixes(allowed, self._classes.numbers)
+            cost += len(places) * sum(RANGE_COST if high else 1 for _, _, high in expanded)
+            if cost > MAX_ELEMENTS:
+                raise TooLarge
+            for side, address in places:
+                fresh |= _pod_elements(side, address, expanded)
+        self._elements.replace(self._of_local, fresh)
+        self._of_local = fresh
 
 
 class _Classes:

@@ -60,6 +60,8 @@ def _cut(blocks: Iterable[IpBlock]) -> list[Interval]:
         for block, inside, outside in bounds[at]:
             have = depth.get(block, (0, 0))
             depth[block] = (have[0] + inside, have[1] + outside)
+            if depth[block] == (0, 0):
+                del depth[block]
         open_, start = frozenset(b for b, (inside, outside) in depth.items() if inside and not outside), at
     return _merged(pieces)
 

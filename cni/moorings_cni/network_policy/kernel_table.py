@@ -19,6 +19,10 @@ Desired = Mapping[str, Mapping[bytes, bytes]]
 TRIES = 5
 
 
+class ElementsRefused(NetworkError):
+    """The kernel has the rules, but refuses the elements."""
+
+
 class Table:
     """`inet moorings_policy` of the network namespace in which the first call is made."""
 
@@ -73,10 +77,13 @@ class Table:
                 self._foreign = foreign
                 return count
             except (BatchError, OSError) as error:
+                if isinstance(error, OSError) and error.errno in (errno.EMSGSIZE, errno.ENOMEM, errno.ENOBUFS):
+                    raise ElementsRefused(f"nftables refuses the network policies: {error}") from error
                 if isinstance(error, OSError) and error.errno not in (errno.ENOENT, errno.EINTR):
                     raise
                 last, self._rules = error, {}
-        raise NetworkError(f"nftables refuses the network policies: {last}") from last
+        kind = ElementsRefused if isinstance(last, BatchError) else NetworkError
+        raise kind(f"nftables refuses the network policies: {str(last)[:200]}") from last
 
     def change(self, changes: Changes) -> None:
         """Take in changes: one transaction. Raises BatchError (nothing of it took effect), OSError."""

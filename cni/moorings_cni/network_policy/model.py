@@ -6,7 +6,7 @@ Source: networking.k8s.io/v1 NetworkPolicy, as upstream's API describes it.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from ipaddress import IPv4Network, IPv6Network, ip_address
 from typing import NamedTuple
 
@@ -20,6 +20,7 @@ INGRESS, EGRESS = "Ingress", "Egress"
 PROTOCOLS = {"TCP": 6, "UDP": 17, "SCTP": 132}
 LAST_PORT = 65535
 CONFIG_HASH, MIRROR = "kubernetes.io/config.hash", "kubernetes.io/config.mirror"
+UNREADABLE = (AttributeError, KeyError, TypeError, ValueError)
 Network = IPv4Network | IPv6Network
 
 
@@ -71,6 +72,14 @@ class IpBlock:
 
     cidr: Network
     excepted: tuple[Network, ...] = ()
+    _hash: int = field(init=False, repr=False, compare=False)
+    """Computed once: a block is hashed for each interval that its exceptions cut it into"""
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "_hash", hash((self.cidr, self.excepted)))
+
+    def __hash__(self) -> int:
+        return self._hash
 
     def matches(self, address: str) -> bool:
         """Whether an address is meant."""
@@ -111,6 +120,17 @@ class Policy:
     types: frozenset[str]
     ingress: tuple[Rule, ...] = ()
     egress: tuple[Rule, ...] = ()
+    problem: str = ""
+    """Why its rules were dropped"""
+
+    @property
+    def size(self) -> int:
+        """The number of pairs of a peer and a port in its rules."""
+        return sum(max(len(rule.peers), 1) * max(len(rule.ports), 1) for rule in (*self.ingress, *self.egress))
+
+    def closed(self, problem: str) -> Policy:
+        """Return a policy that isolates the same pods and allows nothing."""
+        return replace(self, ingress=(), egress=(), problem=self.problem or problem)
 
     def rules(self, direction: str) -> tuple[Rule, ...]:
         """Return what it allows in a direction."""
@@ -122,43 +142,74 @@ class Policy:
 
 
 def policy_of(obj: Object) -> Policy:
-    """Return the policy that an API object says."""
-    key, spec = key_of(obj), obj.get("spec") or {}
-    ingress = tuple(_rule(rule, "from", key.namespace) for rule in spec.get("ingress") or ())
-    egress = tuple(_rule(rule, "to", key.namespace) for rule in spec.get("egress") or ())
-    types = spec.get("policyTypes") or [INGRESS, *([EGRESS] if egress else [])]
-    return Policy(key, from_label_selector(spec.get("podSelector") or {}), frozenset(types), ingress, egress)
+    """Return the policy that an API object says.
+
+    One that is invalid or has a newer API's fields in its rules allows nothing. If it is unclear which pods or directions it isolates,
+    it isolates all of its namespace.
+    """
+    key = key_of(obj)
+    spec = obj.get("spec") or {}
+    policy = Policy(key, from_label_selector({}), frozenset({INGRESS, EGRESS}))
+    try:
+        policy = replace(policy, pods=_selector(spec.get("podSelector") or {}))
+        types = spec.get("policyTypes") or [INGRESS, *([EGRESS] if spec.get("egress") else [])]
+        _require_known(types, INGRESS, EGRESS)
+        policy = replace(policy, types=frozenset(types))
+        ingress = tuple(_rule(rule, "from", key.namespace) for rule in spec.get("ingress") or ())
+        egress = tuple(_rule(rule, "to", key.namespace) for rule in spec.get("egress") or ())
+    except UNREADABLE as error:
+        return policy.closed(f"it is invalid or unsupported: {str(error)[:100]}")
+    return replace(policy, ingress=ingress, egress=egress)
+
+
+def _require_known(names: Iterable[str], *known: str) -> None:
+    if unknown := set(names).difference(known):
+        raise ValueError(f"{min(unknown)!r} is unknown")
+
+
+def _selector(selector: Object) -> LabelSelector:
+    _require_known(selector, "matchLabels", "matchExpressions")
+    return from_label_selector(selector)
 
 
 def _rule(rule: Object, side: str, namespace: str) -> Rule:
+    _require_known(rule, side, "ports")
     return Rule(tuple(_peer(peer, namespace) for peer in rule.get(side) or ()), tuple(_port(port) for port in rule.get("ports") or ()))
 
 
 def _peer(peer: Object, namespace: str) -> Peer:
+    _require_known(peer, "ipBlock", "podSelector", "namespaceSelector")
     if block := peer.get("ipBlock"):
+        _require_known(block, "cidr", "except")
         return _block(str(block["cidr"]), [str(part) for part in block.get("except") or ()])
-    pods = from_label_selector(peer.get("podSelector") or {})
+    if peer.get("podSelector") is None and peer.get("namespaceSelector") is None:
+        raise ValueError("a peer is empty")
+    pods = _selector(peer.get("podSelector") or {})
     if peer.get("namespaceSelector") is None:
         return Selector(namespace, None, pods)
-    return Selector("", from_label_selector(peer["namespaceSelector"]), pods)
+    return Selector("", _selector(peer["namespaceSelector"]), pods)
 
 
 def _block(cidr: str, excepted: list[str]) -> IpBlock:
     """Return a block; one that cannot be read whole allows nothing, as its exceptions would be allowed otherwise."""
     whole, parts = parse_network(cidr), [parse_network(part) for part in excepted]
-    if whole is None or None in parts:
+    if whole is None or any(part is None or part.version != whole.version for part in parts):
         log.warning("ipBlock of a NetworkPolicy cannot be read, it allows nothing", cidr=cidr, excepted=",".join(excepted))
         return NOTHING
     return IpBlock(whole, tuple(part for part in parts if part))
 
 
 def _port(port: Object) -> Port:
+    _require_known(port, "protocol", "port", "endPort")
     protocol, number = str(port.get("protocol") or "TCP"), port.get("port")
     if number is None:
         return Port(protocol)
-    if isinstance(number, str):
+    if number and isinstance(number, str):
         return Port(protocol, 0, 0, number)
-    return Port(protocol, int(number), int(port.get("endPort") or number))
+    last = int(port.get("endPort") or number)
+    if not 0 <= int(number) <= last <= LAST_PORT:
+        raise ValueError(f"{number} to {last} is not a range of ports")
+    return Port(protocol, int(number), last)
 
 
 def pod_of(obj: Object) -> Pod | None:
@@ -176,5 +227,5 @@ def _named_ports(spec: Object) -> Iterable[NamedPort]:
     sidecars = [c for c in spec.get("initContainers") or () if c.get("restartPolicy") == "Always"]
     for container in [*(spec.get("containers") or ()), *sidecars]:
         for port in container.get("ports") or ():
-            if port.get("name"):
+            if port.get("name") and 0 < int(port.get("containerPort") or 0) <= LAST_PORT:
                 yield NamedPort(str(port["name"]), str(port.get("protocol") or "TCP"), int(port["containerPort"]))

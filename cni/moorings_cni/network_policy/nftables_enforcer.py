@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from typing import NamedTuple
 
-from moorings_core import metrics
+from moorings_core import metrics, problems
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NAMESPACES, NETWORK_POLICIES, PODS
 from moorings_core.kernel.nftables import BatchError, Monitor
@@ -22,9 +22,11 @@ from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.network import Attachment, NetworkError
 from moorings_core.ports.objects import Key, Object, key_of
 
-from .incremental_compiler import Compiler, LocalPod
-from .kernel_table import Table
+from .incremental_compiler import Compiler
+from .kernel_table import ElementsRefused, Table
+from .local_pods import LocalPods, pod_key
 from .model import pod_of, policy_of
+from .size_limits import TooLarge
 from .static_rules import TABLE
 
 log = get_logger(__name__)
@@ -36,6 +38,10 @@ START = 30.0
 AHEAD = 10.0
 """Seconds for which the API's answer on a new pod overrides a watch that has not caught up yet."""
 METRIC = "moorings_network_policy_packets"
+CLOSED_METRIC = "moorings_network_policy_namespace_closed"
+REOPEN = 60.0
+"""Seconds after which the rules of a closed namespace are tried again, unless its policies change before."""
+COMPONENT = "network-policy"
 INLINE = 64
 """Up to so many changes or elements are processed on the event loop: that takes less time than waking a thread."""
 Attachments = Callable[[], Iterable[Attachment]]
@@ -64,6 +70,9 @@ class PolicyEnforcer:
         self._turn = asyncio.Lock()
         self._news: list[Callable[[], None]] = []
         self._taken: dict[tuple[str, Key], _Taken] = {}
+        self._local = LocalPods(self._compiler)
+        self._reopen_at = 0.0
+        self._reported: list[str] = []
         self._unsure = False
         self._due = 0.0
         """When the table is to be checked next, by the monotonic clock"""
@@ -94,9 +103,12 @@ class PolicyEnforcer:
                         await self._round()
                         await self._next()
         finally:
+            problems.clear(COMPONENT)
             await asyncio.to_thread(self.table.close)
 
     def _measures(self) -> Iterable[metrics.Metric]:
+        for namespace in list(self._compiler.closed):
+            yield metrics.Metric(CLOSED_METRIC, "Its policies allow nothing on this node", (("namespace", namespace),), 1, "gauge")
         for count in self._compiler.count(self.table.counters()):
             labels = (("policy", str(count.policy)), ("pod", str(count.pod)), ("direction", count.direction))
             for verdict, packets in (("allowed", count.allowed), ("denied", count.denied)):
@@ -104,7 +116,7 @@ class PolicyEnforcer:
 
     async def admit(self, attachment: Attachment) -> None:
         """Enforce the policies of a pod that is being attached. Raises NetworkError: then it must not start."""
-        key, local = _local(attachment)
+        key = pod_key(attachment)
         if key is None:
             return
         try:
@@ -113,8 +125,9 @@ class PolicyEnforcer:
                 await self._started.wait()
                 async with self._turn:
                     self._take_answer(answer)
-                    self._compiler.set_local(key, local)
+                    self._local.add(attachment)
                     await self._commit()
+                self._report()
         except TimeoutError:
             raise NetworkError(f"the network policies are not known yet: {key} can't be let in") from None
         except (BatchError, OSError) as error:
@@ -122,13 +135,9 @@ class PolicyEnforcer:
 
     async def forget(self, attachment: Attachment) -> None:
         """Remove the rules of a pod that was detached."""
-        key, local = _local(attachment)
-        if key is None:
-            return
         async with self._turn:
-            if self._compiler.local(key) == local:
-                self._compiler.set_local(key, None)
-                self._wake.set()
+            self._local.remove(attachment)
+            self._wake.set()
 
     async def _listen(self) -> None:
         """Check the rules soon after another program changed them; changes of elements alone are found within PERIOD."""
@@ -167,18 +176,24 @@ class PolicyEnforcer:
                 self._catch_up()
                 await self._commit()
                 await self._heal()
+            self._report()
         except (NetworkError, BatchError, OSError) as error:
+            problems.report(COMPONENT, f"changes of NetworkPolicies are not enforced, and no pod can start: {error}")
             log.error("enforcing network policies failed", error=str(error), retry=RETRY)
             await asyncio.sleep(RETRY)
             self._due = 0.0
             self._wake.set()
 
+    def _report(self) -> None:
+        for problem in sorted(set(self._compiler.problems).difference(self._reported)):
+            log.warning("a network policy can't be enforced as written", problem=problem)
+        self._reported = self._compiler.problems
+        problems.report(COMPONENT, "; ".join(self._reported))
+
     async def _begin(self) -> None:
         """Take over the table of an earlier process: it stays in force until this one has synced."""
         for attachment in self._attachments():
-            key, local = _local(attachment)
-            if key is not None:
-                self._compiler.set_local(key, local)
+            self._local.add(attachment)
         await self._take_news()
         self._unsure = self._compiler.has_policies or await asyncio.to_thread(self.table.exists)
         await self._commit()
@@ -189,8 +204,12 @@ class PolicyEnforcer:
         if time.monotonic() < self._due:
             return
         self._due = time.monotonic() + PERIOD
+        if self._compiler.closed and time.monotonic() > self._reopen_at:
+            await self._reopen(list(self._compiler.closed))
         if self.table.laid and await asyncio.to_thread(self.table.changed):
+            self._unsure = True  # if this fails, the next commit has to compare everything
             count = await asyncio.to_thread(lambda: self.table.sync(self._compiler.elements()))
+            self._unsure = False
             if count:
                 log.warning("network policy rules were changed by another program, repaired", differences=count)
 
@@ -202,6 +221,36 @@ class PolicyEnforcer:
             await self._pods.synced()
             await self._namespaces.synced()
             await self._take_news()
+        closed = await self._write_what_fits()
+        if closed:
+            await self._reopen(closed[:-1])
+
+    async def _write_what_fits(self) -> list[str]:
+        """Close namespaces, the largest first, until the rest is in the kernel; return them. Only the last is sure to be a cause."""
+        closed: list[str] = []
+        while True:
+            try:
+                await self._write()
+                return closed
+            except (TooLarge, ElementsRefused) as error:
+                demand = self._compiler.demand()
+                if not demand:
+                    raise
+                closed.append(demand.most_common(1)[0][0])
+                self._compiler.set_closed(closed[-1], str(error))
+
+    async def _reopen(self, namespaces: Iterable[str]) -> None:
+        """Restore the rules of each closed namespace that fits. A refused transaction changes nothing in the kernel."""
+        self._reopen_at = time.monotonic() + REOPEN
+        for namespace in namespaces:
+            self._compiler.set_closed(namespace, "")
+            try:
+                await self._write()
+            except (TooLarge, ElementsRefused) as error:
+                self._compiler.set_closed(namespace, str(error))
+                await self._write()
+
+    async def _write(self) -> None:
         while self._compiler.advance(INLINE):
             await asyncio.sleep(0)
         if not self._unsure:
@@ -307,9 +356,3 @@ def _trimmed(obj: Object) -> Object:
     """Informer transform: reduce a pod to the fields used here, as there may be ten thousand."""
     metadata = {name: obj["metadata"][name] for name in ("namespace", "name", "resourceVersion")}
     return {"metadata": metadata, "pod": pod_of(obj)}
-
-
-def _local(attachment: Attachment) -> tuple[Key | None, LocalPod]:
-    """Return the pod that an attachment is for; None where its runtime did not name one: no policy can mean it."""
-    namespace, _, name = attachment.pod.partition("/")
-    return (Key(namespace, name) if name else None), LocalPod(attachment.pod_uid, attachment.addresses)

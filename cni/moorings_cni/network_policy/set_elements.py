@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from .model import EGRESS, INGRESS, LAST_PORT, PROTOCOLS, Peer, Pod, Policy, Port
+from .size_limits import MAX_ELEMENTS, TooLarge
 from .static_rules import ANY, class_key, port_key
 
 SIDES = {INGRESS: "in", EGRESS: "out"}
@@ -79,7 +80,7 @@ def peer_terms(all_entries: Iterable[Entries]) -> Class:
 
 
 def suffixes(allowed: Entries, classes: Mapping[Class, int]) -> list[Suffix]:
-    """Return the elements without the pod's address."""
+    """Return the elements without the pod's address. Raises TooLarge."""
     found = _packed(ANY, [(e.protocol, e.first, e.last) for e in allowed if e.peer is None and not e.name])
     direct: dict[Peer, list[tuple[int, int, int]]] = {}
     named: dict[tuple[Peer | None, str, int], bool] = {}
@@ -96,6 +97,8 @@ def suffixes(allowed: Entries, classes: Mapping[Class, int]) -> list[Suffix]:
             elif (term.peer, term.name, term.protocol) in named:
                 ports.append((term.protocol, term.number, term.number))
         found += _packed(number, ports)
+        if len(found) > MAX_ELEMENTS:
+            raise TooLarge
     return found
 
 

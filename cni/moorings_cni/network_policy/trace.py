@@ -13,11 +13,13 @@ from moorings_core.client.resources import NAMESPACES, NETWORK_POLICIES, PODS
 from moorings_core.ports.errors import ApiError, MooringsError
 from moorings_core.ports.objects import Object
 
-from .model import Pod, pod_of, policy_of
-from .nftables_enforcer import METRIC
+from .model import LAST_PORT, Pod, Policy, pod_of, policy_of
+from .nftables_enforcer import CLOSED_METRIC, METRIC
+from .size_limits import within_limits
 from .trace_verdict import Endpoint, Verdict, evaluate
 
 LINE = re.compile(rf"^{METRIC}_total{{(?P<labels>.*)}} (?P<value>\S+)$", re.MULTILINE)
+CLOSED = re.compile(rf'^{CLOSED_METRIC}{{namespace="([^"]*)"}} ', re.MULTILINE)
 LABEL = re.compile(r'(\w+)="((?:[^"\\]|\\.)*)"')
 
 
@@ -41,12 +43,19 @@ async def run(kubeconfig: Path, source: str, target: str, port: str, namespace: 
         pods = (await client.list(PODS)).items
         ends = [_end(words, namespace, pods) for words in (source, target)]
         number = _port(port, protocol, ends[1].end.pod)
-        policies = [policy_of(obj) for obj in (await client.list(NETWORK_POLICIES)).items]
+        policies = list(within_limits(map(policy_of, (await client.list(NETWORK_POLICIES)).items)))
         labels = {obj["metadata"]["name"]: obj["metadata"].get("labels") or {} for obj in (await client.list(NAMESPACES)).items}
         one, other = _same_family(ends[0].end, ends[1].end)
-        verdicts = evaluate(one, other, protocol, number, policies, labels)
-        counts = [line for end in {e.node: e for e in ends if e.node}.values() for line in await _counts(client, end.node)]
-        return _lines(ends, (one, other), verdicts, f"{protocol} {number}", counts), all(v.allowed for v in verdicts)
+        metrics = {node: await _metrics(client, node) for node in sorted({end.node for end in ends if end.node})}
+        verdicts: list[Verdict] = []
+        notes = [f"node {node} did not answer: its verdict follows from the policies alone" for node in metrics if not metrics[node]]
+        for side, end in enumerate(ends):
+            enforced = _enforced(policies, end.node, metrics.get(end.node, ""))
+            verdicts.append(evaluate(one, other, protocol, number, enforced, labels)[side])
+            notes += [f"{p.key} allows nothing: {p.problem}" for p in enforced if p.problem and p.key in verdicts[-1].isolating]
+        counts = [(dict(LABEL.findall(line["labels"])), float(line["value"])) for text in metrics.values() for line in LINE.finditer(text)]
+        lines = _lines(ends, (one, other), verdicts, f"{protocol} {number}", counts)
+        return [*lines, *(f"  note: {note}" for note in dict.fromkeys(notes))], all(v.allowed for v in verdicts)
     finally:
         await client.close()
 
@@ -71,7 +80,9 @@ def _end(words: str, namespace: str, pods: Sequence[Object]) -> NamedEndpoint:
 
 
 def _port(port: str, protocol: str, pod: Pod | None) -> int:
-    if port.isdigit():
+    if port.isdecimal():
+        if not 0 < int(port) <= LAST_PORT:
+            raise NoSuchEndpoint(f"{port}: expected a port from 1 to {LAST_PORT}")
         return int(port)
     numbers = pod.numbers(port, protocol) if pod else []
     if not numbers:
@@ -92,14 +103,19 @@ def _same_family(one: Endpoint, other: Endpoint) -> tuple[Endpoint, Endpoint]:
     raise NoSuchEndpoint(f"{one.address} and {other.address} are of different families")
 
 
-async def _counts(client: HttpClient, node: str) -> list[tuple[Mapping[str, str], float]]:
-    """Return the counters of a node; none where its agent can't be asked or has another program's network."""
+def _enforced(policies: Iterable[Policy], node: str, metrics: str) -> list[Policy]:
+    closed = set(CLOSED.findall(metrics))
+    reason = f"node {node} can't load the rules of its namespace"
+    return [policy.closed(reason) if policy.key.namespace in closed else policy for policy in policies]
+
+
+async def _metrics(client: HttpClient, node: str) -> str:
+    """Return the metrics of a node; "" where its agent can't be asked."""
     try:
         answer = await client.raw("GET", f"/api/v1/nodes/{node}/proxy/metrics")
     except (ApiError, OSError):
-        return []
-    text = answer.body.decode(errors="replace") if answer.status == 200 else ""
-    return [(dict(LABEL.findall(found["labels"])), float(found["value"])) for found in LINE.finditer(text)]
+        return ""
+    return answer.body.decode(errors="replace") if answer.status == 200 else ""
 
 
 def _lines(
