@@ -22,6 +22,7 @@ FIELD = "network.parameters.bgp"
 
 def parse_config(parameters: Mapping[str, Any]) -> BgpConfig | None:
     """Parse network.parameters.bgp; None when it is not set. Raises NetworkError for invalid values."""
+    sessions.check_fields(FIELD, parameters.get("bgp"))
     return sessions.parse_config(FIELD, parameters.get("bgp"))
 
 

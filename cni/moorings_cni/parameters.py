@@ -27,7 +27,7 @@ def _bgp(value: Any) -> str:
     try:
         parse_config({"bgp": value})
     except NetworkError as error:
-        return str(error).removeprefix("network.parameters.bgp").removeprefix(": ")
+        return str(error).removeprefix("network.parameters.bgp").lstrip(".: ")
     return ""
 
 

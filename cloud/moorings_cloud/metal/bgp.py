@@ -20,7 +20,7 @@ from typing import Any
 
 from moorings_core.bird import daemon
 from moorings_core.bird.daemon import BALANCERS, Bird
-from moorings_core.bird.sessions import PEER_FIELDS, BgpConfig, Part, parse_config, sessions
+from moorings_core.bird.sessions import BgpConfig, Part, check_fields, parse_config, sessions
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.log import get_logger
@@ -47,8 +47,7 @@ class Announcement:
 def parse(parameters: Mapping[str, Any]) -> Announcement | None:
     """Parse cloud.parameters.bgp; None when it is not set. Raises NetworkError for invalid values."""
     given = parameters.get("bgp")
-    if isinstance(given, Mapping):
-        _check_names(given)
+    check_fields(FIELD, given, FIELDS)
     config = parse_config(FIELD, given)
     if given is None or config is None:
         return None
@@ -56,14 +55,6 @@ def parse(parameters: Mapping[str, Any]) -> Announcement | None:
         return Announcement(config, tuple(map(_community, given.get("communities") or ())), int(given.get("localPref", 0)))
     except (TypeError, ValueError) as error:
         raise NetworkError(f"{FIELD}: {error}") from None
-
-
-def _check_names(given: Mapping[str, Any]) -> None:
-    peers = given.get("peers")
-    for known, place in ((FIELDS, given), *((PEER_FIELDS, peer) for peer in (peers if isinstance(peers, list) else ()))):
-        for name in place if isinstance(place, Mapping) else ():
-            if name not in known:
-                raise NetworkError(f"{FIELD}: unknown field {name}; expected {', '.join(known)}")
 
 
 def _community(text: Any) -> str:

@@ -5,7 +5,7 @@ bgp: {asn: 64512, hold: 9, peers: [{address: 192.0.2.1, asn: 64513, password: ti
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from ipaddress import ip_address
 from typing import Any
@@ -15,6 +15,7 @@ from moorings_core.ports.network import NetworkError
 ASN, HOLD = 64512, 9
 BFD_INTERVAL = 100
 """Milliseconds between packets: a router is gone after three"""
+SHAPE = "{asn, hold, peers: [{address, asn, password}]}"
 PEER_FIELDS = ("address", "asn", "password", "hold", "bfd", "ebgpMultihop")
 
 
@@ -67,11 +68,27 @@ def parse_config(path: str, given: Any) -> BgpConfig | None:
     try:
         asn, hold = as_number(given.get("asn", ASN)), _hold(given.get("hold", HOLD))
         routers = tuple(_peer(peer, hold) for peer in given["peers"])
-    except (AttributeError, KeyError, TypeError, ValueError) as error:
-        raise NetworkError(f"{path}: {{asn, hold, peers: [{{address, asn, password}}]}} expected: {error!r}") from None
+    except KeyError as error:
+        raise NetworkError(f"{path}: the field {error.args[0]} is missing; expected {SHAPE}") from None
+    except (AttributeError, TypeError):
+        raise NetworkError(f"{path}: expected {SHAPE}") from None
+    except (OverflowError, ValueError) as error:
+        raise NetworkError(f"{path}: {error}") from None
     if not routers:
         raise NetworkError(f"{path}.peers: no router is named")
     return BgpConfig(routers, asn)
+
+
+def check_fields(path: str, given: object, known: Sequence[str] = ("asn", "hold", "peers")) -> None:
+    """Raise NetworkError for an unknown field of `bgp` or of a peer: with a misspelled `password`, the session would have none."""
+    if not isinstance(given, Mapping):
+        return
+    for name in given:
+        if name not in known:
+            raise NetworkError(f"{path}: unknown field {name}; expected {', '.join(known)}")
+    peers = given.get("peers")
+    for index, peer in enumerate(peers if isinstance(peers, list) else ()):
+        check_fields(f"{path}.peers[{index}]", peer, PEER_FIELDS)
 
 
 def _peer(given: Mapping[str, Any], hold: int) -> BgpPeer:
