@@ -10,15 +10,16 @@ preferred_lft 0`): the kernel could choose them as source address for other traf
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable
-from functools import lru_cache
 from ipaddress import ip_address
 
+from moorings_core.bounded_cache import memoize
 from moorings_core.kernel import rtnetlink
 from moorings_core.log import get_logger
+from moorings_core.ports.network import EGRESS_ADDRESSES
 from moorings_core.ports.objects import Object
 
 log = get_logger(__name__)
-ANNOTATION = "moorings.dev/egress-addresses"
+ANNOTATION = EGRESS_ADDRESSES
 Sources = dict[str, tuple[str, ...]]
 """Namespace -> at most one address of each IP version."""
 
@@ -61,6 +62,6 @@ def _addresses(name: str, text: str) -> list[str]:
     return found
 
 
-@lru_cache(maxsize=4096)
+@memoize(4096)
 def _warn_once(namespace: str, problem: str) -> None:
     log.warning("egress address not used", namespace=namespace, problem=problem)

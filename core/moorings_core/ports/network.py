@@ -23,6 +23,8 @@ ERROR = "moorings.dev/network-error"
 """Node annotation: why this node cannot do what the cluster's configuration asks; absent when it can."""
 VTEP_MAC = "moorings.dev/vtep-mac"
 """Node annotation: the MAC of the node's VXLAN tunnel end, where it is not the one derived from the node's name."""
+EGRESS_ADDRESSES = "moorings.dev/egress-addresses"
+"""Namespace annotation: addresses of nodes, separated by commas, that its pods have outside of the cluster."""
 
 RANGES = "moorings.dev/pod-ranges"
 """Node annotation: the pod ranges of a node without spec.podCIDRs: of one block joined by commas, blocks separated by spaces."""

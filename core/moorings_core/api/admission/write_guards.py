@@ -21,6 +21,7 @@ from moorings_core.ports.objects import Object, Resource
 
 from .certificate_signing import BUNDLES, REQUESTS, CertificateSigningGuard
 from .certificate_signing import GROUP as CERTIFICATES
+from .egress_addresses import EgressAddressGuard
 from .node_restriction import NodeRestriction
 from .resource_claim_status import STATUS, ClaimStatusGuard
 
@@ -43,6 +44,8 @@ class WriteGuards:
         guards: list[Guard] = [] if node is None else [NodeRestriction(self.cache, node, self.indexes, self.access)]
         if target.group == RBAC and MASTERS not in user.groups:
             guards.append(EscalationCheck(self.access, self.rbac, user, target))
+        if (target.group, target.plural) == ("", "namespaces") and MASTERS not in user.groups:
+            guards.append(EgressAddressGuard(self.access, user))
         if target.group == CERTIFICATES and target.plural in (REQUESTS, BUNDLES):
             guards.append(CertificateSigningGuard(self.access, user))
         if (target.group, target.plural, target.namespace) == (
