@@ -29,7 +29,7 @@ from moorings_core.kernel.rtnetlink import Monitor, RtnetlinkError
 from moorings_core.kernel.rtnetlink.monitor import is_of_peer
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import ApiError, MooringsError
-from moorings_core.ports.network import Attachment, NetworkBackend, NetworkError, NotReady, Transport
+from moorings_core.ports.network import ACCEPTS, Attachment, NetworkBackend, NetworkError, NotReady, Transport
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object, key_of
 from moorings_core.ports.simulation import REAL_NODES
@@ -232,7 +232,9 @@ class CniComponent:
     def _prepare_node(self, network: PodNetwork, zones: Zones, addresses: tuple[str, ...], peers: Sequence[str]) -> int:
         """Enable forwarding and write the rules; return the MTU for pods. Raises NetworkError, OSError."""
         uplink.enable_forwarding({ip_network(cidr).version for cidr in zones.own})
-        tunnel = tunnel_device.find(str(self._parameters.get("device", tunnel_device.DEVICE)))
+        mine = self._nodes.get(self._context.name)
+        accepts = view_of(mine).accepts if mine and ACCEPTS in read(mine).peer.annotations else {self._context.config.network.backend}
+        tunnel = tunnel_device.to_guard(self._parameters, is_expected="vxlan" in accepts)
         self._masquerade.ensure(replace(zones, tunnel=tunnel), network.ipam.attachments.values())
         return self._mtu(addresses, peers)
 

@@ -49,7 +49,7 @@ class PeerAddresses:
         """Pass on what has changed. What the kernel refuses is left to the next `Masquerade.ensure`."""
         async with self._turn:
             mine = self._nodes.get(self._context.name)
-            if mine is None or not self._nodes.has_synced:
+            if mine is None:
                 return
             await self._update_nodes()
             change = await self._agreed.update(mine, self._nodes.items.values(), self._context.config.network.pod_cidrs, self._tunnels)

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
+from typing import Any
 
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.rtnetlink import Link
@@ -10,6 +11,8 @@ from moorings_core.kernel.rtnetlink import Link
 from .nat_rules import Tunnel
 
 DEVICE = "moorings.vx"
+VNI = 1
+PORT = 8472
 ALIAS = "moorings pod network"
 
 
@@ -18,8 +21,10 @@ def is_ours(link: Link, macs: Collection[str] = ()) -> bool:
     return link.kind == "vxlan" and (link.name == DEVICE or link.alias == ALIAS or link.mac in macs)
 
 
-def find(name: str) -> Tunnel | None:
-    """Return what our device of this name listens to, if there is one."""
+def to_guard(parameters: Mapping[str, Any], *, is_expected: bool) -> Tunnel | None:
+    """Return what our device listens to, or will once it is created. Without a device, the port may be another program's."""
     with rtnetlink.connect() as connection:
-        link = connection.link(name)
-    return Tunnel(int(str(link.vxlan["port"])), int(str(link.vxlan["vni"]))) if link and is_ours(link) else None
+        link = connection.link(str(parameters.get("device", DEVICE)))
+    if link and is_ours(link):
+        return Tunnel(int(str(link.vxlan["port"])), int(str(link.vxlan["vni"])))
+    return Tunnel(int(parameters.get("port", PORT)), int(parameters.get("vni", VNI))) if is_expected else None

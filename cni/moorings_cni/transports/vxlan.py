@@ -20,7 +20,7 @@ from typing import Any
 from moorings_cni import routes, uplink
 from moorings_cni.backend import Backend
 from moorings_cni.routes import State
-from moorings_cni.tunnel_device import ALIAS, DEVICE, is_ours
+from moorings_cni.tunnel_device import ALIAS, DEVICE, PORT, VNI, is_ours
 from moorings_core.addresses import Address, parse_network
 from moorings_core.kernel import ethtool, rtnetlink
 from moorings_core.kernel.namespaces import call_in_new
@@ -31,8 +31,6 @@ from moorings_core.ports.network import VTEP_MAC, NetworkError, Peer, PeerChange
 from moorings_core.ports.node import NodeContext
 
 log = get_logger(__name__)
-VNI = 1
-PORT = 8472
 OVERHEAD4, OVERHEAD6 = 50, 70
 PROBE_MTU = 1280
 

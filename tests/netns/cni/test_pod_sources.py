@@ -180,6 +180,19 @@ def test_pods_do_not_reach_the_metadata_service_unless_that_is_asked_for(fabric,
             server.close()
 
 
+@pytest.mark.parametrize("address", ["fd00:ec2::254", "fd20:ce::254"])
+def test_pods_do_not_reach_ipv6_metadata_services(fabric, address):
+    """As above, the address is in a namespace of this test, and the node has no default route."""
+    net = fabric(nodes=1, six=True)
+    (node,) = net.nodes
+    sh("ip", "-n", net.outside.rpartition("/")[2], "address", "add", address, "dev", "lo", "nodad")
+    node.sh("ip", "route", "add", address, "via", "fd77::200")
+    with closing(Echo(net.outside, 80, socket.AF_INET6)):
+        assert ask_tcp(node.path, address, 80, timeout=10) == "fd77::1"
+        with pytest.raises(PermissionError):
+            ask_tcp(node.pod().add().path, address, 80, timeout=10)
+
+
 def test_the_settings_of_links_that_an_older_version_made_are_put_right(fabric):
     net = fabric(nodes=1)
     (node,) = net.nodes
