@@ -219,8 +219,8 @@ class CniComponent:
 
     def _cluster_ranges(self, mine: Object, cidrs: Sequence[str]) -> list[str]:
         """Return the pod CIDRs in which the default route leads to nothing."""
-        view = view_of(mine)
-        if self._parameters.get("outside") or not view.sends or not view.accepts <= ROUTING_TRANSPORTS:
+        transports = view_of(mine).accepts or {self._context.config.network.backend}
+        if self._parameters.get("outside") or not transports <= ROUTING_TRANSPORTS:
             return []
         return self._peers.of_nodes.ranges_of_pods_only(cidrs, [*self._context.addresses, *self._parameters.get("noMasquerade", ())])
 

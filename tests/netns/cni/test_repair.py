@@ -105,7 +105,7 @@ def test_a_forward_chain_that_drops_is_opened_for_pods(fabric):
     try:
         one.sh("nft", "add table ip filter; add chain ip filter FORWARD { type filter hook forward priority 0; policy drop; }")
         until(reaches(a, b), HEALED, "reaches in spite of the other program's chain")
-        assert one.sh("nft", "list chain ip filter FORWARD").count("accept") == 2, "once for each direction"
+        assert one.sh("nft", "list chain ip filter FORWARD").count("accept") == 3, "once for each direction, and once for Services"
     finally:
         server.close()
 

@@ -1,7 +1,7 @@
 """Bad policies allow nothing, no address of a pod is left open, and one namespace can't displace another."""
 
 import pytest
-from policy_support import Kernel, parsed
+from tests.unit.cni.policy_support import Kernel, parsed
 
 from moorings_cni import veth
 from moorings_cni.ipam import Ipam
