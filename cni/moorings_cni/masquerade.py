@@ -61,7 +61,7 @@ class Masquerade:
                     connection, None if whole else nat_rules.contents(before or zones, wired), nat_rules.contents(zones, wired), zones
                 )
                 self._zones = zones
-            self._seen = connection.generation()
+            self._seen = generation  # not read again: that would skip what another program has changed meanwhile
             return whole or zones != before
 
     def _inherit_peers(self, connection: Connection) -> None:

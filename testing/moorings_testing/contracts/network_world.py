@@ -16,7 +16,7 @@ from typing import Any, TypeVar, cast
 from moorings_core.agent.network_swap import NetworkSwap
 from moorings_core.ports.client import Client, WatchEvent
 from moorings_core.ports.cluster import ClusterConfig, NetworkConfig
-from moorings_core.ports.node import NodeContext
+from moorings_core.ports.node import CniDirectories, NodeContext
 from moorings_testing.api import in_memory_api
 from moorings_testing.netlab import Net, Server
 
@@ -89,7 +89,8 @@ class NetworkWorld:
         self.register(number, addresses)
         root = self._directory / f"n{number}"
         client = cast("Client", _ClientOfOtherLoop(self.api.client, self._loop))
-        context = NodeContext(f"n{number}", addresses or node_addresses(number), client, self._config, root, root, cni=(root, root / "bin"))
+        directories = CniDirectories(root, root / "bin")
+        context = NodeContext(f"n{number}", addresses or node_addresses(number), client, self._config, root, root, cni=directories)
         loop = self._stack.enter_context(self.net.event_loop(context.name))
         running = asyncio.run_coroutine_threadsafe(NetworkSwap(context).run(), loop)
         eventually("the CNI configuration is installed", lambda: running.done() or any(root.glob("*.conflist")))

@@ -45,7 +45,12 @@ class Nodes:
     def __init__(self, macs=MACS, far=0):
         self._macs, self._far = macs, far
         self.items, self._handlers, self._lot = {"node1": peer("node1", 1, 1)}, [], random.Random(1)
-        self.get, self.on_change = self.items.get, self._handlers.append
+        self.get = self.items.get
+
+    def on_change(self, handler):
+        self._handlers.append(handler)
+        for node in self.items.values():
+            handler(None, node)
 
     def change(self):
         lot = self._lot

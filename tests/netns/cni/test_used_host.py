@@ -7,6 +7,7 @@ import pytest
 from cni_support import sh, until
 from tests.traffic import Echo, ask_tcp
 
+from moorings_cni import forward_chain
 from moorings_core import problems
 from moorings_core.client.resources import NODES
 
@@ -107,3 +108,17 @@ def test_the_largest_bandwidth_annotation_is_accepted(fabric):
     limits = dict.fromkeys(("ingressRate", "egressRate", "ingressBurst", "egressBurst"), 10**15)
     pod = node.pod().add(runtimeConfig={"bandwidth": limits})
     assert pod.cni("CHECK", prevResult=pod.result)[0] == 0
+
+
+def test_a_forward_policy_that_is_set_during_a_comparison_is_noticed(fabric, monkeypatch):
+    (node,) = fabric(nodes=1).nodes
+    ensure = forward_chain.ensure
+
+    def then_docker_starts(*arguments):
+        ensure(*arguments)
+        monkeypatch.undo()
+        node.sh("iptables-nft", "-P", "FORWARD", "DROP")
+
+    monkeypatch.setattr(forward_chain, "ensure", then_docker_starts)
+    node.sh("nft", "add table ip other")
+    until(lambda: "moorings: services" in node.sh("iptables-nft", "-S", "FORWARD"), 15)
