@@ -16,7 +16,8 @@ from typing import Any, TypeVar, cast
 from moorings_core.agent.network_swap import NetworkSwap
 from moorings_core.ports.client import Client, WatchEvent
 from moorings_core.ports.cluster import ClusterConfig, NetworkConfig
-from moorings_core.ports.node import CniDirectories, NodeContext
+from moorings_core.ports.node import NodeContext
+from moorings_core.ports.runtime import CniDirectories
 from moorings_testing.api import in_memory_api
 from moorings_testing.netlab import Net, Server
 

@@ -49,6 +49,9 @@ class Nodes:
 
     def on_change(self, handler):
         self._handlers.append(handler)
+        self.replay(handler)
+
+    def replay(self, handler):
         for node in self.items.values():
             handler(None, node)
 
@@ -179,7 +182,7 @@ def test_the_addresses_for_masquerading_are_those_of_a_fresh_start(fabric, backe
             nodes.change()
             await peers.update()
             fresh = Masquerade()
-            await follower(fresh, SimpleNamespace(items=nodes.items, get=nodes.get, on_change=id)).update()
+            await follower(fresh, SimpleNamespace(items=nodes.items, get=nodes.get, on_change=nodes.replay)).update()
             assert kept._peers == fresh._peers and await asyncio.to_thread(kept.intact)
             assert {name: len(kept._wanted[1][name]) for name in fresh._peers} == {name: len(some) for name, some in fresh._peers.items()}
             sizes.add(len(fresh._peers["peers4"]))
