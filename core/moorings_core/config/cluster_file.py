@@ -48,7 +48,6 @@ from .yaml_documents import read
 from .yaml_reader import (
     Cursor,
     Parser,
-    address,
     any_text,
     boolean,
     choice,
@@ -64,6 +63,7 @@ from .yaml_reader import (
     parse_document,
     record,
     schema_of,
+    server_address,
     text,
     with_schema,
 )
@@ -276,7 +276,7 @@ _DNS = record(
     {
         "backend": ("backend", text),
         "domain": ("domain", text),
-        "upstreams": ("upstreams", list_of(address)),
+        "upstreams": ("upstreams", list_of(server_address)),
         "resolvConf": ("resolv_conf", text),
         "allowQueriesFrom": ("allow_queries_from", list_of(network)),
         "allowMetricsFrom": ("allow_metrics_from", list_of(network)),

@@ -328,6 +328,21 @@ def address(cursor: Cursor) -> str:
         raise cursor.fail(f"expected an IP address: {error}") from error
 
 
+def server_address(cursor: Cursor) -> str:
+    """Parse an IP address with an optional port: 192.0.2.1, 192.0.2.1:5353 or [2001:db8::1]:5353."""
+    value = text(cursor)
+    if value.count(":") != 1 and not value.startswith("["):
+        return address(cursor)
+    host, _, port = value.rpartition(":")
+    try:
+        host = f"[{ipaddress.IPv6Address(host[1:-1])}]" if host[:1] + host[-1:] == "[]" else str(ipaddress.IPv4Address(host))
+        if not 0 < int(port) <= 65535:
+            raise ValueError(f"{port} is not a port from 1 to 65535")
+    except ValueError as error:
+        raise cursor.fail(f"expected an IP address, ADDRESS:PORT or [ADDRESS]:PORT: {error}") from error
+    return f"{host}:{int(port)}"
+
+
 def free_form(cursor: Cursor) -> dict[str, Any]:
     """Parse a mapping that belongs to a backend: any fields."""
     cursor.fields()

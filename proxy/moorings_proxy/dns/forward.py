@@ -6,6 +6,7 @@ Source: RFC 6891, 6.1.1 and 7 (EDNS belongs to one hop), RFC 5452 (forged answer
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import secrets
 import struct
 import time
@@ -17,6 +18,7 @@ from moorings_core.log import get_logger
 
 from . import upstream_answers, wire
 from .upstream_answers import UpstreamAnswer
+from .upstream_health import UpstreamHealth
 from .upstreams import Upstream
 from .wire import Query, WireError
 
@@ -24,6 +26,8 @@ log = get_logger(__name__)
 CACHE_ENTRIES, CACHE_BYTES = 4096, 4 << 20
 MAX_IN_FLIGHT = 512
 TRY_SECONDS, TRIES = 1.5, 3
+"""A query ends after TRIES * TRY_SECONDS, before the 5 s of a client's resolver"""
+MAX_TRIES = 8
 PASSED_ON = wire.RECURSION_DESIRED | wire.AUTHENTIC_DATA | wire.CHECKING_DISABLED
 FAILURES = (OSError, WireError, TimeoutError, asyncio.IncompleteReadError)
 
@@ -57,6 +61,8 @@ class Forwarder:
 
     def __init__(self, upstreams: Callable[[], Sequence[Upstream]]) -> None:
         self._upstreams = upstreams
+        self._health = UpstreamHealth()
+        self._checks: set[asyncio.Task[None]] = set()
         self._cache: OrderedDict[_Question, _Kept] = OrderedDict()
         self._bytes = 0
         self._flying: dict[_Question, asyncio.Future[UpstreamAnswer]] = {}
@@ -104,25 +110,21 @@ class Forwarder:
         return kept
 
     async def _fetch(self, key: _Question, query: Query, upstreams: Sequence[Upstream]) -> UpstreamAnswer:
-        last: Exception = TimeoutError("no upstream")
-        edns = True
-        for attempt in range(TRIES):
-            if attempt == TRIES - 1 and not query.dnssec:
-                edns = False  # there are routers that drop what they do not know
-            try:
-                answer = await _ask(upstreams[attempt % len(upstreams)], query, edns)
-            except FAILURES as error:
-                last = error
-                continue
-            if answer.rcode in (wire.FORMERR, wire.NOTIMP, wire.BADVERS) and (edns or not answer.has_question):
-                edns = False  # the answer of a server that does not know EDNS
-                last = WireError(f"upstream answered with code {answer.rcode}")
-                continue
-            if answer.rcode in (wire.REFUSED, wire.SERVFAIL) and attempt + 1 < min(len(upstreams), TRIES):
-                continue  # the next server may know it, as glibc's resolv/res_send.c assumes, too
-            self._keep(key, answer)
-            return answer
-        raise last
+        upstreams = self._health.ordered(upstreams)[:MAX_TRIES]
+        for upstream in set(self._health.take_checks(time.monotonic())) - {upstreams[0]}:
+            check = asyncio.create_task(self._check_health(upstream, query))
+            self._checks.add(check)
+            check.add_done_callback(self._checks.discard)
+        answer = await _Attempts(query, upstreams, self._health).run()
+        self._keep(key, answer)
+        return answer
+
+    async def _check_health(self, upstream: Upstream, query: Query) -> None:
+        """Send a copy of a query to a server that is down; no client waits for it."""
+        with contextlib.suppress(*FAILURES):
+            async with asyncio.timeout(TRY_SECONDS):
+                await _ask_udp(upstream, query, edns=False)
+            self._health.answered(upstream)
 
     def _keep(self, key: _Question, answer: UpstreamAnswer) -> None:
         if answer.seconds <= 0:
@@ -139,10 +141,78 @@ class Forwarder:
         self._bytes -= len(kept.answer.data) if kept else 0
 
 
+class _Attempts:
+    """One query, sent to one server after the other. Earlier attempts stay open, so a slow answer still counts."""
+
+    def __init__(self, query: Query, upstreams: Sequence[Upstream], health: UpstreamHealth) -> None:
+        self._query = query
+        self._upstreams = upstreams
+        self._health = health
+        self._open: dict[asyncio.Task[UpstreamAnswer], Upstream] = {}
+        self._edns = True
+        self._refusals: dict[Upstream, UpstreamAnswer] = {}
+        self._error: Exception = TimeoutError("no upstream has answered")
+
+    async def run(self) -> UpstreamAnswer:
+        """Return the first usable answer, or else a server's refusal. Raises one of FAILURES."""
+        try:
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(TRIES * TRY_SECONDS):
+                    if answer := await self._ask_all():
+                        return answer
+        finally:
+            for task in self._open:
+                task.cancel()
+            await asyncio.gather(*self._open, return_exceptions=True)
+        if self._refusals:
+            return self._refusals.popitem()[1]
+        raise self._error
+
+    async def _ask_all(self) -> UpstreamAnswer | None:
+        tries = max(TRIES, len(self._upstreams))
+        for attempt in range(tries):
+            upstream = self._upstreams[attempt % len(self._upstreams)]
+            if attempt == tries - 1 and not self._query.dnssec:
+                self._edns = False  # there are routers that drop what they do not know
+            task = asyncio.create_task(_ask(upstream, self._query, self._edns))
+            self._open[task] = upstream
+            if answer := await self._wait(TRIES * TRY_SECONDS / tries):
+                return answer
+            if not task.done() and attempt < len(self._upstreams):
+                self._health.failed(upstream)
+            if self._refusals and attempt + 1 >= len(self._upstreams):
+                break
+        while self._open and not (self._refusals and all(map(self._health.is_down, self._open.values()))):
+            if answer := await self._wait(None):
+                return answer
+        return None
+
+    async def _wait(self, seconds: float | None) -> UpstreamAnswer | None:
+        done, _ = await asyncio.wait(self._open, timeout=seconds, return_when=asyncio.FIRST_COMPLETED)
+        return next(filter(None, map(self._usable, done)), None)
+
+    def _usable(self, task: asyncio.Task[UpstreamAnswer]) -> UpstreamAnswer | None:
+        upstream = self._open.pop(task)
+        try:
+            answer = task.result()
+        except FAILURES as error:
+            self._error = error
+            self._health.failed(upstream)
+            return None
+        self._health.answered(upstream)
+        if answer.rcode in (wire.FORMERR, wire.NOTIMP, wire.BADVERS) and (self._edns or not answer.has_question):
+            self._edns = False  # the answer of a server that does not know EDNS
+            self._error = WireError(f"upstream answered with code {answer.rcode}")
+            return None
+        if answer.rcode in (wire.REFUSED, wire.SERVFAIL):
+            self._refusals[upstream] = answer  # the next server may know it, as glibc's resolv/res_send.c assumes, too
+            return None
+        return answer
+
+
 async def _ask(upstream: Upstream, query: Query, edns: bool) -> UpstreamAnswer:
     """Ask one server, by TCP as well when its answer is too long for UDP. Raises one of FAILURES."""
-    async with asyncio.timeout(TRY_SECONDS):
-        answer = await _ask_udp(upstream, query, edns)
+    answer = await _ask_udp(upstream, query, edns)
     if not answer.truncated:
         return answer
     try:

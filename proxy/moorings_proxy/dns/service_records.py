@@ -172,6 +172,7 @@ class Zone:
             (host, address, int(port["port"]))
             for host, address, ports in hosts
             for port in ports
+            if 0 < port.get("port", 0) <= 0xFFFF
             if port.get("name") and front == [f"_{port['name']}".lower(), f"_{port.get('protocol', 'TCP')}".lower()]
         ]
         weight = max(WEIGHT // max(len(named), 1), 1)  # a share, as CoreDNS gives it: together they are as much as a virtual address
@@ -202,7 +203,9 @@ class Zone:
         if asked.num_addresses > 1:
             return LookupResult() if ours else None
         address, names = asked.network_address, []
-        for service, piece in self.cluster.by_address(str(address)):
+        holders = list(self.cluster.by_address(str(address)))
+        # A slice of any namespace can list a ClusterIP, but only the Service that was allocated the address may name it.
+        for service, piece in [holder for holder in holders if holder[0] is not None] or holders:
             if service is not None:
                 metadata = service["metadata"]
                 names.append(f"{metadata['name']}.{metadata['namespace']}.svc.{self.domain}")

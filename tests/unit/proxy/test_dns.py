@@ -246,3 +246,9 @@ def test_upstreams_without_ourselves() -> None:
 def test_the_endpoint_slice_is_made_for_importers_of_the_release_before() -> None:
     node = {"metadata": {"name": "n1", "uid": "u"}}
     assert component.endpoint_slice("kube-dns-n1", node, ["192.0.2.1", "fd30::2"], 53) == endpoint_slice(node, "192.0.2.1", 53)
+
+
+def test_a_slice_that_lists_a_cluster_ip_does_not_name_it(monkeypatch) -> None:
+    monkeypatch.setattr(Cluster, "pieces", {"db": [piece("db", {"addresses": ["10.96.0.20"]})]})
+    answers = Zone("cluster.local", Cluster()).lookup("20.0.96.10.in-addr.arpa", wire.PTR).answers
+    assert [record.data for record in answers] == [wire.pack_name("web.default.svc.cluster.local")]
