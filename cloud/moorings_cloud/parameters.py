@@ -50,8 +50,9 @@ METAL = Declaration(
             _bgp,
         ),
         Parameter(
-            "layer2", parameter_types.TRUE_OR_FALSE, "nodes answer for the addresses on their own link", "true", parameter_types.flag
+            "layer2", parameter_types.TRUE_OR_FALSE, "nodes answer for the addresses on their own links", "true", parameter_types.flag
         ),
+        Parameter("metallb", parameter_types.TRUE_OR_FALSE, "serve MetalLB's kinds (metallb.io)", "false", parameter_types.flag),
     ),
     meaning="addresses for LoadBalancer Services, announced by ARP, neighbour discovery and BGP",
 )

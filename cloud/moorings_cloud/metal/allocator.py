@@ -31,8 +31,14 @@ LAST = 1 << 31
 class Allocator:
     """The addresses of all Services. desired: what each should have, and why it lacks something."""
 
-    def __init__(self, pools: Sequence[Pool], labels_of: Callable[[str], Mapping[str, str]] = lambda namespace: {}) -> None:
-        """labels_of: returns the labels of a namespace."""
+    def __init__(
+        self,
+        pools: Sequence[Pool],
+        labels_of: Callable[[str], Mapping[str, str]] = lambda namespace: {},
+        node_at: Callable[[str], str] = lambda address: "",
+    ) -> None:
+        """labels_of: returns the labels of a namespace. node_at: returns the node that has an address, which no Service is given."""
+        self._node_at = node_at
         self.desired: dict[Key, LoadBalancer] = {}
         self._labels_of = labels_of
         self._changed: dict[Key, None] = {}
@@ -42,9 +48,12 @@ class Allocator:
     def _start(self, pools: Sequence[Pool]) -> None:
         self.pools = tuple(pools)
         self._held, self._waiting = HeldAddresses(), WaitingServices()
-        self._free = {(pool.name, family): FreeAddresses(pool, family, self._held.__contains__) for pool in pools for family in FAMILIES}
+        self._free = {(pool.name, family): FreeAddresses(pool, family, self._is_used) for pool in pools for family in FAMILIES}
         self._assigned: Counter[Need] = Counter()
         self._outside: dict[str, dict[str, str]] = {}
+
+    def _is_used(self, address: str) -> bool:
+        return address in self._held or bool(self._node_at(address))
 
     def load(self, actual: Iterable[LoadBalancer]) -> None:
         """Take in all Services at once, the oldest first: each keeps what it has before any gets more."""
@@ -132,7 +141,7 @@ class Allocator:
         elif pools:
             found, reason, needs = self._one_of_each_family(one, kept, pools)
         else:
-            found, reason = kept, f"no pool named {one.pool}" if one.pool else "no address pool is configured"
+            found, reason = kept, self._why_no_pool(one)
             reason = "" if {family_of(address) for address in kept} >= set(one.families) else reason
             needs = [("", "")] if reason else []
         for address in found.keys() - kept.keys():
@@ -140,6 +149,13 @@ class Allocator:
         self.desired[one.service] = replace(one, addresses=tuple(found), origins=tuple(found.values()), reason=reason)
         self._changed[one.service] = None
         self._waiting.set(one.service, needs)
+
+    def _why_no_pool(self, one: LoadBalancer) -> str:
+        if any(pool.name == one.pool for pool in self.pools):
+            return f"the pool {one.pool} is reserved for other namespaces or Services by its serviceAllocation"
+        if one.pool:
+            return f"no pool named {one.pool}"
+        return "every pool has autoAssign: false or is reserved for other Services" if self.pools else "no address pool is configured"
 
     def _wanted(self, one: LoadBalancer, kept: dict[str, str]) -> tuple[dict[str, str], str, list[Need]]:
         for address in one.wanted:
@@ -160,6 +176,8 @@ class Allocator:
             return f"{address} is in the pool {pools[0].name}, which is for other Services"
         if family_of(address) not in one.families:
             return f"{address} is of a family that the Service does not have"
+        if node := self._node_at(address):
+            return f"{address} is the address of the node {node}"
         return "" if self._held.is_free_for(one, address) else f"{address} is in use"
 
     def _eligible(self, one: LoadBalancer) -> list[Pool]:
@@ -189,7 +207,7 @@ class Allocator:
 
     def _candidates(self, one: LoadBalancer, pools: Sequence[Pool], family: str) -> Iterator[str]:
         """Yield addresses that a Service can have, those that it may share first."""
-        shared = (address for address in self._held.shared_by(one) if family_of(address) == family)
+        shared = (address for address in self._held.shared_by(one) if family_of(address) == family and not self._node_at(address))
         yield from (address for address in shared if any(pool.holds(address) for pool in pools))
         yield from filter(None, (self._free[pool.name, family].first() for pool in pools))
 

@@ -18,6 +18,7 @@ from ipaddress import ip_address
 from pathlib import Path
 from typing import Any
 
+from moorings_core import problems
 from moorings_core.bird import daemon
 from moorings_core.bird.daemon import BALANCERS, Bird
 from moorings_core.bird.sessions import PEER_FIELDS, BgpConfig, Part, parse_config, sessions
@@ -44,6 +45,24 @@ class Announcement:
     local_pref: int = 0
 
 
+@dataclass(frozen=True, slots=True)
+class Neighbor:
+    """A router that is configured by a BGPPeer object, and the IP versions ("4", "6") of the routes that it takes."""
+
+    config: BgpConfig
+    versions: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Route:
+    """A prefix for some neighbors, by their names; the attributes are as in `Announcement`."""
+
+    prefix: str
+    neighbors: frozenset[str]
+    communities: tuple[str, ...] = ()
+    local_pref: int = 0
+
+
 def parse(parameters: Mapping[str, Any]) -> Announcement | None:
     """Parse cloud.parameters.bgp; None when it is not set. Raises NetworkError for invalid values."""
     given = parameters.get("bgp")
@@ -53,7 +72,7 @@ def parse(parameters: Mapping[str, Any]) -> Announcement | None:
     if given is None or config is None:
         return None
     try:
-        return Announcement(config, tuple(map(_community, given.get("communities") or ())), int(given.get("localPref", 0)))
+        return Announcement(config, tuple(map(parse_community, given.get("communities") or ())), int(given.get("localPref", 0)))
     except (TypeError, ValueError) as error:
         raise NetworkError(f"{FIELD}: {error}") from None
 
@@ -66,11 +85,12 @@ def _check_names(given: Mapping[str, Any]) -> None:
                 raise NetworkError(f"{FIELD}: unknown field {name}; expected {', '.join(known)}")
 
 
-def _community(text: Any) -> str:
+def parse_community(text: Any) -> str:
+    """Return a community in numbers. Raises ValueError."""
     found = KNOWN.get(str(text), str(text))
     numbers = found.split(":")
     most = {2: 0xFFFF, 3: 0xFFFFFFFF}.get(len(numbers), -1)
-    if not all(number.isdecimal() and int(number) <= most for number in numbers):
+    if not all(number.isascii() and number.isdecimal() and int(number) <= most for number in numbers):
         raise ValueError(f'communities: expected "64512:100", "64512:1:2" or {" or ".join(KNOWN)}, got {text!r}')
     return found
 
@@ -91,7 +111,27 @@ def part(announcement: Announcement, addresses: Collection[str], own: Sequence[s
     return Part(sessions(announcement.config, on_link, {}, exports), tuple(lines))
 
 
-def _attributes(announcement: Announcement) -> str:
+def advertised_part(
+    neighbors: Mapping[str, Neighbor], routes: Collection[Route], own: Sequence[str], on_link: Callable[[str], bool]
+) -> Part:
+    """As `part`, for BGPPeers and the routes of BGPAdvertisements."""
+    lines = []
+    exports: dict[str, dict[str, str]] = {name: {} for name in neighbors}
+    for version in sorted({"6" if ":" in address else "4" for address in own}):
+        family = [route for route in routes if (":" in route.prefix) == (version == "6") and route.neighbors & neighbors.keys()]
+        attributes: dict[str, set[str]] = {}
+        for route in family:
+            attributes.setdefault(route.prefix, set()).add(_attributes(route))
+        statics = (f"route {prefix} unreachable {{ {''.join(sorted(words))}}};" for prefix, words in sorted(attributes.items()))
+        lines.append(f"protocol static advertised{version} {{ ipv{version}; {' '.join(statics)} }}")
+        for name in (name for name, neighbor in neighbors.items() if version in neighbor.versions):
+            prefixes = ", ".join(sorted({route.prefix for route in family if name in route.neighbors}))
+            exports[name][version] = f'proto = "advertised{version}" && net ~ [ {prefixes} ]' if prefixes else "false"
+    peerings = (session for name, neighbor in neighbors.items() for session in sessions(neighbor.config, on_link, {}, exports[name]))
+    return Part(tuple(peerings), tuple(lines))
+
+
+def _attributes(announcement: Announcement | Route) -> str:
     words = [f"bgp_local_pref = {announcement.local_pref}; "] if announcement.local_pref else []
     for community in announcement.communities:
         numbers = community.split(":")
@@ -108,7 +148,22 @@ class BgpAnnouncer:
         self._announcement, self._addresses, self._netns = announcement, addresses, netns
         self._bird = Bird(directory)
         self._announced: set[str] = set()
+        self._neighbors: Mapping[str, Neighbor] = {}
+        self._routes: dict[str, frozenset[Route]] = {}
         self._woken = asyncio.Event()
+
+    def peer_with(self, neighbors: Mapping[str, Neighbor]) -> None:
+        """Set the routers besides those of the cluster file."""
+        if neighbors != self._neighbors:
+            self._neighbors = neighbors
+            self._woken.set()
+
+    def advertise(self, address: str, routes: frozenset[Route]) -> None:
+        """Set the routes by which those routers learn an address."""
+        if routes != self._routes.pop(address, frozenset()):
+            self._woken.set()
+        if routes:
+            self._routes[address] = routes
 
     def announce(self, address: str) -> None:
         """Announce an address from now on."""
@@ -127,20 +182,21 @@ class BgpAnnouncer:
         try:
             await self._follow()
         finally:
-            if not self._announced:
+            problems.clear("cloud", "bgp")
+            if not (self._announced or self._routes):
                 with contextlib.suppress(NetworkError, OSError):
                     await asyncio.to_thread(call_in, self._netns, partial(self._bird.withdraw, BALANCERS))
 
     async def _follow(self) -> None:
         while True:
             self._woken.clear()
-            wait = CHECK
+            wait = CHECK if self._announcement or self._neighbors else None
             try:
                 await asyncio.to_thread(call_in, self._netns, self._apply)
-                if self._announcement is None:
-                    return
+                problems.clear("cloud", "bgp")
             except (NetworkError, OSError) as error:
                 log.error("announcing load balancer addresses by BGP failed, retrying", error=str(error), retry=RETRY)
+                problems.report("cloud", f"load balancer addresses are not announced by BGP: {error}", topic="bgp")
                 wait = RETRY
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(wait):
@@ -149,12 +205,17 @@ class BgpAnnouncer:
 
     def _apply(self) -> None:
         """Blocks. Raises NetworkError, OSError."""
-        if self._announcement is None:
+        if not (self._announcement or self._neighbors):
             self._bird.withdraw(BALANCERS)
-        else:
-            self._bird.ensure(
-                BALANCERS, part(self._announcement, tuple(self._announced), self._addresses, _on_link(self._addresses)), self._addresses
-            )
+            return
+        on_link = _on_link(self._addresses)
+        whole = part(self._announcement, tuple(self._announced), self._addresses, on_link) if self._announcement else Part()
+        if neighbors := self._neighbors:
+            daemon.check_installed("BGPPeer")
+            routes = frozenset[Route]().union(*self._routes.values())
+            advertised = advertised_part(neighbors, routes, self._addresses, on_link)
+            whole = Part(whole.sessions + advertised.sessions, whole.protocols + advertised.protocols)
+        self._bird.ensure(BALANCERS, whole, self._addresses)
 
 
 def _on_link(addresses: Sequence[str]) -> Callable[[str], bool]:

@@ -3,21 +3,25 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
-from moorings_core.client.resources import NAMESPACES, SERVICES
+from moorings_core.client.resources import NAMESPACES, NODES, SERVICES
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.cloud import LoadBalancer, Operation
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import ApiError, Conflict, NotFound
 from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.simulation import REAL_NODES
 
 from .allocate import ORIGINS, age, balancer_of, change_of, is_ours, wants_address
 from .allocator import Allocator
+from .eligibility import addresses_of, slim
 from .lease_cleaner import LeaseCleaner, lease_name
+from .metallb.objects import MetalLbObjects
+from .metallb.reports import MetalLbReports
 from .pool_definition import POOLS, ensure_definition
 from .pool_objects import choose_pools, reserved_ranges
 from .pool_status import PoolStatusWriter
@@ -33,27 +37,43 @@ SOURCE = "moorings-metal"
 class MetalController:
     """Reconciles Service statuses with what `Allocator` decides. A change of a Service costs that Service and what it gives back."""
 
-    def __init__(self, client: Client, pools: Sequence[Pool], config: ClusterConfig | None = None) -> None:
-        """pools: those of the cluster file; config: the cluster file, whose own ranges no pool may have."""
+    def __init__(self, client: Client, pools: Sequence[Pool], config: ClusterConfig | None = None, *, metallb: bool = False) -> None:
+        """pools: those of the cluster file; config: the cluster file, whose own ranges no pool may have.
+
+        metallb: whether MetalLB's kinds are served.
+        """
         self._client, self._fixed, self._reserved = client, pools, reserved_ranges(config or ClusterConfig())
         self._services, self._namespaces, self._objects = (Informer(client, each) for each in (SERVICES, NAMESPACES, POOLS))
-        self._allocator = Allocator(pools, self._labels_of)
+        self._nodes = Informer(client, NODES, labels=REAL_NODES, transform=slim)
+        self._nodes.add_index("address", addresses_of)
+        self._allocator = Allocator(pools, self._labels_of, self._node_at)
         self._events = EventRecorder(client, SOURCE)
         self._statuses = PoolStatusWriter(client, self._objects, self._allocator.use_of)
         self._leases = LeaseCleaner(client, self._leases_in_use)
         self._woken = asyncio.Event()
         self._changed: dict[Key, None] = {}
         self._pools_changed = self._labels_changed = False
-        self._told: dict[Key, tuple[str, str]] = {}
+        self._told: dict[Key, dict[str, str]] = {}
+        self._metallb: MetalLbReports | None = None
+        if metallb:
+            objects = MetalLbObjects(client, pools, config or ClusterConfig())
+            objects.on_change = self._reload_pools
+            self._metallb = MetalLbReports(client, objects, self._events, self._allocator.use_of)
 
     async def run(self) -> None:
         """Serve until cancelled."""
         async with asyncio.TaskGroup() as group:
-            for work in (self._events.run, self._services.run, self._namespaces.run, self._follow_pools):
+            for work in (self._events.run, self._services.run, self._namespaces.run, self._nodes.run, self._follow_pools):
                 group.create_task(work())
+            if self._metallb:
+                group.create_task(self._metallb.run())
+            await self._nodes.synced(timeout=3600)
             await self._services.synced(timeout=3600)
             await self._namespaces.synced(timeout=3600)
             await self._first_pools()
+            # A Service that a real MetalLB has served would lose its address if its pool were not known yet.
+            for informer in self._metallb.objects.informers.values() if self._metallb else ():
+                await informer.synced(timeout=3600)
             self._start()
             group.create_task(self._leases.run())
             group.create_task(self._statuses.run())
@@ -78,6 +98,7 @@ class MetalController:
         self._allocator.load(balancer_of(service) for service in sorted(filter(is_ours, self._services.items.values()), key=age))
         self._services.on_change(self._service_changed, known=False)
         self._objects.on_change(self._pool_changed, known=False)
+        self._nodes.on_change(self._node_changed, known=False)
         self._namespaces.on_change(self._namespace_changed, known=False)
         self._woken.set()
 
@@ -90,8 +111,19 @@ class MetalController:
 
     def _pool_changed(self, old: Object | None, new: Object | None) -> None:
         if old is None or new is None or any(_meant(old, field) != _meant(new, field) for field in ("generation", "deletionTimestamp")):
-            self._pools_changed = True
-            self._woken.set()
+            self._reload_pools()
+
+    def _reload_pools(self) -> None:
+        self._pools_changed = True
+        self._woken.set()
+
+    def _node_changed(self, old: Object | None, new: Object | None) -> None:
+        addresses = set(addresses_of(old or {})) ^ set(addresses_of(new or {}))
+        if any(map(self._allocator.pool_of, addresses)):
+            self._reload_pools()
+
+    def _node_at(self, address: str) -> str:
+        return min((node["metadata"]["name"] for node in self._nodes.by_index("address", address)), default="")
 
     def _namespace_changed(self, old: Object | None, new: Object | None) -> None:
         if new is not None and (old is None or _meant(old, "labels") != _meant(new, "labels")):
@@ -106,7 +138,12 @@ class MetalController:
         return {lease_name(service) for service in self._services.items.values() if wants_address(service)}
 
     def _choose_pools(self) -> None:
-        pools, problems = choose_pools(self._fixed, self._objects.items.values(), self._reserved)
+        if self._metallb:
+            pools = self._metallb.objects.configuration.pools
+            problems = self._metallb.objects.configuration.own_problems
+            self._metallb.report()
+        else:
+            pools, problems = choose_pools(self._fixed, self._objects.items.values(), self._reserved)
         self._allocator.set_pools(pools)
         self._statuses.problems = problems
         self._statuses.changed(obj["metadata"]["name"] for obj in self._objects.items.values())
@@ -129,7 +166,10 @@ class MetalController:
             self._allocator.retry()
         for one in self._allocator.changes():
             await self._write(one)
-        self._statuses.changed(self._allocator.changed_pools())
+        pools = self._allocator.changed_pools()
+        self._statuses.changed(pools)
+        if self._metallb:
+            self._metallb.statuses.changed(pools)
 
     async def _write(self, desired: LoadBalancer) -> None:
         service = self._services.get(desired.service.name, desired.service.namespace)
@@ -169,16 +209,25 @@ class MetalController:
             self._event(service, "Normal", "IPAllocated", f"Assigned IP {list(item.addresses)}")
 
     def _tell(self, one: LoadBalancer, service: Object) -> None:
-        """Create an Event where a Service lacks an address, or keeps one that its pool no longer has; once for each reason."""
-        outside = _outside(one, self._allocator.pool_of)
-        told = (one.reason if one.families else "", outside)
-        before = self._told.pop(one.service, ("", ""))
-        if any(told):
-            self._told[one.service] = told
-        if told[0] and told[0] != before[0]:
-            self._event(service, "Warning", "AllocationFailed", f"Failed to allocate IP: {told[0]}")
-        if outside and outside != before[1]:
-            self._event(service, "Warning", "AddressOutsidePool", outside)
+        """Create an Event where a Service lacks an address, or has one that may not work; once for each reason."""
+        before = self._told.pop(one.service, {})
+        if warnings := dict(self._warnings(one, service)):
+            self._told[one.service] = warnings
+        for reason, text in warnings.items() - before.items():
+            self._event(service, "Warning", reason, text)
+
+    def _warnings(self, one: LoadBalancer, service: Object) -> Iterator[tuple[str, str]]:
+        if one.families and one.reason:
+            yield "AllocationFailed", f"Failed to allocate IP: {one.reason}"
+        if outside := _outside(one, self._allocator.pool_of):
+            yield "AddressOutsidePool", outside
+        for address in one.addresses:
+            # A node reports its own addresses, so it must not be able to take one away from a Service.
+            if node := self._node_at(address):
+                yield "AddressConflict", f"{address} is also the address of the node {node}: request another address for the Service"
+            permits = self._metallb.objects.configuration.permits(address, [service]) if self._metallb else None
+            if permits and not (permits.layer2 or permits.bgp):
+                yield "NotAdvertised", f"{address} is not announced: no usable L2Advertisement or BGPAdvertisement selects it"
 
     def _event(self, service: Object, kind: str, reason: str, text: str) -> None:
         about = {"apiVersion": "v1", "kind": "Service", "metadata": service["metadata"]}

@@ -8,10 +8,11 @@ cordoned. Source: upstream's service controller (which nodes get a load balancer
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import TypeVar
 
 from moorings_cloud.excluded_nodes import is_excluded
+from moorings_core.addresses import parse_address
 from moorings_core.ports.objects import Key, Object, key_of
 
 SERVICE_NAME = "kubernetes.io/service-name"
@@ -40,7 +41,8 @@ def slim(node: Object) -> Object:
 def addresses_of(node: Object) -> list[str]:
     """Return a node's addresses in its own network."""
     found = (node.get("status") or {}).get("addresses") or ()
-    return [each["address"] for each in found if each.get("type") == "InternalIP"]
+    addresses = (parse_address(each.get("address") or "") for each in found if each.get("type") == "InternalIP")
+    return [str(address) for address in addresses if address]
 
 
 class Nodes:
@@ -91,6 +93,16 @@ class Nodes:
         key, own = key_of(service), self._endpoints.get(node, ())
         best = next((rank for rank in RANKS if (key, rank) in self._ranks), None)
         return node in self.usable and any((key, is_ready) in own and self._rank(node, is_ready) == best for is_ready in (True, False))
+
+    def best_of(self, nodes: Iterable[str], service: Object) -> set[str]:
+        """Return those that may announce a Service which is restricted to some nodes."""
+        is_local = service["spec"].get("externalTrafficPolicy") == "Local"
+        ranks: dict[int, set[str]] = {}
+        for node in self.usable.intersection(nodes):
+            for is_ready in (True, False):
+                if not is_local or (key_of(service), is_ready) in self._endpoints.get(node, ()):
+                    ranks.setdefault(self._rank(node, is_ready), set()).add(node)
+        return ranks[min(ranks)] if ranks else set()
 
     def may_announce_any(self, node: str) -> bool:
         """Whether a node is among the best for the Services with externalTrafficPolicy Cluster."""

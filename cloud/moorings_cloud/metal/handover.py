@@ -71,6 +71,7 @@ class Handover:
     def tick(self, announcer: LinkAnnouncer, now: float) -> None:
         """Do what is due. Raises OSError when the link is down."""
         if self._connection is None:
+            self._changed.clear()
             return
         if self._predecessors and now >= self._asked + ASK:
             self._asked = now

@@ -8,6 +8,7 @@ import secrets
 import time
 from collections.abc import Callable, Collection, Sequence
 
+from moorings_core.kernel.rtnetlink import Link
 from moorings_core.log import get_logger
 
 from .announcements import EVERY, Announcements
@@ -35,11 +36,13 @@ class Layer2:
         neighbours: Callable[[], Collection[str]] = lambda: (),
         netns: str | None = None,
         predecessor: Callable[[str, str], Sequence[str]] = lambda address, node: (),
+        link: Link | None = None,
     ) -> None:
         """addresses: the node's own; taken: called with each address that this node begins to answer for; neighbours: returns some other
         nodes' addresses, which are asked when all are silent; predecessor(address, node): returns the addresses of the node that had an
-        address; its name is "" where no heartbeat of it was heard.
+        address; its name is "" where no heartbeat of it was heard. link: a secondary link, on which the node has `addresses`.
         """
+        self._secondary = link
         self._node, self._addresses, self._taken, self._neighbours, self._netns = node, addresses, taken, neighbours, netns
         self._predecessor, self._handover = predecessor, Handover(addresses, netns)
         self._asked = self._heard = float("-inf")
@@ -89,8 +92,9 @@ class Layer2:
         while not self._wanted:  # a cluster without addresses pays nothing
             self._woken.clear()
             await self._woken.wait()
-        link = find_link(self._addresses, self._netns)
-        await self._handover.open(link.index)
+        link = self._secondary or find_link(self._addresses, self._netns)
+        if not self._secondary:  # predecessors are known by their InternalIPs only
+            await self._handover.open(link.index)
         seen, self.ownership = self.ownership.seen, Ownership(self._node, time.monotonic())
         self.ownership.saw(seen)
         self._answered, self._announcements, self._to_watch = set(), Announcements(), dict.fromkeys(self._wanted, True)
@@ -98,11 +102,12 @@ class Layer2:
             self.ownership.want(address, group, time.monotonic())
             if self._predecessor(address, ""):  # the Lease names another node, which may be silent that long and still answer
                 self.stand_back(address, SILENCE)
+        six = bool(self._addresses) and all(":" in address for address in self._addresses)
         with contextlib.ExitStack() as opened:
             opened.callback(self._handover.close)
             announcer = LinkAnnouncer(link, self._netns, self._rival)
             opened.callback(announcer.close)
-            beats = HeartbeatSocket(link, self._netns, self._hear, six=all(":" in address for address in self._addresses))
+            beats = HeartbeatSocket(link, self._netns, self._hear, six=six)
             opened.callback(beats.close)
             opened.callback(lambda: self._leave(beats))
             announcer.start()
@@ -121,7 +126,9 @@ class Layer2:
     def _turn(self, announcer: LinkAnnouncer, beats: HeartbeatSocket, now: float) -> None:
         """Do what is due: others hear first which addresses this node has, then it answers for them."""
         ownership = self.ownership
-        for address in ownership.tick(now, max(announcer.heard, self._heard), self._handover.closed_flows.prepare):
+        # On a secondary link no host is known that could be asked whether the link works, and waiting for one would stall a failover.
+        heard = now if self._secondary else max(announcer.heard, self._heard)
+        for address in ownership.tick(now, heard, self._handover.closed_flows.prepare):
             self._handover.took(address, self._predecessor(address, ownership.predecessor(address)))
         self._handover.tick(announcer, now)
         if ownership.doubts and now >= self._asked + BEAT:

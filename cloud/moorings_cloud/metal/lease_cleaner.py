@@ -5,15 +5,19 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Collection, Iterable
 
-from moorings_core.client.resources import LEASES
+from moorings_core.client.resources import LEASES, SERVICES
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Conflict, NotFound
 from moorings_core.ports.objects import Object
 
+from .allocate import wants_address
+
 log = get_logger(__name__)
 NAMESPACE = "kube-system"
 PREFIX = "metal-"
+SERVICE = "moorings.dev/service"
+"""Annotation that names the Service of a Lease"""
 DELAY, RETRY = 3.0, 30.0
 """DELAY: seconds in which a node that has not seen the end of a Service yet may write its Lease"""
 
@@ -25,8 +29,14 @@ def lease_name(service: Object) -> str:
 
 def orphans(leases: Iterable[Object], services: Collection[str]) -> list[str]:
     """Return the names of Leases whose Services are gone or ask for no address; services: the names of the Leases that are in use."""
-    names = (lease["metadata"]["name"] for lease in leases)
-    return [name for name in names if name.startswith(PREFIX) and name not in services]
+    names = (lease["metadata"]["name"] for lease in leases if _is_record(lease))
+    return [name for name in names if name not in services]
+
+
+def _is_record(lease: Object) -> bool:
+    """Other programs have Leases such as metal-operator in the same namespace."""
+    metadata = lease["metadata"]
+    return bool(metadata["name"].startswith(PREFIX)) and SERVICE in (metadata.get("annotations") or {})
 
 
 class LeaseCleaner:
@@ -65,9 +75,20 @@ class LeaseCleaner:
     async def _delete(self, names: Iterable[str]) -> None:
         for name in names:
             try:
-                await self._client.delete(LEASES, name, NAMESPACE)
+                lease = await self._client.get(LEASES, name, NAMESPACE)
+                if _is_record(lease) and not await self._is_in_use(lease):
+                    await self._client.delete(LEASES, name, NAMESPACE, uid=lease["metadata"]["uid"])
             except (Conflict, NotFound):
                 continue
             except (ApiError, OSError, TimeoutError) as error:
                 log.warning("deleting a Lease failed, retrying", lease=name, error=str(error) or type(error).__name__, retry=RETRY)
                 asyncio.get_running_loop().call_later(RETRY, self.service_gone, name)
+
+    async def _is_in_use(self, lease: Object) -> bool:
+        """The Service may have become a load balancer again during the delay."""
+        namespace, _, name = lease["metadata"]["annotations"][SERVICE].partition("/")
+        try:
+            service = await self._client.get(SERVICES, name, namespace)
+        except NotFound:
+            return False
+        return wants_address(service) and lease_name(service) == lease["metadata"]["name"]

@@ -18,11 +18,9 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.errors import AlreadyExists, Conflict
 from moorings_core.ports.objects import Key, Object
 
-from .lease_cleaner import NAMESPACE, PREFIX, lease_name
+from .lease_cleaner import NAMESPACE, PREFIX, SERVICE, lease_name
 
 log = get_logger(__name__)
-SERVICE = "moorings.dev/service"
-"""Annotation that names the Service of a Lease"""
 RENEWED_SECONDS = 3
 """leaseDurationSeconds of agents that renew: the Lease is theirs for that long"""
 RECORD_SECONDS = 10 * 365 * 86400

@@ -7,6 +7,7 @@ apiVersion only. The group is another one: MetalLB may be installed in the same 
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Callable
 
 from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS
 from moorings_core.log import get_logger
@@ -25,7 +26,7 @@ COUNT: Object = {"type": "integer", "format": "int64"}
 def definition() -> Object:
     """Return the definition."""
     names = {"plural": POOLS.plural, "singular": "ipaddresspool", "kind": POOLS.kind, "listKind": "IPAddressPoolList"}
-    schema = _fields({"apiVersion": TEXT, "kind": TEXT, "metadata": {"type": "object"}, "spec": _spec(), "status": _status()}, "spec")
+    schema = fields({"apiVersion": TEXT, "kind": TEXT, "metadata": {"type": "object"}, "spec": _spec(), "status": _status()}, "spec")
     columns = [
         _column("Auto Assign", ".spec.autoAssign", "boolean"),
         _column("Avoid Buggy IPs", ".spec.avoidBuggyIPs", "boolean"),
@@ -47,8 +48,8 @@ def definition() -> Object:
 
 
 def _spec() -> Object:
-    selectors = {"type": "array", "items": _selector()}
-    allocation = _fields(
+    selectors = {"type": "array", "items": selector()}
+    allocation = fields(
         {
             "priority": {"type": "integer", "description": "The pool with the lowest number is asked first, one without any last."},
             "namespaces": {"type": "array", "items": TEXT, "description": "Names of the namespaces that the pool is for."},
@@ -59,28 +60,30 @@ def _spec() -> Object:
     addresses = {"type": "array", "items": TEXT, "minItems": 1, "description": 'Ranges: CIDRs, or "first-last".'}
     auto = {"type": "boolean", "default": True, "description": "Whether Services may have an address that name neither pool nor address."}
     buggy = {"type": "boolean", "default": False, "description": "Whether IPv4 addresses that end with .0 or .255 are left out."}
-    return _fields({"addresses": addresses, "autoAssign": auto, "avoidBuggyIPs": buggy, "serviceAllocation": allocation}, "addresses")
+    return fields({"addresses": addresses, "autoAssign": auto, "avoidBuggyIPs": buggy, "serviceAllocation": allocation}, "addresses")
 
 
-def _selector() -> Object:
-    expression = _fields({"key": TEXT, "operator": TEXT, "values": {"type": "array", "items": TEXT}}, "key", "operator")
+def selector() -> Object:
+    """Return the schema of a label selector."""
+    expression = fields({"key": TEXT, "operator": TEXT, "values": {"type": "array", "items": TEXT}}, "key", "operator")
     labels = {"type": "object", "additionalProperties": TEXT}
-    return _fields({"matchLabels": labels, "matchExpressions": {"type": "array", "items": expression}})
+    return fields({"matchLabels": labels, "matchExpressions": {"type": "array", "items": expression}})
 
 
 def _status() -> Object:
     counts = dict.fromkeys(("assignedIPv4", "assignedIPv6", "availableIPv4", "availableIPv6"), COUNT)
     when = {"type": "string", "format": "date-time"}
-    condition = _fields(
+    condition = fields(
         {"type": TEXT, "status": TEXT, "reason": TEXT, "message": TEXT, "observedGeneration": COUNT, "lastTransitionTime": when},
         "type",
         "status",
     )
     listed = {"type": "array", "items": condition, "x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": ["type"]}
-    return _fields({**counts, "conditions": listed})
+    return fields({**counts, "conditions": listed})
 
 
-def _fields(properties: Object, *required: str) -> Object:
+def fields(properties: Object, *required: str) -> Object:
+    """Return the schema of an object."""
     return {"type": "object", "properties": properties} | ({"required": list(required)} if required else {})
 
 
@@ -88,29 +91,32 @@ def _column(name: str, path: str, kind: str = "string") -> Object:
     return {"name": name, "jsonPath": path, "type": kind}
 
 
-async def ensure_definition(client: Client) -> None:
-    """Create or renew the definition, and wait until its kind is served; retried until it succeeds."""
+async def ensure_definition(
+    client: Client, wanted: Object | None = None, is_ours: Callable[[Object], bool] = lambda stored: True
+) -> Object:
+    """Create a definition (by default that of pools), or update it if it is ours. Return it once it is served; retried until then."""
+    wanted = wanted or definition()
+    name = wanted["metadata"]["name"]
     while True:
         try:
-            await _write(client)
-            while not _is_served(await client.get(CUSTOM_RESOURCE_DEFINITIONS, definition()["metadata"]["name"])):
+            await _write(client, wanted, is_ours)
+            while not _is_served(stored := await client.get(CUSTOM_RESOURCE_DEFINITIONS, name)):
                 await asyncio.sleep(POLL_SECONDS)
-            return
+            return stored
         except (AlreadyExists, Conflict, NotFound):
             await asyncio.sleep(POLL_SECONDS)  # somebody else writes it, too
         except (ApiError, OSError, TimeoutError) as error:
-            log.warning("creating the definition of IPAddressPools failed, retrying", error=str(error), retry=RETRY_SECONDS)
+            log.warning("creating a CustomResourceDefinition failed, retrying", name=name, error=str(error), retry=RETRY_SECONDS)
             await asyncio.sleep(RETRY_SECONDS)
 
 
-async def _write(client: Client) -> None:
-    wanted = definition()
+async def _write(client: Client, wanted: Object, is_ours: Callable[[Object], bool]) -> None:
     try:
         stored = await client.get(CUSTOM_RESOURCE_DEFINITIONS, wanted["metadata"]["name"])
     except NotFound:
         await client.create(CUSTOM_RESOURCE_DEFINITIONS, wanted)
         return
-    if stored["spec"]["versions"] != wanted["spec"]["versions"]:
+    if stored["spec"]["versions"] != wanted["spec"]["versions"] and is_ours(stored):
         await client.update(CUSTOM_RESOURCE_DEFINITIONS, {**stored, "spec": {**stored["spec"], "versions": wanted["spec"]["versions"]}})
 
 

@@ -98,7 +98,7 @@ def _rank(obj: Object) -> tuple[bool, str, str]:
 def _conflict(pool: Pool, others: Iterable[Pool], reserved: Mapping[str, Range]) -> str:
     for other in others:
         if other.name == pool.name:
-            return f"the cluster file has a pool {pool.name}"
+            return f"the cluster file or another API group has a pool {pool.name}"
         if any(one.overlaps(two) for one in pool.ranges for two in other.ranges):
             return f"its addresses overlap those of the pool {other.name}"
     return next(

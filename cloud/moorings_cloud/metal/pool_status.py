@@ -11,7 +11,6 @@ from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Conflict, NotFound
 
-from .pool_definition import POOLS
 from .pool_objects import PoolUse, status_of
 
 log = get_logger(__name__)
@@ -22,7 +21,8 @@ PAUSE = 0.5
 class PoolStatusWriter:
     """Keeps the statuses true; problems: why pools are not used, by name."""
 
-    def __init__(self, client: Client, objects: Informer, use_of: Callable[[str], PoolUse]) -> None:
+    def __init__(self, client: Client, objects: Informer, use_of: Callable[[str], PoolUse], namespace: str = "") -> None:
+        self._namespace = namespace
         self._client, self._objects, self._use_of = client, objects, use_of
         self.problems: Mapping[str, str] = {}
         self._changed: dict[str, None] = {}
@@ -54,10 +54,10 @@ class PoolStatusWriter:
 
     async def _write(self, name: str) -> None:
         """Raises ApiError."""
-        pool = self._objects.get(name)
+        pool = self._objects.get(name, self._namespace)
         if pool is None:
             return
         status = status_of(pool, self._use_of(name), self.problems.get(name, ""), datetime.datetime.now(datetime.UTC))
         if status != pool.get("status"):
             patch = {"metadata": {"resourceVersion": pool["metadata"]["resourceVersion"]}, "status": status}
-            await self._client.patch(POOLS, name, "", patch, subresource="status")
+            await self._client.patch(self._objects.resource, name, self._namespace, patch, subresource="status")

@@ -1,7 +1,7 @@
 """Shared addresses: several Services with one load balancer address and different ports. Pure.
 
 Two may share an address when they have the same value in the annotation `metallb.io/allow-shared-ip` and no port of a protocol in common,
-and when the node that answers for it can serve both: with externalTrafficPolicy Local their selectors are equal.
+and when the node that answers for it can serve both: with externalTrafficPolicy Local their namespaces and selectors are equal.
 Source: MetalLB's documentation, "IP address sharing".
 """
 
@@ -22,7 +22,9 @@ def sharing_of(service: Object) -> tuple[str, ...]:
     if key is None:
         return ()
     is_local = service["spec"].get("externalTrafficPolicy") == "Local"
-    return key, json.dumps(service["spec"].get("selector") or {}, sort_keys=True) if is_local else ""
+    return key, json.dumps(
+        [service["metadata"].get("namespace"), service["spec"].get("selector") or {}], sort_keys=True
+    ) if is_local else ""
 
 
 def ports_of(service: Object) -> frozenset[str]:

@@ -1,10 +1,11 @@
-"""Speaker, the node component: announces the addresses of Services that this node may serve, on its link and to routers."""
+"""Speaker, the node component: announces the addresses of Services that this node may serve, on its links and to routers."""
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from itertools import islice
+from typing import TYPE_CHECKING
 
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import CONFIG_MAPS, ENDPOINT_SLICES, NODES, SERVICES
@@ -20,6 +21,11 @@ from .eligibility import Nodes, addresses_of, slim
 from .layer2 import Layer2
 from .lease_cleaner import lease_name
 from .lease_records import RENEWED_SECONDS, LeaseRecords
+from .links import BY_SUBNET, Links
+
+if TYPE_CHECKING:
+    from .metallb.configuration import Advertisement
+    from .metallb.objects import MetalLbObjects
 
 log = get_logger(__name__)
 RETRY, COALESCE = 1.0, 0.01
@@ -30,9 +36,15 @@ class Speaker:
     """Follows Services, endpoints and nodes, and decides for each address whether this node may announce it."""
 
     def __init__(
-        self, context: NodeContext, announcement: Announcement | None = None, *, layer2: bool = True, netns: str | None = None
+        self,
+        context: NodeContext,
+        announcement: Announcement | None = None,
+        *,
+        layer2: bool = True,
+        netns: str | None = None,
+        metallb: MetalLbObjects | None = None,
     ) -> None:
-        """announcement: to routers by BGP; layer2: whether neighbours on the link are answered."""
+        """announcement: to routers by BGP; layer2: whether neighbours on the link are answered; metallb: its objects, if served."""
         self._context, self._node, self._with_layer2 = context, context.name, layer2
         self._services = Informer(context.client, SERVICES)
         self._slices = Informer(context.client, ENDPOINT_SLICES)
@@ -42,6 +54,10 @@ class Speaker:
         """The Services at each address: those that share one are announced together, from where the oldest may be"""
         self._leases = LeaseRecords(context.client, context.name, self._held, self._renewed_elsewhere)
         self._layer2 = Layer2(context.name, context.addresses, self._took, self._neighbours, netns, self._predecessor)
+        self._links = Links(self._layer2, context.name, context.addresses, self._took, netns)
+        self._metallb = metallb
+        if metallb:
+            metallb.on_change = self._configuration_changed
         self._bgp = BgpAnnouncer(announcement, context.addresses, context.run / "bgp", netns)
         self._rechecking = self._all_due = False
         self._due: set[Key] = set()
@@ -52,16 +68,18 @@ class Speaker:
 
     async def run(self) -> None:
         """Serve until cancelled. Raises OSError when the link goes away."""
-        informers = (self._services, self._slices, self._node_objects, self._leases.leases)
+        informers = [self._services, self._slices, self._node_objects, self._leases.leases]
+        informers += self._metallb.informers.values() if self._metallb else ()
         async with asyncio.TaskGroup() as group:
             for informer in informers:
                 group.create_task(informer.run())
             for informer in informers:
                 await informer.synced(timeout=3600)
+            self._recheck()  # bird's first configuration must not lack routes that it already has
             group.create_task(self._leases.run())
             group.create_task(self._bgp.run())
             if self._with_layer2:
-                await self._layer2.run(await self._key())
+                await self._links.run(await self._key())
 
     async def _key(self) -> bytes:
         """Return what heartbeats are signed with: the cluster's own, which nodes and administrators read."""
@@ -77,10 +95,20 @@ class Speaker:
     def _node_changed(self, old: Object | None, new: Object | None) -> None:
         self._saw(new)
         before = self._nodes.may_announce_any(self._node)
-        if not self._nodes.changed(old, new):
+        counts = self._nodes.changed(old, new)
+        if self._metallb and (counts or not (old and new) or old["metadata"].get("labels") != new["metadata"].get("labels")):
+            self._configuration_changed()
+        if not counts:
             return
         self._all_due |= before != self._nodes.may_announce_any(self._node)
         self._due |= self._nodes.services_on(key_of(new or old or {}).name)
+        self._recheck_soon()
+
+    def _configuration_changed(self) -> None:
+        self._all_due = True
+        self._recheck_soon()
+
+    def _recheck_soon(self) -> None:
         if not self._rechecking:
             self._rechecking = True
             asyncio.get_running_loop().call_later(COALESCE, self._recheck)
@@ -92,6 +120,9 @@ class Speaker:
         for address in addresses:
             self._decide(address)
         self._decide_local(services)
+        if self._metallb and (node := self._node_objects.get(self._node)):
+            peers = self._metallb.configuration.peers.items()
+            self._bgp.peer_with({name: peer.neighbor for name, peer in peers if peer.is_for(node, self._context.addresses)})
 
     def _service_changed(self, old: Object | None, new: Object | None) -> None:
         self._saw(new)
@@ -120,19 +151,49 @@ class Speaker:
     def _saw(self, new: Object | None) -> None:
         """Note how new what this node knows is: others take over from one that falls behind."""
         if new is not None:
-            self._layer2.saw(int(new["metadata"].get("resourceVersion") or 0))
+            self._links.saw(int(new["metadata"].get("resourceVersion") or 0))
 
     def _decide(self, address: str) -> None:
         """Announce an address, or no longer."""
         leader = self._leader(address)
         if leader is None:
             self._at.pop(address, None)
-        if leader is not None and self._nodes.may_announce(self._node, leader):
-            self._layer2.want(address, lease_name(leader))
+        if self._advertise(address, leader):
+            self._bgp.withdraw(address)
+        elif leader is not None and self._nodes.may_announce(self._node, leader):
+            self._links.want(address, lease_name(leader))
             self._bgp.announce(address)
         else:
-            self._layer2.unwant(address)
+            self._links.unwant(address)
             self._bgp.withdraw(address)
+
+    def _advertise(self, address: str, leader: Object | None) -> bool:
+        """Announce an address as MetalLB's advertisements say; return False if they don't govern it."""
+        if self._metallb is None:
+            return False
+        configuration = self._metallb.configuration
+        services = (self._services.items.get(key) for key in self._at.get(address, ()))
+        permits = configuration.permits(address, list(filter(None, services)))
+        if leader is None or permits is None:
+            self._bgp.advertise(address, frozenset())
+            return False
+        self._bgp.advertise(address, frozenset(configuration.route(address, permit) for permit in self._own(permits.bgp, leader)))
+        if interfaces := {name for permit in self._own(permits.layer2, leader) for name in permit.interfaces or (BY_SUBNET,)}:
+            self._links.want(address, lease_name(leader), interfaces)
+        else:
+            self._links.unwant(address)
+        return True
+
+    def _own(self, advertisements: Sequence[Advertisement], service: Object) -> list[Advertisement]:
+        """Return the advertisements by which this node announces a Service: it has to be among the best of the nodes that one selects."""
+
+        def is_best(advertisement: Advertisement) -> bool:
+            if not advertisement.nodes.selectors:
+                return self._nodes.may_announce(self._node, service)
+            selected = (key.name for key, node in self._node_objects.items.items() if advertisement.nodes.match(node))
+            return self._node in self._nodes.best_of(selected, service)
+
+        return list(filter(is_best, advertisements))
 
     def _leader(self, address: str) -> Object | None:
         """Return the oldest Service at an address."""
@@ -157,7 +218,7 @@ class Speaker:
 
     def _held(self, key: Key) -> Object | None:
         service = self._services.get(key.name, key.namespace)
-        return service if service is not None and any(a in self._layer2.ownership.mine for a in _announced(service)) else None
+        return service if service is not None and any(map(self._links.holds, _announced(service))) else None
 
     def _renewed_elsewhere(self, key: Key) -> None:
         """Leave the addresses of a Service to an agent of an earlier release."""

@@ -10,8 +10,9 @@ import time
 from collections import Counter
 
 import pytest
-from tests.bare_metal_cluster import Routers, cluster
+from tests.bare_metal_cluster import Routers, cluster, configure
 
+from moorings_cloud.metal.metallb import definitions as metallb
 from moorings_cloud.metal.pools import parse_pools
 from moorings_cni.bgp import parse_config, part
 from moorings_core.bird.daemon import BALANCERS, PODS, Bird
@@ -168,3 +169,25 @@ def watched(segment):
 def birdc(control, *words: str) -> str:
     command = ["birdc", "-s", str(control), *words]
     return subprocess.run(command, capture_output=True, text=True, check=False, env={"PATH": SEARCH}).stdout
+
+
+async def test_metallbs_objects_choose_peers_nodes_and_communities(segment, router, api) -> None:
+    client = api.client
+    async with cluster(segment, client, (), routers=Routers({}, router.directory), metallb=True):
+        await configure(client, metallb.POOLS, "public", addresses=[f"{ADDRESS}/32"])
+        await configure(client, metallb.BFD_PROFILES, "fast", receiveInterval=500)
+        await configure(client, metallb.COMMUNITIES, "names", communities=[{"name": "shop", "value": "64512:7"}])
+        await configure(
+            client, metallb.PEERS, "tor", myASN=64512, peerASN=64513, peerAddress="172.31.0.1", password="tide", bfdProfile="fast"
+        )
+        await configure(client, metallb.BGP_ADVERTISEMENTS, "plain")
+        await routed(segment, "n1", "n2")
+        edge = [{"matchLabels": {"name": "n2"}}]
+        await configure(client, metallb.BGP_ADVERTISEMENTS, "edge", nodeSelectors=edge, communities=["shop", "large:1:2:3"])
+        await client.delete(metallb.BGP_ADVERTISEMENTS, "plain", metallb.NAMESPACE)
+        await routed(segment, "n2")
+        command = ("birdc", "-s", str(router.directory / "router.ctl"), "show route all")
+        await until(lambda: all(text in segment.run("client", *command) for text in ("(64512,7)", "(1, 2, 3)")), "the communities arrive")
+        assert "" not in await spread(segment, 4)
+        await client.patch(metallb.BGP_ADVERTISEMENTS, "edge", metallb.NAMESPACE, {"spec": {"peers": ["another"]}})
+        await routed(segment)

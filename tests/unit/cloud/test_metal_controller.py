@@ -7,13 +7,18 @@ from functools import partial
 from pathlib import Path
 
 import pytest
+from tests.bare_metal_cluster import configure
 
 import moorings_cloud.metal
 from moorings_cloud.metal.controller import MetalController
+from moorings_cloud.metal.lease_records import new_lease
+from moorings_cloud.metal.metallb import definitions
 from moorings_cloud.metal.pool_definition import POOLS
 from moorings_cloud.metal.pools import parse_pools
-from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS, EVENTS, SERVICES
+from moorings_cloud.metal.shared_addresses import sharing_of
+from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS, EVENTS, LEASES, NODES, SERVICES
 from moorings_core.ports.errors import Conflict, Invalid, ServiceUnavailable
+from moorings_core.ports.objects import Key
 from moorings_testing import in_memory_api, until
 from moorings_testing.builders import service
 
@@ -21,8 +26,8 @@ PACKAGE = str(Path(moorings_cloud.metal.__file__).parent)
 
 
 @contextlib.asynccontextmanager
-async def controlled(client, *pools: str):
-    task = asyncio.create_task(MetalController(client, parse_pools({"pools": list(pools)})).run())
+async def controlled(client, *pools: str, metallb: bool = False):
+    task = asyncio.create_task(MetalController(client, parse_pools({"pools": list(pools)}), metallb=metallb).run())
     try:
         yield
         assert not task.done()
@@ -178,3 +183,64 @@ async def test_a_write_that_fails_is_done_again(monkeypatch) -> None:
             await api.create(service("web", type="LoadBalancer"))
             await given(api.client, "web", "192.0.2.1")
         assert faulty.left == []
+
+
+async def test_a_nodes_address_is_not_given_out_and_a_node_cannot_take_a_services(api) -> None:
+    def node(name: str, address: str) -> dict:
+        return {"metadata": {"name": name}, "status": {"addresses": [{"type": "InternalIP", "address": address}]}}
+
+    await api.client.create(NODES, node("n1", "192.0.2.1"))
+    async with controlled(api.client, "192.0.2.1-192.0.2.2"):
+        await api.create(service("web", type="LoadBalancer"))
+        await given(api.client, "web", "192.0.2.2")
+        await api.create(service("ssh", type="LoadBalancer", loadBalancerIP="192.0.2.1"))
+        assert "is the address of the node n1" in (await told(api.client, "AllocationFailed"))[0]
+        await api.client.create(NODES, node("n2", "192.0.2.2"))
+        assert "node n2" in (await told(api.client, "AddressConflict"))[0]
+        await api.client.delete(NODES, "n1")
+        await given(api.client, "ssh", "192.0.2.1")
+        await given(api.client, "web", "192.0.2.2")
+
+
+async def test_a_reserved_pool_is_not_called_missing(api) -> None:
+    async with controlled(api.client):
+        await configure(api.client, POOLS, "res", "", addresses=["192.0.2.0/30"], serviceAllocation={"namespaces": ["shop"]})
+        await condition(api.client, "res", "Ready", "True")
+        web = service("web", type="LoadBalancer")
+        web["metadata"]["annotations"] = {"metallb.io/address-pool": "res"}
+        await api.create(web)
+        assert "the pool res is reserved for other namespaces" in (await told(api.client, "AllocationFailed"))[0]
+
+
+async def test_leases_of_other_programs_are_kept(api) -> None:
+    async def only_foreign() -> bool:
+        names = (lease["metadata"]["name"] for lease in (await api.client.list(LEASES, "kube-system")).items)
+        return [name for name in names if name.startswith("metal-")] == ["metal-api"]
+
+    await api.client.create(LEASES, {"metadata": {"name": "metal-api", "namespace": "kube-system"}})
+    await api.client.create(LEASES, new_lease("metal-f00d", Key("default", "gone"), {}))
+    async with controlled(api.client):
+        await until(only_foreign, "only the orphan is deleted")
+
+
+def test_equal_selectors_of_two_namespaces_do_not_share_a_local_address() -> None:
+    spec = {"externalTrafficPolicy": "Local", "selector": {"app": "web"}}
+    annotations = {"metallb.io/allow-shared-ip": "key"}
+    assert len({sharing_of({"metadata": {"namespace": name, "annotations": annotations}, "spec": spec}) for name in "aab"}) == 2
+
+
+@pytest.mark.slow
+async def test_metallbs_own_definition_is_kept_and_only_its_namespace_counts(api) -> None:
+    foreign = definitions.definition(definitions.POOLS)
+    foreign["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["description"] = "of MetalLB"
+    stored = await api.client.create(CUSTOM_RESOURCE_DEFINITIONS, foreign)
+    async with controlled(api.client, metallb=True):
+        await configure(api.client, definitions.POOLS, "a", "default", addresses=["198.51.100.1/32"])
+        await configure(api.client, definitions.POOLS, "b", addresses=["192.0.2.1/32"])
+        await configure(api.client, definitions.L2_ADVERTISEMENTS, "newer", vlanSelectors=[7])
+        await api.create(service("web", type="LoadBalancer"))
+        await given(api.client, "web", "192.0.2.1")
+        assert "spec.vlanSelectors is not supported" in (await told(api.client, "UnsupportedConfiguration"))[0]
+        assert "192.0.2.1 is not announced" in (await told(api.client, "NotAdvertised"))[0]
+    assert (await api.client.get(CUSTOM_RESOURCE_DEFINITIONS, foreign["metadata"]["name"]))["spec"] == stored["spec"]
+    assert "status" not in await api.client.get(definitions.POOLS, "b", definitions.NAMESPACE)

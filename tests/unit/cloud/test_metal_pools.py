@@ -66,7 +66,7 @@ def test_of_pools_that_overlap_the_older_is_used_and_the_others_say_why() -> Non
     used, problems = choose_pools(fixed, reversed(objects), reserved_ranges(ClusterConfig()))
     assert [each.name for each in used] == ["file", "b"]
     assert problems["a"] == "its addresses overlap those of the pool b"
-    assert problems["file"] == "the cluster file has a pool file"
+    assert problems["file"] == "the cluster file or another API group has a pool file"
     assert problems["c"] == "its addresses overlap those of the pool file"
     assert problems["pods"] == "its addresses overlap 10.64.0.0/16, the range of pods"
     assert problems["wrong"].startswith("spec.addresses[0]: expected")

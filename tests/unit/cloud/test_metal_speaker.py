@@ -63,7 +63,7 @@ async def history(draw):
             informer._apply(Key(new["metadata"].get("namespace", ""), new["metadata"]["name"]), new if draw.random() < 0.9 else None)
         while part._rechecking:
             await asyncio.sleep(0)
-        found.append((set(part._layer2._wanted), set(part._bgp._announced), announced(*(each.items.values() for each in kinds))))
+        found.append((set(part._links._wanted), set(part._bgp._announced), announced(*(each.items.values() for each in kinds))))
     return found
 
 

@@ -38,6 +38,8 @@ MOORINGS_ROLES: Object = {
                 "list,watch||namespaces,pods",  # network policies: what a policy's selectors match
                 "list,watch|networking.k8s.io|networkpolicies",
                 "list,watch|discovery.k8s.io|endpointslices",  # proxy, DNS, the cloud's speaker
+                "list,watch|metal.moorings.dev|ipaddresspools",  # the speaker, with cloud.parameters.metallb
+                "list,watch|metallb.io|ipaddresspools,l2advertisements,bgpadvertisements,bgppeers,bfdprofiles,communities",
                 "list,watch|networking.k8s.io|servicecidrs",  # the proxy: drops packets to addresses that no Service has
                 "get,list,watch|storage.k8s.io|storageclasses,volumeattributesclasses,csidrivers,csinodes",  # drivers of the node's agent
                 "get,list,watch,patch||persistentvolumeclaims",  # to provision, as the rest
