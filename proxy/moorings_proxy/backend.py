@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from typing import Any
 
 from moorings_core.ports.node import NodeContext
@@ -13,7 +14,7 @@ from .component import ProxyComponent
 
 
 class Backend:
-    """A `ports.proxy.StandaloneProxy` with a `ports.backend.Preflight`. No proxy of this package takes parameters."""
+    """A `ports.proxy.StandaloneProxy` with a `ports.backend.Preflight`."""
 
     def __init__(self, proxy: Callable[[ProxySettings], Proxy], missing: Callable[[], None], mode: str = "") -> None:
         """missing raises ProxyError where this machine lacks what the proxy needs. mode: its name, for kube-proxy's page /proxyMode."""
@@ -21,7 +22,11 @@ class Backend:
 
     def create(self, context: NodeContext, parameters: Mapping[str, Any]) -> ProxyComponent:
         """Return the proxy of this node."""
-        return ProxyComponent(context, self._proxy, health_port=node_health.PORT, mode=self._mode)
+
+        def make(settings: ProxySettings) -> Proxy:
+            return self._proxy(replace(settings, pod_sockets=parameters.get("podSockets") is True))
+
+        return ProxyComponent(context, make, health_port=node_health.PORT, mode=self._mode)
 
     def check(self, parameters: Mapping[str, Any]) -> None:
         """Raise ProxyError where this machine lacks what the proxy needs."""

@@ -23,6 +23,8 @@ PATH = click.Path(exists=True, dir_okay=False, path_type=Path)
 @click.option("--cgroup", default="", help="parent cgroup of the node's pods (backend ebpf)  [default: the root]")
 @click.option("--cleanup", is_flag=True, help="remove the backend's rules from the kernel and exit")
 @click.option("--log-level", default="INFO", show_default=True)
+@click.option("--dry-run", is_flag=True, help="with --cleanup: list what would be removed, and change nothing")
+@click.option("--pod-sockets", is_flag=True, help="translate TCP sockets in pods too (backend ebpf); breaks service meshes")
 def proxy(
     kubeconfig: Path,
     backend: str,
@@ -34,6 +36,8 @@ def proxy(
     cgroup: str,
     cleanup: bool,
     log_level: str,
+    dry_run: bool = False,
+    pod_sockets: bool = False,
 ) -> None:
     """Serve the Services of any Kubernetes cluster on this node, in place of kube-proxy.
 
@@ -46,9 +50,16 @@ def proxy(
 
     from .standalone.run import Options, remove, serve
 
+    if dry_run and not cleanup:
+        raise click.UsageError("--dry-run needs --cleanup")
     malloc_trim.save()
     setup_logging(log_level)
     open_file_limit.raise_limit()
     cidrs = tuple(filter(None, cluster_cidr.split(",")))
-    options = Options(kubeconfig, backend, node.lower(), cidrs, metrics_bind_address, healthz_bind_address, bind_address, cgroup)
-    asyncio.run((remove if cleanup else serve)(options))
+    options = Options(
+        kubeconfig, backend, node.lower(), cidrs, metrics_bind_address, healthz_bind_address, bind_address, cgroup, pod_sockets
+    )
+    if cleanup:
+        click.echo("\n".join(asyncio.run(remove(options, dry_run=dry_run))))
+    else:
+        asyncio.run(serve(options))

@@ -8,16 +8,18 @@ from collections.abc import Callable, Collection
 from dataclasses import replace
 from typing import Protocol
 
+from moorings_core import problems
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SERVICE_CIDRS, SERVICES
 from moorings_core.kernel import malloc_trim
 from moorings_core.log import get_logger
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Key, Object
-from moorings_core.ports.proxy import Delta, Proxy, ProxyError, ProxySettings
+from moorings_core.ports.proxy import Delta, Proxy, ProxyError, ProxySettings, ServiceEntry
 from moorings_core.supervise import until
 
 from .endpoint_selection import ZONE, NodeTopology, trim_service, trim_slice
+from .external_ips import API_SERVICE, ExternalIps
 from .healthcheck import HealthServers, ProxyHealth
 from .node_health import NodeHealthServers, health
 from .packed_table import PackedTable
@@ -90,6 +92,7 @@ class ProxyComponent:
         self._settings = ProxySettings(config.network.pod_cidrs, config.services.cidrs, context.addresses, cgroup=context.cgroup)
         self._place = NodeTopology(context.name, "", context.addresses)
         self._entries = ServiceEntries(self._services, self._slices)
+        self._external_ips = ExternalIps(self._services, self._slices, self._settings)
         self._served = PackedTable()
         self._dirty: set[Key] = set()
         self._changes: list[Object] = []
@@ -110,6 +113,8 @@ class ProxyComponent:
             await until(self._leaving, self._work(proxy))
             await self._hand_over(proxy)
         finally:
+            problems.clear("proxy", "sync")
+            problems.clear("proxy", "repair")
             try:
                 await self._stop_health()
             finally:
@@ -145,7 +150,7 @@ class ProxyComponent:
         self._listen()  # from here on nothing is missed, and up to the next `await` nothing changes
         table = PackedTable()
         for name in self._services.items:
-            if (entry := self._entries.get(name, self._place)) is not None:
+            if (entry := self._entry(name)) is not None:
                 table[name] = entry
         self._observer.queued(services=len(self._services.items), slices=len(self._slices.items))
         started = time.monotonic()
@@ -171,8 +176,8 @@ class ProxyComponent:
         if self._listening:
             return
         self._listening = True
-        self._cidrs.on_change(lambda old, new: self._woken.set(), known=False)
-        self._services.on_change(lambda old, new: self._touch(_key(new or old)), known=False)
+        self._cidrs.on_change(lambda old, new: self._recheck(self._external_ips.users()), known=False)
+        self._services.on_change(self._service_changed, known=False)
         self._slices.on_change(self._slice_changed, known=False)
         self._nodes.on_change(self._look_around, known=False)
 
@@ -188,6 +193,7 @@ class ProxyComponent:
                 await self._take_ranges(proxy)
                 delta = self._delta(dirty)
                 if not delta:
+                    problems.clear("proxy", "sync")
                     self._keeping_up.synced()
                     self._observer.synced(0, full=False, delta={}, changes=())
                     continue
@@ -195,10 +201,12 @@ class ProxyComponent:
                 self._took(delta)
                 await proxy.flush_conntrack(delta)
                 await self._health.serve(delta)
+                problems.clear("proxy", "sync")
                 self._keeping_up.synced()
                 self._observer.synced(time.monotonic() - started, full=False, delta=delta, changes=changes)
             except (ProxyError, OSError) as error:
                 log.error("syncing Services failed, retrying", services=len(dirty), error=str(error), retry=RETRY)
+                problems.report("proxy", f"changes of Services are not applied: {error}", topic="sync")
                 self._observer.failed()
                 self._dirty |= dirty
                 self._changes[:0] = changes
@@ -216,8 +224,10 @@ class ProxyComponent:
             try:
                 if count := await proxy.verify():
                     log.warning("Service rules were changed by another program, repaired", differences=count)
+                problems.clear("proxy", "repair")
                 await asyncio.to_thread(malloc_trim.release)
             except (ProxyError, OSError) as error:
+                problems.report("proxy", f"Service rules can't be repaired: {error}", topic="repair")
                 log.error("repairing Service rules failed, retrying", error=str(error), retry=RETRY)
                 await asyncio.sleep(RETRY)
 
@@ -229,8 +239,12 @@ class ProxyComponent:
             await proxy.configure(wanted)
             self._settings = wanted
 
+    def _entry(self, name: Key) -> ServiceEntry | None:
+        entry = self._entries.get(name, self._place)
+        return self._external_ips.restrict(name, entry, self._settings) if entry else None
+
     def _delta(self, names: set[Key]) -> Delta:
-        found = {name: self._entries.get(name, self._place) for name in names}
+        found = {name: self._entry(name) for name in names}
         return {name: entry for name, entry in found.items() if entry != self._served.get(name)}
 
     def _took(self, delta: Delta) -> None:
@@ -246,6 +260,14 @@ class ProxyComponent:
         self._dirty.add(name)
         self._woken.set()
 
+    def _recheck(self, names: set[Key]) -> None:
+        self._dirty |= names
+        self._woken.set()
+
+    def _service_changed(self, old: Object | None, new: Object | None) -> None:
+        self._touch(_key(new or old))
+        self._recheck(self._external_ips.affected_by(old, new))
+
     def _slice_changed(self, old: Object | None, new: Object | None) -> None:
         if new is not None:
             self._changes.append(new)
@@ -254,6 +276,8 @@ class ProxyComponent:
             name = Key(*text.split("/", 1))
             self._entries.note(name, _key(new or old).name)
             self._touch(name, slices=1)
+            if name == API_SERVICE:
+                self._recheck(self._external_ips.users())
 
     def _look_around(self, old: Object | None, new: Object | None) -> None:
         """Take in the node's zone: hints depend on it."""

@@ -55,7 +55,8 @@ def suspects(before: Mapping[Key, ServiceEntry | None], after: Mapping[Key, Serv
         old, new = _frontends(before.get(name)), _frontends(entry)
         for frontend in old.keys() | new.keys():
             if (allowed := _allowed(old.get(frontend, NO_PORT), new.get(frontend, NO_PORT))) is not None:
-                found[frontend] = allowed
+                # A frontend that passes to another Service in this change is judged by that Service's endpoints.
+                found[frontend] = allowed if frontend in new else found.get(frontend, allowed)
     return found
 
 

@@ -6,12 +6,15 @@ Source: Service and EndpointSlice API (traffic policies, KEP-1669 terminating en
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-from ipaddress import ip_address, ip_network
 from itertools import groupby
+from socket import AF_INET, AF_INET6, inet_ntop, inet_pton
 from typing import Any, NamedTuple
 
+from moorings_core.addresses import parse_address
 from moorings_core.ports.objects import Object
 from moorings_core.ports.proxy import Endpoint, ServiceEntry, ServicePort
+
+from .source_ranges import requested_ranges, source_ranges
 
 SERVICE_NAME = "kubernetes.io/service-name"
 PROXY_NAME = "service.kubernetes.io/service-proxy-name"
@@ -19,6 +22,8 @@ HEADLESS = "service.kubernetes.io/headless"
 """Label of slices that are for DNS alone, whatever Service they belong to. Source: upstream cmd/kube-proxy/app/server.go"""
 ZONE = "topology.kubernetes.io/zone"
 TRIGGERED = "endpoints.kubernetes.io/last-change-trigger-time"
+MAX_PORT = 65535
+"""The API accepts any number as the port of an EndpointSlice"""
 AFFINITY_DEFAULT = 10800
 PACKED = "packed"
 """Of a slice as it is kept: lists of a state's parts and, at the end, the addresses that have it, separated by blanks."""
@@ -66,6 +71,10 @@ def trim_service(service: Object) -> Object:
     if spec.get("clusterIPs"):
         spec.pop("clusterIP", None)
     kept: Object = {"metadata": _identity(metadata), "spec": spec}
+    if ranges := requested_ranges(service):
+        spec["loadBalancerSourceRanges"] = ranges
+    if "externalIPs" in spec:
+        kept["metadata"]["creationTimestamp"] = metadata.get("creationTimestamp", "")
     if PROXY_NAME in (metadata.get("labels") or {}):
         kept["metadata"]["labels"] = {PROXY_NAME: metadata["labels"][PROXY_NAME]}
     ingress = ((service.get("status") or {}).get("loadBalancer") or {}).get("ingress")
@@ -115,10 +124,10 @@ def service_entry(service: Object, slices: Iterable[Object], place: NodeTopology
     config = (spec.get("sessionAffinityConfig") or {}).get("clientIP") or {}
     return ServiceEntry(
         ports=ports,
-        cluster_ips=cluster_ips,
-        external_ips=tuple(spec.get("externalIPs") or ()),
+        cluster_ips=canonical(cluster_ips),
+        external_ips=canonical(spec.get("externalIPs") or ()),
         load_balancer_ips=balanced,
-        source_ranges=_source_ranges(spec, balanced, place),
+        source_ranges=source_ranges(service, balanced, place.addresses),
         internal_local=spec.get("internalTrafficPolicy") == "Local",
         external_local=spec.get("externalTrafficPolicy") == "Local",
         affinity=int(config.get("timeoutSeconds") or AFFINITY_DEFAULT) if affinity else 0,
@@ -127,20 +136,17 @@ def service_entry(service: Object, slices: Iterable[Object], place: NodeTopology
     )
 
 
-def _source_ranges(spec: Object, balanced: Sequence[str], place: NodeTopology) -> tuple[str, ...]:
-    """Return the client ranges allowed at the load balancer's addresses; an IP family without a range is open to all.
+def canonical(addresses: Iterable[str]) -> tuple[str, ...]:
+    """Return addresses as the kernel writes them, without invalid ones: older API servers accept forms such as 010.0.0.1."""
+    return tuple(filter(None, map(_canonical, addresses)))
 
-    Where a load balancer's address is an address of the node, the node's own packets to it come from it: a range with the node covers it.
-    """
-    if spec.get("type") != "LoadBalancer":
-        return ()
-    ranges = [ip_network(text.strip(), strict=False) for text in spec.get("loadBalancerSourceRanges") or ()]
-    open_to_all = {network.version for network in ranges if network.prefixlen == 0}
-    kept = [network for network in ranges if network.version not in open_to_all]
-    own = [ip_address(text) for text in place.addresses]
-    let_in = {network.version for network in kept if any(address in network for address in own)}
-    looped = [ip_network(text) for text in balanced if ip_network(text).version in let_in]
-    return tuple(str(network) for network in (*kept, *looped))
+
+def _canonical(address: str) -> str:
+    family = AF_INET6 if ":" in address and "." not in address else AF_INET
+    try:
+        return inet_ntop(family, inet_pton(family, address))  # several times faster than parse_address
+    except (OSError, ValueError):
+        return str(parse_address(address) or "")
 
 
 def local_ready(slices: Iterable[Object], place: NodeTopology) -> set[str]:
@@ -152,7 +158,7 @@ def _load_balancer_ips(service: Object) -> tuple[str, ...]:
     if service["spec"].get("type") != "LoadBalancer":
         return ()
     ingress = ((service.get("status") or {}).get("loadBalancer") or {}).get("ingress") or ()
-    return tuple(i["ip"] for i in ingress if i.get("ip") and i.get("ipMode", "VIP") == "VIP")
+    return canonical(i["ip"] for i in ingress if i.get("ip") and i.get("ipMode", "VIP") == "VIP")
 
 
 def _port(port: Object, slices: Sequence[Object], place: NodeTopology) -> ServicePort:
@@ -205,7 +211,7 @@ def _endpoints_of(piece: Object, node: str) -> Iterator[tuple[str, EndpointState
             yield from ((address, state) for address in addresses.split())
         return
     for endpoint in piece.get("endpoints") or ():
-        for address in (endpoint.get("addresses") or ())[:1]:
+        for address in canonical((endpoint.get("addresses") or ())[:1]):
             yield address, _state(endpoint, node)
 
 
@@ -213,7 +219,7 @@ def _target(piece: Object, port: Object) -> int | None:
     """Return the number that a slice gives a service port, found by name and protocol."""
     wanted = (port.get("name") or "", port.get("protocol") or "TCP")
     for given in piece.get("ports") or ():
-        if (given.get("name") or "", given.get("protocol") or "TCP") == wanted and given.get("port"):
+        if (given.get("name") or "", given.get("protocol") or "TCP") == wanted and 0 < (given.get("port") or 0) <= MAX_PORT:
             return int(given["port"])
     return None
 

@@ -1,8 +1,17 @@
-"""Parameters of the service proxies and cluster DNS: none."""
+"""Parameters of the service proxies and cluster DNS."""
 
-from moorings_core.ports.parameters import Declaration
+from moorings_core.config import parameter_types
+from moorings_core.ports.parameters import Declaration, Parameter
 
-NFTABLES = Declaration(meaning="maps of nf_tables")
-IPVS = Declaration(meaning="the kernel's IP virtual servers")
-EBPF = Declaration(meaning="BPF programs connect the node's sockets to endpoints; all else by nf_tables")
+POD_SOCKETS = Parameter(
+    "podSockets",
+    parameter_types.TRUE_OR_FALSE,
+    "ebpf translates TCP sockets in pods too; breaks service meshes",
+    "false",
+    parameter_types.flag,
+)
+"""Every proxy accepts it, because a swap keeps `services.parameters`"""
+NFTABLES = Declaration((POD_SOCKETS,), meaning="maps of nf_tables")
+IPVS = Declaration((POD_SOCKETS,), meaning="the kernel's IP virtual servers")
+EBPF = Declaration((POD_SOCKETS,), meaning="BPF programs connect the node's TCP sockets to endpoints; all else by nf_tables")
 DNS = Declaration(meaning="a DNS server on each node")

@@ -163,7 +163,7 @@ def service(plain: Figures) -> None:
             if lacking := missing():
                 print(f"by a Service (ebpf): {lacking}", flush=True)
             else:
-                with in_cgroup() as name, serving_table(EbpfProxy(replace(settings, cgroup=name)), table):
+                with in_cgroup() as name, serving_table(EbpfProxy(replace(settings, cgroup=name, pod_sockets=True)), table):
                     tell("pod to pod of its node, by a Service (ebpf)", measure(lab.path(here), VIRTUAL), plain)
             if is_there():
                 with serving_table(IpvsProxy(settings), table):

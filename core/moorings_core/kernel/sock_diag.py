@@ -1,22 +1,20 @@
-"""Connected sockets of a network namespace, and their destruction. Source: sock_diag(7), linux/inet_diag.h (SOCK_DESTROY)."""
+"""Connected sockets of a network namespace, and its cookie. Source: sock_diag(7), linux/inet_diag.h."""
 
 from __future__ import annotations
 
-import errno
 import os
 import socket
 import struct
 from collections.abc import Collection, Iterator
-from typing import NamedTuple
 
 from .namespaces import call_in
 from .nftables.wire import attribute_map
 
-NETLINK_SOCK_DIAG, BY_FAMILY, DESTROY = 4, 20, 21
-NLM_F_REQUEST, NLM_F_ACK, NLM_F_DUMP = 1, 4, 0x300
+NETLINK_SOCK_DIAG, BY_FAMILY = 4, 20
+NLM_F_REQUEST, NLM_F_DUMP = 1, 0x300
 NLMSG_ERROR, NLMSG_DONE = 2, 3
 SO_NETNS_COOKIE = 71
-EVERY_STATE, ESTABLISHED = 0xFFFFFFFF, 1 << 1
+ESTABLISHED = 1 << 1
 INET_DIAG_INFO = 2
 _HEADER = struct.Struct("=IHHII")
 _REQUEST = struct.Struct("=BBBxI")
@@ -24,26 +22,6 @@ _ID = struct.Struct(">HH16s16s")
 _ANSWER_ID = 4
 """Where an answer has its inet_diag_sockid: 48 bytes, ports and addresses first, the cookie last."""
 _ANSWER_ATTRIBUTES = 72
-
-
-class Connected(NamedTuple):
-    """A socket; id is the kernel's inet_diag_sockid, cookie the number that no other socket ever has."""
-
-    family: int
-    id: bytes
-    address: str
-    port: int
-    cookie: int
-
-
-def datagram_sockets(netns: str) -> list[Connected]:
-    """Return the UDP sockets of the namespace at a path that are connected. Blocking. Raises OSError."""
-
-    def body() -> list[Connected]:
-        with _open() as sock:
-            return [found for family in (socket.AF_INET, socket.AF_INET6) for found in _list(sock, family) if found.port]
-
-    return call_in(netns, body)
 
 
 def tcp_infos(netns: str, ports: Collection[int]) -> list[bytes]:
@@ -54,19 +32,6 @@ def tcp_infos(netns: str, ports: Collection[int]) -> list[bytes]:
             return [info for family in (socket.AF_INET, socket.AF_INET6) for info in _infos(sock, family, ports)]
 
     return call_in(netns, body)
-
-
-def destroy(netns: str, sockets: list[Connected]) -> int:
-    """Destroy sockets: their users get ECONNABORTED. Return how many still existed. Blocking.
-
-    Raises OSError: EOPNOTSUPP where the kernel was built without INET_DIAG_DESTROY.
-    """
-
-    def body() -> int:
-        with _open() as sock:
-            return sum(_destroy(sock, each) for each in sockets)
-
-    return call_in(netns, body) if sockets else 0
 
 
 def cookie_of(netns: str) -> int:
@@ -85,16 +50,6 @@ def _open() -> socket.socket:
     return sock
 
 
-def _list(sock: socket.socket, family: int) -> Iterator[Connected]:
-    for kind, body in _ask(sock, BY_FAMILY, NLM_F_DUMP, _REQUEST.pack(family, socket.IPPROTO_UDP, 0, EVERY_STATE) + bytes(48)):
-        if kind != BY_FAMILY:
-            continue
-        whole = body[_ANSWER_ID : _ANSWER_ID + 48]
-        _, port, _, address = _ID.unpack_from(whole)
-        text = socket.inet_ntop(family, address[:4] if family == socket.AF_INET else address)
-        yield Connected(family, whole, text, port, int.from_bytes(whole[40:48], "little"))
-
-
 def _infos(sock: socket.socket, family: int, ports: Collection[int]) -> Iterator[bytes]:
     request = _REQUEST.pack(family, socket.IPPROTO_TCP, 1 << (INET_DIAG_INFO - 1), ESTABLISHED) + bytes(48)
     for kind, body in _ask(sock, BY_FAMILY, NLM_F_DUMP, request):
@@ -103,16 +58,6 @@ def _infos(sock: socket.socket, family: int, ports: Collection[int]) -> Iterator
             raise OSError(number, os.strerror(number), "listing TCP sockets")
         if _ID.unpack_from(body, _ANSWER_ID)[0] in ports and (info := attribute_map(body[_ANSWER_ATTRIBUTES:]).get(INET_DIAG_INFO)):
             yield info
-
-
-def _destroy(sock: socket.socket, each: Connected) -> bool:
-    request = _REQUEST.pack(each.family, socket.IPPROTO_UDP, 0, EVERY_STATE) + each.id
-    for kind, body in _ask(sock, DESTROY, NLM_F_ACK, request):
-        number = -struct.unpack_from("=i", body)[0] if kind == NLMSG_ERROR else 0
-        if number and number != errno.ENOENT:
-            raise OSError(number, os.strerror(number), "ending a socket")
-        return number == 0
-    return False
 
 
 def _ask(sock: socket.socket, kind: int, flags: int, body: bytes) -> Iterator[tuple[int, bytes]]:

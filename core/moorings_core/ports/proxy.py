@@ -83,6 +83,7 @@ class ProxySettings:
     pod_cidrs: sources in them are pods, whose address is kept on the way to a ClusterIP.
     service_cidrs: addresses in them that no Service has are dropped. netns: path of the namespace to work in, None: the own one.
     cgroup: the node's own, below each hierarchy, with all its pods; "": the root, as on a host of its own.
+    pod_sockets: a backend that translates sockets may do so in pods too, where a mesh's sidecar then sees endpoints instead of Services.
     """
 
     pod_cidrs: tuple[str, ...] = ()
@@ -90,6 +91,7 @@ class ProxySettings:
     node_addresses: tuple[str, ...] = ()
     netns: str | None = None
     cgroup: str = ""
+    pod_sockets: bool = False
 
 
 class ProxyComponent(Protocol):
@@ -146,3 +148,11 @@ class StandaloneProxy(Protocol):
 
     def standalone(self, settings: ProxySettings, /) -> Proxy:
         """Return what serves the table in the kernel, which is not touched yet."""
+
+
+@runtime_checkable
+class InspectableProxy(Protocol):
+    """A `Proxy` that can list its state in the kernel, for `moorings proxy --cleanup`."""
+
+    def installed(self) -> list[str]:
+        """Read the kernel, and return one line of text for each thing that `handover` removes. Blocks. Raises OSError."""

@@ -1,4 +1,4 @@
-"""The eBPF proxy backend: sockets on the node are connected to endpoints directly (socket load balancing), all else uses nftables."""
+"""The eBPF proxy backend: the node's TCP sockets are connected to endpoints directly (socket load balancing), all else uses nftables."""
 
 from __future__ import annotations
 

@@ -26,8 +26,8 @@ from moorings_proxy.packed_table import PackedTable
 log = get_logger(__name__)
 PIECE = 1024
 """Frontends that are written together."""
-LED = ("TCP", "UDP")
-"""Protocols whose sockets have hooks."""
+LED = ("TCP",)
+"""Protocols that the programs translate."""
 _PAIR = struct.Struct("=II")
 BACKEND_BYTES = 20
 MAPPED = bytes(10) + b"\xff\xff"

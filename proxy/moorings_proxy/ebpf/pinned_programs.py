@@ -20,10 +20,10 @@ from . import compiler
 
 log = get_logger(__name__)
 MAPS: Mapping[str, tuple[int, int]] = MappingProxyType(
-    {"frontends": (20, 8), "backends": (8, 20), "tcp_origins": (32, 32), "udp_origins": (32, 32), "udp_flows": (32, 20)}
+    {"frontends": (20, 8), "backends": (8, 20), "tcp_origins": (32, 20), "scope": (4, 8)}
 )
 """Bytes of keys and values, as sockets.c has them."""
-LINKS = ("connect4", "connect6", "sendmsg4", "sendmsg6", "recvmsg4", "recvmsg6", "getpeername4", "getpeername6")
+LINKS = ("connect4", "connect6", "getpeername4", "getpeername6")
 
 
 def directory_of(cgroup: str) -> Path:
@@ -72,6 +72,10 @@ class PinnedPrograms:
     def intact(self) -> bool:
         """Whether every program still works for the cgroup, with the maps that are open here."""
         return bool(self.maps) and self._whole()
+
+    def pins(self) -> list[Path]:
+        """Return the directory of each version that is pinned for the cgroup."""
+        return sorted(self._base.glob("*"))
 
     def remove(self) -> None:
         """Let the programs go, and all they know."""

@@ -2,25 +2,25 @@
 
 from __future__ import annotations
 
-import asyncio
+import struct
 from collections.abc import Sequence
 
-from moorings_core.kernel import bpf
+from moorings_core.kernel import bpf, sock_diag
 from moorings_core.kernel.namespaces import own
 from moorings_core.kernel.nftables import wire
 from moorings_core.log import get_logger
 from moorings_core.ports.proxy import Delta, ProxyError, ProxySettings, Table
-from moorings_proxy.conntrack_cleanup import suspects
 from moorings_proxy.nftables.family_table import FamilyTable
 from moorings_proxy.nftables.proxier import INLINE, NftablesProxy
 from moorings_proxy.nftables.ruleset import Ruleset
 from moorings_proxy.threads import run_to_completion
 
-from . import stale_flows
 from .maps import ServiceMaps
 from .pinned_programs import PinnedPrograms, directory_of
 
 TABLE = "moorings_ebpf"
+SCOPE_KEY = bytes(4)
+ALL_NAMESPACES = 0
 log = get_logger(__name__)
 
 
@@ -38,6 +38,8 @@ class EbpfProxy(NftablesProxy):
         except ProxyError as error:
             raise ProxyError(f"the proxy backend ebpf can't work here: {error}") from error
         self._hooks, self._led = PinnedPrograms(self._cgroup), ServiceMaps()
+        self._pod_sockets = settings.pod_sockets
+        self._netns = settings.netns
         super().__init__(settings)
         self._sockets.callback(self._hooks.close)
 
@@ -63,15 +65,6 @@ class EbpfProxy(NftablesProxy):
             else:
                 await run_to_completion(self._change, delta)
 
-    async def flush_conntrack(self, delta: Delta) -> int:
-        """Delete flows that lead nowhere any more, those that the kernel tracks and those of sockets."""
-        before = {name: self._before.get(name) for name in delta}
-        wanted = suspects(before, delta)
-        tracked = await super().flush_conntrack(delta)
-        async with self._turn:
-            namespaces = stale_flows.namespaces_of(self._settings.netns or own(), self._cgroup)
-            return tracked + await asyncio.to_thread(stale_flows.end, wanted, self._hooks.maps, namespaces)
-
     async def verify(self) -> int:
         """Repair changes by other programs; detached BPF programs are loaded again."""
         count = await super().verify()
@@ -84,7 +77,26 @@ class EbpfProxy(NftablesProxy):
             await run_to_completion(self._hooks.remove)
         return await super().handover()
 
+    def installed(self) -> list[str]:
+        """Return the tables and the pinned programs."""
+        return [*super().installed(), *(f"BPF programs and maps {path}" for path in self._hooks.pins())]
+
+    def _set_scope(self) -> bool:
+        """Tell the programs whose sockets they translate; return whether that was a change."""
+        scope = self._hooks.maps["scope"]
+        try:
+            cookie = ALL_NAMESPACES if self._pod_sockets else sock_diag.cookie_of(self._netns or own())
+        except OSError as error:
+            log.warning("identifying the node's network namespace needs Linux 5.14: nftables serves all sockets", error=str(error))
+            scope.delete([SCOPE_KEY])
+            return False
+        value = struct.pack("=Q", cookie)
+        differs = scope.get(SCOPE_KEY) != value
+        scope.update({SCOPE_KEY: value})
+        return differs
+
     def _fill(self) -> None:
+        self._set_scope()
         self._led.sync(self._entries, *self._maps())
         self._hooks.settle()
 
@@ -99,7 +111,7 @@ class EbpfProxy(NftablesProxy):
         intact = self._hooks.intact()
         if not intact:
             self._hooks.open()
-        return (not intact) + self._led.repair(*self._maps())
+        return (not intact) + self._set_scope() + self._led.repair(*self._maps())
 
     def _maps(self) -> tuple[bpf.Map, bpf.Map]:
         return self._hooks.maps["frontends"], self._hooks.maps["backends"]

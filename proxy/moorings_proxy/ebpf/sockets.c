@@ -1,7 +1,9 @@
-/* Leads sockets of a node to the endpoints of Services: at connect() and sendto(), so that no packet is translated.
+/* Connects TCP sockets of a node to the endpoints of Services at connect(), so that no packet is translated.
  *
  * An address that is in `frontends` is replaced by one of its `backends`. What is not there, or has gone between two looks, is
  * left as it is: nftables serves it, refuses it or drops it. IPv4 addresses are in their IPv6 form, so one map serves both.
+ * UDP is left to nftables: a connected socket could not follow its Service to another endpoint, and the answers of an endpoint
+ * that two Services share could not be told apart.
  * Source: linux/bpf.h (CGROUP_SOCK_ADDR), bpf-helpers(7).
  */
 #include <linux/bpf.h>
@@ -22,24 +24,22 @@ static __u32 (*random)(void) = (void *)BPF_FUNC_get_prandom_u32;
 static __u64 (*socket_cookie)(void *context) = (void *)BPF_FUNC_get_socket_cookie;
 static __u64 (*netns_cookie)(void *context) = (void *)BPF_FUNC_get_netns_cookie;
 
-enum { TCP = 6, UDP = 17, PASS = 1 };
+enum { TCP = 6, PASS = 1 };
 
 struct address { __u32 words[4]; };
 struct frontend { struct address address; __u16 port; __u8 protocol, unused; };
 struct choice { __u32 id, count; };
 struct slot { __u32 id, number; };
 struct backend { struct address address; __u16 port, unused; };
-/* An address as one socket sees it: that of an endpoint it talks to, or that of a Service it sent to. */
+/* A socket and the endpoint that it is connected to. */
 struct seen { __u64 cookie; struct address address; __u16 port, unused[3]; };
-struct origin { __u64 netns; struct address address; __u16 port, unused[3]; };
 
 MAP(frontends, BPF_MAP_TYPE_HASH, 1 << 16, struct frontend, struct choice, BPF_F_NO_PREALLOC);
 MAP(backends, BPF_MAP_TYPE_HASH, 1 << 18, struct slot, struct backend, BPF_F_NO_PREALLOC);
-/* What a socket asked for, by the endpoint it was led to: for answers and getpeername(). */
-MAP(tcp_origins, BPF_MAP_TYPE_LRU_HASH, 1 << 15, struct seen, struct origin, 0);
-MAP(udp_origins, BPF_MAP_TYPE_LRU_HASH, 1 << 15, struct seen, struct origin, 0);
-/* Where a socket that is not connected sent its last datagram to a Service: a flow stays with its endpoint. */
-MAP(udp_flows, BPF_MAP_TYPE_LRU_HASH, 1 << 15, struct seen, struct backend, 0);
+/* What a socket asked for, by the endpoint it was led to: for getpeername(). */
+MAP(tcp_origins, BPF_MAP_TYPE_LRU_HASH, 1 << 15, struct seen, struct backend, 0);
+/* The cookie of the only network namespace whose sockets are translated; 0: all. A mesh's sidecar in a pod needs the Service's address. */
+MAP(scope, BPF_MAP_TYPE_HASH, 1, __u32, __u64, 0);
 
 static __attribute__((always_inline)) struct seen seen_by(void *context, const struct address *address, __u16 port)
 {
@@ -60,45 +60,20 @@ static __attribute__((always_inline)) int draw(const struct frontend *to, struct
 	return 1;
 }
 
-static __attribute__((always_inline)) void remember(void *context, const struct frontend *to, const struct backend *chosen)
+static __attribute__((always_inline)) int in_scope(void *context)
 {
-	struct seen endpoint = seen_by(context, &chosen->address, chosen->port);
-	struct origin origin = { .netns = netns_cookie(context), .address = to->address, .port = to->port };
-	if (to->protocol == TCP)
-		update(&tcp_origins, &endpoint, &origin, BPF_ANY);
-	else
-		update(&udp_origins, &endpoint, &origin, BPF_ANY);
+	__u32 key = 0;
+	__u64 *netns = lookup(&scope, &key);
+	return netns && (!*netns || *netns == netns_cookie(context));
 }
 
 static __attribute__((always_inline)) int lead(void *context, const struct frontend *to, struct backend *chosen)
 {
-	if ((to->protocol != TCP && to->protocol != UDP) || !draw(to, chosen))
+	if (to->protocol != TCP || !in_scope(context) || !draw(to, chosen))
 		return 0;
-	remember(context, to, chosen);
-	return 1;
-}
-
-static __attribute__((always_inline)) struct origin *origin_of(void *context, __u32 protocol, const struct address *address, __u16 port)
-{
-	struct seen endpoint = seen_by(context, address, port);
-	return protocol == TCP ? lookup(&tcp_origins, &endpoint) : lookup(&udp_origins, &endpoint);
-}
-
-static __attribute__((always_inline)) int lead_datagram(void *context, const struct frontend *to, struct backend *chosen)
-{
-	if (!lookup(&frontends, to))
-		return 0;
-	struct seen service = seen_by(context, &to->address, to->port);
-	struct backend *last = lookup(&udp_flows, &service);
-	if (last) {
-		*chosen = *last;
-		if (!origin_of(context, UDP, &chosen->address, chosen->port))
-			remember(context, to, chosen);
-		return 1;
-	}
-	if (!lead(context, to, chosen))
-		return 0;
-	update(&udp_flows, &service, chosen, BPF_ANY);
+	struct seen endpoint = seen_by(context, &chosen->address, chosen->port);
+	struct backend origin = { .address = to->address, .port = to->port };
+	update(&tcp_origins, &endpoint, &origin, BPF_ANY);
 	return 1;
 }
 
@@ -129,12 +104,12 @@ static __attribute__((always_inline)) void write_six(struct bpf_sock_addr *conte
 	context->user_port = port;
 }
 
-#define THERE(hook, family, find) \
+#define THERE(hook, family) \
 	SECTION("cgroup/" #hook) int hook(struct bpf_sock_addr *context) \
 	{ \
 		struct frontend to = { .address = family(context), .port = context->user_port, .protocol = context->protocol }; \
 		struct backend chosen; \
-		if (find(context, &to, &chosen)) \
+		if (lead(context, &to, &chosen)) \
 			write_##family(context, &chosen.address, chosen.port); \
 		return PASS; \
 	}
@@ -143,18 +118,15 @@ static __attribute__((always_inline)) void write_six(struct bpf_sock_addr *conte
 	SECTION("cgroup/" #hook) int hook(struct bpf_sock_addr *context) \
 	{ \
 		struct address from = family(context); \
-		struct origin *origin = origin_of(context, context->protocol, &from, context->user_port); \
+		struct seen endpoint = seen_by(context, &from, context->user_port); \
+		struct backend *origin = lookup(&tcp_origins, &endpoint); \
 		if (origin) \
 			write_##family(context, &origin->address, origin->port); \
 		return PASS; \
 	}
 
-THERE(connect4, four, lead)
-THERE(connect6, six, lead)
-THERE(sendmsg4, four, lead_datagram)
-THERE(sendmsg6, six, lead_datagram)
-BACK(recvmsg4, four)
-BACK(recvmsg6, six)
+THERE(connect4, four)
+THERE(connect6, six)
 BACK(getpeername4, four)
 BACK(getpeername6, six)
 

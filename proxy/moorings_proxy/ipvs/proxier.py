@@ -14,13 +14,12 @@ from moorings_core.ports.objects import Key
 from moorings_core.ports.proxy import Delta, ProxyError, ProxySettings, ServiceEntry, Table
 from moorings_proxy.nftables.family_table import FamilyTable
 from moorings_proxy.nftables.proxier import NftablesProxy
-from moorings_proxy.nftables.ruleset import MARKED, MASK
 from moorings_proxy.nftables.service_elements import Rendered, VirtualServer
 from moorings_proxy.threads import run_to_completion
 
 from . import routes
 from .arp_filter import ArpFilter
-from .ruleset import TABLE, IpvsRenderer, IpvsRuleset, Marks, routed
+from .ruleset import TABLE, IpvsRenderer, IpvsRuleset, Marks, is_own_mark, routed
 from .virtual_servers import VirtualServers
 
 DRAIN_EVERY = 30.0
@@ -32,7 +31,7 @@ class IpvsFamilyTable(FamilyTable):
 
     def __init__(self, layout: IpvsRuleset, settings: ProxySettings, connection: Connection, commands: Commands, ipvs: Ipvs) -> None:
         super().__init__(layout, settings, connection, commands)
-        self.servers = VirtualServers(ipvs, layout, lambda mark: mark & MASK == MARKED)
+        self.servers = VirtualServers(ipvs, layout, is_own_mark)
         self._marks = Marks()
 
     def _render(self, name: Key, entry: ServiceEntry, other: ServiceEntry | None = None) -> Rendered:
@@ -155,6 +154,15 @@ class IpvsProxy(NftablesProxy):
                 await run_to_completion(routes.apply, (), self._settings.netns)
                 await run_to_completion(self._arp.remove)
         return all(gone)
+
+    def installed(self) -> list[str]:
+        """Return the tables, the virtual servers and the routes."""
+        marks = sorted({virtual.mark for virtual in self._ipvs.virtuals() if is_own_mark(virtual.mark)})
+        return [
+            *super().installed(),
+            *(f"IP virtual server with mark {mark:#x}" for mark in marks),
+            *(f"local route {route.destination}" for route in routes.installed(self._settings.netns)),
+        ]
 
     async def _lay_filter(self) -> None:
         async with self._turn:

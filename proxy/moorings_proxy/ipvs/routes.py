@@ -17,7 +17,10 @@ from moorings_core.ports.proxy import ProxySettings
 PROTOCOL = 79
 """rtm_protocol by which these routes are known as ours"""
 LOOPBACK = 1
-METRIC = 1024
+METRIC = 1023
+"""Below the default of IPv6 routes: an administrator's route to the same range is outranked instead of replaced"""
+OWN_METRICS = (METRIC, 1024)
+"""Agents of earlier releases use 1024"""
 
 
 def wanted(addresses: Collection[str], settings: ProxySettings) -> set[Route]:
@@ -38,10 +41,17 @@ def _routes(destinations: Collection[str], settings: ProxySettings) -> set[Route
     return {_route(network, next((a for a in own if a.version == network.version), None)) for network in networks}
 
 
+def installed(netns: str | None) -> list[Route]:
+    """Return the routes of this backend. Protocol numbers are not reserved, so the rest of a route has to match too. Raises OSError."""
+    with rtnetlink.connect(netns) as connection:
+        routes = [route for family in (AF_INET, AF_INET6) for route in connection.routes(family, PROTOCOL)]
+    return [route for route in routes if (route.type, route.link) == (LOCAL, LOOPBACK) and route.metric in OWN_METRICS]
+
+
 def apply(routes: Collection[Route], netns: str | None, *, only_add: bool = False) -> int:
     """Make the kernel's routes of ours be these; return how many differences there were. Raises OSError."""
     with rtnetlink.connect(netns) as connection:
-        have = {_key(r): r for family in (AF_INET, AF_INET6) for r in connection.routes(family, PROTOCOL)}
+        have = {_key(r): r for r in installed(netns)}
         want = {_key(r): r for r in routes}
         missing = [want[key] for key in want.keys() - have.keys()]
         surplus: Sequence[Route] = [] if only_add else [have[key] for key in have.keys() - want.keys()]
@@ -61,5 +71,5 @@ def _route(network: object, source: IPv4Address | IPv6Address | None) -> Route:
     )
 
 
-def _key(route: Route) -> tuple[str, str]:
-    return str(route.destination), str(route.source or "")
+def _key(route: Route) -> tuple[str, str, int]:
+    return str(route.destination), str(route.source or ""), route.metric

@@ -4,7 +4,8 @@ The tables are those of the nftables backend under another name, but where that 
 packet. Virtual servers are keyed by mark, so the choice between a service's views (policies Cluster and Local, inside and outside)
 is made here, and one virtual server stands for all addresses of a service's port. To come there a packet must be for this
 node: its address is routed so (see `routes`). Ports with session affinity are served by nftables' maps as ever: a virtual server
-that is keyed by a mark can be sticky, but then it does not translate the port.
+that is keyed by a mark can be sticky, but then it does not translate the port. So are external IPs: one may be another machine's
+address, and a local route would cut this node off from all ports of that machine.
 """
 
 from __future__ import annotations
@@ -95,6 +96,11 @@ class IpvsRuleset(Ruleset):
         return super().sets | {"routed": SetSpec(self.family, self.table, "routed", a)} | more
 
 
+def is_own_mark(mark: int) -> bool:
+    """Whether `Marks` can have given out a mark."""
+    return mark & MASK == MARKED and (mark & ~MASK) >> PROTOCOL_SHIFT < len(MARK_PROTOCOLS)
+
+
 def protocol_of(mark: int) -> str:
     """Return the protocol of the port that a mark stands for."""
     return MARK_PROTOCOLS[(mark & ~MASK) >> PROTOCOL_SHIFT]
@@ -141,18 +147,22 @@ class IpvsRenderer(SlotRenderer):
         return super().run()
 
     def serve(self, prefix: str, key: bytes, port: ServicePort, view: Collection[bytes], local: bool) -> None:
-        """Mark packets to a key; a sticky port is translated by nftables."""
-        if self.entry.affinity:
+        """Mark packets to a key; sticky ports and external IPs are translated by nftables."""
+        if self._is_translated(prefix, key):
             super().serve(prefix, key, port, view, local)
         else:
             self._mark(prefix, "marks", key, port, view, local)
 
     def serve_inside(self, prefix: str, key: bytes, port: ServicePort, view: Collection[bytes]) -> None:
         """Mark packets of the node and its pods."""
-        if self.entry.affinity:
+        if self._is_translated(prefix, key):
             super().serve_inside(prefix, key, port, view)
         else:
             self._mark(prefix, "in_marks", key, port, view, False)
+
+    def _is_translated(self, prefix: str, key: bytes) -> bool:
+        external = (self.layout.address(address) for address in self.entry.external_ips if self.layout.mine(address))
+        return bool(self.entry.affinity) or (not prefix and key[: self.layout.length] in external)
 
     def _mark(self, prefix: str, name: str, key: bytes, port: ServicePort, view: Collection[bytes], local: bool) -> None:
         mark = self._marks.of(self.identity(port, local), port.protocol)
@@ -164,5 +174,5 @@ class IpvsRenderer(SlotRenderer):
 def routed(entry: ServiceEntry, settings: ProxySettings) -> set[str]:
     """Return the addresses of a Service that have to be routed to this node one by one: neither in a range that is, nor its own."""
     ranges = [ip_network(cidr, strict=False) for cidr in settings.service_cidrs]
-    every = {*entry.cluster_ips, *entry.external_ips, *entry.load_balancer_ips} - set(settings.node_addresses)
+    every = {*entry.cluster_ips, *entry.load_balancer_ips} - set(settings.node_addresses)
     return {text for text in every if not any(ip_address(text) in network for network in ranges)}

@@ -115,6 +115,11 @@ class NftablesProxy:
                 await run_to_completion(family.remove)
         return True
 
+    def installed(self) -> list[str]:
+        """Return the tables of this backend that the kernel has."""
+        families = {"ip": wire.IPV4, "ip6": wire.IPV6, "arp": wire.ARP}
+        return [f"nftables table {name} {self.table}" for name, family in families.items() if self.table in self._connection.tables(family)]
+
     async def close(self) -> None:
         """Close the sockets, when the thread of a change that was cancelled is done with them."""
         await run_to_completion(self._sockets.close)

@@ -63,7 +63,7 @@ class Ruleset:
             "sticky_in": (a + 8, "verdicts", 0), "np_sticky_in": (8, "verdicts", 0),
             "remember": (a + 8, "verdicts", 0), "np_remember": (8, "verdicts", 0),
             "remember_in": (a + 8, "verdicts", 0), "np_remember_in": (8, "verdicts", 0),
-            "hairpin": (2 * a, "set", 0), "vips": (a, "set", 0), "cluster_ips": (a, "set", 0),
+            "external": (a + 8, "set", 0), "vips": (a, "set", 0), "lb_ips": (a, "set", 0), "cluster_ips": (a, "set", 0),
             "masq": (a + 8, "set", 0), "np_masq": (8, "set", 0), "np_local": (8, "set", 0), "fw_on": (a + 8, "set", 0),
             "none": (a + 8, "verdicts", 0), "none_ext": (a + 8, "verdicts", 0),
             "np_none": (8, "verdicts", 0), "np_none_ext": (8, "verdicts", 0),
@@ -159,22 +159,38 @@ class Ruleset:
         For a pod that reaches itself; clients other than pods on the way to a ClusterIP; all clients on the way to an external address or
         NodePort whose policy is Cluster; the node itself when the policy is Local.
         """
-        words, masquerade = self.length // 4, expressions.masquerade()
-        destination = self._destination(words)
+        masquerade = expressions.masquerade()
+        hairpin = self._source_is_destination()
         address = self._original()[:1]
         back = expressions.immediate(wire.verdict(wire.VERDICT_RETURN))
         outsider = [self._source(0), expressions.member("pods", 0, absent=True)]
         local = expressions.source_is_local(0)
         return [
-            [self._source(0), destination, expressions.member("hairpin", 0), masquerade],
+            [*address, expressions.member("cluster_ips", 0), *hairpin, masquerade],
             [*address, expressions.member("cluster_ips", 0), *outsider, masquerade],
             [*address, expressions.member("cluster_ips", 0), back],
             [*self._original(), expressions.member("masq", 0), masquerade],
-            [*address, expressions.member("vips", 0), *local, masquerade],
-            [*address, expressions.member("vips", 0), back],
+            [*self._original(), expressions.member("external", 0), *hairpin, masquerade],
+            [*self._original(), expressions.member("external", 0), *local, masquerade],
+            [*self._original(), expressions.member("external", 0), back],
             [*self._original(node_port=True), expressions.member("np_masq", 0), masquerade],
             [*self._original(node_port=True), expressions.member("np_local", 0), *local, masquerade],
+            [*self._original(node_port=True), expressions.member("np_local", 0), *hairpin, masquerade],
         ]
+
+    def _source_is_destination(self) -> list[bytes]:
+        """Match a packet whose two addresses are equal, so that hairpin traffic doesn't depend on an endpoint's nodeName.
+
+        nftables can't compare two fields, so each pair of bytes is looked up in the set of equal pairs. The last byte comes first: it
+        nearly always differs.
+        """
+        source = 12 if self.length == 4 else 8
+        parts = []
+        for offset in reversed(range(source, source + self.length)):
+            parts.append(expressions.payload(0, expressions.NETWORK, offset, 1))
+            parts.append(expressions.payload(1, expressions.NETWORK, offset + self.length, 1))
+            parts.append(expressions.member("equal_bytes", 0))
+        return parts
 
     def _remembering(self) -> list[list[bytes]]:
         """Return where to look for the chain that remembers a new connection: pods and the node itself may have a view of their own."""
@@ -190,7 +206,7 @@ class Ruleset:
         return [
             [*self._original(), expressions.verdict_of("remember_in", 0)],
             [*self._original()[:1], expressions.member("cluster_ips", 0), every],
-            [*self._original()[:1], expressions.member("vips", 0), every],
+            [*self._original(), expressions.member("external", 0), every],
             [*self._original(node_port=True), expressions.verdict_of("np_remember_in", 0)],
             [every],
         ]
@@ -201,7 +217,7 @@ class Ruleset:
         return [
             [*self._original(), expressions.verdict_of("remember", 0)],
             [*self._original()[:1], expressions.member("cluster_ips", 0), back],
-            [*self._original()[:1], expressions.member("vips", 0), back],
+            [*self._original(), expressions.member("external", 0), back],
             [*self._original(node_port=True), expressions.verdict_of("np_remember", 0)],
         ]
 
@@ -216,6 +232,8 @@ class Ruleset:
         six = self.family == wire.IPV6
         names = {"FAMILY": "ip6" if six else "ip", "ADDR": "ipv6_addr" if six else "ipv4_addr", "TABLE": self.table}
         names |= {"LOOPBACK": "::1" if six else "127.0.0.0/8"}
+        # Without pod CIDRs no client is known to be from outside, and the empty set matches nothing.
+        names |= {"OUTSIDE": "!= @pods" if self._ranges(settings.pod_cidrs) else "@pods"}
         body = self.declarations.replace("$CHAINS", "\n".join(_chains(self.chains))).replace(
             "$ELEMENTS", "\n".join(self._elements(settings))
         )
@@ -225,6 +243,7 @@ class Ruleset:
 
     def _elements(self, settings: ProxySettings) -> list[str]:
         ranges = {"pods": self._ranges(settings.pod_cidrs), "service_cidrs": self._ranges(settings.service_cidrs)}
+        ranges["equal_bytes"] = ", ".join(f"{byte} . {byte}" for byte in range(256))
         return [f"add element $FAMILY $TABLE {name} {{ {text} }}" for name, text in ranges.items() if text]
 
     def _ranges(self, cidrs: Sequence[str]) -> str:
@@ -270,8 +289,10 @@ add set $FAMILY $TABLE pods { type $ADDR; flags interval; }
 add set $FAMILY $TABLE service_cidrs { type $ADDR; flags interval; }
 flush set $FAMILY $TABLE pods
 flush set $FAMILY $TABLE service_cidrs
+add set $FAMILY $TABLE equal_bytes { type inet_proto . inet_proto; }
 $ELEMENTS
-add set $FAMILY $TABLE hairpin { type $ADDR . $ADDR; }
+add set $FAMILY $TABLE external { type $ADDR . inet_proto . inet_service; }
+add set $FAMILY $TABLE lb_ips { type $ADDR; }
 add set $FAMILY $TABLE vips { type $ADDR; }
 add set $FAMILY $TABLE cluster_ips { type $ADDR; }
 add set $FAMILY $TABLE masq { type $ADDR . inet_proto . inet_service; }
@@ -341,7 +362,19 @@ CHAINS: dict[str, tuple[str, tuple[str, ...]]] = {
     "nat-output": ("type nat hook output priority -100;", ("jump services",)),
     # After translation: an address of ours that is still there has no such port.
     "late": ("", (f"{IS_MARKED} return", "$FAMILY daddr @cluster_ips goto refuse", "$FAMILY daddr @service_cidrs drop")),
-    "late-prerouting": ("type filter hook prerouting priority dstnat + 10;", ("ct state new jump late",)),
+    # A router would send an untranslated packet straight back. An external IP may also be another machine's own address, whose other
+    # ports must stay reachable through this node: it is refused only where the packet would leave by the link that it came from.
+    "unserved": ("", (
+        "ct status dnat return",
+        "fib daddr type local return",
+        "$FAMILY daddr @lb_ips $FAMILY saddr $OUTSIDE goto end-loop",
+        "$FAMILY saddr != @pods fib daddr . iif oif exists goto end-loop",
+    )),
+    "end-loop": ("", ("ct state invalid drop", "goto refuse")),
+    "late-prerouting": ("type filter hook prerouting priority dstnat + 10;", (
+        "ct state new jump late",
+        "ct state new,invalid $FAMILY daddr @vips jump unserved",
+    )),
     "late-output": ("type filter hook output priority -90;", ("ct state new jump late",)),
     "remember": ("", ()),
     "remember-inside": ("", ()),

@@ -79,6 +79,8 @@ class Renderer:
             self.member("cluster_ips", address)
         for address in outer:
             self.member("vips", address)
+        for address in balanced:
+            self.member("lb_ips", address)
         ranges = self._ranges() if balanced and entry.source_ranges else []
         for port in entry.ports:
             rest = port_key(port.protocol, port.port)
@@ -86,6 +88,7 @@ class Renderer:
             for address in cluster:
                 self._cluster_ip(address + rest, port, every, near)
             for address in outer:
+                self.put("", "external", address + rest)
                 self._external("", address + rest, port, every, near)
             if port.node_port and (cluster or outer):
                 self._external("np_", port_key(port.protocol, port.node_port), port, every, near)
@@ -106,10 +109,8 @@ class Renderer:
         return self._data(port.endpoints)
 
     def _data(self, endpoints: Collection[Endpoint]) -> View:
-        """Return the endpoints of this family as map data, and note the local ones: they may come back to themselves."""
+        """Return the endpoints of this family as map data."""
         pack, mine = self.layout.address, of_family(endpoints, six=self.layout.length == 16)
-        for address in (pack(address) for address, _, local in mine if local):
-            self.member("hairpin", address + address)
         return [pack(address) + _port(port) for address, port, _ in mine]
 
     def _cluster_ip(self, key: bytes, port: ServicePort, every: View, near: View) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from moorings_core.client.http import HttpClient
@@ -23,6 +23,7 @@ from moorings_core.supervise import until_stopped
 from moorings_proxy.component import ProxyComponent, ProxyObserver
 from moorings_proxy.http_pages import PLAIN, Page, listen
 
+from .cleanup import clean_up
 from .metrics import Metrics
 
 log = get_logger(__name__)
@@ -38,7 +39,7 @@ class NotStandalone(MooringsError):
 class Options:
     """Options of `moorings proxy`. pod_cidrs empty: the Node's; addresses of servers are "ADDRESS:PORT", "" for none.
 
-    cgroup: see ProxySettings.
+    cgroup, pod_sockets: see ProxySettings.
     """
 
     kubeconfig: Path
@@ -49,6 +50,7 @@ class Options:
     healthz: str = ""
     address: str = ""
     cgroup: str = ""
+    pod_sockets: bool = False
 
 
 async def serve(options: Options) -> None:
@@ -68,17 +70,17 @@ async def _serve(options: Options) -> None:
             for address, routes in _pages(options, metrics, lambda: nodes.get(options.node)):
                 await servers.enter_async_context(await listen(routes, address))
             tasks.create_task(nodes.run())
-            tasks.create_task(_follower(options.backend, context, metrics).run())
+            tasks.create_task(_follower(options, context, metrics).run())
     finally:
         await client.close()
 
 
-async def remove(options: Options) -> None:
-    """Remove the backend's rules from the kernel."""
-    proxy: Proxy = _make(options.backend)(ProxySettings(cgroup=options.cgroup))
-    while not await proxy.handover():
-        await asyncio.sleep(RETRY)
-    await proxy.close()
+async def remove(options: Options, *, dry_run: bool = False) -> list[str]:
+    """Remove the backend from the kernel, and return a report in lines. Raises ProxyError if something is left."""
+    async with contextlib.AsyncExitStack() as stack:
+        proxy = _make(options.backend)(ProxySettings(cgroup=options.cgroup))
+        stack.push_async_callback(proxy.close)
+        return await clean_up(proxy, options.backend, dry_run=dry_run)
 
 
 def _make(backend: str) -> Callable[[ProxySettings], Proxy]:
@@ -89,8 +91,9 @@ def _make(backend: str) -> Callable[[ProxySettings], Proxy]:
     return found.standalone
 
 
-def _follower(backend: str, context: NodeContext, observer: ProxyObserver) -> ProxyComponent:
-    return ProxyComponent(context, _make(backend), observer)
+def _follower(options: Options, context: NodeContext, observer: ProxyObserver) -> ProxyComponent:
+    make = _make(options.backend)
+    return ProxyComponent(context, lambda settings: make(replace(settings, pod_sockets=options.pod_sockets)), observer)
 
 
 async def _context(client: HttpClient, options: Options) -> NodeContext:

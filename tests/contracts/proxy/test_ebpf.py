@@ -12,7 +12,6 @@ pytestmark = pytest.mark.netns
 
 class TestEbpf(ProxyWithTables):
     backend = "ebpf"
-    tracked = frozenset({"world"})  # a pod's flow is its socket, which is closed by then
 
     @pytest.fixture
     def cgroup(self, lab):

@@ -14,8 +14,10 @@ from moorings_proxy import endpoint_slots
 from moorings_proxy.endpoint_index import EndpointIndex
 from moorings_proxy.endpoint_selection import trim_slice
 from moorings_proxy.nftables.family_table import FamilyTable
+from moorings_proxy.source_ranges import MAX_ELEMENTS, NOBODY
+from moorings_proxy.standalone.cleanup import clean_up
 from moorings_testing.contracts.proxy import ProxyContract
-from moorings_testing.contracts.proxy_world import VIP, VIP6, WEB, entry, off
+from moorings_testing.contracts.proxy_world import LB, LB6, VIP, VIP6, WEB, entry, off
 
 
 def large(**spec):
@@ -119,3 +121,30 @@ class ProxyWithTables(ProxyContract):
         assert noticed.done() is disturbed
         noticed.cancel()
         assert (await proxy.verify() > 0) is disturbed
+
+    async def test_cleanup_removes_what_its_dry_run_lists_and_nothing_of_others(self, lab, pods, proxy):
+        def state():
+            return lab.run("node", "sh", "-ec", "nft list ruleset; ip route; ip -6 route show proto 79; cat /proc/net/ip_vs || true")
+
+        lab.run("node", "nft", "add table ip moorings_proxy_of_others")
+        lab.ip("node", "route replace 198.51.100.128/25 via 172.30.0.1 proto 79")
+        await proxy.handover()  # routes of earlier tests
+        before = state()
+        await proxy.sync({WEB: entry(*pods[0][1:], load_balancer_ips=("172.30.9.9",))})
+        serving = state()
+        plan = await clean_up(proxy, self.backend, dry_run=True)
+        assert f"would remove nftables table ip {proxy.table}" in plan and state() == serving
+        assert await clean_up(proxy, self.backend) == [line.replace("would remove", "removed") for line in plan]
+        assert state() == before and "198.51.100.128/25" in before and "of_others" in before
+        assert "has nothing" in (await clean_up(proxy, self.backend))[0]
+
+    async def test_the_most_source_ranges_and_those_of_a_closed_load_balancer_are_enforced(self, lab, pods, proxy):
+        many = [f"10.{n >> 8}.{n & 255}.1/32" for n in range(MAX_ELEMENTS - 1 if self.thorough else 10)]
+        base = entry(*pods[0][1:], protocols=("TCP",), load_balancer_ips=(LB, LB6))
+        await proxy.sync({WEB: dataclasses.replace(base, source_ranges=(*many, "172.30.0.1/32"))})
+        assert (await off(lab.tcp, "world", LB, 80)).startswith("p1 ")
+        await proxy.change({WEB: dataclasses.replace(base, source_ranges=tuple(NOBODY.values()))})
+        for where, address in (("world", LB), ("world", LB6), ("node", LB)):
+            with pytest.raises(TimeoutError):
+                await off(lab.tcp, where, address, 80, timeout=0.3)
+        assert await proxy.verify() == 0

@@ -10,7 +10,7 @@ from .echoes import PODS, SERVICE
 
 pytestmark = pytest.mark.lab
 LAB = """
-services: {backend: ebpf}
+services: {backend: ebpf, parameters: {podSockets: true}}
 lab: {nodes: [{name: server, roles: [server]}, {count: 2}]}
 """
 SCRIPT = "for i in $(seq 24); do timeout 5 wget -qO- http://{}/name; done"
@@ -46,11 +46,11 @@ def test_pods_are_led_to_endpoints_of_every_node_through_kills_and_exchanges(mak
     for pod in ("one", "two"):
         lab.wait_for(f"both pods to answer {pod}", lambda pod=pod: answering(lab, pod, "echo") == {"one", "two"})
     assert not any(translated(lab, node, address) for node in ("node-1", "node-2"))
-    assert links(lab, "node-1") == links(lab, "node-2") == 8
+    assert links(lab, "node-1") == links(lab, "node-2") == 4
     places.kill_agent(lab, "node-1")
     lab.wait_for("both pods to answer", lambda: answering(lab, "one", address) == {"one", "two"})
-    assert not translated(lab, "node-1", address) and links(lab, "node-1") == 8
-    for backend, count in (("nftables", 0), ("ebpf", 8)):
+    assert not translated(lab, "node-1", address) and links(lab, "node-1") == 4
+    for backend, count in (("nftables", 0), ("ebpf", 4)):
         lab.moorings("swap", "proxy", backend)
         lab.wait_for(f"{backend} alone", lambda count=count: links(lab, "node-1") == links(lab, "node-2") == count)
         assert answering(lab, "one", "echo") == {"one", "two"}

@@ -182,7 +182,7 @@ def test_ebpf_serves_a_cgroup_outlives_its_process_and_is_cleaned_up(tmp_path) -
     with netlab.lab() as lab, netlab.cgroup(lab) as group:
         (_, first, _), *_ = [lab.pod() for _ in range(3)]
         lab.serve("p1")
-        node, options = Node(lab, tmp_path), ("--backend", "ebpf", "--cgroup", group)
+        node, options = Node(lab, tmp_path), ("--backend", "ebpf", "--cgroup", group, "--pod-sockets")
         pins = bpf.FILE_SYSTEM / "moorings" / str(lab.cgroup.stat().st_ino)
         with node.server():
             node.until(lambda: node.kubectl("get", "--raw", "/readyz", check=False) == "ok")
@@ -191,6 +191,8 @@ def test_ebpf_serves_a_cgroup_outlives_its_process_and_is_cleaned_up(tmp_path) -
                 node.until(lambda: is_led(lab, first))
                 node.until(lambda: node.page(10249, "/proxyMode") == (200, "ebpf"))
                 assert answered(lab, "world", "172.30.0.2", 30080) == "p1"
+            with node.proxy(*options, "--cleanup", "--dry-run") as listing:
+                assert listing.wait(30) == 0
             assert is_led(lab, first) and pins.exists()
             with node.proxy(*options, "--cleanup") as cleaning:
                 assert cleaning.wait(30) == 0

@@ -1,20 +1,16 @@
 """What the ebpf backend alone does: no packet is translated, sockets see what they asked for, programs outlive the process."""
 
 import asyncio
-import dataclasses
-import errno
-import os
 import signal
 import socket
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import closing
-from pathlib import Path
 
 import pytest
 
-from moorings_core.kernel import bpf, mounts, sock_diag
+from moorings_core.kernel import bpf, mounts
 from moorings_core.kernel.conntrack import Conntrack
 from moorings_core.ports.objects import Key
 from moorings_core.ports.proxy import Endpoint, ProxyError, ProxySettings, ServiceEntry, ServicePort
@@ -43,7 +39,7 @@ def world(lab) -> Iterator[object]:
 
 @pytest.fixture
 def make(world) -> Callable[[], EbpfProxy]:
-    return lambda: EbpfProxy(settings(world))
+    return lambda: EbpfProxy(settings(world, pod_sockets=True))
 
 
 def settings(world, **more) -> ProxySettings:
@@ -78,83 +74,21 @@ async def test_connected_sockets_see_the_service_while_packets_bear_the_endpoint
             sock.send(b"?")
             assert (await asyncio.to_thread(sock.recv, 100)).startswith(b"p1 ")
             assert sock.getpeername()[:2] == (address, 80)
-    for protocol in (socket.IPPROTO_TCP, socket.IPPROTO_UDP):
-        assert tracked(world, protocol) == {a}
+    assert tracked(world, socket.IPPROTO_TCP) == {a}
+    assert tracked(world, socket.IPPROTO_UDP) == {VIP}
     assert (await asyncio.to_thread(world.tcp, "world", VIP, 80)).startswith("p1 ")
     assert tracked(world, socket.IPPROTO_TCP) == {a, VIP}  # who comes from outside has no socket here
 
 
-async def test_answers_to_unconnected_sockets_come_from_the_service_and_a_flow_keeps_its_endpoint(world, proxy) -> None:
-    (_, a, a6), (_, b, b6), _ = world.three
-    await proxy.sync({WEB: entry(a, b, a6, b6)})
-    for family, address in ((socket.AF_INET, VIP), (socket.AF_INET6, VIP6), (socket.AF_INET6, f"::ffff:{VIP}")):
-        with world.call("p3", lambda family=family: socket.socket(family, socket.SOCK_DGRAM)) as sock:
-            sock.settimeout(3)
-            heard = set()
-            for _ in range(16):
-                sock.sendto(b"?", (address, 80))
-                data, peer = await asyncio.to_thread(sock.recvfrom, 100)
-                assert peer[:2] == (address, 80)
-                heard.add(data.split()[0])
-            assert len(heard) == 1
-            (mine,) = heard
-            left = entry(b, b6) if mine == b"p1" else entry(a, a6)
-            await proxy.change({WEB: left})
-            assert await proxy.flush_conntrack({WEB: left}) >= 1
-            sock.sendto(b"?", (address, 80))
-            data, peer = await asyncio.to_thread(sock.recvfrom, 100)
-            assert data.split()[0] == {b"p1": b"p2", b"p2": b"p1"}[mine] and peer[:2] == (address, 80)
-            await proxy.change({WEB: entry(a, b, a6, b6)})
-            await proxy.flush_conntrack({WEB: entry(a, b, a6, b6)})
-
-
-async def test_a_flow_is_left_to_nftables_as_soon_as_its_service_is(world, proxy) -> None:
-    (_, a, _), *_ = world.three
-    await proxy.sync({WEB: entry(a)})
-    with world.socket("p3", VIP, socket.SOCK_DGRAM) as sock:
-        sock.settimeout(3)
-        for more, seen in (({}, {a}), ({"affinity": 60}, {a, VIP})):
-            await proxy.change({WEB: dataclasses.replace(entry(a), **more)})
-            sock.sendto(b"?", (VIP, 80))
-            data, peer = await asyncio.to_thread(sock.recvfrom, 100)
-            assert data.startswith(b"p1 ") and peer == (VIP, 80)
-            assert tracked(world, socket.IPPROTO_UDP) == seen
-        await proxy.change({WEB: None})
-        await proxy.flush_conntrack({WEB: None})
-        sock.sendto(b"?", (VIP, 80))
-        with pytest.raises(TimeoutError):
-            sock.settimeout(0.3)
-            await asyncio.to_thread(sock.recv, 100)
-
-
-@pytest.mark.parametrize("address", [VIP, VIP6])
-async def test_only_connected_sockets_of_a_removed_endpoint_get_an_error(world, proxy, address: str) -> None:
-    (_, a, a6), (_, b, b6), _ = world.three
-    await proxy.sync({WEB: entry(a, a6)})
-
-    def ask(sock: socket.socket) -> bytes:
-        sock.send(b"?")
-        return sock.recv(100).split()[0]
-
-    with world.socket("p3", address, socket.SOCK_DGRAM) as gone, world.socket("p3", address, socket.SOCK_DGRAM) as stays:
-        stream = await asyncio.to_thread(world.connect, "p3", address, 80)
-        for sock in (gone, stays):
-            sock.settimeout(3)
-        gone.connect((address, 80))
-        assert await asyncio.to_thread(ask, gone) == b"p1"
-        await proxy.change({WEB: entry(b, b6)})
-        stays.connect((address, 80))
-        assert await asyncio.to_thread(ask, stays) == b"p2"
-        assert await proxy.flush_conntrack({WEB: entry(b, b6)}) == 1
-        with pytest.raises(ConnectionAbortedError):
-            await asyncio.to_thread(gone.recv, 100)
-        gone.connect((address, 80))
-        assert await asyncio.to_thread(ask, gone) == await asyncio.to_thread(ask, stays) == b"p2"
-        assert await proxy.flush_conntrack({WEB: entry(b, b6)}) == 0
-        stream.recv(100)
-        stream.sendall(b"still there")
-        assert await asyncio.to_thread(stream.recv, 100) == b"still there"
-        stream.close()
+async def test_by_default_only_the_nodes_own_sockets_are_translated(world, proxy) -> None:
+    address = world.three[0][1]
+    await proxy.sync({WEB: entry(address)})
+    restarted = EbpfProxy(settings(world))
+    await restarted.sync({WEB: entry(address)})
+    await restarted.close()
+    for where, destinations in (("node", {address}), ("p3", {address, VIP})):
+        assert (await asyncio.to_thread(world.tcp, where, VIP, 80)).startswith("p1 ")
+        assert tracked(world, socket.IPPROTO_TCP) == destinations
 
 
 SERVE = """
@@ -165,7 +99,7 @@ from moorings_proxy.ebpf import EbpfProxy
 
 
 async def main():
-    proxy = EbpfProxy(ProxySettings(("10.64.0.0/16",), ("10.96.0.0/16",), netns=sys.argv[1], cgroup=sys.argv[2]))
+    proxy = EbpfProxy(ProxySettings(("10.64.0.0/16",), ("10.96.0.0/16",), netns=sys.argv[1], cgroup=sys.argv[2], pod_sockets=True))
     await proxy.sync({Key("default", "web"): ServiceEntry((ServicePort("TCP", 80, 0, (Endpoint(sys.argv[3], 8080),)),), ("10.96.0.20",))})
     print("serving", flush=True)
     await asyncio.Event().wait()
@@ -316,20 +250,3 @@ def test_the_file_system_is_mounted_once_by_however_many_at_a_time(tmp_path) -> 
         assert [process.communicate(timeout=60)[0] for process in processes] == [b"1\n"] * 4
     finally:
         mounts.unmount(tmp_path)
-
-
-def test_stale_sockets_are_destroyed_in_their_own_namespace(lab) -> None:
-    lab.add("alone")
-    lab.add("other")
-    path = lab.path("alone")
-    with lab.socket("alone", "127.0.0.1", socket.SOCK_DGRAM) as sock, lab.socket("alone", "::1", socket.SOCK_DGRAM) as six:
-        sock.connect(("127.0.0.1", 9))
-        six.connect(("::1", 9))
-        found = sock_diag.datagram_sockets(path)
-        assert {(each.address, each.port) for each in found} == {("127.0.0.1", 9), ("::1", 9)}
-        assert sock_diag.datagram_sockets(lab.path("other")) == [] and sock_diag.cookie_of(path) != sock_diag.cookie_of(lab.path("other"))
-        assert sock_diag.destroy(lab.path("other"), found) == 0
-        assert sock_diag.destroy(path, found) == 2
-        assert sock_diag.destroy(path, found) == 0
-        assert sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR) == errno.ECONNABORTED
-    assert Path(f"/proc/{os.getpid()}/ns/net").exists()

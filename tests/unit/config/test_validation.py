@@ -44,7 +44,7 @@ WRONG = [
     ("network: {parameters: {cloudMetadata: 'false'}}", 1, "network.parameters.cloudMetadata", "leave out the quotes"),
     ("network: {parameters: {noMasquerade: 10.0.0.0/8}}", 1, "network.parameters.noMasquerade", "expected a list of ranges"),
     ("network: {parameters: {bgp: {peers: [{address: r1, asn: 1}]}}}", 1, "network.parameters.bgp", "'r1' does not appear to be"),
-    ("services: {parameters: {mode: ipvs}}", 1, "services.parameters.mode", "nftables takes none"),
+    ("cloud: {backend: none, parameters: {mode: x}}", 1, "cloud.parameters.mode", "none takes none"),
     ("services: {nodePorts: 30000}", 1, "services.nodePorts", "such as 30000-32767"),
     ("services: {dns: {domain: cluster local}}", 1, "services.dns.domain", "such as cluster.local"),
     ("storage:\n- name: a\n  parameters:\n    fstype: xfs", 4, "storage[0].parameters.fstype", "did you mean 'fsType'?"),

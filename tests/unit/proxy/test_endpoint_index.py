@@ -125,10 +125,12 @@ def test_a_service_becomes_large_changes_and_becomes_small_again():
     assert entries.get(NAME, place) is None
 
 
-def test_a_service_that_shares_a_local_pod_with_another_does_not_render_the_other():
+def test_a_service_that_shares_an_external_ip_with_another_does_not_render_the_other():
     local = piece("s", [{"addresses": ["10.64.0.1"], "nodeName": PLACE.node}])
     ownership, layout = ElementOwnership(lambda name: pytest.fail(f"{name} was rendered")), Ruleset(wire.IPV4)
     for number, name in enumerate(("a", "b")):
-        entry = service_entry(service(name, ports=PORTS[1:], clusterIPs=[f"10.96.0.{number}"], externalIPs=[]), [local], PLACE)
+        entry = service_entry(
+            service(name, ports=[{"port": 80 + number}], clusterIPs=[f"10.96.0.{number}"], externalIPs=["192.0.2.1"]), [local], PLACE
+        )
         ownership.replace(Key("d", name), {}, render(layout, Key("d", name), entry).items)
-    assert len(ownership.take().add["hairpin"]) == 1
+    assert len(ownership.take().add["vips"]) == 1

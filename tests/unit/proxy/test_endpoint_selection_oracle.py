@@ -10,6 +10,7 @@ from tests.examples import examples
 
 from moorings_core.ports.proxy import Endpoint, ServiceEntry
 from moorings_proxy.endpoint_selection import NodeTopology, service_entry, trim_service, trim_slice
+from moorings_proxy.source_ranges import NOBODY
 
 NODES, ZONES = ["n1", "n2", "n3"], ["z1", "z2"]
 ADDRESSES = {"IPv4": ["10.64.0.1", "10.64.0.2", "10.64.1.1"], "IPv6": ["fd64::1", "fd64::2"]}
@@ -90,7 +91,8 @@ def test_the_table_is_what_upstream_computes(spec, four, six, place) -> None:
             assert of_family(made.endpoints, family) == cluster
             assert of_family(made.local_endpoints, family) == local
     for version, address in ((4, "192.0.2.9"), (6, "fd30::9")):
-        assert allowed(entry, version) == source_ranges(spec, version, address, place)
+        # Upstream leaves a family without ranges open; test_isolation.py says when it is closed here.
+        assert allowed(entry, version) - {NOBODY[version]} == source_ranges(spec, version, address, place)
 
 
 def categorized(slices, port, place):

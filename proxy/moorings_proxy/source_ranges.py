@@ -1,0 +1,54 @@
+"""Which clients may use a Service's load balancer addresses. Ranges that can't be enforced close them.
+
+Source: k8s.io/cloud-provider, service/helpers, GetLoadBalancerSourceRanges (the annotation counts where the field is empty).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from ipaddress import ip_address, ip_network
+
+from moorings_core.addresses import parse_network
+from moorings_core.log import get_logger
+from moorings_core.ports.objects import Object, key_of
+
+log = get_logger(__name__)
+ANNOTATION = "service.beta.kubernetes.io/load-balancer-source-ranges"
+MAX_ELEMENTS = 10_000
+"""Ranges times ports of one Service: the kernel takes them in one transaction, for which all other Services wait"""
+NOBODY = {4: "0.0.0.0/32", 6: "::/128"}
+"""By IP version, a range that no client is in"""
+
+
+def requested_ranges(service: Object) -> list[str]:
+    """Return the ranges as the Service writes them."""
+    annotation = (service["metadata"].get("annotations") or {}).get(ANNOTATION, "").strip()
+    return service["spec"].get("loadBalancerSourceRanges") or (annotation.split(",") if annotation else [])
+
+
+def source_ranges(service: Object, balanced: Sequence[str], node_addresses: Sequence[str]) -> tuple[str, ...]:
+    """Return `ServiceEntry.source_ranges`, in which an IP family without a range is open. balanced: the load balancer's addresses.
+
+    Where a load balancer's address is an address of the node, the node's own packets to it come from it: a range with the node covers it.
+    """
+    texts = requested_ranges(service) if service["spec"].get("type") == "LoadBalancer" else []
+    if problem := _problem(texts, len(service["spec"].get("ports") or ())):
+        log.warning("load balancer is closed: correct its loadBalancerSourceRanges", service=str(key_of(service)), problem=problem)
+        return tuple(NOBODY.values())
+    ranges = [network for text in texts if (network := parse_network(text.strip()))]
+    open_versions = {network.version for network in ranges if network.prefixlen == 0}
+    limits = [network for network in ranges if network.version not in open_versions]
+    if not limits:
+        return ()
+    frontends = [ip_network(address) for address in balanced]
+    own = [ip_address(address) for address in node_addresses]
+    node_versions = {network.version for network in limits if any(address in network for address in own)}
+    limits += [frontend for frontend in frontends if frontend.version in node_versions]
+    closed_versions = {frontend.version for frontend in frontends} - {network.version for network in ranges}
+    return (*map(str, limits), *(NOBODY[version] for version in closed_versions))
+
+
+def _problem(texts: Sequence[str], ports: int) -> str:
+    if len(texts) * ports > MAX_ELEMENTS:
+        return f"{len(texts)} ranges times {ports} ports exceed the limit of {MAX_ELEMENTS}"
+    return next((f"{text[:60]!r} is not a CIDR range" for text in texts if parse_network(text.strip()) is None), "")

@@ -1,0 +1,36 @@
+"""`moorings proxy --cleanup`: removes a backend from the kernel and reads the result back."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+
+from moorings_core.ports.proxy import InspectableProxy, Proxy, ProxyError
+
+DRAIN_SECONDS = 330.0
+"""How long open flows are waited for: IPVS keeps an idle UDP flow for 300 s"""
+POLL_SECONDS = 0.5
+
+
+async def clean_up(proxy: Proxy, backend: str, *, dry_run: bool = False) -> list[str]:
+    """Return a line for each thing that was removed, or would be. Raises ProxyError if something is left."""
+    if not isinstance(proxy, InspectableProxy):
+        if dry_run:
+            raise ProxyError(f"the proxy backend {backend} does not support --dry-run: it can't list what it has in the kernel")
+        await _drain(proxy, backend)
+        return [f"the proxy backend {backend} reports that it is removed"]
+    parts = proxy.installed()
+    if not dry_run:
+        await _drain(proxy, backend)
+        if remains := proxy.installed():
+            raise ProxyError(f"still in the kernel: {', '.join(remains)}. Stop the running proxy or agent, then run the command again")
+    verb = "would remove" if dry_run else "removed"
+    return [f"{verb} {part}" for part in parts] or [f"the kernel has nothing of the proxy backend {backend}; --backend chooses another"]
+
+
+async def _drain(proxy: Proxy, backend: str) -> None:
+    deadline = time.monotonic() + DRAIN_SECONDS
+    while not await proxy.handover():
+        if time.monotonic() >= deadline:
+            raise ProxyError(f"the proxy backend {backend} still has open connections. Run the command again when they have ended")
+        await asyncio.sleep(POLL_SECONDS)
