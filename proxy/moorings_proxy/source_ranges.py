@@ -14,8 +14,8 @@ from moorings_core.ports.objects import Object, key_of
 
 log = get_logger(__name__)
 ANNOTATION = "service.beta.kubernetes.io/load-balancer-source-ranges"
-MAX_ELEMENTS = 10_000
-"""Ranges times ports of one Service: the kernel takes them in one transaction, for which all other Services wait"""
+MAX_ELEMENTS = 1000
+"""Ranges times ports of one Service: the kernel needs quadratic time to delete them, while all other Services wait"""
 NOBODY = {4: "0.0.0.0/32", 6: "::/128"}
 """By IP version, a range that no client is in"""
 

@@ -5,7 +5,8 @@ packet. Virtual servers are keyed by mark, so the choice between a service's vie
 is made here, and one virtual server stands for all addresses of a service's port. To come there a packet must be for this
 node: its address is routed so (see `routes`). Ports with session affinity are served by nftables' maps as ever: a virtual server
 that is keyed by a mark can be sticky, but then it does not translate the port. So are external IPs: one may be another machine's
-address, and a local route would cut this node off from all ports of that machine.
+address, and a local route would cut this node off from all ports of that machine. And so is UDP: IPVS keeps the client's port, so it
+can't tell apart the answers of an endpoint that one socket reaches through two Services.
 """
 
 from __future__ import annotations
@@ -147,22 +148,22 @@ class IpvsRenderer(SlotRenderer):
         return super().run()
 
     def serve(self, prefix: str, key: bytes, port: ServicePort, view: Collection[bytes], local: bool) -> None:
-        """Mark packets to a key; sticky ports and external IPs are translated by nftables."""
-        if self._is_translated(prefix, key):
+        """Mark packets to a key; UDP, sticky ports and external IPs are translated by nftables."""
+        if self._is_translated(prefix, key, port):
             super().serve(prefix, key, port, view, local)
         else:
             self._mark(prefix, "marks", key, port, view, local)
 
     def serve_inside(self, prefix: str, key: bytes, port: ServicePort, view: Collection[bytes]) -> None:
         """Mark packets of the node and its pods."""
-        if self._is_translated(prefix, key):
+        if self._is_translated(prefix, key, port):
             super().serve_inside(prefix, key, port, view)
         else:
             self._mark(prefix, "in_marks", key, port, view, False)
 
-    def _is_translated(self, prefix: str, key: bytes) -> bool:
+    def _is_translated(self, prefix: str, key: bytes, port: ServicePort) -> bool:
         external = (self.layout.address(address) for address in self.entry.external_ips if self.layout.mine(address))
-        return bool(self.entry.affinity) or (not prefix and key[: self.layout.length] in external)
+        return bool(self.entry.affinity) or port.protocol == "UDP" or (not prefix and key[: self.layout.length] in external)
 
     def _mark(self, prefix: str, name: str, key: bytes, port: ServicePort, view: Collection[bytes], local: bool) -> None:
         mark = self._marks.of(self.identity(port, local), port.protocol)

@@ -87,6 +87,7 @@ ROWS = {
     "agent: proxy nftables": partial(_proxy, nftables.NftablesProxy, "TCP", "None"),
     "agent: proxy nftables, UDP with affinity": partial(_proxy, nftables.NftablesProxy, "UDP", "ClientIP"),
     "agent: proxy ebpf": partial(_proxy, ebpf.EbpfProxy, "TCP", "None"),
+    "agent: proxy ebpf, UDP": partial(_proxy, ebpf.EbpfProxy, "UDP", "None"),
     "agent: proxy ipvs": partial(_proxy, ipvs.IpvsProxy, "TCP", "None"),
     "agent: proxy ipvs, UDP": partial(_proxy, ipvs.IpvsProxy, "UDP", "None"),
 }

@@ -10,4 +10,4 @@ class TestIpvs(ProxyWithTables):
     """Most kernels of virtual machines lack it: `make test-vm` runs this on one that has it, in software."""
 
     backend, thorough = "ipvs", False
-    tracked = frozenset()  # the kernel forgets flows with the virtual server
+    tracked = frozenset()  # the kernel forgets SCTP flows with the virtual server
