@@ -60,7 +60,7 @@ NOT_OFFERED_BY_THE_BACKEND = (
     Skip(r"disks/test_libvirt.py::", "the cloud has no modify"),
 )
 RUN_BY_ANOTHER_AREA = (
-    Skip(r"ipvs", "this kernel has no IP virtual servers", _without_ipvs),
+    Skip(r"ipvs|IpvsProxy", "this kernel has no IP virtual servers", _without_ipvs),
     Skip(r"test_(systemd|nfs|conntrack_limit).py::", "make test-vm", _outside_vm),
     Skip(r"test_io_limits.py::", "`python -m tests.vm` has one", _outside_vm),
     Skip(r"libvirt", "the binding is missing|scripts/setup.sh libvirt brings", lambda: "MOORINGS_TEST_LIBVIRT" not in os.environ),
