@@ -16,6 +16,8 @@ from moorings_core.release import FORMATS, require_format
 KEY = "fragment.json"
 MAX_BYTES = 1000 * 1000
 """Of a fragment: a Secret holds 1 MiB"""
+GUARDS = ("status", "limits", "deny", "allow", "basicAuth", "externalAuth")
+"""The actions that keep clients out"""
 MAX_PATH = 1024
 """Characters of a path that is matched: the Gateway API's limit"""
 RETRY_CODES = (401, 403, 404, 408, 425, 500, 501, 502, 503, 504)
@@ -68,7 +70,7 @@ class Actions(TypedDict, total=False):
     allow: list[str]
     cors: Object
     redirect: Object
-    """With `url` in place of the filter's fields: to that address as it stands"""
+    """With `url` in place of the filter's fields: to that address. With `rewrites` it may have $1 to $9, and gets the query"""
     maxLength: int
     """Bytes that a Content-Length may say; other bodies are not counted"""
     maxBody: int
@@ -138,6 +140,8 @@ class Frontend(TypedDict):
     ingress: NotRequired[bool]
     clientCa: NotRequired[str]
     clientOptional: NotRequired[bool]
+    sourceRanges: NotRequired[list[str]]
+    """Those of its Service; an empty list admits nobody from outside"""
 
 
 class Certificate(TypedDict):
@@ -159,13 +163,35 @@ class Fragment(TypedDict, total=False):
 
 def encode(fragment: Fragment) -> Object:
     """Return the data of a fragment's Secret."""
-    return {KEY: base64.b64encode(orjson.dumps({**fragment, "format": FORMATS["gateway"]})).decode()}
+    return {KEY: base64.b64encode(serialize(fragment)).decode()}
+
+
+def serialize(fragment: Fragment) -> bytes:
+    """Return a fragment as JSON. If it would exceed MAX_BYTES, equal actions are stored once, in `sharedActions`.
+
+    Their rules then have the status 503 in place of the actions, which is what a node serves that does not know the field.
+    """
+    stored = {**fragment, "format": FORMATS["gateway"]}
+    if len(plain := orjson.dumps(stored)) <= MAX_BYTES:
+        return plain
+    numbers: dict[bytes, int] = {}
+    rules = [
+        {**rule, "actions": {"status": 503}, "sharedActions": numbers.setdefault(orjson.dumps(rule["actions"]), len(numbers))}
+        if rule.get("actions")
+        else rule
+        for rule in fragment.get("rules", ())
+    ]
+    return orjson.dumps({**stored, "rules": rules, "sharedActions": list(map(orjson.Fragment, numbers))})
 
 
 def decode(secret: Object) -> Fragment:
     """Return the fragment in a Secret. Raises UnknownFormat."""
     stored = orjson.loads(base64.b64decode(secret["data"][KEY]))
     require_format("gateway", stored.pop("format", None), f"the Secret {secret['metadata']['name']}")
+    shared = stored.pop("sharedActions", ())
+    for rule in stored.get("rules", ()):
+        if "sharedActions" in rule:
+            rule["actions"] = shared[rule.pop("sharedActions")]
     fragment: Fragment = stored
     return fragment
 
@@ -173,3 +199,13 @@ def decode(secret: Object) -> Fragment:
 def is_udp(frontend: Frontend) -> bool:
     """Whether a frontend is a UDP port."""
     return frontend["listeners"][0]["protocol"] == "UDP"
+
+
+def is_guarded(actions: Actions) -> bool:
+    """Whether some clients are kept out, so that the rule's requests must not fall through to another rule."""
+    return any(name in actions for name in GUARDS)
+
+
+def closed(rule: Rule) -> Rule:
+    """Return a rule that matches the same requests and refuses them. Streams and datagrams are refused for lack of a backend."""
+    return {**rule, "backends": [], "actions": {"status": 503}}

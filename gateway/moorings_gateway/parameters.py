@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from ipaddress import ip_address
+from ipaddress import ip_address, ip_network
 from typing import Any
 
 from moorings_core.config.parameter_types import flag, mapping, one_of, whole
@@ -14,6 +14,8 @@ from moorings_core.ports.parameters import Declaration, Parameter
 from .resources import GROUP
 
 NODE_PORTS, IDLE_SECONDS, MAX_CONNECTIONS = "28000-29999", 600, 20_000
+RELOAD_GRACE_SECONDS = 86400
+MAX_TRUSTED_PROXIES = 1000
 READ, WRITE = ["get", "list", "watch"], ["create", "update", "patch", "delete"]
 WITH_STATUS = (
     "gatewayclasses",
@@ -59,6 +61,22 @@ def _address(value: Any) -> str:
     return ""
 
 
+def _proxies(value: Any) -> str:
+    if not isinstance(value, (list, tuple)) or len(value) > MAX_TRUSTED_PROXIES:
+        return f"expected a list of at most {MAX_TRUSTED_PROXIES} addresses or ranges, such as [10.0.0.0/24]"
+    for text in value:
+        try:
+            ip_network(str(text).replace("%", " "))  # HAProxy takes no IPv6 zone
+        except ValueError:
+            return f"{text!r} is not an address or a range such as 10.0.0.0/24"
+    return ""
+
+
+def _hsts(value: Any) -> str:
+    is_valid = re.fullmatch(r"max-age=[0-9]{1,9}(; ?includeSubDomains)?(; ?preload)?", str(value))
+    return "" if is_valid else 'expected "max-age=SECONDS", optionally followed by "; includeSubDomains" and "; preload"'
+
+
 def _rule(group: str, resources: list[str], verbs: list[str]) -> Object:
     return {"apiGroups": [group], "resources": resources, "verbs": verbs}
 
@@ -76,6 +94,11 @@ HAPROXY = Declaration(
         Parameter("accessLog", "true or false", "a line of JSON for each request", "true", flag),
         Parameter("idleSeconds", "number", "how long a request or stream may be silent", str(IDLE_SECONDS), whole(1, 86400)),
         Parameter("maxConnections", "number", "of clients on one node; more wait", str(MAX_CONNECTIONS), whole(10, 1_000_000)),
+        Parameter("trustedProxies", "list of ranges", "proxies whose X-Forwarded-For and X-Forwarded-Proto count", "none", _proxies),
+        Parameter("proxyProtocolFrom", "list of ranges", "load balancers that send a PROXY protocol header", "none", _proxies),
+        Parameter("hsts", "text", "the Strict-Transport-Security header of Ingresses", "none", _hsts),
+        Parameter("underscoresInHeaders", "true or false", "Ingresses pass on headers with _ or . in their names", "false", flag),
+        Parameter("reloadGraceSeconds", "number", "how long connections outlive a reload", str(RELOAD_GRACE_SECONDS), whole(1, 20 * 86400)),
     ),
     "Ingress and the Gateway API, served by HAProxy on the nodes",
     lab_defaults={"issuer": "local"},

@@ -6,6 +6,7 @@ name before the old one is deleted. The first line is the default, which can onl
 
 from __future__ import annotations
 
+import base64
 import zlib
 from collections.abc import Collection, Iterator
 from typing import NamedTuple
@@ -15,7 +16,13 @@ from moorings_gateway.routing_table import Host, RoutingTable
 from .encoding import digest, frontend_id, word
 
 BUCKETS = 16
-"""Lines for one certificate at most, so that each stays short"""
+"""Groups of the exact names of one certificate, so that a change rewrites few of them"""
+MAX_NAMES = 100
+"""Of one line. HAProxy does not start if a line has over 2,048 words or 64 KiB"""
+MAX_EXCLUSIONS = 2000
+MAX_EXCLUSION_BYTES = 60_000
+RSA_ENCRYPTION = bytes.fromhex("06092a864886f70d010101")
+"""The algorithm's identifier, near the start of a PKCS #8 key"""
 OWN_NAMES = ""
 """In place of host names: the certificate is served for the names that it has"""
 
@@ -23,7 +30,7 @@ OWN_NAMES = ""
 class _Line(NamedTuple):
     frontend: str
     pem: str
-    bucket: int
+    bucket: str
 
 
 class Certificates:
@@ -33,6 +40,8 @@ class Certificates:
         self._lines: dict[_Line, set[str]] = {}
         self._of_host: dict[Host, set[_Line]] = {}
         self._defaults: dict[str, str] = {}
+        self._rsa_hosts: dict[Host, set[str]] = {}
+        """The names that have only RSA certificates, by the wildcard that matches them"""
         self._take_in(table, hosts, {})
 
     def follow(self, table: RoutingTable, hosts: Collection[Host]) -> list[str]:
@@ -40,16 +49,19 @@ class Certificates:
         before: dict[_Line, frozenset[str]] = {}
         commands = self._take_in(table, hosts, before)
         changed = [line for line, names in before.items() if names != self._lines.get(line, set())]
-        commands += [each for line in changed if line in self._lines for each in _add(line, self._lines[line])]
-        return commands + [each for line in changed if before[line] for each in _delete(line, before[line])]
+        old = {(line, piece) for line in changed for piece in _pieces(line, before[line])}
+        new = {(line, piece) for line in changed for piece in _pieces(line, self._lines.get(line, ()))}
+        commands += [command for line, piece in new - old for command in _add(line, piece)]
+        return commands + [command for line, piece in old - new for command in _delete(line, piece)]
 
     def files(self) -> dict[str, str]:
         """Return the crt-lists and their certificates, by file name."""
         files = {_default_file(frontend): pem for frontend, pem in self._defaults.items()}
         lists = {frontend: [f"{_default_file(frontend)} !*\n"] for frontend in self._defaults}
         for line, names in sorted(self._lines.items(), key=lambda item: item[0]):
-            files[_file(line, names)] = line.pem
-            lists.get(line.frontend, []).append(f"{_text(line, names)}\n")
+            for piece in _pieces(line, names):
+                files[_file(line, piece)] = line.pem
+                lists.get(line.frontend, []).append(f"{_text(line, piece)}\n")
         return files | {list_file(frontend): "".join(lines) for frontend, lines in lists.items()}
 
     def _take_in(self, table: RoutingTable, hosts: Collection[Host], before: dict[_Line, frozenset[str]]) -> list[str]:
@@ -60,7 +72,26 @@ class Certificates:
             if not host.name:
                 commands += self._default(host.frontend, pems[0] if pems else "")
             self._move(host, {_Line(host.frontend, pem, _bucket(host.name)) for pem in pems[not host.name :]}, before)
+            self._note_key_type(host, pems)
+        for wildcard in set(map(_wildcard, hosts)):
+            self._exclude(wildcard, before)
         return commands
+
+    def _note_key_type(self, host: Host, pems: list[str]) -> None:
+        wildcard = _wildcard(host)
+        names = self._rsa_hosts.pop(wildcard, set())
+        names.discard(host.name)
+        if host != wildcard and pems and all(map(_is_rsa, pems)):
+            names.add(host.name)
+        if names:
+            self._rsa_hosts[wildcard] = names
+
+    def _exclude(self, wildcard: Host, before: dict[_Line, frozenset[str]]) -> None:
+        """HAProxy prefers a wildcard's ECDSA certificate to a host's own RSA one, unless the wildcard's line excludes the host."""
+        for line in self._of_host.get(wildcard, ()):
+            if not _is_rsa(line.pem):
+                before.setdefault(line, frozenset(self._lines[line]))
+                self._lines[line] = {wildcard.name, *_exclusions(self._rsa_hosts.get(wildcard, ()))}
 
     def _default(self, frontend: str, pem: str) -> list[str]:
         old = self._defaults.pop(frontend, "")
@@ -74,7 +105,7 @@ class Certificates:
             if line not in before:
                 before[line] = frozenset(names)
             names ^= {host.name}
-            if not names:
+            if not names or (line.bucket == host.name and line not in lines):
                 del self._lines[line]
         if lines:
             self._of_host[host] = lines
@@ -85,8 +116,31 @@ def list_file(frontend: str) -> str:
     return f"tls/{frontend_id(frontend)}.list"
 
 
-def _bucket(name: str) -> int:
-    return BUCKETS if name == OWN_NAMES else zlib.crc32(name.encode()) % BUCKETS
+def _bucket(name: str) -> str:
+    """A wildcard has a line of its own, for its exclusions."""
+    return name if name == OWN_NAMES or name.startswith("*") else f"#{zlib.crc32(name.encode()) % BUCKETS}"
+
+
+def _wildcard(host: Host) -> Host:
+    return Host(host.frontend, f"*.{host.name.partition('.')[2]}")
+
+
+def _is_rsa(pem: str) -> bool:
+    return RSA_ENCRYPTION in base64.b64decode(pem.partition("BEGIN PRIVATE KEY-----\n")[2][:32])
+
+
+def _exclusions(names: Collection[str]) -> Iterator[str]:
+    size = 0
+    for name in sorted(names, key=lambda name: (len(name), name))[:MAX_EXCLUSIONS]:
+        size += len(name) + len(" !")
+        if size <= MAX_EXCLUSION_BYTES:
+            yield f"!{name}"
+
+
+def _pieces(line: _Line, names: Collection[str]) -> list[tuple[str, ...]]:
+    ordered = tuple(sorted(names))
+    size = MAX_EXCLUSIONS + 1 if line.bucket.startswith("*") else MAX_NAMES
+    return [ordered[start : start + size] for start in range(0, len(ordered), size)]
 
 
 def _default_file(frontend: str) -> str:
@@ -98,7 +152,8 @@ def _file(line: _Line, names: Collection[str]) -> str:
 
 
 def _text(line: _Line, names: Collection[str]) -> str:
-    return " ".join((_file(line, names), *map(word, sorted(names)))).rstrip()
+    filters = (f"!{word(name[1:])}" if name.startswith("!") else word(name) for name in names)
+    return " ".join((_file(line, names), *filters)).rstrip()
 
 
 def _load(file: str, pem: str) -> list[str]:

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
 from moorings_gateway.model import Frontend
+from moorings_gateway.parameters import RELOAD_GRACE_SECONDS
 
+from .client_rules import ClientPolicy
 from .encoding import address
 from .frontends import frontend_sections
 from .route_metrics import STORED
@@ -15,6 +17,7 @@ from .slots import Slots, server_name
 
 NOBODY = 65534
 KEEP_ALIVE_SECONDS = 60
+MIN_TUNNEL_SECONDS = 3600
 SOCKET, JAIL = "runtime.sock", "jail"
 LOG_FIELDS = (
     '"time":"%[date,utime(%Y-%m-%dT%H:%M:%SZ)]","client":"%ci","route":"%[var(txn.entry),field(2,|)]","endpoint":"%si:%sp","bytes":%B'
@@ -35,6 +38,10 @@ global
   httpclient.ssl.verify none
   tune.bufsize 32768
   tune.http.maxhdr 200
+  tune.h2.initial-window-size 524288
+  # All frontends would share this cache, and a session from one would skip the client certificate of another. Tickets are not shared.
+  tune.ssl.cachesize 0
+  hard-stop-after {grace}s
   tune.pattern.cache-size 0
   ssl-default-bind-options ssl-min-ver TLSv1.2
   lua-prepend-path '{lua}/?.lua'
@@ -57,6 +64,8 @@ defaults tcp from base
 
 defaults http from base
   mode http
+  # An option of backends, but HAProxy 2.6 watches for the client's close only if the frontend inherits it too.
+  option abortonclose
   timeout http-request 10s
   timeout http-keep-alive {keep_alive}s
   option {connection_mode}
@@ -66,6 +75,8 @@ defaults http from base
 
 defaults slot from base
   mode http
+  option abortonclose
+  option http-no-delay
   timeout http-request 10s
   timeout http-keep-alive {keep_alive}s
 
@@ -84,7 +95,14 @@ backend clients from base
 # The gateway's own requests, and those whose bodies are counted, have the id of their slot in a header. Only HAProxy can open the socket.
 frontend internal from slot
   bind unix@{jail}/internal.sock
+  option accept-invalid-http-request
   http-request set-var(txn.entry) req.fhdr(x-moorings-slot),map(slots.map)
+  # An authentication request for a served host goes through its frontend, with the client's address. Port 1 marks it there.
+  acl for_frontend req.fhdr(x-moorings-slot) -m beg auth
+  http-request set-var(txn.entry) req.fhdr(x-moorings-slot) if for_frontend
+  http-request set-src req.fhdr(x-moorings-client) if for_frontend
+  http-request set-dst src if for_frontend
+  http-request set-dst-port int(1) if for_frontend
   http-request set-var(txn.timeout) req.fhdr(x-moorings-timeout)
   http-request set-var(txn.server) req.fhdr(x-moorings-server)
   http-request del-header x-moorings- -m beg
@@ -100,8 +118,9 @@ backend counted from slot
 {ruled}  server internal unix@/internal.sock
 """
 RULED = """\
-  http-request set-timeout server var(txn.timeout) if { var(txn.timeout) -m found }
-  http-response lua.respond if { var(txn.respond) -m found }
+  http-request set-timeout server var(txn.timeout) if {{ var(txn.timeout) -m found }}
+  http-request set-timeout tunnel var(txn.timeout) if {{ var(txn.timeout) -m int gt {tunnel}000 }}
+  http-response lua.respond if {{ var(txn.respond) -m found }}
 """
 
 
@@ -115,18 +134,24 @@ class Settings:
     connections: int
     log: bool = False
     keep_alive: bool = True
+    clients: ClientPolicy = field(default_factory=ClientPolicy)
+    grace_seconds: int = RELOAD_GRACE_SECONDS
+    taken_ports: frozenset[int] = frozenset()
+    """Node ports that another program holds"""
 
 
 def configuration(settings: Settings, frontends: Iterable[Frontend], slots: Slots, user_lists: Mapping[str, tuple[str, str]]) -> str:
     """Return haproxy.cfg. Files are named relative to its directory."""
     parts = [_global(settings)]
     for frontend in sorted(frontends, key=lambda each: each["name"]):
-        parts += frontend_sections(frontend, settings.addresses, settings.directory / JAIL, settings.log)
+        addresses = () if frontend["nodePort"] in settings.taken_ports else settings.addresses
+        parts += frontend_sections(frontend, addresses, settings.directory / JAIL, settings.log, settings.clients)
     parts += [f"userlist {name}\n  user {user} password '{hashed}'\n" for name, (user, hashed) in sorted(user_lists.items())]
     return "\n".join([*parts, _preload(slots.tls_files), *_slots(slots)])
 
 
 def _global(settings: Settings) -> str:
+    tunnel = max(settings.idle_seconds, MIN_TUNNEL_SECONDS)
     return GLOBAL.format(
         socket=settings.directory / SOCKET,
         jail=settings.directory / JAIL,
@@ -135,10 +160,11 @@ def _global(settings: Settings) -> str:
         connections=settings.connections,
         descriptors=settings.connections + settings.connections // 4,
         idle=settings.idle_seconds,
-        tunnel=max(settings.idle_seconds, 3600),
+        tunnel=tunnel,
+        grace=settings.grace_seconds,
         keep_alive=KEEP_ALIVE_SECONDS,
         connection_mode="http-keep-alive" if settings.keep_alive else "httpclose",
-        ruled=RULED,
+        ruled=RULED.format(tunnel=tunnel),
         counters=STORED,
         fields=LOG_FIELDS,
         http_fields=HTTP_FIELDS,

@@ -11,16 +11,21 @@ from contextlib import nullcontext
 from dataclasses import replace
 from typing import Any
 
+from moorings_core import problems
 from moorings_core.log import get_logger
 from moorings_core.metrics import Metric
 from moorings_core.ports.gateway import RUN_DIRECTORY
 from moorings_core.ports.node import NodeContext
+from moorings_gateway.model import is_udp
+from moorings_gateway.node.data_plane import internal_ranges
 from moorings_gateway.node.endpoints import Endpoints
-from moorings_gateway.parameters import IDLE_SECONDS, MAX_CONNECTIONS
+from moorings_gateway.parameters import IDLE_SECONDS, MAX_CONNECTIONS, RELOAD_GRACE_SECONDS
 from moorings_gateway.routing_table import Changes, RoutingTable
 
 from .access_log import AccessLog
+from .client_rules import ClientPolicy
 from .configuration import SOCKET, Settings
+from .port_probe import taken_ports
 from .process import Process
 from .route_metrics import route_metrics
 from .runtime_api import DONE, RuntimeApi, failure
@@ -49,6 +54,8 @@ class Haproxy:
         most = resource.getrlimit(resource.RLIMIT_NOFILE)[1] // DESCRIPTORS_PER_CLIENT
         connections, kubelet = min(parameters.get("maxConnections", MAX_CONNECTIONS), most), context.config.kubelet
         settings = Settings(context.run / RUN_DIRECTORY, context.addresses, parameters.get("idleSeconds", IDLE_SECONDS), connections)
+        clients = ClientPolicy.of(parameters, internal_ranges(context))
+        settings = replace(settings, clients=clients, grace_seconds=parameters.get("reloadGraceSeconds", RELOAD_GRACE_SECONDS))
         access_log = AccessLog(context.root / "gateway" / "access.log", kubelet.container_log_max_size, kubelet.container_log_max_files)
         return cls(settings, access_log if parameters.get("accessLog", True) else None)
 
@@ -60,6 +67,11 @@ class Haproxy:
         commands = await asyncio.to_thread(self._state.follow, table, endpoints, changes, services) if is_news else []
         if commands is None or not await self._apply(commands) or not await self._tidy(self._state.slots):
             await self._reload(table, endpoints)
+
+    @property
+    def taken_ports(self) -> Collection[int]:
+        """The node ports that are not served because another program holds them."""
+        return self._settings.taken_ports
 
     def keep_alive(self, is_wanted: bool) -> None:
         """A change takes a reload, by which the present process ends its kept connections."""
@@ -75,6 +87,7 @@ class Haproxy:
 
     async def close(self) -> None:
         """Close the connection to HAProxy."""
+        problems.clear("gateway", "passwords")
         if self._api is not None:
             self._api.close()
 
@@ -101,10 +114,16 @@ class Haproxy:
         await self.close()
         self._api = await RuntimeApi.connect(self._settings.directory / SOCKET, await asyncio.to_thread(self._process.running))
         self.reloads += 1
+        if namespaces := ", ".join(sorted(self._state.user_lists.refused)):
+            log.warning("password files exceed the budget", namespaces=namespaces)
+            advice = "use fewer users, a lower bcrypt cost, or auth-url"
+            problems.report("gateway", f"password files are too costly and their paths get 503 ({advice}) in: {namespaces}", "passwords")
         log.info("haproxy started", frontends=len(table.frontends), seconds=round(time.monotonic() - started, 3))
 
     def _start(self, table: RoutingTable, endpoints: Endpoints) -> State:
         state = State(table, endpoints)
+        ports = [frontend["nodePort"] for frontend in table.frontends.values() if not is_udp(frontend)]
+        self._settings = replace(self._settings, taken_ports=taken_ports(self._settings.addresses, ports))
         with self._access_log.opened() if self._access_log else nullcontext(subprocess.DEVNULL) as descriptor:
             self._process.start(state.files(self._settings), descriptor)
         return state
@@ -118,6 +137,8 @@ class Haproxy:
         if time.monotonic() - self._tidied < TIDY_SECONDS:
             return True
         self._tidied = time.monotonic()
+        if taken_ports(self._settings.addresses, self.taken_ports) != self.taken_ports:
+            return False
         if await self._is_stopping() or not await self._apply(slots.free_unused()):
             return False
         await self._delete_servers(slots.leaving())

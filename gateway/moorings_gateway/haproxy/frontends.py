@@ -8,6 +8,7 @@ from pathlib import Path
 from moorings_gateway.model import Frontend
 
 from .certificates import list_file
+from .client_rules import ClientPolicy
 from .encoding import address, digest, frontend_id
 from .route_metrics import COUNT
 
@@ -15,14 +16,13 @@ HTTP = """\
   bind unix@{jail}/{port}next accept-proxy
   acl plain var(txn.entry) -m beg http
   acl by_path var(txn.entry) -m beg @
-  http-request set-header X-Forwarded-For %[src]
-  http-request set-header X-Forwarded-Proto {scheme}
-{more}{early}\
+{early}\
+  http-request set-var(txn.entry) str(next{id}) if {{ stopping }} {{ fc_http_major 1 }}
+  http-request allow if {{ var(txn.entry) -m found }}
+{clients}\
   http-request set-var(txn.entry) {host},concat(|{id}),map(hosts.map) if !{{ stopping }}{same_name}
   http-request track-sc0 var(txn.entry),field(2,|) table routes if plain
   http-request allow if plain
-  http-request set-var(txn.entry) str(next{id}) if {{ stopping }} {{ fc_http_major 1 }}
-  http-request allow if {{ var(txn.entry) -m beg next }}
 {late}\
   http-request set-var(txn.entry) str(|{id}),map(hosts.map) if !{{ var(txn.entry) -m found }} !{{ stopping }}{same_name}
   http-request set-var(txn.entry) var(txn.entry),concat(,txn.path,/?),map_beg(paths.map) if by_path !{{ path -m reg /[./]|% }}
@@ -40,19 +40,18 @@ HTTP = """\
 
 backend next{id} from slot
   server next unix@/{port}next send-proxy-v2
+
+backend auth{id} from ruled
+  option http-server-close
+  server next unix@/{port}next send-proxy-v2
 """
 """txn.entry gets the values of maps.py's maps, and ends as SLOT|ROUTE.
 
 A replaced process answers one more request on an idle HTTP/1 connection. It gets no changes, so it passes that to its successor.
 """
-HOST = "req.hdr(host),host_only,lower"
+HOST = "req.fhdr(host),host_only,lower,rtrim(.)"
 VARIABLES = f"  http-request set-var(txn.host) {HOST}\n  http-request set-var(txn.path) path\n"
 """A request that hosts.map decides needs them only for the log and for SAME_NAME"""
-OF_INGRESS = """\
-  http-request set-header X-Real-IP %[src]
-  http-request set-header X-Forwarded-Host %[req.fhdr(host)]
-  http-request set-header X-Forwarded-Port {port}
-"""
 SAME_NAME = " { ssl_fc_sni,lower,strcmp(txn.host) eq 0 }"
 """Otherwise the request may be for another listener than the connection"""
 STREAM = """\
@@ -65,23 +64,30 @@ LOG = "  log fd@3 len 8192 format raw local0 emerg\n  {rule} set-log-level emerg
 CLIENT_HELLO = "  tcp-request inspect-delay 5s\n  tcp-request content reject if !{ req.ssl_hello_type 1 }\n"
 
 
-def frontend_sections(frontend: Frontend, addresses: Sequence[str], jail: Path, log: bool) -> Iterator[str]:
-    """Yield the sections of a frontend. Where a port has TLS listeners, the server name decides which inner frontend decrypts, if any."""
+def frontend_sections(frontend: Frontend, addresses: Sequence[str], jail: Path, log: bool, clients: ClientPolicy) -> Iterator[str]:
+    """Yield the sections of a frontend. Where a port has TLS listeners, the server name decides which inner frontend decrypts, if any.
+
+    Without addresses it listens on an unused Unix socket, so that its certificates can still be changed at run time.
+    """
     name, protocols = frontend_id(frontend["name"]), {each["protocol"] for each in frontend["listeners"] if each["valid"]}
-    binds = [address((each, frontend["nodePort"])) for each in addresses]
+    binds = [f"{address((ip, frontend['nodePort']))} name node{number}" for number, ip in enumerate(addresses)]
+    binds = binds or [f"unix@{jail}/{frontend['nodePort']}unused"]
 
     def section(suffix: str, mode: str, places: Sequence[str], options: str, rules: str) -> str:
         logs = LOG.format(rule="http-request" if mode == "http" else "tcp-request content") if log else ""
-        return f"frontend {name}{suffix} from {mode}\n" + "".join(f"  bind {each}{options}\n" for each in places) + logs + rules
+        rules = logs + rules if suffix else clients.connection_rules(frontend) + logs + rules
+        return f"frontend {name}{suffix} from {mode}\n" + "".join(f"  bind {each}{options}\n" for each in places) + rules
 
     if protocols in ({"HTTP"}, {"HTTPS"}):
-        yield section("", "http", binds, _https(frontend) * ("HTTPS" in protocols), _http(frontend, jail, log, secure="HTTPS" in protocols))
+        yield section(
+            "", "http", binds, _https(frontend) * ("HTTPS" in protocols), _http(frontend, jail, log, clients, secure="HTTPS" in protocols)
+        )
     elif protocols == {"TCP"}:
         yield section("", "tcp", binds, "", STREAM.format(id=name, stage="plain"))
     elif protocols != {"UDP"}:
         yield section("", "tcp", binds, "", CLIENT_HELLO + STREAM.format(id=name, stage="hello"))
         inner = {
-            "HTTPS": ("http", _https(frontend), _http(frontend, jail, log, secure=True)),
+            "HTTPS": ("http", _https(frontend), _http(frontend, jail, log, clients, secure=True)),
             "TLS": ("tcp", f" ssl crt-list {list_file(frontend['name'])}", STREAM.format(id=name, stage="decrypted")),
         }
         for protocol in sorted(protocols & inner.keys()):
@@ -101,9 +107,11 @@ def _https(frontend: Frontend) -> str:
     return f" ssl crt-list {list_file(frontend['name'])} alpn h2,http/1.1{clients}"
 
 
-def _http(frontend: Frontend, jail: Path, log: bool, *, secure: bool) -> str:
+def _http(frontend: Frontend, jail: Path, log: bool, clients: ClientPolicy, *, secure: bool) -> str:
     has_names = secure and any(each["hostname"] for each in frontend["listeners"])
-    more, same_name = (OF_INGRESS.format(port=frontend["port"]), "") if frontend.get("ingress") else ("", SAME_NAME * has_names)
-    about = {"id": frontend_id(frontend["name"]), "port": frontend["nodePort"], "scheme": "https" if secure else "http"}
+    same_name = SAME_NAME * has_names
+    scheme = "https" if secure else "http"
+    about = {"id": frontend_id(frontend["name"]), "port": frontend["nodePort"], "scheme": scheme}
+    rules = clients.request_rules(frontend, scheme)
     early, late, host = (VARIABLES, "", "var(txn.host)") if log or same_name else ("", VARIABLES, HOST)
-    return HTTP.format(**about, jail=jail, more=more, same_name=same_name, early=early, late=late, host=host, count=COUNT)
+    return HTTP.format(**about, jail=jail, clients=rules, same_name=same_name, early=early, late=late, host=host, count=COUNT)

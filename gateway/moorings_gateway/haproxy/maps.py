@@ -12,15 +12,19 @@ from collections.abc import Collection, Hashable, Iterator
 from typing import Any
 
 from moorings_gateway.matching import REGEX, regex_length
-from moorings_gateway.model import Actions, Frontend, Rule
+from moorings_gateway.model import Actions, Frontend, Rule, is_guarded
+from moorings_gateway.patterns import literal_prefix
 from moorings_gateway.routing_table import Host, Location, RoutingTable
 
 from .encoding import digest, frontend_id, lua, word
 from .slot_kinds import kind_of
 from .slots import Slots
+from .user_lists import UserLists
 
 HOSTS, PATHS, RULES = NAMES = "hosts.map", "paths.map", "rules.map"
 LUA = "-"
+AUTH_MILLISECONDS = 60_000
+"""How long an authentication service may take: nginx's default proxy_read_timeout"""
 CHUNK = 8000
 """A command, and a line of a map's file, has to fit a buffer; a longer value is stored in chunks"""
 Entries = dict[tuple[str, str], str]
@@ -36,8 +40,8 @@ class Maps:
         self._paths: dict[Host, Counter[bool]] = {}
         """How many locations a host has, by whether only Lua can match them"""
         self._wildcards: Counter[str] = Counter()
-        self.user_lists: dict[str, tuple[str, str]] = {}
-        """User and hash by name, for passwords that only crypt(3) can check"""
+        self.user_lists = UserLists()
+        self._with_passwords: set[Location] = set()
         self.need_reload = False
         self._entries: dict[Hashable, Entries] = {name: _frontend(each) for name, each in table.frontends.items()}
         for location in sorted(locations):
@@ -76,6 +80,9 @@ class Maps:
     def _location(self, table: RoutingTable, location: Location) -> Entries:
         rules, before = table.rules(location), self._targets.pop(location, [])
         self._count(location, bool(rules) - (location in self._entries))
+        if location in self._with_passwords:
+            self._with_passwords.remove(location)
+            self.need_reload |= bool(self.user_lists.refused)  # only a new process gets back the budget of removed users
         compiled = [self._compiled(location, rule) for rule in rules]
         self._slots.release(before)
         if not rules:
@@ -113,9 +120,16 @@ class Maps:
         about["length"] = regex_length(rule["path"]) if location.path == REGEX else None
         actions = rule.get("actions", {})
         about["backends"] = [self._with_slots(location, each, {**actions, **each.get("actions", {})}) for each in rule["backends"]]
-        about["actions"] = self._with_slots(location, actions, {})
+        about["actions"] = self._with_slots(location, {**actions, "externalAuth": None} if "externalAuth" in actions else actions, {})
+        if external := actions.get("externalAuth"):
+            timeout: Actions = {"timeout": AUTH_MILLISECONDS}
+            about["actions"]["externalAuth"] = self._with_slots(location, {**external, **timeout}, timeout)
+        if is_guarded(actions):
+            about["guardedPrefix"] = literal_prefix(rule["path"]) if location.path == REGEX else ""
         if auth := about["actions"].get("basicAuth"):
-            auth["lists"] = {user: self._user_list(user, hashed) for user, hashed in auth["users"].items() if _needs_crypt(hashed)}
+            auth["lists"] = self._user_lists(location, rule["route"].split("/")[1], auth["users"])
+            if auth["lists"] is None:
+                about["actions"] = {"status": 503}
         return about
 
     def _with_slots(self, location: Location, value: Any, actions: Actions) -> Any:
@@ -132,11 +146,13 @@ class Maps:
             self._targets.setdefault(location, []).append(found["slot"])
         return found
 
-    def _user_list(self, user: str, hashed: str) -> str:
-        name = digest(f"{user}:{hashed}")
-        self.need_reload |= name not in self.user_lists
-        self.user_lists[name] = user, hashed
-        return name
+    def _user_lists(self, location: Location, namespace: str, users: dict[str, str]) -> dict[str, str] | None:
+        count = len(self.user_lists.by_name)
+        names = self.user_lists.admit(namespace, users)
+        self.need_reload |= names is None or len(self.user_lists.by_name) > count
+        if names != {}:
+            self._with_passwords.add(location)
+        return names
 
     def _shortcut(self, rule: dict[str, Any]) -> str:
         backends = rule["backends"]
@@ -153,10 +169,6 @@ def _frontend(frontend: Frontend) -> Entries:
     listeners = {each["hostname"]: each for each in frontend["listeners"]}
     about = {"port": frontend["port"], "ingress": frontend.get("ingress"), "listeners": listeners}
     return _chunked(f"@{frontend_id(frontend['name'])}", lua(about))
-
-
-def _needs_crypt(hashed: str) -> bool:
-    return not hashed.startswith(("{SHA}", "$apr1$"))
 
 
 def _key(host: Host) -> str:

@@ -25,7 +25,7 @@ USE_SERVER = "  use-server %[var(txn.server)] if { var(txn.server) -m found }\n"
 """HAProxy allows no use-server in defaults"""
 PLAIN, TCP, RULED = USUAL = Kind("http", 128, "slot"), Kind("tcp", 16, "base"), Kind("ruled", 128, "ruled", USE_SERVER)
 """A plain slot has no rules: even those that don't apply cost 4% of a request"""
-IN_SLOT = frozenset(("timeout", "affinity", "cors", "responseHeaders"))
+IN_SLOT = frozenset(("timeout", "affinity", "cors", "externalAuth", "responseHeaders"))
 """The actions that the rules of a ruled slot carry out"""
 
 

@@ -10,11 +10,12 @@ from contextlib import AsyncExitStack, suppress
 from functools import partial
 from typing import Any
 
-from moorings_core import metrics
+from moorings_core import metrics, problems
 from moorings_core.client.informer import Informer
 from moorings_core.client.keyed_worker import KeyedWorker
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SECRETS
 from moorings_core.client.shared_informer import SharedInformer
+from moorings_core.log import get_logger
 from moorings_core.ports.gateway import NAMESPACE
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Key, Object, key_of
@@ -24,10 +25,11 @@ from moorings_gateway.parameters import selects
 from moorings_gateway.resources import FRAGMENT, SERVED_PORTS
 from moorings_gateway.routing_table import Changes, RoutingTable
 
-from .data_plane import DataPlane
+from .data_plane import DataPlane, internal_ranges
 from .endpoints import Endpoints, trim_slice
 from .udp_relay import UdpRelay
 
+log = get_logger(__name__)
 TICK_SECONDS, SYNC_SECONDS, PAGE = 0.25, 600, 500
 HANDOVER_SECONDS = 1.0
 """After a cordon, load balancers get so long to move away: a client that reconnects earlier would come back"""
@@ -92,7 +94,8 @@ class _Feed:
     def __init__(self, context: NodeContext, data_plane: DataPlane, serves: Callable[[str], None], is_drained: Callable[[], bool]) -> None:
         self._data_plane, self._serves, self._is_drained, self._wake = data_plane, serves, is_drained, asyncio.Event()
         self._table, self._endpoints = RoutingTable(), Endpoints(["IPv6" if ":" in each else "IPv4" for each in context.addresses])
-        self._relay = UdpRelay(context.addresses)
+        self._relay = UdpRelay(context.addresses, internal_ranges(context))
+        self._taken: set[int] = set()
         self._informers = (
             Informer(context.client, SECRETS, NAMESPACE, fields=f"type={FRAGMENT}", transform=_trim_secret, page=PAGE),
             Informer(context.client, ENDPOINT_SLICES, transform=trim_slice, page=PAGE),
@@ -106,6 +109,7 @@ class _Feed:
             stack.enter_context(metrics.register_source(self._data_plane.metrics))
             stack.push_async_callback(self._data_plane.close)
             stack.callback(self._relay.close)
+            stack.callback(problems.clear, "gateway", "ports")
             for informer in self._informers:
                 tasks.create_task(informer.run())
             for informer in self._informers:
@@ -127,8 +131,18 @@ class _Feed:
         self._data_plane.keep_alive(not self._is_drained())
         await self._data_plane.sync(self._table, self._endpoints, changes, services)
         self._relay.sync(self._table, self._endpoints, changes, services)
-        if changes.frontends:
-            self._serves(",".join(str(port) for port in sorted(each["nodePort"] for each in self._table.frontends.values())))
+        taken = {*getattr(self._data_plane, "taken_ports", ()), *self._relay.taken_ports}
+        if changes.frontends or taken != self._taken:
+            self._taken = taken
+            self._report_ports()
+
+    def _report_ports(self) -> None:
+        names = {frontend["nodePort"]: name for name, frontend in self._table.frontends.items()}
+        self._serves(",".join(map(str, sorted(names.keys() - self._taken))))
+        ports = ", ".join(f"{port} (for {names[port]})" for port in sorted(names.keys() & self._taken))
+        if ports:
+            log.warning("node ports are in use by another program", ports=ports)
+        problems.report("gateway", ports and f"another program holds port {ports}: stop it or change gateway.parameters.nodePorts", "ports")
 
     def _take_in(self, fragments: Pending, slices: Pending) -> tuple[Changes, set[str]]:
         changes = Changes()

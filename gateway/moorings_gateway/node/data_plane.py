@@ -6,13 +6,17 @@ from collections.abc import Collection, Iterable
 from typing import Protocol
 
 from moorings_core.metrics import Metric
+from moorings_core.ports.node import NodeContext
 from moorings_gateway.routing_table import Changes, RoutingTable
 
 from .endpoints import Endpoints
 
 
 class DataPlane(Protocol):
-    """Serves the TCP frontends of a routing table. It goes on serving while the agent is away."""
+    """Serves the TCP frontends of a routing table. It goes on serving while the agent is away.
+
+    It may have an attribute `taken_ports`: the node ports that it leaves out because another program holds them.
+    """
 
     async def sync(self, table: RoutingTable, endpoints: Endpoints, changes: Changes, services: Collection[str]) -> None:
         """Follow changes of the table and of some Services' endpoints; the first call has everything as changes.
@@ -31,3 +35,8 @@ class DataPlane(Protocol):
 
     async def stop(self) -> None:
         """Stop serving, once the requests under way are answered."""
+
+
+def internal_ranges(context: NodeContext) -> list[str]:
+    """Return the node's addresses and the pods' ranges. They use a Service's cluster IP, which its source ranges don't restrict."""
+    return [*context.addresses, *context.config.network.pod_cidrs]

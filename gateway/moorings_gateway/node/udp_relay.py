@@ -6,12 +6,14 @@ Each client address gets a flow: a socket connected to one endpoint, until it is
 from __future__ import annotations
 
 import asyncio
+import errno
 import random
 import socket
 import time
 from collections import OrderedDict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
+from ipaddress import IPv4Network, IPv6Network, ip_address, ip_network
 from typing import Any, NamedTuple
 
 from moorings_gateway.model import Backend, is_udp
@@ -62,16 +64,19 @@ def _renewed(before: Sequence[_Backend], wanted: Iterable[Backend]) -> Iterator[
 class UdpRelay:
     """All UDP frontends of a node."""
 
-    def __init__(self, addresses: Sequence[str]) -> None:
+    def __init__(self, addresses: Sequence[str], internal: Sequence[str] = ()) -> None:
+        """internal: ranges that are admitted besides a frontend's source ranges."""
+        self._internal = internal
+        self.taken_ports: set[int] = set()
         self._addresses = addresses
         self._ports: dict[tuple[str, int], list[_Port]] = {}
         self._backends: dict[str, list[_Backend]] = {}
 
     def sync(self, table: RoutingTable, endpoints: Endpoints, changes: Changes, services: Collection[str]) -> None:
-        """Follow the table, and end idle flows. Raises OSError where a port is taken."""
-        if changes.frontends:
+        """Follow the table, and end idle flows. A port that another program holds is tried again at each call. Raises OSError."""
+        if changes.frontends or self.taken_ports:
             self._listen({(name, each["nodePort"]) for name, each in table.frontends.items() if is_udp(each)})
-            self._backends = {name: self._backends.get(name, []) for name, _ in self._ports}
+            self._backends = {name: self._backends[name] for name, _ in self._ports if name in self._backends}
         for (name, _), ports in self._ports.items():
             location = Location(Host(name, ""), "/")
             if is_new := changes.frontends or name not in self._backends or location in changes.locations:
@@ -81,6 +86,9 @@ class UdpRelay:
             for backend in due:
                 backend.follow(endpoints)
             for port in ports:
+                if is_new:
+                    ranges = table.frontends[name].get("sourceRanges")
+                    port.restrict(None if ranges is None else [*ranges, *self._internal])
                 if is_new or due:
                     port.choose_from(self._backends[name])
                 port.expire()
@@ -93,9 +101,17 @@ class UdpRelay:
         for key in self._ports.keys() - wanted:
             for port in self._ports.pop(key):
                 port.close()
+        self.taken_ports = set()
         for key in wanted - self._ports.keys():
             ports = self._ports[key] = []
-            ports.extend(_Port((address, key[1])) for address in self._addresses)
+            try:
+                ports.extend(_Port((address, key[1])) for address in self._addresses)
+            except OSError as error:
+                if error.errno != errno.EADDRINUSE:
+                    raise
+                self.taken_ports.add(key[1])
+                for port in self._ports.pop(key):
+                    port.close()
 
 
 class _Port:
@@ -104,6 +120,16 @@ class _Port:
         self._backends: Sequence[_Backend] = ()
         self._flows: OrderedDict[Any, _Flow] = OrderedDict()
         self._loop.add_reader(self._socket, self._from_client)
+        self._sources: list[IPv4Network | IPv6Network] | None = None
+
+    def restrict(self, ranges: Sequence[str] | None) -> None:
+        self._sources = None if ranges is None else [ip_network(text) for text in ranges]
+        for client in [client for client in self._flows if not self._admits(client[0])]:
+            self._end(client)
+
+    def _admits(self, source: str) -> bool:
+        address = ip_address(source)
+        return self._sources is None or any(address in network for network in self._sources)
 
     def choose_from(self, backends: Sequence[_Backend]) -> None:
         self._backends, gone = backends, {flow.endpoint for flow in self._flows.values()}
@@ -124,7 +150,7 @@ class _Port:
     def _from_client(self) -> None:
         with suppress(OSError):  # a datagram may be lost
             data, client = self._socket.recvfrom(MAX_DATAGRAM)
-            if client in self._flows or self._begin(client):
+            if client in self._flows or (self._admits(client[0]) and self._begin(client)):
                 self._use(client).send(data)
 
     def _from_endpoint(self, client: Any) -> None:

@@ -171,7 +171,7 @@ async def test_the_access_log_is_json(world):
 
     found = await until(lines, timeout=5)
     assert found[200].items() >= {"route": "Ingress/default/logged", "client": "127.0.0.1", "method": "GET", "host": "logged.test"}.items()
-    assert (found[403]["route"], found[404]["host"]) == ("Ingress/default/refused", 'no"host.test')
+    assert (found[403]["route"], found[400]["host"]) == ("Ingress/default/refused", 'no"host.test')
 
 
 async def test_the_access_log_outlasts_reloads_and_rotation(world):

@@ -18,13 +18,13 @@ from types import SimpleNamespace
 import httpx
 import pytest
 
-from moorings_core.client.resources import EVENTS
+from moorings_core.client.resources import EVENTS, SERVICES
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_gateway.controller.main import GatewayController
 from moorings_gateway.haproxy.driver import Haproxy
 from moorings_gateway.node import component
 from moorings_gateway.node.endpoints import trim_slice
-from moorings_gateway.resources import INGRESSES
+from moorings_gateway.resources import GROUP, INGRESSES
 from moorings_testing import builders
 from moorings_testing.api import in_memory_api
 from moorings_testing.waiting import until
@@ -51,6 +51,17 @@ def ingress(name: str, *rules, annotations=None, **spec):
     metadata = {"name": name, "namespace": "default", "annotations": full}
     spec = {"rules": list(rules) or [rule(f"{name}.test")], **spec}
     return {"apiVersion": "networking.k8s.io/v1", "kind": "Ingress", "metadata": metadata, "spec": spec}
+
+
+def gateway(name: str, listener=None, **spec):
+    spec = {"gatewayClassName": "moorings", "listeners": [{"name": "only", "port": 80, "protocol": "HTTP", **(listener or {})}], **spec}
+    return {"apiVersion": f"{GROUP}/v1", "kind": "Gateway", "metadata": {"name": name}, "spec": spec}
+
+
+def attached(name: str, parent: str, annotations=None, kind="HTTPRoute", service="a", **rule):
+    """Return a route for all hosts of a Gateway."""
+    spec = {"parentRefs": [{"name": parent}], "rules": [{"backendRefs": [{"name": service, "port": 80}], **rule}]}
+    return {"apiVersion": f"{GROUP}/v1", "kind": kind, "metadata": {"name": name, "annotations": annotations or {}}, "spec": spec}
 
 
 def secret(name: str, data: dict[str, bytes]):
@@ -148,11 +159,15 @@ class World:
         answer = await self.request(url, **options)
         return answer.json()["name"] if answer.status_code == 200 else answer.status_code
 
+    async def node_port(self, gateway: str) -> int:
+        """Return the node port of a Gateway's first listener."""
+        return (await self.api.client.get(SERVICES, f"gateway-{gateway}", "default"))["spec"]["ports"][0]["targetPort"]
+
     async def event(self, name: str, reason: str) -> str:
         """Wait for an Event about an object, and return its message."""
 
         async def message():
-            events = (await self.api.client.list(EVENTS, "default")).items
+            events = (await self.api.client.list(EVENTS)).items
             return " ".join(each["message"] for each in events if (each["involvedObject"]["name"], each["reason"]) == (name, reason))
 
         return await until(message, f"the Event {reason} of {name}", timeout=5)

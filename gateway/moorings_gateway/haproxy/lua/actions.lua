@@ -22,17 +22,24 @@ local function substituted(txn, request, template, unsafe)
   local rule = request.rule
   local groups = rule.compiled and select(2, rule.compiled:match(request.path)) or {}
   return (template:gsub("%$(%d)", function(digit)
-    local group = groups[digit + 1] or (rule.compiled and txn.c:regsub(request.path, "(?s)" .. rule.path .. ".*", "\\" .. digit))
+    local group = groups[digit + 1] or (rule.compiled and txn.c:regsub(request.path, matching.REGEX_OPTIONS .. rule.path .. ".*", "\\" .. digit))
     return matching.escape(group or "", unsafe)
   end))
 end
 
+-- Returns the two parts of a rewrite-target. The request's query is appended unless the template ends with "?".
+local function rewritten(txn, request, template)
+  local path, query = template:gsub("%?$", ""):match("^([^?]*)%??(.*)$")
+  local original = template:sub(-1) == "?" and "" or txn.sf:query()
+  query = substituted(txn, request, query, "[^%w/._~-]")
+  query = query .. ((query ~= "" and original ~= "") and "&" or "") .. original
+  return substituted(txn, request, path, responses.UNSAFE_IN_PATH), query ~= "" and "?" .. query or ""
+end
+
 local function rewrite_target(txn, request, template)
-  local path, query = template:match("^([^?]*)%??(.*)$")
-  path = substituted(txn, request, path)
-  txn.http:req_set_path(path:sub(1, 1) == "/" and path or "/" .. path)
-  if query == "" then return end
-  txn.http:req_set_query(substituted(txn, request, query, "[^%w/._~-]") .. responses.uri(txn, ""):gsub("^%?", "&"))
+  local path, query = rewritten(txn, request, template)
+  local origin = txn.sf:url():match("^%a+://[^/?]*") or ""
+  assert(txn.http:req_set_uri(origin .. (path:sub(1, 1) == "/" and "" or "/") .. path .. query), "the rewritten URL is too long")
 end
 
 local function too_long(txn, _, limit)
@@ -70,6 +77,9 @@ local STEPS = {
     if is_preflight then return 204 end
   end },
   { "redirect", function(txn, request, redirect)
+    if redirect.rewrites then
+      return 302, { location = table.concat({ rewritten(txn, request, responses.expand(txn, request, redirect.url)) }) }
+    end
     return redirect.statusCode or 302, { location = responses.location(txn, request, redirect) }
   end },
   { "maxLength", too_long },
@@ -77,15 +87,17 @@ local STEPS = {
     if txn.f:req_fhdr("content-length") then return too_long(txn, request, limit) end
     if may_have_body(txn) then request.counted = limit end
   end },
-  { "basicAuth", function(txn, _, auth)
+  { "basicAuth", function(txn, request, auth)
     if not passwords.is_authenticated(txn, auth) then
       return 401, { ["www-authenticate"] = 'Basic realm="' .. auth.realm:gsub('["\\]', "\\%0") .. '"' }
     end
+    request.authorization = txn.f:req_fhdr("authorization")
+    txn.http:req_del_header("authorization")
   end },
   { "externalAuth", subrequests.authorize },
   { "rewrite", function(txn, request, rewrite)
     if rewrite.hostname then txn.http:req_set_header("host", rewrite.hostname) end
-    if rewrite.path then txn.http:req_set_path(responses.modified_path(request, rewrite.path)) end
+    if rewrite.path then assert(txn.http:req_set_path(responses.modified_path(request, rewrite.path)), "the new path is too long") end
     if rewrite.template then rewrite_target(txn, request, rewrite.template) end
   end },
   { "requestHeaders", function(txn, _, filter) responses.modify(txn.http, "req", filter) end },
@@ -111,7 +123,7 @@ function M.on_request(txn, request, actions)
       if status then return status, headers end
     end
   end
-  if actions.cors or actions.affinity or actions.responseHeaders then txn:set_var("txn.respond", true) end
+  if request.cookies or actions.cors or actions.affinity or actions.responseHeaders then txn:set_var("txn.respond", true) end
 end
 
 function M.on_response(txn, request, actions)

@@ -4,15 +4,19 @@ local actions, matching = require("actions"), require("matching")
 local responses, rules = require("responses"), require("rules")
 local subrequests = require("subrequests")
 local NONE = {}
+local INGRESS = { http = "ingress80", https = "ingress443" }
 math.randomseed(core.now().usec + core.thread * 1000000)
 
-local function route(txn, id, scheme)
+local function route(txn, id, protocol)
+  -- A trusted proxy may have ended TLS. Ingresses then apply their rules for HTTPS, or the redirect to HTTPS would loop.
+  local scheme = txn:get_var("txn.scheme") or protocol
+  if id == INGRESS[protocol] then id, protocol = INGRESS[scheme], scheme end
   local frontend, host, raw_path = rules.get("@" .. id), txn:get_var("txn.host") or "", txn:get_var("txn.path") or "/"
   local request = { id = id, frontend = frontend, host = host, raw_path = raw_path, scheme = scheme }
   local listener, server_name = matching.listener(frontend, host), txn.sf:ssl_fc_sni():lower()
   if listener and server_name ~= "" and listener ~= matching.listener(frontend, server_name) then
     request.status = 421
-  elseif listener and listener.valid and listener.protocol == request.scheme:upper() then
+  elseif listener and listener.valid and listener.protocol == protocol:upper() then
     request.path = matching.normalized(raw_path)
     request.rule = matching.rule(txn, id, frontend, listener, host, request.path)
   end
@@ -46,6 +50,7 @@ end
 
 local function respond(txn)
   local request = txn:get_priv()
+  for _, cookie in ipairs(request.cookies or NONE) do txn.http:res_add_header("set-cookie", cookie) end
   actions.on_response(txn, request, request.rule.actions)
   actions.on_response(txn, request, request.backend.actions or NONE)
 end
@@ -79,6 +84,7 @@ function BodyLimit:http_end(txn)
   return self.seen > txn:get_var("txn.limit") and filter.ERROR or filter.CONTINUE
 end
 
+core.register_action("forwarded", { "http-req" }, (require("forwarded")))
 core.register_action("route", { "http-req" }, route, 2)
 core.register_action("admit", { "http-req" }, admit)
 core.register_action("mirror", { "http-req" }, function(txn) subrequests.mirror(txn, txn:get_priv().mirrors) end)

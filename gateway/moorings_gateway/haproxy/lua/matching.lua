@@ -36,13 +36,26 @@ function M.escape(text, other)
   return (text:gsub(other or "[^%w/!$&'()*+,=:@._~-]", function(char) return string.format("%%%02X", char:byte()) end))
 end
 
--- Compiled expressions are kept with their rule or condition. One that PCRE refuses matches nothing.
-function M.regex(holder, pattern)
-  if holder.compiled == nil then
-    local ok, compiled = Regex.new(pattern, true)
-    holder.compiled = ok and compiled or false
-  end
-  return holder.compiled
+-- Paths are decoded, so a dot has to match a line feed too. The limit keeps one rule's backtracking from stalling all others.
+M.REGEX_OPTIONS = "(*LIMIT_MATCH=200000)(?s)"
+
+local function compile(pattern)
+  local ok, compiled = Regex.new(M.REGEX_OPTIONS .. pattern, true)
+  return ok and compiled or false
+end
+
+-- Compiled expressions are kept with their rule or condition. HAProxy reports PCRE's failure to compile or to finish as a mismatch.
+-- So for a guarded rule the opposite is tried too, and the result is nil if neither matches.
+local function matches(holder, pattern, text, is_guarded)
+  if holder.compiled == nil then holder.compiled = compile(pattern) end
+  if holder.compiled and holder.compiled:exec(text) then return true end
+  if not is_guarded then return false end
+  if holder.opposite == nil then holder.opposite = holder.compiled and compile("^(?!" .. pattern .. ")") end
+  if holder.opposite and holder.opposite:exec(text) then return false end
+end
+
+local function closed(rule)
+  return { route = rule.route, backends = NONE, actions = { status = 503 } }
 end
 
 local function query_value(txn, name)
@@ -58,27 +71,39 @@ local SOURCES = {
   query = query_value,
 }
 
-local function holds(txn, condition)
+local function holds(txn, condition, is_guarded)
   if condition.source == "random" then return math.random() < tonumber(condition.value) end
   local value = SOURCES[condition.source](txn, condition.name)
   local same = value == condition.value
   if condition.regex then
-    local compiled = M.regex(condition, condition.value)
-    same = value ~= nil and compiled and compiled:exec(value)
+    same = value ~= nil and matches(condition, condition.value, value, is_guarded)
+    if same == nil then return nil end
   end
   return (not same) == (condition.negate == true)
 end
 
-local function all_hold(txn, rule)
+-- Returns the rule if its conditions hold, and a closed one if that can't be decided.
+local function by_conditions(txn, rule)
+  local result = rule
   for _, condition in ipairs(rule.conditions or NONE) do
-    if not holds(txn, condition) then return false end
+    local verdict = holds(txn, condition, rule.guardedPrefix)
+    if verdict == false then return nil end
+    if verdict == nil then result = closed(rule) end
   end
-  return true
+  return result
+end
+
+local function by_expression(txn, rule, path)
+  local prefix = rule.guardedPrefix
+  local verdict = matches(rule, rule.path, path, prefix and path:sub(1, #prefix):lower() == prefix)
+  if verdict == nil then return closed(rule) end
+  return verdict and by_conditions(txn, rule)
 end
 
 local function first(txn, candidates)
-  for _, rule in ipairs(candidates or NONE) do
-    if all_hold(txn, rule) then return rule end
+  for _, candidate in ipairs(candidates or NONE) do
+    local rule = by_conditions(txn, candidate)
+    if rule then return rule end
   end
 end
 
@@ -90,9 +115,8 @@ local function in_host(txn, name, path, key)
   for position in key:sub(1, MAX_KEY):gmatch("()/") do ends[#ends + 1] = position end
   for index = #ends, 1, -1 do
     while expressions[next_one] and (expressions[next_one].length >= ends[index] or index == 1) do
-      rule, next_one = expressions[next_one], next_one + 1
-      local compiled = M.regex(rule, rule.path)
-      if compiled and compiled:exec(path) and all_hold(txn, rule) then return rule end
+      rule, next_one = by_expression(txn, expressions[next_one], path), next_one + 1
+      if rule then return rule end
     end
     rule = first(txn, rules.get(name .. key:sub(1, ends[index])))
     if rule then return rule end

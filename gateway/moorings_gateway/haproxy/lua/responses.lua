@@ -1,11 +1,14 @@
 -- The gateway's own answers, and headers for the endpoints' answers: redirects, CORS (GEP-1767), header modifiers.
 local matching = require("matching")
 local M = {}
+-- What nginx escapes in a rewritten path.
+M.UNSAFE_IN_PATH = "[^%w/!$&'()*+,;=:@%[%]._~-]"
 local NONE = {}
 local MAX_DISCARDED, PIECE = 256 * 1024 * 1024, 16384
 local DEFAULT_PORTS = { http = 80, https = 443 }
 local REASONS = {
   [401] = "Unauthorized", [403] = "Forbidden", [404] = "Not Found", [413] = "Content Too Large", [421] = "Misdirected Request",
+  [414] = "URI Too Long", [431] = "Request Header Fields Too Large",
   [429] = "Too Many Requests", [500] = "Internal Server Error", [503] = "Service Unavailable",
 }
 
@@ -14,6 +17,7 @@ local function fill(reply, method, request, status, headers)
   for _, each in ipairs({ request.cors or NONE, headers or NONE }) do
     for name, value in pairs(each) do reply:add_header(name, value) end
   end
+  for _, cookie in ipairs(request.cookies or NONE) do reply:add_header("set-cookie", cookie) end
   if not REASONS[status] then return "" end
   reply:add_header("content-type", "text/plain")
   return method == "HEAD" and "" or status .. " " .. REASONS[status] .. "\n"
@@ -56,7 +60,7 @@ end
 function M.expand(txn, request, text)
   local uri, host = M.uri(txn, request.raw_path), txn.sf:req_fhdr("host")
   return (text:gsub("%$([%w_]+)", {
-    host = request.host, http_host = host, best_http_host = host, scheme = request.scheme,
+    host = request.host, http_host = host, best_http_host = host, scheme = request.scheme, request_method = txn.sf:method(),
     request_uri = uri, escaped_request_uri = matching.escape(uri, "[^%w._~-]"),
   }))
 end
@@ -67,7 +71,7 @@ function M.modified_path(request, modifier)
   if modifier.type == "ReplaceFullPath" then return matching.escape("/" .. modifier.replaceFullPath:gsub("^/", ""), "[^!-~]") end
   local prefix = matching.normalized(request.rule.path):gsub("/$", "")
   local is_plain = request.raw_path:sub(1, #prefix) == prefix and not (request.raw_path:find("/%.") or request.raw_path:find("%%2[eE]"))
-  local rest = is_plain and request.raw_path:sub(#prefix + 1) or matching.escape(request.path:sub(#prefix + 1))
+  local rest = is_plain and request.raw_path:sub(#prefix + 1) or matching.escape(request.path:sub(#prefix + 1), M.UNSAFE_IN_PATH)
   local path = matching.escape((modifier.replacePrefixMatch:gsub("/$", "")), "[^!-~]") .. rest
   return path:sub(1, 1) == "/" and path or "/" .. path
 end
