@@ -22,7 +22,7 @@ def gateway() -> None:
 def trace(url: str, method: str, headers: tuple[str, ...], name: str | None, kubeconfig: Path | None, output: str) -> None:
     """Show the listener, route, rule and endpoints that a request takes, or where it ends and why. Sends no request.
 
-    Exit code 1: it reaches neither an endpoint nor a redirect.
+    Exit code 1: it reaches neither an endpoint nor a redirect, or no node serves its port.
 
     Example: moorings gateway trace https://shop.example/cart -H 'X-Canary: always'
     """
@@ -40,7 +40,8 @@ def trace(url: str, method: str, headers: tuple[str, ...], name: str | None, kub
         request = Request.parse(url, method, {each.partition(":")[0].strip(): each.partition(":")[2].strip() for each in headers})
     except ValueError as error:
         raise click.UsageError(f"{url}: {error}") from error
-    found = traces(*asyncio.run(cluster_state.read(kubeconfig_of(name, kubeconfig))), request)
+    table, endpoints, served_ports = asyncio.run(cluster_state.read(kubeconfig_of(name, kubeconfig)))
+    found = traces(table, endpoints, request, served_ports)
     if output == "json":
         listed = [{"frontend": each.frontend, "served": each.served, "steps": [step._asdict() for step in each.steps]} for each in found]
         click.echo(json.dumps(listed, indent=2))

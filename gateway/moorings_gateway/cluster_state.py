@@ -6,14 +6,14 @@ from pathlib import Path
 
 from moorings_core.client.http import HttpClient
 from moorings_core.client.paging import pages_of
-from moorings_core.client.resources import ENDPOINT_SLICES, SECRETS
+from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SECRETS
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.gateway import NAMESPACE
 from moorings_core.ports.objects import key_of
 
 from . import model
 from .node.endpoints import Endpoints, trim_slice
-from .resources import FRAGMENT
+from .resources import FRAGMENT, is_reachable, served_ports
 from .routing_table import Changes, RoutingTable
 
 
@@ -23,8 +23,8 @@ class NoGateway(MooringsError):
     exit_code = 4
 
 
-async def read(kubeconfig: Path) -> tuple[RoutingTable, Endpoints]:
-    """Return the routing table and all endpoints. Raises MooringsError, OSError."""
+async def read(kubeconfig: Path) -> tuple[RoutingTable, Endpoints, set[int]]:
+    """Return the routing table, all endpoints, and the node ports that a reachable node serves. Raises MooringsError, OSError."""
     client, table, endpoints = HttpClient.from_kubeconfig(kubeconfig), RoutingTable(), Endpoints()
     try:
         async for secret in pages_of(client, SECRETS, NAMESPACE, fields=f"type={FRAGMENT}"):
@@ -33,6 +33,7 @@ async def read(kubeconfig: Path) -> tuple[RoutingTable, Endpoints]:
             raise NoGateway("the cluster has no gateway: write `gateway: {backend: haproxy}` in its cluster file")
         async for piece in pages_of(client, ENDPOINT_SLICES):
             endpoints.update(key_of(piece), trim_slice(piece))
+        ports = {port async for node in pages_of(client, NODES) if is_reachable(node) for port in served_ports(node)}
     finally:
         await client.close()
-    return table, endpoints
+    return table, endpoints, ports

@@ -1,6 +1,6 @@
 """The resources of Ingress and the Gateway API, and the names of moorings' own labels and annotations."""
 
-from moorings_core.ports.objects import Resource
+from moorings_core.ports.objects import Object, Resource
 
 GROUP = "gateway.networking.k8s.io"
 GATEWAY_CLASSES = Resource(GROUP, "v1", "gatewayclasses", "GatewayClass", False)
@@ -18,3 +18,15 @@ FRAGMENT = f"{PREFIX}fragment"
 """The type of the Secrets that hold fragments"""
 SERVED_PORTS = f"{PREFIX}served-ports"
 """Annotation of a Node: the node ports on which its data plane listens, separated by commas"""
+
+
+def served_ports(node: Object) -> set[int]:
+    """Return the ports in a Node's annotation."""
+    ports = (node["metadata"].get("annotations") or {}).get(SERVED_PORTS, "").split(",")
+    return {int(port) for port in ports if port.isdecimal() and len(port) <= 5}
+
+
+def is_reachable(node: Object) -> bool:
+    """Whether a Node still sends heartbeats."""
+    conditions = (node.get("status") or {}).get("conditions") or ()
+    return not any(condition["type"] == "Ready" and condition["status"] == "Unknown" for condition in conditions)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Container, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 from urllib.parse import parse_qsl, urlsplit
@@ -13,10 +13,12 @@ from moorings_core.addresses import url_host
 from .matching import REGEX, host_patterns, normalized, path_key, regex_length
 from .model import Actions, Backend, Condition, Frontend, Listener, Rule
 from .node.endpoints import Endpoints
+from .patterns import searcher
 from .routing_table import Host, Location, RoutingTable
 
 PROTOCOLS = {"http": ("HTTP",), "https": ("HTTPS", "TLS", "Passthrough"), "tls": ("TLS", "Passthrough"), "tcp": ("TCP",), "udp": ("UDP",)}
 PORTS = {"http": 80, "https": 443, "tls": 443}
+HOST = re.compile(r"(?:(?:[\w-]++\.?+)++|\[[0-9A-Fa-f:.]++\])(?::\d{0,5})?", re.ASCII)
 MAX_LISTED = 10
 SECRET = ("basicAuth", "externalAuth")
 """Actions whose values are not shown"""
@@ -41,8 +43,10 @@ class Request:
         port = parts.port or PORTS.get(parts.scheme)
         if parts.scheme not in PROTOCOLS or not parts.hostname or not port:
             raise ValueError("expected a URL such as https://shop.example/cart; tls://, tcp://HOST:PORT and udp://HOST:PORT work, too")
+        if "host" in given and not HOST.fullmatch(given["host"]):
+            raise ValueError("the Host header must be a name or an address, with an optional port; the gateway answers others with 400")
         host = urlsplit(f"//{given['host']}").hostname if "host" in given else parts.hostname
-        return cls(parts.scheme, host or "", port, parts.path or "/", parts.query, method.upper(), given)
+        return cls(parts.scheme, (host or "").removesuffix("."), port, parts.path or "/", parts.query, method.upper(), given)
 
     def value(self, condition: Condition) -> str | None:
         """Return what a condition looks at."""
@@ -76,14 +80,21 @@ class Trace:
         return self
 
 
-def traces(table: RoutingTable, endpoints: Endpoints, request: Request) -> list[Trace]:
-    """Return the way of a request through each frontend with its port and protocol; where some have a rule for it, only theirs."""
+def traces(table: RoutingTable, endpoints: Endpoints, request: Request, served_ports: Container[int] | None = None) -> list[Trace]:
+    """Return the way of a request through each frontend with its port and protocol; where some have a rule for it, only theirs.
+
+    served_ports: the node ports on which some node listens; None if that is not to be checked.
+    """
     fitting = [
         each
         for _, each in sorted(table.frontends.items())
         if each["port"] == request.port and any(listener["protocol"] in PROTOCOLS[request.scheme] for listener in each["listeners"])
     ]
     found = [_trace(table, endpoints, request, each) for each in fitting]
+    for frontend, trace in zip(fitting, found, strict=True):
+        if trace.served and served_ports is not None and frontend["nodePort"] not in served_ports:
+            trace.add("end", f"no node serves this frontend (node port {frontend['nodePort']}): see `moorings cluster status`")
+            trace.served = False
     return [each for each in found if each.rule] or found
 
 
@@ -117,7 +128,7 @@ def _candidates(table: RoutingTable, request: Request, frontend: Frontend, liste
 def _by_path(table: RoutingTable, host: Host, path: str) -> Iterator[Rule]:
     exact, decoded = path_key("Exact", path), normalized(path).decode(errors="replace")
     yield from table.rules(Location(host, exact))
-    expressions = [rule for rule in table.rules(Location(host, REGEX)) if re.search(rule["path"], decoded)]
+    expressions = [rule for rule in table.rules(Location(host, REGEX)) if searcher(rule["path"])(decoded)]
     for end in reversed([found.end() for found in re.finditer("/", exact)]):
         while expressions and (end == 1 or regex_length(expressions[0]["path"]) >= end):
             yield expressions.pop(0)
@@ -131,7 +142,7 @@ def _failed(request: Request, rule: Rule) -> str:
                 return f"this canary takes {float(condition['value']):.0%} of such requests"
             continue
         value = request.value(condition)
-        same = value is not None and bool(re.search(condition["value"], value) if condition.get("regex") else value == condition["value"])
+        same = value is not None and bool(searcher(condition["value"])(value) if condition.get("regex") else value == condition["value"])
         if same == condition.get("negate", False):
             about = f"{condition['source']} {condition.get('name', '')}".strip()
             return f"{about} is {'missing' if value is None else repr(value)}, expected {'not ' * same}{condition['value']!r}"

@@ -13,15 +13,21 @@ from urllib.parse import urlsplit
 from moorings_core.ports.objects import Key, Object
 from moorings_gateway.matching import host_patterns
 from moorings_gateway.model import Actions
+from moorings_gateway.password_costs import MAX_NAMESPACE_COST, cost_of
 from moorings_gateway.resources import INGRESSES
 
 from . import values
 from .annotations import Annotations
 from .backends import service_target
 from .references import secret_data
+from .unenforced import close_unenforced
 from .view import View
 
-CLOSING = (*(f"{each}list-source-range" for each in ("white", "allow", "deny")), "auth-type", "auth-secret", "auth-url", "auth-method")
+CLOSING = (
+    *(f"{kind}list-source-range" for kind in ("white", "allow", "deny")),
+    *(f"auth-{name}" for name in ("type", "secret", "url", "method", "response-headers")),
+    *(f"limit-{unit}" for unit in ("rps", "rpm", "connections")),
+)
 METHODS = ("GET", "HEAD", "POST", "PUT", "DELETE")
 """Those of HAProxy's HTTP client"""
 CLIENT_CERTIFICATE_HEADERS = ["ssl-client-verify", "ssl-client-subject-dn", "ssl-client-issuer-dn", "ssl-client-cert"]
@@ -43,8 +49,7 @@ def access_actions(view: View, obj: Object, annotations: Annotations) -> Actions
         "basicAuth": _basic(view, obj["metadata"]["namespace"], annotations),
         "externalAuth": _external(view, obj, annotations),
     }
-    needs_certificate = "auth-tls-secret" in annotations and annotations.peek("auth-tls-verify-client").lower() in ("", "on", "true")
-    if annotations.any_invalid(*CLOSING) or needs_certificate:
+    if close_unenforced(obj, annotations) or annotations.any_invalid(*CLOSING):
         found["status"] = 503
     if "auth-tls-secret" in annotations:  # the backend believes them
         found["requestHeaders"] = {"remove": CLIENT_CERTIFICATE_HEADERS}
@@ -92,6 +97,9 @@ def _users(view: View, namespace: str, secret: str) -> dict[str, str]:
             found[user] = hashed
     if not 0 < len(found) <= MAX_USERS:
         raise ValueError(f"Secret {key}: expected 1 to {MAX_USERS} users")
+    if sum(map(cost_of, found.values())) > MAX_NAMESPACE_COST:
+        limits = ", ".join(f"{MAX_NAMESPACE_COST >> cost} at cost {cost}" for cost in (12, 10, 8))
+        raise ValueError(f"Secret {key} has too many bcrypt users (at most {limits}): lower the cost, or use auth-url")
     return found
 
 
@@ -99,7 +107,7 @@ def _external(view: View, obj: Object, annotations: Annotations) -> Object | Non
     found = annotations.get("auth-url", partial(_auth_url, view, obj))
     if found is None:
         return None
-    signin, parameter = annotations.get("auth-signin", template), annotations.get("auth-signin-redirect-param", values.token) or "rd"
+    signin, parameter = annotations.get("auth-signin", _signin), annotations.get("auth-signin-redirect-param", values.token) or "rd"
     if signin and not re.search(rf"[?&]{re.escape(parameter)}=", signin):
         signin += f"{'&' if '?' in signin else '?'}{parameter}=$scheme://$http_host$escaped_request_uri"
     return found | {
@@ -135,10 +143,14 @@ def _auth_url(view: View, obj: Object, text: str) -> Object:
     return found
 
 
-def template(text: str) -> str:
+def _signin(text: str) -> str:
+    return template(text, (*VARIABLES, "request_method"))
+
+
+def template(text: str, variables: tuple[str, ...] = VARIABLES) -> str:
     """A URL in which some of nginx's variables may stand."""
-    if unknown := [name for name in re.findall(r"\$(\{?\w*)", text) if name not in VARIABLES]:
-        raise ValueError(f"${unknown[0]} is not supported; the variables are ${', $'.join(VARIABLES)}")
+    if unknown := [name for name in re.findall(r"\$(\{?\w*)", text) if name not in variables]:
+        raise ValueError(f"${unknown[0]} is not supported; the variables are ${', $'.join(variables)}")
     if not re.fullmatch(r"[!-~]{1,2048}", text):
         raise ValueError("expected a URL of at most 2,048 characters, without spaces")
     return text

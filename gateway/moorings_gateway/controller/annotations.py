@@ -37,6 +37,8 @@ class Annotations:
         self._values: dict[str, str] = {name: given[full].strip() for name, full in self._full.items()}
         self._read: set[str] = set()
         self._invalid: dict[str, str] = {}
+        self.unenforced: set[str] = set()
+        """Full names of restrictions for which the object is closed"""
 
     def __contains__(self, name: str) -> bool:
         return name in self._values
@@ -66,6 +68,10 @@ class Annotations:
         except ValueError:
             pass
 
+    def was_read(self, name: str) -> bool:
+        """Whether an annotation is present and has been read."""
+        return name in self._values and name in self._read
+
     def any_invalid(self, *names: str) -> bool:
         """Whether one of some annotations was read and is invalid."""
         return any(name in self._invalid for name in names)
@@ -74,6 +80,9 @@ class Annotations:
         """Yield reason and message of the Events that tell of annotations without effect; one each, as Events are rate-limited."""
         if self._invalid:
             yield "InvalidAnnotation", "; ".join(f"{self._full[name]}: {why}" for name, why in sorted(self._invalid.items()))
+        if self.unenforced:
+            restrictions = ", ".join(sorted(self.unenforced))
+            yield "UnenforcedRestriction", f"requests are refused, because these can't be enforced; replace or remove them: {restrictions}"
         if unread := sorted(self._values.keys() - self._read):
             names = (self._full[name] + (f" ({HINTS[name]})" if name in HINTS else "") for name in unread)
             yield "UnsupportedAnnotation", f"not supported, or without effect here: {', '.join(names)}"

@@ -51,6 +51,7 @@ def reconcile_ingress_frontends(view: View, key: Key) -> Outcome:
     outcome, ports = Outcome(), view.node_ports.assign(f"IngressFrontends/{key.namespace}/{key.name}", (HTTP, HTTPS))
     local_issuer.request(outcome, DEFAULT_SECRET, [DEFAULT_HOST])
     frontends = [_frontend(HTTP, 80, ports[HTTP]), _frontend(HTTPS, 443, ports[HTTPS])]
+    load_balancer.restrict_sources(view, SERVICE, frontends)
     pems = _default_certificate(view, outcome)
     if pems:
         outcome.fragment["certificates"] = [{"frontend": HTTPS, "hostname": "", "pems": pems, "order": []}]

@@ -15,6 +15,7 @@ from .annotations import Annotations
 from .conditions import Problem
 from .listener_tls import Resolved, resolve_listener, terminates_tls
 from .listeners import Listener, listeners_of
+from .unenforced import close_unenforced
 from .view import Outcome, View
 
 
@@ -23,6 +24,8 @@ def reconcile_gateway(view: View, key: Key) -> Outcome:
     gateway, listeners = view.get(GATEWAYS, key), view.derived(listeners_of, key)
     if gateway is None or listeners is None:
         view.node_ports.assign(f"Gateway/{key}", ())
+        if gateway and view.get(GATEWAY_CLASSES, Key("", gateway["spec"]["gatewayClassName"])) is None:
+            return Outcome(objects=list(load_balancer.parked_service(view, gateway)))
         return Outcome()
     resolved, rejected = [resolve_listener(view, gateway, each) for each in listeners], _rejected(view, gateway)
     ports = _by_frontend([] if rejected else resolved)
@@ -30,9 +33,12 @@ def reconcile_gateway(view: View, key: Key) -> Outcome:
     outcome = Outcome()
     _request_certificates(view, gateway, listeners, outcome)
     if frontends:
+        load_balancer.restrict_sources(view, load_balancer.service_key(gateway), frontends)
         certificates = [each for frontend in frontends for each in _certificates(frontend["name"], ports[frontend["name"]])]
         outcome.fragment = {"frontends": frontends, "certificates": certificates}
         outcome.objects.append((SERVICES, load_balancer.gateway_service(gateway, frontends)))
+    else:
+        outcome.objects += load_balancer.parked_service(view, gateway)
     outcome.statuses = gateway_status.statuses(view, gateway, resolved, rejected, frontends)
     return outcome
 
@@ -54,6 +60,8 @@ def _rejected(view: View, gateway: Object) -> Problem | None:
         return Problem("InvalidParameters", "parametersRef is not supported: parameters stand in the cluster file")
     if any(each.get("type", "IPAddress") != "IPAddress" for each in spec.get("addresses") or ()):
         return Problem("UnsupportedAddress", "addresses have to be of the type IPAddress")
+    if close_unenforced(gateway, annotations := Annotations(gateway, ())):
+        return Problem("Invalid", f"a Gateway can't enforce {', '.join(sorted(annotations.unenforced))}: restrict its routes instead")
     return None
 
 

@@ -18,10 +18,12 @@ from moorings_gateway.parameters import selects
 
 from .backends import policy_targets
 from .classes import IS_DEFAULT
+from .ingress_hosts import host_settings, hosts_of
 from .listeners import parent_of
 from .load_balancer import MANAGED_BY
 from .node_access import NODE_USER
 from .ownership import OWNER
+from .provenance import is_genuine
 
 PAGE = 200
 OWNED = (SECRETS, CONFIG_MAPS, SERVICES, ENDPOINT_SLICES, own.ROLES, ROLE_BINDINGS)
@@ -35,7 +37,7 @@ INDEXES: Mapping[Resource, Mapping[str, Callable[[Object], Iterable[str]]]] = {
     own.REFERENCE_GRANTS: {"namespace": lambda obj: [obj["metadata"]["namespace"]]},
     own.LISTENER_SETS: {"parent": lambda obj: [str(parent_of(obj))]},
     own.BACKEND_TLS_POLICIES: {"target": lambda obj: set(policy_targets(obj))},
-    own.INGRESSES: {"host": lambda obj: {each.get("host", "") for each in obj["spec"].get("rules") or ()}},
+    own.INGRESSES: {"host": hosts_of, "setting": lambda obj: set(host_settings(obj))},
     own.INGRESS_CLASSES: {"default": lambda obj: [obj["metadata"]["annotations"].get(IS_DEFAULT, "")]},
     NODES: {"selected": lambda obj: ["true"] * obj["selected"]},
 }
@@ -68,6 +70,8 @@ def essence(resource: Resource, obj: Object | None) -> object:
 def _trimmed(resource: Resource, obj: Object) -> Object:
     given = obj["metadata"]
     annotations = {name: value for name, value in (given.get("annotations") or {}).items() if name != LAST_APPLIED}
+    if OWNER in annotations and not is_genuine(resource, obj):
+        del annotations[OWNER]
     metadata = {name: given[name] for name in METADATA if name in given} | {"annotations": annotations}
     kept: Object = {"apiVersion": resource.api_version, "kind": resource.kind, "metadata": metadata}
     if resource == NAMESPACES:
@@ -87,12 +91,11 @@ def _node(parameters: Mapping[str, Any], node: Object) -> Object:
     """A node serves while its agent restarts or is not ready; only one that is not heard of is left out."""
     metadata, status = node["metadata"], node.get("status") or {}
     addresses = [each["address"] for each in status.get("addresses") or () if each["type"] == "InternalIP"]
-    ports = (metadata.get("annotations") or {}).get(own.SERVED_PORTS, "").split(",")
     return {
         "metadata": {"name": metadata["name"], "resourceVersion": metadata["resourceVersion"]},
         "selected": selects(parameters, metadata.get("labels") or {}),
-        "reachable": not any(each["type"] == "Ready" and each["status"] == "Unknown" for each in status.get("conditions") or ()),
-        "ports": {int(port) for port in ports if port.isdecimal() and len(port) <= 5},
+        "reachable": own.is_reachable(node),
+        "ports": own.served_ports(node),
         "IPv4": next((each for each in addresses if ":" not in each), ""),
         "IPv6": next((each for each in addresses if ":" in each), ""),
     }

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any, cast
 
+from moorings_core.client.resources import SECRETS
 from moorings_core.ports.objects import Object
 from moorings_gateway.model import Actions, BackendTls, Condition, Target
 
@@ -23,6 +24,8 @@ from .view import View
 CORS_METHODS = ["GET", "PUT", "POST", "DELETE", "PATCH", "OPTIONS"]
 CORS_HEADERS = values.words("DNT,Keep-Alive,User-Agent,X-Requested-With,If-Modified-Since,Cache-Control,Content-Type,Range,Authorization")
 CORS_SECONDS = 1_728_000
+ABSOLUTE = ("http://", "https://", "$scheme://")
+"""nginx redirects to a rewrite target that begins like this"""
 BUFFER_BYTES = 32 * 1024
 
 
@@ -51,14 +54,16 @@ def options_of(view: View, ingress: Object, annotations: Annotations) -> Options
     _accept_defaults(annotations)
     backend = _backend(view, ingress["metadata"]["namespace"], annotations)
     regex = bool(annotations.get("use-regex", values.boolean)) or "rewrite-target" in annotations
+    is_unverified = annotations.any_invalid("proxy-ssl-secret", "proxy-ssl-verify", "proxy-ssl-name")
     if annotations.get("canary", values.boolean):
-        return Options({}, regex, False, None, False, backend, _canary(annotations))
+        return Options({"status": 503} if is_unverified else {}, regex, False, None, False, backend, _canary(annotations))
     actions = shared_actions(view, ingress, annotations)
     _add_rewrites(actions, annotations)
     _add_answers(actions, annotations)
-    if annotations.any_invalid("proxy-ssl-secret", "proxy-ssl-verify"):
+    if is_unverified or annotations.any_invalid("rewrite-target"):  # without its rewrite, a request would reach other paths
         actions["status"] = 503
     wanted, forced = annotations.get("ssl-redirect", values.boolean), annotations.get("force-ssl-redirect", values.boolean)
+    forced = forced or annotations.any_invalid("force-ssl-redirect")
     root, www = annotations.get("app-root", _path), bool(annotations.get("from-to-www-redirect", values.boolean))
     return Options(actions, regex, forced or (False if wanted is False else None), root, www, backend, None)
 
@@ -82,14 +87,19 @@ def _path(text: str) -> str:
 
 
 def _rewrite_target(text: str) -> str:
-    if re.search(r"\$(?![0-9])", text) or "://" in text:
-        raise ValueError("expected a path, with $1 to $9 for the groups of the rule's path")
+    if text.startswith(ABSOLUTE):
+        template(re.sub(r"\$[0-9]", "--", text))
+        return text
+    if re.search(r"\$(?![0-9])", text):
+        raise ValueError("expected a path or a URL, with $1 to $9 for the groups of the rule's path")
     return text if text.startswith("$") and _path(f"/{text}") else _path(text)
 
 
 def _add_rewrites(actions: Actions, annotations: Annotations) -> None:
     rewrite = {"template": annotations.get("rewrite-target", _rewrite_target), "hostname": annotations.get("upstream-vhost", _host)}
-    if any(rewrite.values()):
+    if (rewrite["template"] or "").startswith(ABSOLUTE):
+        actions["redirect"] = {"url": rewrite["template"], "statusCode": 302, "rewrites": True}
+    elif any(rewrite.values()):
         actions["rewrite"] = {name: value for name, value in rewrite.items() if value}
     if prefix := annotations.get("x-forwarded-prefix", _path):
         actions["requestHeaders"] = {**actions.get("requestHeaders", {}), "set": [{"name": "X-Forwarded-Prefix", "value": prefix}]}
@@ -112,7 +122,7 @@ def _add_answers(actions: Actions, annotations: Annotations) -> None:
             "allowMethods": annotations.get("cors-allow-methods", values.words) or CORS_METHODS,
             "allowHeaders": annotations.get("cors-allow-headers", values.words) or CORS_HEADERS,
             "exposeHeaders": annotations.get("cors-expose-headers", values.words) or [],
-            "allowCredentials": annotations.get("cors-allow-credentials", values.boolean) is not False,
+            "allowCredentials": annotations.get("cors-allow-credentials", values.boolean) or "cors-allow-credentials" not in annotations,
             "maxAge": CORS_SECONDS if age is None else age,
             "literalWildcard": True,  # echoing any origin would open what browsers refuse today: `*` with credentials
         }
@@ -154,7 +164,9 @@ def _backend_tls(view: View, namespace: str, annotations: Annotations) -> Backen
 
 
 def _own_pair(view: View, namespace: str, text: str) -> str:
-    return key_pair(view, own_secret(namespace, text), "")
+    key = own_secret(namespace, text)
+    secret = view.get(SECRETS, key)
+    return "" if secret and secret["data"].keys() == {"ca.crt"} else key_pair(view, key, "")
 
 
 def _canary(annotations: Annotations) -> list[list[Condition]]:

@@ -10,9 +10,10 @@ from collections.abc import Iterator
 from typing import Any, cast
 from urllib.parse import quote
 
-from moorings_core.ports.objects import Key, Object
-from moorings_gateway.matching import PLAIN
-from moorings_gateway.model import MAX_PATH, Actions, Backend, Certificate, Rule
+from moorings_core.ports.objects import Key, Object, key_of
+from moorings_gateway.matching import PLAIN, path_key
+from moorings_gateway.model import MAX_PATH, Actions, Backend, Rule, closed, is_guarded
+from moorings_gateway.patterns import covering
 from moorings_gateway.resources import INGRESSES
 
 from . import local_issuer, values
@@ -21,13 +22,17 @@ from .backends import service_target
 from .classes import HTTP, HTTPS, class_problem, ingress_addresses, serves_ingress
 from .conditions import Problem, status_of
 from .ingress_annotations import options_of
-from .references import key_pair
+from .ingress_certificates import certificates_of
+from .ingress_hosts import CLIENT_CERTIFICATE, SHARED_WITH, TLS, Claim, Neighbours, hosts_of, tls_hosts
 from .view import Outcome, View, age
 
 ACME = "/.well-known/acme-challenge/"
 """Source: RFC 8555, 8.3"""
 TO_HTTPS: Actions = {"redirect": {"scheme": "https", "statusCode": 308}}
-REDIRECTS, PATHS, FALLBACKS = range(3)
+PATHS = 1
+FALLBACKS = 2
+ROOT = Claim.of({"pathType": "Exact", "path": "/"}, False)
+LOOKS_LIKE_REGEX = re.compile(r"[*(\[]")
 
 
 def reconcile_ingress(view: View, key: Key) -> Outcome:
@@ -57,24 +62,58 @@ class _Translation:
         self._view, self._ingress, self._namespace = view, ingress, ingress["metadata"]["namespace"]
         self.outcome, annotations = Outcome(), Annotations(ingress, OF_INGRESS)
         self._options = options_of(view, ingress, annotations)
-        self._issues = local_issuer.is_wanted(view, ingress, annotations)
-        self._hosts = list(dict.fromkeys(rule.get("host", "") for rule in ingress["spec"].get("rules") or ()))
-        self._with_tls = {host for tls in ingress["spec"].get("tls") or () for host in tls.get("hosts") or self._hosts}
-        self.outcome.fragment = {"rules": [*self._paths(), *self._fallbacks()], "certificates": list(self._certificates())}
+        self._neighbours = Neighbours(view, ingress)
+        annotations.accept(SHARED_WITH, lambda value: True)
+        self._hosts = hosts_of(ingress)
+        self._closing = {host: self._closing_cause(host) for host in self._hosts or ("",)}
+        issues = local_issuer.is_wanted(view, ingress, annotations)
+        certificates = certificates_of(view, ingress, self._neighbours, self.outcome, issues=issues)
+        self._with_tls = tls_hosts(ingress) | {certificate["hostname"] for certificate in certificates}
+        self.outcome.fragment = {"rules": [*self._app_roots(), *self._paths(), *self._fallbacks()], "certificates": certificates}
         self.outcome.warnings += [(ingress, reason, message) for reason, message in annotations.warnings()]
 
     def _warn(self, reason: str, message: str) -> None:
         self.outcome.warnings.append((self._ingress, reason, message))
 
+    def _closing_cause(self, host: str) -> str:
+        if source := self._neighbours.setting_source(CLIENT_CERTIFICATE, host):
+            return f"Ingress {key_of(source)} requires client certificates for the host, which only a Gateway can check"
+        if source := self._neighbours.refused_guard(host):
+            return f"a restricted path of Ingress {key_of(source)} is in conflict with another namespace"
+        return ""
+
     def _paths(self) -> Iterator[Rule]:
         for number, rule in enumerate(self._ingress["spec"].get("rules") or ()):
             for index, path in enumerate((rule.get("http") or {}).get("paths") or ()):
                 field = f"spec.rules[{number}].http.paths[{index}]"
-                try:
-                    match, backend = self._match(path), self._backend(field, path["backend"])
-                    yield from self._rules(field, rule.get("host", ""), match, backend, PATHS, path.get("path") or "/")
-                except ValueError as error:
-                    self._warn("InvalidPath", f"{field}: {error}")
+                yield from self._path(field, rule.get("host", ""), path)
+
+    def _path(self, field: str, host: str, path: Object) -> Iterator[Rule]:
+        text = path.get("path") or "/"
+        if not self._is_free(field, host, Claim.of(path, self._options.regex)):
+            return
+        try:
+            match = self._match(path)
+        except ValueError as error:
+            self._warn("InvalidPath", f"{field}: {error}")
+            yield from self._closed(field, host, text[:MAX_PATH])
+            return
+        yield from self._rules(field, host, match, self._backend(field, path["backend"]), PATHS, text)
+        if match[0] == "Prefix" and path["pathType"] == "ImplementationSpecific" and LOOKS_LIKE_REGEX.search(text):
+            self._warn("LiteralPath", f"{text} is taken as a prefix; for a regular expression set the annotation use-regex")
+            yield from self._closed(field, host, text)
+
+    def _closed(self, field: str, host: str, text: str) -> Iterator[Rule]:
+        """Close what a guarded path may have meant, so that its requests don't fall through to an open rule."""
+        claim = Claim.of({"pathType": "ImplementationSpecific", "path": text}, True)
+        if is_guarded(self._options.actions) and self._is_free(field, host, claim):
+            self._warn("UnenforcedRestriction", f"{field}: paths that begin with {claim.key[:100]} get 503 until the path is corrected")
+            yield closed({**self._rule(field, ("Regex", covering(text)), PATHS), "hosts": [(HTTP, host), (HTTPS, host)]})
+
+    def _is_free(self, field: str, host: str, claim: Claim | None) -> bool:
+        if conflict := self._neighbours.path_conflict(host, claim):
+            self._warn("HostConflict", f"{field} is not served for {host or 'all hosts'}: {conflict}")
+        return not conflict
 
     def _match(self, path: Object) -> tuple[str, str]:
         text, exact = path.get("path") or "/", path["pathType"] == "Exact"
@@ -82,24 +121,25 @@ class _Translation:
             raise ValueError(f"a path may have {MAX_PATH} characters")
         if self._options.regex and not exact and text != "/":
             return "Regex", values.regex(f"(?i)^(?:{values.regex(text)})")
-        if path["pathType"] == "ImplementationSpecific" and re.search(r"[*(\[]", text):
-            self._warn("LiteralPath", f"{text} is taken as a prefix; for a regular expression set the annotation use-regex")
         return "Exact" if exact else "Prefix", text
+
+    def _app_roots(self) -> Iterator[Rule]:
+        for host in self._hosts or ("",):
+            if self._options.app_root and self._is_free("app-root", host, ROOT):
+                yield self._redirect("app-root", host, ("Exact", "/"), {"url": self._options.app_root, "statusCode": 302})
 
     def _fallbacks(self) -> Iterator[Rule]:
         default, options = self._ingress["spec"].get("defaultBackend"), self._options
         for host in self._hosts or ("",):
-            if default:
+            if default and self._is_free("spec.defaultBackend", host, None):
                 yield from self._rules(
                     "spec.defaultBackend", host, ("Prefix", "/"), self._backend("spec.defaultBackend", default), FALLBACKS
                 )
-            if options.app_root:
-                yield self._redirect("app-root", host, ("Exact", "/"), {"url": options.app_root, "statusCode": 302})
-            if options.www_redirect and (other := _other_name(host)):
+            if options.www_redirect and (other := _other_name(host)) and self._is_free("from-to-www-redirect", other, None):
                 yield self._redirect("from-to-www-redirect", other, ("Prefix", "/"), {"hostname": host, "statusCode": 308})
 
     def _redirect(self, annotation: str, host: str, match: tuple[str, str], redirect: Object) -> Rule:
-        rank = REDIRECTS if match[0] == "Exact" else FALLBACKS
+        rank = PATHS if match[0] == "Exact" else FALLBACKS
         return {**self._rule(annotation, match, rank), "hosts": [(HTTP, host), (HTTPS, host)], "actions": {"redirect": redirect}}
 
     def _rule(self, field: str, match: tuple[str, str], rank: int) -> Rule:
@@ -111,16 +151,19 @@ class _Translation:
         rule: Rule = {**self._rule(field, match, rank), "hosts": [(HTTP, host), (HTTPS, host)], "backends": [backend]}
         if self._options.canary is not None:
             for conditions in self._options.canary:
-                yield {**rule, "canary": True, "conditions": conditions}
+                yield {**(closed(rule) if "status" in self._options.actions else rule), "canary": True, "conditions": conditions}
             return
-        is_challenge, actions = f"{match[1]}/".startswith(ACME), _for_path(self._options.actions, written, is_regex=match[0] == "Regex")
+        is_challenge, actions = path_key(*match).startswith(ACME), _for_path(self._options.actions, written, is_regex=match[0] == "Regex")
         for name in ("basicAuth", "externalAuth", "rewrite") if is_challenge else ():
             actions.pop(name, None)
         if "target" in backend and backend["target"]["protocol"] == "h2" and "maxBody" in actions:
             actions["maxLength"] = actions.pop("maxBody")
             self._warn("UnsupportedAnnotation", f"{field}: proxy-body-size limits only bodies with a Content-Length: endpoints of HTTP/2")
+        if not (is_challenge or "status" in actions) and (cause := self._closing[host]):
+            actions["status"] = 503
+            self._warn("UnenforcedRestriction", f"requests for {host or 'all hosts'} get 503: {cause}")
         rule["actions"] = cast("Actions", actions)
-        has_tls = host in self._with_tls or f"*.{host.partition('.')[2]}" in self._with_tls
+        has_tls = host in self._with_tls or self._neighbours.setting_source(TLS, host) is not None
         if not is_challenge and (has_tls if self._options.ssl_redirect is None else self._options.ssl_redirect):
             yield {**rule, "hosts": [(HTTP, host)], "backends": [], "actions": TO_HTTPS}
             rule["hosts"] = [(HTTPS, host)]
@@ -135,21 +178,6 @@ class _Translation:
         except Problem as problem:
             self._warn(problem.reason, f"{field}: {problem}; its requests get 503")
             return {"weight": 1, "actions": {"status": 503}}
-
-    def _certificates(self) -> Iterator[Certificate]:
-        for number, tls in enumerate(self._ingress["spec"].get("tls") or ()):
-            hosts = [host for host in tls.get("hosts") or self._hosts if host]
-            if not hosts or not tls.get("secretName"):
-                continue
-            key = Key(self._namespace, tls["secretName"])
-            if self._issues:
-                local_issuer.request(self.outcome, key, hosts)
-            try:
-                pems = [key_pair(self._view, key, "InvalidCertificate")]
-                yield from (Certificate(frontend=HTTPS, hostname=host, pems=pems, order=age(self._ingress)) for host in hosts)
-            except Problem as problem:
-                if not (self._issues and local_issuer.is_missing(self._view, key)):
-                    self._warn(problem.reason, f"spec.tls[{number}]: {problem}; the default certificate is served")
 
 
 def _for_path(actions: Actions, path: str, *, is_regex: bool) -> dict[str, Any]:

@@ -9,17 +9,22 @@ import hashlib
 from collections.abc import Iterator, Sequence
 from functools import partial
 
-from moorings_core.client.resources import ENDPOINT_SLICES, SERVICES
+from moorings_core.addresses import parse_network
+from moorings_core.client.resources import ENDPOINT_SLICES, SECRETS, SERVICES
 from moorings_core.ports.dns import SERVICE_NAME
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.gateway import NAMESPACE
+from moorings_core.ports.objects import Key, Object, Resource, key_of
 from moorings_gateway.model import Frontend, is_udp
 from moorings_gateway.resources import GROUP
 
 from .conditions import status_of
-from .ownership import OWNER
+from .ownership import OWNER, fragment_name, owner_of
 from .view import Outcome, View
 
 MAX_NAME = 63
+DISCARD_PORT = 9
+"""The target of a Service that only keeps its address; no node serves it"""
+SOURCE_RANGES = "service.beta.kubernetes.io/load-balancer-source-ranges"
 MANAGED_BY = "endpointslice.kubernetes.io/managed-by", "gateway.moorings.dev"
 
 
@@ -39,6 +44,27 @@ def gateway_service(gateway: Object, frontends: Sequence[Frontend]) -> Object:
     found = service(service_key(gateway), frontends, next(iter(requested_addresses(gateway)), ""))
     found["metadata"] |= {"labels": labels, "annotations": infrastructure.get("annotations", {}), "ownerReferences": [_owner(gateway)]}
     return found
+
+
+def parked_service(view: View, gateway: Object) -> Iterator[tuple[Resource, Object]]:
+    """Yield the Service of a Gateway that serves nothing now, if it has one: deleting it would give its address away."""
+    if present := _own_service(view, service_key(gateway)):
+        spec = service(key_of(present), (), present["spec"].get("loadBalancerIP", ""))["spec"]
+        ports = ({field: port.get(field, "") for field in ("name", "protocol", "port")} for port in present["spec"]["ports"])
+        spec["ports"] = [port | {"targetPort": DISCARD_PORT} for port in ports]
+        yield SERVICES, gateway_service(gateway, ()) | {"spec": spec}
+
+
+def restrict_sources(view: View, key: Key, frontends: Sequence[Frontend]) -> None:
+    """Give frontends the source ranges of their Service, because clients can also reach them at the nodes' own addresses."""
+    present = view.get(SERVICES, key)
+    if present is None:
+        return
+    annotation = present["metadata"]["annotations"].get(SOURCE_RANGES, "").strip()
+    if texts := present["spec"].get("loadBalancerSourceRanges") or (annotation.split(",") if annotation else []):
+        networks = [parse_network(text.strip()) for text in texts]
+        for frontend in frontends:
+            frontend["sourceRanges"] = [] if None in networks else list(map(str, networks))
 
 
 def service(key: Key, frontends: Sequence[Frontend], address: str = "") -> Object:
@@ -71,9 +97,13 @@ def addresses(view: View, key: Key) -> list[Object]:
 def reconcile_slices(shard: int, view: View, key: Key) -> Outcome:
     """Return one shard of the EndpointSlices of one of this controller's Services."""
     found, outcome = _own_service(view, key), Outcome()
-    if found is None:
+    if found is None or (owner := owner_of(found)) is None:
         return outcome
-    for port in found["spec"]["ports"]:
+    own_ports = view.node_ports.held_by(str(owner))
+    view.get(SECRETS, Key(NAMESPACE, fragment_name(owner)))  # changes with the owner's ports
+    for port in found["spec"].get("ports") or ():
+        if port["targetPort"] not in own_ports:  # an edited Service must not lead to another namespace's Gateway
+            continue
         for piece in _slices(view, found, port, shard):
             outcome.objects.append((ENDPOINT_SLICES, piece))
             outcome.counts.add((("served", key), port["targetPort"]))

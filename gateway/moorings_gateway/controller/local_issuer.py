@@ -1,7 +1,7 @@
 """The local issuer: TLS Secrets signed by a CA of the cluster's own, for labs and other places that no public CA reaches.
 
-Ingresses and Gateways ask for a Secret with their hosts. It is issued unless somebody else has made it, issued again when the hosts
-change or a third of its lifetime is left, and deleted when nothing asks for it any more.
+Ingresses and Gateways ask for a Secret with their hosts. It is issued unless somebody else has made or changed it, issued again when
+the hosts change or a third of its lifetime is left, and deleted when nothing asks for it any more.
 """
 
 from __future__ import annotations
@@ -45,9 +45,10 @@ def request(outcome: Outcome, key: Key, hosts: Iterable[str]) -> None:
     outcome.counts |= {(("issue", key), host) for host in hosts}
 
 
-def is_missing(view: View, key: Key) -> bool:
-    """Whether a Secret has yet to be issued."""
-    return view.get(SECRETS, key) is None
+def is_responsible(view: View, key: Key) -> bool:
+    """Whether a Secret is missing or is the issuer's own."""
+    secret = view.get(SECRETS, key)
+    return secret is None or OWNER in secret["metadata"]["annotations"]
 
 
 def reconcile_authority(view: View, key: Key) -> Outcome:
@@ -62,7 +63,7 @@ def reconcile_authority(view: View, key: Key) -> Outcome:
 def reconcile_certificate(view: View, key: Key) -> Outcome:
     """Return a Secret that is asked for."""
     hosts, found = sorted(view.counts(("issue", key))), view.get(SECRETS, key)
-    if not hosts or (found is not None and OWNER not in found["metadata"]["annotations"]):
+    if not hosts or not is_responsible(view, key):
         return Outcome()
     ca = view.get(SECRETS, CA_SECRET)
     if found is not None and (ca is None or _is_current(view, found, hosts, ca)):

@@ -18,7 +18,7 @@ from moorings_core.ports.gateway import CONTROLLER, NAMESPACE
 from moorings_core.ports.objects import Key, Object, Resource, key_of
 from moorings_gateway import resources
 
-from . import backends, classes, gateways, ingresses, load_balancer, local_issuer, node_access, routes, shard_work, writer
+from . import backends, classes, fragment_size, gateways, ingresses, load_balancer, local_issuer, node_access, routes, shard_work, writer
 from .conditions import Problem
 from .informers import INDEXES, OWNED, essence, informers
 from .install import install
@@ -99,7 +99,7 @@ class GatewayController:
                 self._queue.add(work)
             for name, function in INDEXES.get(resource, {}).items():
                 for value in {value for obj in states for value in function(obj)}:
-                    self._cache.invalidate((resource, name, value))
+                    self._cache.invalidate_index(resource, name, value, key_of(states[0]).namespace)
 
     async def _reconcile(self, work: Work) -> float | None:
         await asyncio.sleep(0)  # work without writes would never let the server's other tasks run
@@ -114,10 +114,16 @@ class GatewayController:
             and not self._cache.counters.get(("issue", work.key))
         ):
             self._cache.release(work)
+        if not fragment_size.fits(outcome.fragment):
+            outcome.fragment = fragment_size.closed_fragment(outcome.fragment)
+            outcome.warnings[:0] = [(source, "TooLarge", fragment_size.TOO_LARGE)] if source else []
         try:
             writes = writer.plan(work, outcome, self._informers)
         except Problem as problem:
             self._warn(work, [(source, problem.reason, problem.message)] if source else [])
+            if outcome.fragment:  # the version that is being served may lack a new restriction
+                for write in writer.plan(work, Outcome(outcome.fragment, statuses=outcome.statuses), self._informers):
+                    await writer.apply(self._client, write)
             raise
         self._warn(work, outcome.warnings)
         for write in writes:
@@ -138,6 +144,7 @@ class GatewayController:
         before = self._warned.pop(work, set())
         for obj, reason, message in warnings:
             if (reason, message) not in before:
+                before.add((reason, message))
                 self._events.event(obj, "Warning", reason, message)
         if warnings:
             self._warned[work] = {(reason, message) for _, reason, message in warnings}

@@ -35,6 +35,10 @@ class NodePorts:
             self._assigned[owner] = ports
         return ports
 
+    def held_by(self, owner: str) -> Collection[int]:
+        """Return the ports of an owner."""
+        return self._assigned.get(owner, {}).values()
+
     def _take(self) -> int:
         if len(self._used) == len(self._ports):
             return 0

@@ -2,6 +2,10 @@
 
 from __future__ import annotations
 
+import hashlib
+
+import orjson
+
 from moorings_core.ports.objects import Key, Object
 from moorings_gateway.resources import PREFIX
 
@@ -21,3 +25,13 @@ def owner_of(obj: Object) -> Work | None:
     """Return the reconciler that an object belongs to."""
     parts = obj["metadata"]["annotations"].get(OWNER, "").split("/")
     return Work(parts[0], Key(*parts[1:])) if len(parts) == 3 and "#" not in parts[0] else None
+
+
+def digest_of(obj: Object) -> str:
+    """Return the value of the annotation DIGEST for an object as its reconciler wants it."""
+    return hashlib.sha256(orjson.dumps(obj, option=orjson.OPT_SORT_KEYS)).hexdigest()[:20]
+
+
+def fragment_name(work: Work) -> str:
+    """Return the name of the Secret with a reconciler's fragment."""
+    return f"{work.kind.lower()}-{hashlib.sha256(str(work).encode()).hexdigest()[:20]}"

@@ -45,6 +45,18 @@ def bundle(data: bytes) -> str:
         raise ValueError("expected certificates in PEM") from error
 
 
+def names(pem: str) -> set[str]:
+    """Return the host names of a chain's first certificate: its DNS names, or without any, its common name."""
+    certificate = x509.load_pem_x509_certificate(pem.encode())
+    try:
+        extensions = (extension.value for extension in certificate.extensions)
+        lists = (value.get_values_for_type(x509.DNSName) for value in extensions if isinstance(value, x509.SubjectAlternativeName))
+        common = [str(attribute.value) for attribute in certificate.subject.get_attributes_for_oid(x509.NameOID.COMMON_NAME)]
+        return {name.lower() for name in next(lists, None) or common}
+    except (ValueError, TypeError, x509.DuplicateExtension, x509.UnsupportedGeneralNameType):
+        return set()
+
+
 def _load(pem: str) -> None:
     """Python's contexts have OpenSSL's security level 2, as Debian's programs do."""
     with anonymous_file("certificate", pem.encode()) as path:

@@ -11,6 +11,7 @@ from moorings_gateway.resources import PREFIX
 from . import values
 from .access_annotations import access_actions
 from .annotations import Annotations
+from .unenforced import close_unenforced
 from .view import Outcome, View
 
 
@@ -18,6 +19,8 @@ def route_actions(view: View, route: Object, outcome: Outcome) -> Actions:
     """Return the actions of a route's annotations, and add to the outcome which have no effect."""
     annotations = Annotations(route, (PREFIX,))
     actions = shared_actions(view, route, annotations) if route["kind"] in ("HTTPRoute", "GRPCRoute") else {}
+    if close_unenforced(route, annotations):
+        actions["status"] = 503
     outcome.warnings = [(route, reason, message) for reason, message in annotations.warnings()]
     return actions
 

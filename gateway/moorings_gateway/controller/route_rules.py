@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from typing import Any, cast
 
 from moorings_core.ports.objects import Object
-from moorings_gateway.model import Actions, Backend, Condition, Rule
+from moorings_gateway.model import Actions, Backend, Condition, Rule, closed, is_guarded
+from moorings_gateway.patterns import covering
 from moorings_gateway.resources import PREFIX
 
 from .backends import RouteBackends
@@ -39,8 +41,31 @@ def rules_of(route: Object, hosts: list[tuple[str, str]], backends: RouteBackend
             raise Problem("UnsupportedValue", f"{field}: {error}") from error
 
 
+def closed_rules(route: Object, hosts: list[tuple[str, str]], common: Actions) -> Iterator[Rule]:
+    """Yield closed rules for the guarded paths of a route that is not accepted: their requests must not fall through to other routes."""
+    for number, rule in enumerate(route["spec"].get("rules") or ()):
+        if is_guarded(common) or any(item["type"] not in (*FILTERS, "RequestMirror") for item in rule.get("filters") or ()):
+            for match in rule.get("matches") or ({},):
+                about = {"route": "/".join(referrer(route)), "field": f"spec.rules[{number}]", "hosts": hosts}
+                yield closed(cast("Rule", about | _widened_match(route, match, number)))
+
+
+def _widened_match(route: Object, match: Object, number: int) -> Object:
+    """Return a match without the parts that are invalid."""
+    with suppress(ValueError):
+        return _match(route, match, number)
+    order = [-isinstance(match.get("method"), str), -len(match.get("headers", ())), -len(match.get("queryParams", ())), *age(route), number]
+    with suppress(ValueError):
+        return _match(route, {**match, "headers": (), "queryParams": ()}, number) | {"order": order}
+    text = f"/{match['method'].get('service', '')}" if route["kind"] == "GRPCRoute" else match["path"]["value"]
+    return {"pathType": "Regex", "path": covering(text), "order": order}
+
+
 def _rules(route: Object, rule: Object, about: Any, number: int, backends: RouteBackends, common: Actions) -> Iterator[Rule]:
     actions: Actions = {**common, **_actions(rule.get("filters") or (), backends)}
+    if removed := common.get("requestHeaders", {}).get("remove"):
+        modifier = actions["requestHeaders"]
+        actions["requestHeaders"] = {**modifier, "remove": sorted({*removed, *modifier.get("remove", ())})}
     if timeouts := [found for each in (rule.get("timeouts") or {}).values() if (found := milliseconds(each))]:
         actions["timeout"] = min(timeouts)
     if "retry" in rule:
@@ -50,12 +75,16 @@ def _rules(route: Object, rule: Object, about: Any, number: int, backends: Route
     weighted = [backend for each in rule.get("backendRefs") or () if (backend := _backend(each, backends))["weight"]]
     matches: Sequence[Object] = rule.get("matches") or ({},)
     for match in matches:
-        kind, path = _grpc_path(match.get("method") or {}) if route["kind"] == "GRPCRoute" else _http_path(match.get("path") or {})
-        method: list[Condition] = [{"source": "method", "value": match["method"]}] if isinstance(match.get("method"), str) else []
-        headers, query = _conditions("header", match.get("headers") or ()), _conditions("query", match.get("queryParams") or ())
-        order = [-len(method), -len(headers), -len(query), *age(route), number]
-        matched = {"pathType": kind, "path": path, "order": order, "conditions": method + headers + query}
-        yield cast("Rule", {**about, **matched, "backends": weighted, "actions": actions})
+        translation = cast("Rule", {**about, **_match(route, match, number), "backends": weighted, "actions": actions})
+        yield closed(translation) if "status" in common else translation
+
+
+def _match(route: Object, match: Object, number: int) -> Object:
+    kind, path = _grpc_path(match.get("method") or {}) if route["kind"] == "GRPCRoute" else _http_path(match.get("path") or {})
+    method: list[Condition] = [{"source": "method", "value": match["method"]}] if isinstance(match.get("method"), str) else []
+    headers, query = _conditions("header", match.get("headers") or ()), _conditions("query", match.get("queryParams") or ())
+    order = [-len(method), -len(headers), -len(query), *age(route), number]
+    return {"pathType": kind, "path": path, "order": order, "conditions": method + headers + query}
 
 
 def _http_path(path: Object) -> tuple[str, str]:

@@ -17,7 +17,7 @@ from .conditions import Problem, conditions, status_of
 from .listeners import Listener, allows_namespace, listeners_of, parent_of
 from .references import Referrer, referrer
 from .route_annotations import route_actions
-from .route_rules import rules_of
+from .route_rules import closed_rules, rules_of
 from .view import Outcome, View
 
 Hosts = dict[tuple[str, str], None]
@@ -33,7 +33,9 @@ def reconcile_route(resource: Resource, view: View, key: Key) -> Outcome:
     judged = [(each, *found) for each in route["spec"].get("parentRefs") or () if (found := parents.attach(each))]
     problems = {gateway: _translate(view, route, gateway, list(hosts), outcome) for gateway, hosts in parents.hosts.items()}
     if any(unsupported for unsupported, _ in problems.values()):
-        outcome.fragment, outcome.counts = {}, set()
+        attached = [host for hosts in parents.hosts.values() for host in hosts]
+        outcome.fragment = {"rules": list(closed_rules(route, attached, route_actions(view, route, outcome)))}
+        outcome.counts = set()
     before = status_of(route).get("parents") or []
     ours = [_status(view, route, each, rejected or problems[gateway][0], problems[gateway][1]) for each, gateway, rejected in judged]
     others = [each for each in before if each["controllerName"] != CONTROLLER]

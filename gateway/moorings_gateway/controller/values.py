@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import re
-import warnings
 from ipaddress import ip_network
 
+from moorings_core.addresses import parse_network
 from moorings_core.values.durations import parse_duration
+from moorings_gateway.patterns import searcher
 
 MAX_REGEX = 4200
 MAX_MILLISECONDS = 24 * 3600 * 1000
@@ -14,13 +15,12 @@ SIZES = {"": 1, "k": 1 << 10, "m": 1 << 20, "g": 1 << 30}
 
 
 def regex(text: str) -> str:
-    """A regular expression that Python reads; the data plane's PCRE reads nearly all of those alike."""
+    """A regular expression in PCRE's syntax."""
     if len(text) > MAX_REGEX:
         raise ValueError(f"a regular expression may have {MAX_REGEX} characters")
     try:
-        with warnings.catch_warnings(action="ignore"):
-            re.compile(header_value(text))
-    except (re.error, RecursionError, OverflowError) as error:
+        searcher(header_value(text))
+    except ValueError as error:
         raise ValueError(f"{text!r} is no regular expression: {error}") from error
     return text
 
@@ -78,6 +78,6 @@ def words(text: str) -> list[str]:
 
 def networks(text: str) -> list[str]:
     """Addresses and ranges with commas."""
-    if not words(text):
+    if not words(text) or "%" in text:
         raise ValueError("expected addresses or ranges such as 10.0.0.0/8")
-    return [str(ip_network(each, strict=False)) for each in words(text)]
+    return [str(parse_network(str(ip_network(each, strict=False)))) for each in words(text)]

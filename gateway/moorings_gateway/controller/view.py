@@ -99,6 +99,13 @@ class Cache:
                 self._forget(reader)
                 self.invalidate(reader)
 
+    def invalidate_index(self, resource: Resource, index: str, value: str, namespace: str) -> None:
+        """Queue the readers of an index's value after a change of an object in a namespace."""
+        self.invalidate((resource, index, value))
+        for reader in self._readers.get(("shared", resource, index, value), ()):
+            if isinstance(reader, Work) and reader.key.namespace != namespace:
+                self._enqueue(reader)
+
     def count(self, work: Work, counts: Collection[Count]) -> set[Hashable]:
         """Replace what a reconciler adds to the counters; return the topics that have changed."""
         before = self._counts.pop(work, ())
@@ -146,6 +153,12 @@ class View:
         """Return the objects with a value in an index (see `informers.INDEXES`), the oldest first."""
         self._cache.note(self._reader, (resource, index, value))
         return sorted(self._cache.informers[resource].by_index(index, value), key=age)
+
+    def shared(self, resource: Resource, index: str, value: str, namespace: str) -> Sequence[Object]:
+        """Like `select`, but empty while all the objects are in the given namespace: then they don't depend on each other."""
+        self._cache.note(self._reader, ("shared", resource, index, value))
+        is_shared = any(obj["metadata"]["namespace"] != namespace for obj in self._cache.informers[resource].by_index(index, value))
+        return self.select(resource, index, value) if is_shared else ()
 
     def listed(self, resource: Resource, key: Key) -> Collection[str]:
         """Return the names of the nodes in an EndpointSlice or a RoleBinding."""

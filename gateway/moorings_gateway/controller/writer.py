@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import hashlib
 from collections.abc import Iterator, Mapping
 
 import orjson
@@ -18,7 +17,7 @@ from moorings_gateway.resources import FRAGMENT
 
 from .conditions import Problem, status_of
 from .informers import OWNED
-from .ownership import DIGEST, NODE_PORTS, OWNER
+from .ownership import DIGEST, NODE_PORTS, OWNER, digest_of, fragment_name
 from .view import Outcome, Work
 
 
@@ -30,7 +29,7 @@ def plan(work: Work, outcome: Outcome, informers: Mapping[Resource, Informer]) -
     writes = [write for (resource, key), obj in wanted.items() for write in _object(resource, obj, informers[resource].items.get(key))]
     for resource in OWNED:
         stale = (obj for obj in informers[resource].by_index("owner", str(work)) if (resource, key_of(obj)) not in wanted)
-        writes += [Delete(resource, *key_of(obj), uid=obj["metadata"]["uid"]) for obj in stale]
+        writes += [Delete(resource, *key_of(obj), uid=obj["metadata"]["uid"], version=obj["metadata"]["resourceVersion"]) for obj in stale]
     return writes + [write for each in outcome.statuses for write in _status(*each)]
 
 
@@ -47,17 +46,14 @@ def _fragment(work: Work, fragment: model.Fragment) -> Iterator[tuple[Resource, 
     if not any(fragment.values()):
         return
     data = model.encode(fragment)
-    if len(data[model.KEY]) * 3 // 4 > model.MAX_BYTES:
-        raise Problem("TooLarge", f"its rules and certificates take over {model.MAX_BYTES:,} bytes, so what was served stays: split it")
-    name = f"{work.kind.lower()}-{hashlib.sha256(str(work).encode()).hexdigest()[:20]}"
+    name = fragment_name(work)
     ports = {each["name"]: each["nodePort"] for each in fragment.get("frontends", ())}
     annotations = {NODE_PORTS: orjson.dumps(ports).decode()} if ports else {}
     yield SECRETS, {"metadata": {"namespace": NAMESPACE, "name": name, "annotations": annotations}, "type": FRAGMENT, "data": data}
 
 
 def _marked(work: Work, resource: Resource, obj: Object) -> Object:
-    digest = hashlib.sha256(orjson.dumps(obj, option=orjson.OPT_SORT_KEYS)).hexdigest()[:20]
-    annotations = {**obj["metadata"].get("annotations", {}), OWNER: str(work), DIGEST: digest}
+    annotations = {**obj["metadata"].get("annotations", {}), OWNER: str(work), DIGEST: digest_of(obj)}
     return {"apiVersion": resource.api_version, "kind": resource.kind, **obj, "metadata": {**obj["metadata"], "annotations": annotations}}
 
 

@@ -126,6 +126,10 @@ INVALID = {
     "not-served": {"auth-url": "https://unserved.test/"},
     "variable": {"auth-url": "http://a.default.svc/$remote_user"},
     "method": {"auth-url": "http://a.default.svc/", "auth-method": "PATCH"},
+    "headers": {"auth-url": "http://a.default.svc/", "auth-response-headers": "X-User X-Groups"},
+    "rate": {"limit-rps": "5/s"},
+    "zone": {"denylist-source-range": "fe80::1%eth0"},
+    "rewrite": {"rewrite-target": "/public/$uri"},
 }
 
 

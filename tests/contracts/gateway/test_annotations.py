@@ -205,15 +205,17 @@ async def test_https_to_endpoints(world, tmp_path):
     context.load_cert_chain(*pair.write(tmp_path, "inner"))
     await world.service("secure", tls=context)
     await world.api.create(secret("ca", {"ca.crt": authority.certificate.cert_pem, "tls.crt": pair.cert_pem, "tls.key": pair.key_pem}))
+    await world.api.create(secret("ca-only", {"ca.crt": authority.cert_pem}))
     verified = {"backend-protocol": "HTTPS", "proxy-ssl-secret": "default/ca", "proxy-ssl-verify": "on"}
     cases = {
         "https": {"backend-protocol": "https"},
         "older": {"ingress.kubernetes.io/secure-backends": "true"},
         "verified": verified | {"proxy-ssl-name": "inner.test"},
         "misnamed": verified | {"proxy-ssl-name": "other.test"},
+        "ca-only": verified | {"proxy-ssl-name": "inner.test", "proxy-ssl-secret": "ca-only"},
     }
     await world.apply(*(ingress(name, rule(f"{name}.test", ("Prefix", "/", "secure")), annotations=each) for name, each in cases.items()))
-    assert [await world.who(f"http://{name}.test/") for name in cases] == ["secure", "secure", "secure", 503]
+    assert [await world.who(f"http://{name}.test/") for name in cases] == ["secure", "secure", "secure", 503, "secure"]
 
 
 async def test_affinity(world):
