@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Generic, NamedTuple, TypeVar
 
 from .matching import REGEX, most_specific, path_key, regex_length
-from .model import Certificate, Fragment, Frontend, Listener, Rule
+from .model import Certificate, Fragment, Frontend, Listener, Rule, is_guarded
 
 K = TypeVar("K", bound=Hashable)
 V = TypeVar("V")
@@ -121,7 +121,10 @@ def _certificates(fragment: Fragment) -> dict[Host, list[Certificate]]:
 
 
 def _with_canaries(rules: list[Rule]) -> Iterator[Rule]:
-    """A canary has the actions of the main rule, its authentication above all, and has to be of the same namespace."""
+    """A canary has the actions of the main rule, its authentication above all, and has to be of the same namespace.
+
+    One that asks for a restriction has actions that close it; they apply if the main rule is open.
+    """
     canaries = [rule for rule in rules if rule.get("canary")]
     for main in rules:
         if not main.get("canary"):
@@ -129,5 +132,6 @@ def _with_canaries(rules: list[Rule]) -> Iterator[Rule]:
                 if canary["route"].split("/")[1] == main["route"].split("/")[1] and (
                     main["pathType"] != "Regex" or canary["path"] == main["path"]
                 ):
-                    yield {**canary, "actions": main.get("actions", {})}
+                    actions = main.get("actions", {})
+                    yield {**canary, "actions": actions if is_guarded(actions) else canary.get("actions", actions)}
             yield main

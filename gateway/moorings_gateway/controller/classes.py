@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 from moorings_core.client.resources import SERVICES
 from moorings_core.ports.gateway import CLASS, CONTROLLER, INGRESS_SERVICE, NAMESPACE
 from moorings_core.ports.objects import Key, Object
@@ -17,6 +19,7 @@ from .view import Outcome, View
 HTTP, HTTPS = "ingress:80", "ingress:443"
 SERVICE = Key(NAMESPACE, INGRESS_SERVICE)
 IS_DEFAULT = "ingressclass.kubernetes.io/is-default-class"
+RESTRICTED_LABEL = re.compile(r"([^/]+\.)?node-(restriction|role)\.kubernetes\.io/")
 CLASS_ANNOTATION = "kubernetes.io/ingress.class"
 DEFAULT_SECRET, DEFAULT_HOST = Key(NAMESPACE, "default-certificate"), "ingress.invalid"
 
@@ -59,7 +62,15 @@ def reconcile_ingress_frontends(view: View, key: Key) -> Outcome:
     service = load_balancer.service(SERVICE, frontends, view.parameters.get("address", ""))
     service["metadata"]["annotations"] = dict(view.parameters.get("serviceAnnotations") or {})
     outcome.objects.append((SERVICES, service))
+    _check_node_selector(view, outcome)
     return outcome
+
+
+def _check_node_selector(view: View, outcome: Outcome) -> None:
+    labels = view.parameters.get("nodeSelector")
+    if labels and not any(RESTRICTED_LABEL.match(name) for name in labels) and (service := view.get(SERVICES, SERVICE)):
+        message = "a node may be able to label itself and read the private keys; use a label of node-restriction.kubernetes.io/"
+        outcome.warnings.append((service, "UnprotectedNodeSelector", f"gateway.parameters.nodeSelector: {message}"))
 
 
 def _default_certificate(view: View, outcome: Outcome) -> list[str]:

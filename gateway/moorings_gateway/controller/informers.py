@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from typing import Any
 
+from moorings_core.addresses import parse_address
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import CONFIG_MAPS, ENDPOINT_SLICES, NAMESPACES, NODES, ROLE_BINDINGS, SECRETS, SERVICES
 from moorings_core.ports.client import Client
@@ -90,7 +91,9 @@ def _trimmed(resource: Resource, obj: Object) -> Object:
 def _node(parameters: Mapping[str, Any], node: Object) -> Object:
     """A node serves while its agent restarts or is not ready; only one that is not heard of is left out."""
     metadata, status = node["metadata"], node.get("status") or {}
-    addresses = [each["address"] for each in status.get("addresses") or () if each["type"] == "InternalIP"]
+    addresses = [
+        each["address"] for each in status.get("addresses") or () if each["type"] == "InternalIP" and _is_endpoint(each["address"])
+    ]
     return {
         "metadata": {"name": metadata["name"], "resourceVersion": metadata["resourceVersion"]},
         "selected": selects(parameters, metadata.get("labels") or {}),
@@ -99,3 +102,11 @@ def _node(parameters: Mapping[str, Any], node: Object) -> Object:
         "IPv4": next((each for each in addresses if ":" not in each), ""),
         "IPv6": next((each for each in addresses if ":" in each), ""),
     }
+
+
+def _is_endpoint(text: str) -> bool:
+    """A node writes its own addresses. One that the API refuses in an EndpointSlice would block the slice of all nodes in its shard."""
+    address = parse_address(text)
+    if address is None or str(address) != text:
+        return False
+    return not (address.is_loopback or address.is_link_local or address.is_multicast or address.is_unspecified)

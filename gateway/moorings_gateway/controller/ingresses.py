@@ -24,6 +24,7 @@ from .conditions import Problem, status_of
 from .ingress_annotations import options_of
 from .ingress_certificates import certificates_of
 from .ingress_hosts import CLIENT_CERTIFICATE, SHARED_WITH, TLS, Claim, Neighbours, hosts_of, tls_hosts
+from .unenforced import has_restriction
 from .view import Outcome, View, age
 
 ACME = "/.well-known/acme-challenge/"
@@ -150,6 +151,8 @@ class _Translation:
     def _rules(self, field: str, host: str, match: tuple[str, str], backend: Backend, rank: int, written: str = "/") -> Iterator[Rule]:
         rule: Rule = {**self._rule(field, match, rank), "hosts": [(HTTP, host), (HTTPS, host)], "backends": [backend]}
         if self._options.canary is not None:
+            if has_restriction(self._ingress):
+                rule["actions"] = {"status": 503}
             for conditions in self._options.canary:
                 yield {**(closed(rule) if "status" in self._options.actions else rule), "canary": True, "conditions": conditions}
             return

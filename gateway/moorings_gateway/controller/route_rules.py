@@ -45,7 +45,8 @@ def closed_rules(route: Object, hosts: list[tuple[str, str]], common: Actions) -
     """Yield closed rules for the guarded paths of a route that is not accepted: their requests must not fall through to other routes."""
     for number, rule in enumerate(route["spec"].get("rules") or ()):
         if is_guarded(common) or any(item["type"] not in (*FILTERS, "RequestMirror") for item in rule.get("filters") or ()):
-            for match in rule.get("matches") or ({},):
+            matches: Sequence[Object] = rule.get("matches") or ({},)
+            for match in matches:
                 about = {"route": "/".join(referrer(route)), "field": f"spec.rules[{number}]", "hosts": hosts}
                 yield closed(cast("Rule", about | _widened_match(route, match, number)))
 

@@ -8,8 +8,9 @@ import pytest
 
 from moorings_core.client.resources import SERVICES
 from moorings_core.pki.authority import Authority
-from moorings_gateway.resources import INGRESSES, PREFIX
+from moorings_gateway.resources import GATEWAYS, INGRESSES, PREFIX
 
+from .test_annotations import canary
 from .test_hitless import tls_secret
 from .wire import send
 from .world import LOOPBACK, NGINX, attached, gateway, ingress, rule, unverified
@@ -128,3 +129,35 @@ async def test_a_session_of_another_port_does_not_replace_a_client_certificate(w
         assert first.recv(100)
         with pytest.raises(ssl.SSLError):
             await asyncio.to_thread(connect, await world.node_port("mutual"), first.session)
+
+
+async def test_a_restricted_canary_of_an_open_ingress_is_closed(world):
+    annotations = OFFICE | {"canary-weight": "100"}
+    await world.apply(*canary("alone", annotations), *canary("copied", annotations, OFFICE))
+    assert [await world.who(f"http://{name}.test/", source="127.0.0.9") for name in ("alone", "copied")] == [503, "b"]
+
+
+async def test_a_restriction_on_a_gateway_closes_it(world):
+    await world.apply(gateway("whole"), attached("whole", "whole"))
+    port = await world.node_port("whole")
+    await world.api.client.patch(GATEWAYS, "whole", "default", {"metadata": {"annotations": OFFICE}})
+    await world.settled()
+    assert "allowlist" in (await world.api.client.get(GATEWAYS, "whole", "default"))["status"]["conditions"][0]["message"]
+    with pytest.raises(ConnectionRefusedError):
+        await send(port, "any.test")
+
+
+async def test_source_ranges_hold_for_datagrams(world):
+    spec = {"ports": [{"port": 80, "protocol": "UDP"}]}
+    with socket.socket(type=socket.SOCK_DGRAM | socket.SOCK_NONBLOCK) as endpoint:
+        endpoint.bind((LOOPBACK, 0))
+        await world.api.create({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "udp"}, "spec": spec})
+        await world.endpoint("udp", endpoint.getsockname()[1])
+        await world.apply(gateway("udp", {"protocol": "UDP"}), attached("udp", "udp", kind="UDPRoute", service="udp"))
+        await world.api.client.patch(SERVICES, "gateway-udp", "default", {"spec": {"loadBalancerSourceRanges": ["127.0.1.0/24"]}})
+        await world.settled()
+        for source in ("127.0.2.1", "127.0.1.1"):
+            with socket.socket(type=socket.SOCK_DGRAM) as client:
+                client.bind((source, 0))
+                client.sendto(source.encode(), (LOOPBACK, await world.node_port("udp")))
+        assert await asyncio.wait_for(asyncio.get_running_loop().sock_recv(endpoint, 100), 10) == b"127.0.1.1"
