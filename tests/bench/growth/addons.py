@@ -14,6 +14,7 @@ from moorings_cloud.engine import executor
 from moorings_cloud.engine.provider import Instance
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, ROLE_BINDINGS, SERVICES
 from moorings_core.ports.client import Delete, Write
+from moorings_core.ports.objects import Object
 from moorings_gateway.controller import main, writer
 from moorings_gateway.resources import SERVED_PORTS
 from tests.unit.cloud.memory_cloud import IncrementalCloud
@@ -125,8 +126,14 @@ async def _store(api: FakeApi, write: Write) -> None:
         api.put(write.resource, merge(write.patch, {"metadata": {"uid": write.name}, **defaults}))
 
 
+def _gateway_node(number: int) -> Object:
+    """Its address is not on loopback, which no EndpointSlice may have."""
+    addresses = [{"type": "InternalIP", "address": cluster.address(172, number + 2)}]
+    return merge(cluster.node(number), {**SERVING, "status": {"addresses": addresses}})
+
+
 def _serving(arrives: bool, api: FakeApi, number: int) -> Iterator[None]:
-    node = merge(cluster.node(3 * (api.size.nodes + number)), SERVING)
+    node = _gateway_node(3 * (api.size.nodes + number))
     api.changes.clear()
     if arrives:
         api.put(NODES, node)
@@ -139,7 +146,7 @@ def _serving(arrives: bool, api: FakeApi, number: int) -> Iterator[None]:
 async def _gateway(api: FakeApi, measure: Measure) -> None:
     """A third of the nodes are selected, and serve the two ports of Ingresses."""
     for _, name in list(api.objects[NODES]):
-        api.change(NODES, name, SERVING)
+        api.put(NODES, _gateway_node(int(name.removeprefix("n"))))
     part = main.GatewayController(api, {"nodeSelector": {cluster.ZONE: "z0"}, "nodePorts": "28000-28001"})
     with patch.object(main, "install", AsyncMock(return_value="standard")), patch.object(writer, "apply", _store):
         async with running(part.run()):
