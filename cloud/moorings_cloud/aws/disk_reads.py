@@ -48,6 +48,10 @@ class Reads:
         alive = [each for each in self._named_volumes.get(name) or () if each["State"] not in ("deleting", "deleted", "error")]
         return min(alive, key=lambda each: (each["CreateTime"], each["VolumeId"]), default=None)
 
+    def snapshot(self, snapshot_id: str) -> Item | None:
+        """Return a snapshot, whoever owns it."""
+        return next(iter(self._list("describe_snapshots", "Snapshots", {"snapshot-id": [snapshot_id]})), None)
+
     def snapshot_named(self, name: str) -> Item | None:
         """Return this cluster's snapshot of a name: the oldest, if there are several."""
         alive = [each for each in self._named_snapshots.get(name) or () if each["State"] != "error"]

@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from moorings_cloud.disks.errors import with_port_errors
+from moorings_cloud.disks.ownership import require_deletable
 from moorings_cloud.disks.parameters import NONE
 from moorings_cloud.disks.sizes import GIB, to_gib
 from moorings_cloud.disks.waiting import KeyedLocks, until
@@ -28,7 +29,7 @@ from .disk_creation import Creation
 from .disk_limits import Limits
 from .disk_modifications import Modifications
 from .disk_parameters import plan_change
-from .disk_reads import Reads, list_page, to_disk
+from .disk_reads import Reads, list_page, read_tags, to_disk
 from .disk_snapshots import Snapshots
 from .tags import CLUSTER, pairs
 
@@ -63,10 +64,13 @@ class EbsDisks:
             return to_disk(self._creation.create(request))
 
     def delete(self, disk_id: str) -> None:
-        """Delete a volume."""
+        """Delete a volume, unless another cluster owns it."""
         if not _VOLUME_ID.fullmatch(disk_id):
             return
         with self._locks.hold(disk_id):
+            if (volume := self._reads.volume(disk_id)) is None:
+                return
+            require_deletable(disk_id, read_tags(volume), CLUSTER, self._cluster)
             try:
                 self._api.call("ec2", "delete_volume", VolumeId=disk_id)
             except ResourceNotFound:
@@ -110,8 +114,9 @@ class EbsDisks:
         return self._snapshots.create(disk_id, name, tags, parameters)
 
     def delete_snapshot(self, snapshot_id: str) -> None:
-        """Delete a snapshot."""
-        if _SNAPSHOT_ID.fullmatch(snapshot_id):
+        """Delete a snapshot, unless another cluster owns it."""
+        if _SNAPSHOT_ID.fullmatch(snapshot_id) and (snapshot := self._reads.snapshot(snapshot_id)):
+            require_deletable(snapshot_id, read_tags(snapshot), CLUSTER, self._cluster)
             try:
                 self._api.call("ec2", "delete_snapshot", SnapshotId=snapshot_id)
             except ResourceNotFound:

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from concurrent.futures import Future
 from math import inf
 from threading import Lock
 from typing import Generic, TypeVar
+
+from moorings_cloud.engine.errors import CloudError
 
 K = TypeVar("K")
 V = TypeVar("V")
@@ -65,3 +67,39 @@ class Batch(Generic[K, V]):
             mine.found.set_exception(error)
         else:
             mine.found.set_result(found)
+
+
+class ScopedBatch(Generic[K, V]):
+    """A Batch whose keys lie in scopes, such as projects. An error in one scope reaches only the threads that asked for it."""
+
+    def __init__(self, fetch: Callable[[Sequence[K]], Mapping[K, V]], scope_of: Callable[[K], Hashable], *, interval: float) -> None:
+        self._fetch = fetch
+        self._scope_of = scope_of
+        self._batch = Batch(self._fetch_scopes, size=1 << 30, interval=interval)
+
+    def get(self, key: K) -> V | None:
+        """Return what the cloud has for a key, or None. Raises CloudError."""
+        return self.get_many([key]).get(key)
+
+    def get_many(self, keys: Iterable[K]) -> Mapping[K, V]:
+        """Return those of the keys that exist. Raises CloudError."""
+        wanted = set(keys)
+        answers = self._batch.get_many(wanted)
+        values = {}
+        for key in answers.keys() & wanted:
+            if isinstance(answer := answers[key], CloudError):
+                raise answer
+            values[key] = answer
+        return values
+
+    def _fetch_scopes(self, keys: Sequence[K]) -> Mapping[K, V | CloudError]:
+        scopes: dict[Hashable, list[K]] = {}
+        for key in keys:
+            scopes.setdefault(self._scope_of(key), []).append(key)
+        answers: dict[K, V | CloudError] = {}
+        for members in scopes.values():
+            try:
+                answers.update(self._fetch(members))
+            except CloudError as error:
+                answers.update(dict.fromkeys(members, error))
+        return answers

@@ -13,7 +13,7 @@ from threading import Lock
 from typing import Any, NamedTuple
 from uuid import uuid4
 
-from moorings_cloud.disks.batch import Batch
+from moorings_cloud.disks.batch import ScopedBatch
 from moorings_cloud.disks.waiting import KeyedLocks, until
 from moorings_core.ports.disks import DiskNotFound
 
@@ -25,6 +25,8 @@ from .paths import Json
 
 MOST_PENDING = 32
 """Operations that a machine can have pending"""
+Scope = tuple[str, Place]
+"""A project, and a place in it"""
 
 
 class Operation(NamedTuple):
@@ -32,6 +34,7 @@ class Operation(NamedTuple):
 
     place: Place
     name: str
+    project: str
 
 
 class Operations:
@@ -39,8 +42,8 @@ class Operations:
 
     def __init__(self, api: Api, interval: float, patience: float) -> None:
         self._api, self._patience = api, patience
-        self._found = Batch(self._read, size=1 << 30, interval=interval)
-        self._unfinished = Batch(self._read_unfinished, size=1 << 30, interval=interval)
+        self._found = ScopedBatch(self._read, lambda operation: operation.project, interval=interval)
+        self._unfinished = ScopedBatch(self._read_unfinished, lambda scope: scope, interval=interval)
         self._lock, self._locks = Lock(), KeyedLocks()
         self._running: dict[Operation, Path] = {}
         self._left: dict[Path, set[Operation]] = {}
@@ -64,8 +67,8 @@ class Operations:
     def begin(self, path: Path, method: str, **fields: Any) -> Operation:
         """Begin to change a resource and return the operation, which the caller looks after."""
         target = {} if method == "insert" else {path.collection.removesuffix("s"): path.name}
-        begun = self._api.begin(path.service, method, str(uuid4()), **path.place.fields(), **target, **fields)
-        return Operation(path.place, begun["name"])
+        begun = self._api.begin(path.service, method, str(uuid4()), project=path.project, **path.place.fields(), **target, **fields)
+        return Operation(path.place, begun["name"], path.project)
 
     def _begin(self, path: Path, method: str, fields: Mapping[str, Any]) -> Operation:
         operation = self.begin(path, method, **fields)
@@ -80,7 +83,8 @@ class Operations:
 
     def settle(self, *targets: Path) -> None:
         """Wait for what earlier tries and other processes have begun with these disks and machines. Raises TookTooLong."""
-        unfinished = [each for some in self._unfinished.get_many({each.place for each in targets}).values() for each in some]
+        scopes = {(target.project, target.place) for target in targets}
+        unfinished = [each for some in self._unfinished.get_many(scopes).values() for each in some]
         with self._lock:
             left = {operation for target in targets for operation in self._left.get(target, ())}
             left |= {operation for operation, target in unfinished if target in targets and operation not in self._running}
@@ -126,24 +130,24 @@ class Operations:
                 if not self._left[target]:
                     del self._left[target]
 
-    def _read_unfinished(self, places: Sequence[Place]) -> Mapping[Place, Sequence[tuple[Operation, Path | None]]]:
+    def _read_unfinished(self, scopes: Sequence[Scope]) -> Mapping[Scope, Sequence[tuple[Operation, Path | None]]]:
         return {
-            place: [
-                (Operation(place, each["name"]), _target(each.get("targetLink") or ""))
-                for each in self._api.list_all(f"{place.kind}_operations", **place.fields(), filter='status != "DONE"')
+            (project, place): [
+                (Operation(place, each["name"], project), _target(each.get("targetLink") or ""))
+                for each in self._api.list_all(f"{place.kind}_operations", project=project, **place.fields(), filter='status != "DONE"')
                 if each.get("operationType") != "createSnapshot"  # takes hours, and changes nothing
             ]
-            for place in places
+            for project, place in scopes
         }
 
     def _read(self, operations: Sequence[Operation]) -> Mapping[Operation, Json]:
-        places: dict[Place, list[str]] = {}
+        places: dict[Scope, list[str]] = {}
         for each in operations:
-            places.setdefault(each.place, []).append(each.name)
+            places.setdefault((each.project, each.place), []).append(each.name)
         return {
-            Operation(place, each["name"]): each
-            for place, names in places.items()
-            for each in list_named(self._api, f"{place.kind}_operations", place, names)
+            Operation(place, each["name"], project): each
+            for (project, place), names in places.items()
+            for each in list_named(self._api, f"{place.kind}_operations", place, names, project)
         }
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from moorings_cloud.disks.batch import Batch
+from moorings_cloud.disks.batch import Batch, ScopedBatch
 from moorings_cloud.disks.sizes import GIB
 from moorings_core.ports.disks import Disk, DiskNotFound, DiskSnapshot
 
@@ -21,7 +21,7 @@ class Reads:
 
     def __init__(self, api: Api, interval: float) -> None:
         self._api = api
-        self._resources = Batch(self._read_resources, size=1 << 30, interval=interval)
+        self._resources = ScopedBatch(self._read_resources, lambda path: (path.project, path.place), interval=interval)
         self._named = Batch(self._read_named, size=MOST_NAMES, interval=interval)
 
     def find(self, path: Path) -> Json | None:
@@ -42,10 +42,10 @@ class Reads:
         """Return the disks of a name in all zones and regions, whoever made them."""
         return self._named.get(name) or ()
 
-    def zones(self, region: str) -> Sequence[str]:
+    def zones(self, region: str, *, include_down: bool = False) -> Sequence[str]:
         """Return the names of a region's zones."""
-        found = self._api.list_all("zones")
-        return sorted(each["name"] for each in found if each["name"].startswith(f"{region}-") and each["status"] == "UP")
+        zones = [zone for zone in self._api.list_all("zones") if include_down or zone["status"] == "UP"]
+        return sorted(zone["name"] for zone in zones if zone["name"].startswith(f"{region}-"))
 
     def _read_resources(self, paths: Sequence[Path]) -> Mapping[Path, Json]:
         groups: dict[Path, list[str]] = {}
@@ -54,7 +54,7 @@ class Reads:
         return {
             group._replace(name=each["name"]): each
             for group, names in groups.items()
-            for each in list_named(self._api, group.service, group.place, names)
+            for each in list_named(self._api, group.service, group.place, names, group.project)
         }
 
     def _read_named(self, names: Sequence[str]) -> Mapping[str, Sequence[Json]]:
@@ -69,10 +69,10 @@ def named(names: Sequence[str]) -> str:
     return " OR ".join(f'(name = "{name}")' for name in names)
 
 
-def list_named(api: Api, service: str, place: Place, names: Sequence[str]) -> Sequence[Json]:
-    """Return what a place has with these names."""
+def list_named(api: Api, service: str, place: Place, names: Sequence[str], project: str) -> Sequence[Json]:
+    """Return what a place of a project has with these names."""
     parts = [names[start : start + MOST_NAMES] for start in range(0, len(names), MOST_NAMES)]
-    return [each for part in parts for each in api.list_all(service, **place.fields(), filter=named(part))]
+    return [each for part in parts for each in api.list_all(service, project=project, **place.fields(), filter=named(part))]
 
 
 def path_of(disk: Json, project: str) -> Path:

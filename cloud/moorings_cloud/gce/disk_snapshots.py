@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from moorings_cloud.disks.ownership import require_deletable
 from moorings_cloud.disks.sizes import read_page
 from moorings_cloud.disks.waiting import KeyedLocks, until
 from moorings_cloud.engine.errors import ResourceExists
@@ -58,20 +59,23 @@ class Snapshots:
         return None
 
     def delete(self, path: Path) -> None:
-        """Delete a snapshot."""
+        """Delete a snapshot, unless another cluster owns it."""
+        require_deletable(str(path), self._reads.existing(path).get("labels") or {}, OWNER_LABEL, self._cluster)
         self._operations.run(path, "delete")
 
     def list(self, token: str, limit: int, disk: str, snapshot: str) -> Page:
         """Return this cluster's snapshots, those of a disk, or one."""
         if snapshot:
-            found = self._reads.find(parse(snapshot, "snapshots"))
-            return Page([to_snapshot(found, self._api.project)] if found else [])
+            path = parse(snapshot, "snapshots")
+            found = self._reads.find(path)
+            return Page([to_snapshot(found, path.project)] if found else [])
+        project = parse(disk, "disks").project if disk else self._api.project
         # Snapshots have their disk as a URL whose beginning differs, and such an expression can't be combined with one for labels.
         condition = f"sourceDisk eq .*/{parse(disk, 'disks')}" if disk else f'labels.{OWNER_LABEL} = "{self._cluster}"'
 
         def fetch(theirs: str) -> tuple[Sequence[Json], str]:
-            items, following = self._api.page("snapshots", page_token=theirs, limit=limit, filter=condition)
+            items, following = self._api.page("snapshots", project=project, page_token=theirs, limit=limit, filter=condition)
             return [each for each in items if is_owned(each, self._cluster)], following
 
         page = read_page(fetch, token, limit)
-        return Page([to_snapshot(each, self._api.project) for each in page.items], page.token)
+        return Page([to_snapshot(each, project) for each in page.items], page.token)

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from moorings_cloud.disks.errors import port_errors, with_port_errors
+from moorings_cloud.disks.ownership import require_deletable
 from moorings_cloud.disks.parameters import NONE
 from moorings_cloud.disks.sizes import GIB, read_page, to_gib
 from moorings_cloud.disks.waiting import KeyedLocks, until
@@ -15,6 +17,7 @@ from moorings_core.ports.disks import Disk, DiskNotFound, DiskRequest, Disks, Di
 from .api import Api, import_client
 from .disk_attachments import Attachments
 from .disk_creation import Creation
+from .disk_handles import default_device_name, resolve
 from .disk_limits import limit_of
 from .disk_operations import Operations
 from .disk_parameters import OWNER_LABEL, is_owned, plan_growth, plan_update
@@ -40,6 +43,7 @@ class GceDisks:
 
     def __init__(self, api: Api, cluster: str, region: str = "", *, interval: float = 0.5, patience: float = 120.0) -> None:
         self._api, self._cluster, self._patience = api, cluster, patience
+        self._region = region
         self._locks = KeyedLocks()
         self._reads = Reads(api, interval)
         self._operations = Operations(api, interval, patience)
@@ -47,24 +51,32 @@ class GceDisks:
         self._attachments = Attachments(self._reads, self._operations, self._locks, patience)
         self._snapshots = Snapshots(api, self._reads, self._operations, cluster, patience)
 
+    def _path(self, disk_id: str) -> Path:
+        return resolve(disk_id, self._api.project, self._region, self._reads)
+
     def create(self, request: DiskRequest) -> Disk:
         """Make a disk, or return the one of that name."""
+        kind, _, handle = request.source.partition(":")
+        source = f"volume:{self._path(handle)}" if kind == "volume" else request.source
         with self._locks.hold(f"disk {request.name}"):
-            return to_disk(self._creation.create(request), self._api.project)
+            disk = to_disk(self._creation.create(replace(request, source=source)), self._api.project)
+        return replace(disk, source=request.source)
 
     def delete(self, disk_id: str) -> None:
-        """Delete a disk."""
+        """Delete a disk, unless another cluster owns it."""
         try:
-            disk = parse(disk_id, "disks")
+            disk = self._path(disk_id)
             with self._locks.hold(str(disk)):
                 self._operations.settle(disk)
+                require_deletable(str(disk), self._reads.existing(disk).get("labels") or {}, OWNER_LABEL, self._cluster)
                 self._operations.run(disk, "delete")
         except GONE:
             pass
 
     def get(self, disk_id: str) -> Disk:
         """Return a disk."""
-        return to_disk(self._reads.existing(parse(disk_id, "disks")), self._api.project)
+        path = self._path(disk_id)
+        return to_disk(self._reads.existing(path), path.project)
 
     def list(self, token: str, limit: int) -> Page:
         """Return the disks of this cluster."""
@@ -78,12 +90,12 @@ class GceDisks:
 
     def attach(self, disk_id: str, machine_id: str, *, read_only: bool) -> str:
         """Attach a disk and return its device name."""
-        return self._attachments.attach(parse(disk_id, "disks"), parse(machine_id, "instances"), read_only)
+        return self._attachments.attach(self._path(disk_id), parse(machine_id, "instances"), read_only)
 
     def detach(self, disk_id: str, machine_id: str) -> None:
         """Detach a disk."""
         try:
-            self._attachments.detach(parse(disk_id, "disks"), parse(machine_id, "instances"))
+            self._attachments.detach(self._path(disk_id), parse(machine_id, "instances"))
         except GONE:
             pass
 
@@ -102,7 +114,7 @@ class GceDisks:
 
     def _update(self, disk_id: str, plan: Callable[[Json], dict[str, int]]) -> Json:
         """Change the fields of a disk that `plan` returns for its present state, and return it."""
-        path = parse(disk_id, "disks")
+        path = self._path(disk_id)
         with self._locks.hold(str(path)):
             self._operations.settle(path)
             disk = self._reads.existing(path)
@@ -121,7 +133,7 @@ class GceDisks:
 
     def snapshot(self, disk_id: str, name: str, tags: Mapping[str, str], parameters: Mapping[str, str] = NONE) -> DiskSnapshot:
         """Make a snapshot, or return the one of that name."""
-        return self._snapshots.create(parse(disk_id, "disks"), name, tags, parameters)
+        return self._snapshots.create(self._path(disk_id), name, tags, parameters)
 
     def delete_snapshot(self, snapshot_id: str) -> None:
         """Delete a snapshot."""
@@ -133,7 +145,7 @@ class GceDisks:
     def snapshots(self, token: str, limit: int, *, disk: str = "", snapshot: str = "") -> Page:
         """Return the snapshots of this cluster."""
         try:
-            return self._snapshots.list(token, limit, disk, snapshot)
+            return self._snapshots.list(token, limit, str(self._path(disk)) if disk else "", snapshot)
         except GONE:
             return Page([])
 
@@ -149,7 +161,8 @@ class GceDisks:
 
     def device_paths(self, disk_id: str, attached: str) -> Sequence[str]:
         """Return the link that Google's udev rules make, then the one that exists without them for SCSI."""
-        return (f"{_BY_ID}/google-{attached}", f"{_BY_ID}/scsi-0Google_PersistentDisk_{attached}")
+        name = attached or default_device_name(disk_id)
+        return (f"{_BY_ID}/google-{name}", f"{_BY_ID}/scsi-0Google_PersistentDisk_{name}")
 
 
 @port_errors()

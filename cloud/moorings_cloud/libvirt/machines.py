@@ -99,13 +99,13 @@ class LibvirtMachines:
         backing = f"<backingStore><path>{original.path()}</path><format type='{kind}'/></backingStore></volume>"
         size = max(to_int(str(self._settings.get("disk") or DISK)), original.info()[1])
         file = self._volume(name, "disk")
-        self._delete_volume(connection, file)
+        self._delete_volume(connection, file, name)
         return str(pool.createXML(volume_xml(file, size).replace("</volume>", backing)).path())
 
     def _make_seed(self, connection: Any, request: MachineRequest) -> str:
         agent, more = str(self._settings.get("agent") or AGENT), self._settings.get("cloudConfig") or {}
         content, file = seed(request, str(uuid.uuid4()), agent, more), self._volume(request.name, "seed")
-        self._delete_volume(connection, file)
+        self._delete_volume(connection, file, request.name)
         volume = connection.storagePoolLookupByName(self._pool).createXML(volume_xml(file, len(content), "raw"))
         stream = connection.newStream()
         volume.upload(stream, 0, len(content))
@@ -194,12 +194,20 @@ class LibvirtMachines:
     def _delete_volumes(self, connection: Any, name: str) -> None:
         if self._pool in connection.listStoragePools():
             for kind in ("seed", "disk"):
-                self._delete_volume(connection, self._volume(name, kind))
+                self._delete_volume(connection, self._volume(name, kind), name)
 
-    def _delete_volume(self, connection: Any, file: str) -> None:
+    def _delete_volume(self, connection: Any, file: str, machine: str) -> None:
         for volume in connection.storagePoolLookupByName(self._pool).listAllVolumes():
             if volume.name() == file:
+                _require_no_other_user(connection, str(volume.path()), machine)
                 volume.delete()
+
+
+def _require_no_other_user(connection: Any, path: str, machine: str) -> None:
+    """Raise ResourceInUse if a machine of another name has a volume, as after `virsh domrename`. libvirt would delete it regardless."""
+    for domain in connection.listAllDomains():
+        if domain.name() != machine and any(disk.source == path for disk in parse_domain(domain.XMLDesc()).disks):
+            raise ResourceInUse(f"{path} was not deleted: the machine {domain.name()} uses it. Detach it there first")
 
 
 def _on(hypervisor: Hypervisor, name: str) -> _Found | None:

@@ -124,7 +124,7 @@ class Disks(Protocol):
         """Make a disk, or return the one that an earlier call with the same request has made. Raises DiskExists, DiskRefused, DiskQuota."""
 
     def delete(self, disk_id: str) -> None:
-        """Delete a disk; one that is gone is no error. Raises DiskInUse while it is attached."""
+        """Delete a disk; one that is gone is no error. Raises DiskInUse while it is attached, DiskRefused for another cluster's."""
 
     def get(self, disk_id: str) -> Disk:
         """Return a disk. Raises DiskNotFound."""
@@ -155,7 +155,7 @@ class Disks(Protocol):
         """
 
     def delete_snapshot(self, snapshot_id: str) -> None:
-        """Delete a snapshot; one that is gone is no error."""
+        """Delete a snapshot; one that is gone is no error. Raises DiskRefused for another cluster's."""
 
     def snapshots(self, token: str, limit: int, *, disk: str = "", snapshot: str = "") -> Page:
         """Return snapshots of this cluster: all, those of one disk, or one; none where that is unknown. Raises ListingExpired."""

@@ -36,6 +36,7 @@ class Cloud:
         self.quotas = Quotas(self.store, {zone: region for region, zones in regions.items() for zone in zones})
         self.unhealthy = set()
         self.hooks = hooks
+        self.denied = False
         self.last_internal = {}
         self.subnetworks_with_ipv6 = itertools.count(1)
         self.external_addresses = ipaddress.ip_network("198.18.0.0/15").hosts()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from contextlib import contextmanager
 
 from . import verbs
 from .catalog import fill
@@ -42,6 +43,16 @@ class GceDouble:
     def __exit__(self, *_):
         self.cloud.operations.close()
         self._server.close()
+
+    @contextmanager
+    def other_project(self, name):
+        """Yield a second project behind the same `url`, with resources and operations of its own. `cloud.denied` makes it answer 403."""
+        with GceDouble(name, self._regions, operation_seconds=self._seconds) as other:
+            self._server.service.other_projects[name] = other.cloud
+            try:
+                yield other
+            finally:
+                del self._server.service.other_projects[name]
 
     def _new_cloud(self):
         """Return a project as Google hands it over."""

@@ -27,6 +27,7 @@ class Service:
 
     def __init__(self, cloud, check_answers=False):
         self.cloud, self.calls, self._check_answers = cloud, [], check_answers
+        self.other_projects = {}
         self._judge = Judge(cloud.api.schemas, cloud.api.parameters)
 
     def serve(self, http_method, target, content):
@@ -54,9 +55,10 @@ class Service:
         self._judge.request(method, parameters, call.body)
         if self.cloud.hooks.on_call:
             self.cloud.hooks.on_call(call)
-        with self.cloud.operations.changed:
-            self.cloud.operations.settle()
-            answer = self._act(call)
+        cloud = self._project(call)
+        with cloud.operations.changed:
+            cloud.operations.settle()
+            answer = self._act(cloud, call)
         return method, select(answer, parse(call.parameters.get("fields", "")))
 
     def _read(self, call, target, content):
@@ -72,15 +74,22 @@ class Service:
         call.body = decode(content)
         return method, parameters
 
-    def _act(self, call):
-        if call.parameters.get("project") != self.cloud.project:
-            raise not_found(f"projects/{call.parameters.get('project')}")
-        if call.writes and (operation := self.cloud.operations.repeated(call)):
+    def _project(self, call):
+        name = call.parameters.get("project")
+        cloud = self.cloud if name == self.cloud.project else self.other_projects.get(name)
+        if cloud is None:
+            raise not_found(f"projects/{name}")
+        if cloud.denied:
+            raise GceError(403, "forbidden", f"Required 'compute.{call.method}' permission for 'projects/{name}'")
+        return cloud
+
+    def _act(self, cloud, call):
+        if call.writes and (operation := cloud.operations.repeated(call)):
             return operation
         action = ACTIONS.get(f"{call.collection}.{call.verb}") or VERBS.get(call.verb)
         if not action:
             raise GceError(501, "notImplemented", f"The double of Compute Engine does not have compute.{call.method}.")
-        return action(self.cloud, call)
+        return action(cloud, call)
 
 
 def decode(content):

@@ -5,14 +5,17 @@ from __future__ import annotations
 import asyncio
 import socket
 import time
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager, closing, suppress
 
 import pytest
 
 from moorings_cloud.controller.component import CloudController
-from moorings_cloud.engine.errors import CloudError
+from moorings_cloud.engine.errors import CloudError, ResourceInUse
 from moorings_cloud.libvirt.connection import Hypervisors, NoHypervisor, Unreachable
 from moorings_cloud.libvirt.controller import LibvirtController
+from moorings_cloud.libvirt.disk_copies import volume_xml
+from moorings_cloud.libvirt.disk_names import owner_of
+from moorings_cloud.libvirt.machines import LibvirtMachines
 from moorings_cloud.libvirt.provider import LibvirtProvider
 from moorings_cloud.metal.controller import MetalController
 from moorings_cloud.metal.pools import parse_pools
@@ -52,6 +55,21 @@ def test_machines_have_type_zone_and_state(connection, provider):
     one, two = sorted(provider.instances(), key=lambda each: min(each.names))
     assert one.provider_id == f"libvirt://host-1/{connection.lookupByName('node-1').UUIDString()}"
     assert (one.type, one.zone, one.state, two.state) == ("2cpu-4Gi", "host-1", "running", "stopped")
+
+
+def test_the_disk_of_a_renamed_machine_is_not_deleted(connection):
+    pool = connection.storagePoolLookupByName("default-pool")
+    volume = pool.createXML(volume_xml(f"moorings-machine_{owner_of('uid')}_node-9.disk", 1 << 20))
+    devices = f"<devices><disk type='file'><source file='{volume.path()}'/><target dev='vda'/></disk></devices>"
+    domain = connection.defineXML(f"<domain type='test'><name>db</name><memory>1024</memory><os><type>hvm</type></os>{devices}</domain>")
+    with closing(Hypervisors({"host-1": URI})) as hypervisors:
+        machines = LibvirtMachines(hypervisors, "uid", "default-pool", {})
+        with pytest.raises(ResourceInUse, match="the machine db uses it"):
+            machines.remove("node-9")
+        assert volume.name() in pool.listVolumes()
+        domain.undefine()
+        machines.remove("node-9")
+        assert volume.name() not in pool.listVolumes()
 
 
 def test_a_lookup_reads_only_its_machines(connection, provider, monkeypatch):
