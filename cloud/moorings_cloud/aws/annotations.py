@@ -142,6 +142,4 @@ def warnings(service: Object) -> list[str]:
         found.append("the load balancer sends traffic to node ports, not to addresses of pods")
     if service["spec"].get("loadBalancerIP"):
         found.append(f"spec.loadBalancerIP has no effect: name elastic addresses by {PREFIX}aws-load-balancer-eip-allocations")
-    if notes.words("aws-load-balancer-security-groups") and service["spec"].get("loadBalancerSourceRanges"):
-        found.append("spec.loadBalancerSourceRanges has no effect on security groups of your own")
     return found

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from threading import Lock
 from typing import Any
 
 from moorings_cloud.engine.errors import CloudError, ResourceExists, ResourceNotFound
@@ -13,10 +14,10 @@ from .client import Api
 from .elb_attributes import Balancing
 from .errors import completing
 from .listener_calls import Listeners
+from .network_load_balancer import GENERATED_NAME
 from .tags import Owner, managed, pairs
 
 log = get_logger(__name__)
-GENERATED = "k8s-"
 SUBNET_FIELDS = {"allocation": "AllocationId", "ipv4": "PrivateIPv4Address", "ipv6": "IPv6Address"}
 PRIVATE_LINK = "EnforceSecurityGroupInboundRulesOnPrivateLinkTraffic"
 KINDS = ("tags", "attributes", "listeners")
@@ -34,6 +35,7 @@ class LoadBalancers:
         self._api, self._groups, self._nodes_group = api, group_names, nodes_group
         self._common = Balancing(api, owner, "load_balancer")
         self._listeners = Listeners(api)
+        self._naming = Lock()
 
     def list(self) -> Sequence[Observed]:
         """Return this cluster's load balancers. The listeners of each are read once, later those of one a minute."""
@@ -57,9 +59,15 @@ class LoadBalancers:
 
     def create(self, resource: Resource, token: str) -> Observed:
         """Create a load balancer and its listeners. It has its DNS name at once, and serves some minutes later."""
+        if GENERATED_NAME.fullmatch(resource.name):
+            return self._create(resource)
+        with self._naming:  # two Services may ask for one name at the same time
+            if self.find(resource.name) is not None:
+                raise ResourceExists(f"there is a load balancer {resource.name}")  # AWS would return it as if it were made by this call
+            return self._create(resource)
+
+    def _create(self, resource: Resource) -> Observed:
         spec = resource.spec
-        if not resource.name.startswith(GENERATED) and self.find(resource.name) is not None:
-            raise ResourceExists(f"there is a load balancer {resource.name}")  # AWS would return it as if it were made by this call
         managed_keys = {"tags": spec["tags"], "attributes": spec["attributes"], "listeners": listener_keys(spec)}
         tags = self._common.owner.tags(resource, managed_keys)
         (made,) = self._api.call(

@@ -13,6 +13,7 @@ from moorings_cloud.engine.names import name_of
 from moorings_cloud.engine.provider import ClusterView
 from moorings_core.ports.objects import Object
 
+from .access import client_sources, is_internal
 from .annotations import AWS, PREFIX, Annotations
 from .facts import Facts, choose_subnets
 from .health import health_check
@@ -20,14 +21,14 @@ from .instances import instance_id, zone_of
 from .listeners import Listener, attributes, listeners
 from .rules import client_rules
 from .shared_access import EVERYONE, EVERYONE_IPV6, is_open, shared_group
-from .tags import reserved
+from .tags import CLUSTER, reserved
 
 GROUP, TARGETS, BALANCER = "security-group", "target-group", "load-balancer"
 LIMIT = 32
 """Characters in a name of Elastic Load Balancing"""
 MOST_TARGETS = 500
 """In a zone, or in all where traffic crosses zones; each counts once a target group. Source: "Quotas for your Network Load Balancers\""""
-LBC_CLASS = "service.k8s.aws/nlb"
+GENERATED_NAME = re.compile(r"k8s-.*-[0-9a-f]{10}", re.IGNORECASE)
 ADDRESSES = {"eip-allocations": "allocation", "private-ipv4-addresses": "ipv4", "ipv6-addresses": "ipv6"}
 
 
@@ -41,7 +42,8 @@ class Build:
         self.words = (meta["namespace"], meta["name"])
         self.stack = "/".join(self.words)
         self.identity = [view.cluster, meta.get("uid", self.stack)]
-        self.internal = _is_internal(service, self.notes)
+        self.internal = is_internal(service, self.notes)
+        self.sources = client_sources(service, self.notes)
         self.listeners = listeners(service, self.notes)
         wanted = self.notes.words(AWS + "subnets") or list(subnets)
         self.subnets = choose_subnets(self.facts, view.name, internal=self.internal, wanted=wanted)
@@ -56,8 +58,11 @@ class Build:
     def _name(self) -> str:
         """Return the load balancer's name. Its hash has what can't be changed in place: a new one is there before the old one goes."""
         given = self.notes.text(AWS + "name")
-        if not given:
-            return name_of(*self.words, facts=[*self.identity, self.internal], limit=LIMIT)
+        generated = name_of(*self.words, facts=[*self.identity, self.internal], limit=LIMIT)
+        if given in ("", generated):
+            return generated
+        if GENERATED_NAME.fullmatch(given):
+            raise InvalidConfiguration(f"annotation {PREFIX}{AWS}name: {given!r} could be another Service's generated name: choose another")
         if len(given) > LIMIT or not re.fullmatch(r"[A-Za-z0-9](-?[A-Za-z0-9])*", given) or given.startswith("internal-"):
             wanted = f"a name of up to {LIMIT} letters, digits and hyphens"
             raise InvalidConfiguration(f"annotation {PREFIX}{AWS}name: expected {wanted}, got {given!r}")
@@ -147,10 +152,8 @@ def _transports(listener: Listener) -> Sequence[str]:
 
 
 def _sources(build: Build) -> list[str]:
-    given = build.service["spec"].get("loadBalancerSourceRanges") or build.notes.words("load-balancer-source-ranges")
-    lists = build.notes.words(AWS + "security-group-prefix-lists")
     everyone = [EVERYONE, EVERYONE_IPV6] if build.ip_type == "dualstack" else [EVERYONE]
-    return [*(given or ([] if lists else everyone)), *lists]
+    return build.sources or everyone
 
 
 def _group_ids(build: Build, wanted: Sequence[str]) -> list[str]:
@@ -159,19 +162,10 @@ def _group_ids(build: Build, wanted: Sequence[str]) -> list[str]:
         same = [each for each, tags in build.facts.groups.items() if name in (each, tags.get("Name"))]
         if len(same) != 1:
             raise InvalidConfiguration(f"{build.facts.vpc} has {len(same) or 'no'} security group{'s' * (len(same) > 1)} {name!r}")
+        if CLUSTER in build.facts.groups[same[0]]:
+            raise InvalidConfiguration(f"security group {name!r} is managed for other load balancers: name a group of your own")
         found += same
     return found
-
-
-def _is_internal(service: Object, notes: Annotations) -> bool:
-    """Return whether only the VPC reaches it. Services written for aws-load-balancer-controller are internal unless they say more."""
-    scheme = notes.choice(AWS + "scheme", ("internal", "internet-facing"))
-    if scheme:
-        return scheme == "internal"
-    theirs = notes.text(AWS + "type") in ("external", "nlb-ip") or service["spec"].get("loadBalancerClass") == LBC_CLASS
-    default = "true" if theirs else "false"
-    # "0.0.0.0/0" is what manifests for the oldest versions have
-    return notes.text(AWS + "internal", default).lower() not in ("false", "")
 
 
 def _ip_type(build: Build) -> str:

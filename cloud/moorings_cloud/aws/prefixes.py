@@ -71,6 +71,10 @@ class Prefixes:
         """Assign and unassign prefixes."""
         return self._change(resource, observed.spec["prefixes"])
 
+    def is_abandoned(self, observed: Observed) -> bool:
+        """Never: prefixes go with their instance."""
+        return False
+
     def delete(self, observed: Observed, token: str) -> None:
         """Unassign prefixes. With the instance, they are gone."""
         try:

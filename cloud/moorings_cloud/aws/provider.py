@@ -8,17 +8,18 @@ from typing import Any
 
 from moorings_cloud.engine.errors import InvalidConfiguration
 from moorings_cloud.engine.intents import Intent
-from moorings_cloud.engine.model import Observed, Resource
+from moorings_cloud.engine.model import Observed, Resource, ResourceKey
 from moorings_cloud.engine.provider import ClusterView, Instance, Quota, ResourceType
 from moorings_core.ports.objects import Object
 
+from .access import LBC_CLASS, closed_balancers
 from .annotations import warnings
 from .client import Api
 from .facts import Facts
 from .instances import instance_id, instance_of
 from .load_balancer_calls import LoadBalancers
 from .network import Network
-from .network_load_balancer import LBC_CLASS, facts_in, load_balancer
+from .network_load_balancer import facts_in, load_balancer
 from .prefixes import Prefixes
 from .routes import Mode, Routes, node_routes
 from .security_groups import NodeAccess, SecurityGroups
@@ -69,6 +70,10 @@ class AwsProvider:
     def load_balancer(self, service: Object, view: ClusterView) -> Sequence[Resource]:
         """Return the resources of a Service. Raises InvalidConfiguration."""
         return load_balancer(service, self._named(view), self._parameters.get("subnets") or (), self._parameters.get("tags"))
+
+    def closure(self, service: Object, observed: Sequence[Observed], view: ClusterView) -> Mapping[ResourceKey, Resource | None]:
+        """Return the load balancers that admit clients that the Service excludes, with a security group that admits nobody."""
+        return {resource.key: resource for resource in closed_balancers(service, observed, self._named(view))}
 
     def shared(self, services: Sequence[Object], view: ClusterView) -> Sequence[Resource]:
         """Return the groups that load balancers share, and what these may reach on nodes."""

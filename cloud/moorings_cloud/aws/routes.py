@@ -69,6 +69,10 @@ class Routes:
         """Replace a route, such as one whose instance is gone."""
         return self._set("replace_route" if "instance" in fields else "", resource)
 
+    def is_abandoned(self, observed: Observed) -> bool:
+        """Whether a route leads to no instance."""
+        return not observed.spec["instance"]
+
     def delete(self, observed: Observed, token: str) -> None:
         """Delete a route."""
         table, _, cidr = observed.name.partition("/")

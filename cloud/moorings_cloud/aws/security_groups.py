@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
-from moorings_cloud.engine.errors import ResourceExists, ResourceNotFound
+from moorings_cloud.engine.errors import QuotaExceeded, ResourceExists, ResourceNotFound
 from moorings_cloud.engine.model import Observed, Resource
 
 from .client import Api
@@ -62,7 +62,7 @@ class SecurityGroups:
         """Change rules, new ones first, or tags."""
         group = observed.outputs["id"]
         if "rules" in fields:
-            change_rules(self._api, group, resource.spec["rules"], observed.spec["rules"])
+            self._replace_rules(group, resource.spec["rules"], observed.spec["rules"])
         if "tags" in fields:
             gone, changed = changes({"tags": observed.spec["tags"]}, {"tags": resource.spec["tags"]})
             if gone:
@@ -71,6 +71,14 @@ class SecurityGroups:
                 self._api.call("ec2", "create_tags", Resources=[group], Tags=pairs(changed))
         self._network.groups.changed()
         return Observed(resource.type, resource.name, resource.stack, {**observed.spec, **resource.spec}, observed.outputs)
+
+    def _replace_rules(self, group: str, wanted: Collection[str], before: Collection[str]) -> None:
+        try:
+            change_rules(self._api, group, wanted, before)
+        except QuotaExceeded:  # old and new rules do not fit together, and the old ones must not stay
+            kept = set(wanted) & set(before)
+            change_rules(self._api, group, kept, before)
+            change_rules(self._api, group, wanted, kept)
 
     def delete(self, observed: Observed, token: str) -> None:
         """Delete a group. Raises ResourceInUse for some minutes after its load balancer was deleted."""

@@ -62,7 +62,7 @@ def needs(service: Object, node_ports: Span) -> frozenset[Need]:
     if "IPv6" in (service["spec"].get("ipFamilies") or ()) or notes.text(f"{AWS}ip-address-type") == "dualstack":
         found.add(Need("ipv6"))
     check = notes.text(CHECK + "port")
-    reached = {("tcp", int(check))} if check.isdecimal() else set()
+    reached = {("tcp", int(check))} if check.isdecimal() and len(check) <= 5 and 0 < int(check) <= 65535 else set()
     reached |= {(_protocol(each), each["nodePort"]) for each in ports if each.get("nodePort")}
     return frozenset(found | {Need("nodes", *each) for each in reached if not node_ports[0] <= each[1] <= node_ports[1]})
 

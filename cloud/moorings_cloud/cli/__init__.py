@@ -15,6 +15,7 @@ import click
 
 FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 OUTPUT = click.option("-o", "--output", type=click.Choice(["table", "json"]), default="table", show_default=True)
+DRY_RUN = click.option("--dry-run", is_flag=True, help="say what would happen, and change nothing")
 Verb = Callable[..., Any]
 
 
@@ -57,7 +58,8 @@ def plan(kubeconfig: Path, config: Path | None, output: str) -> None:
 @cloud.command()
 @of_cluster
 @OUTPUT
-def apply(kubeconfig: Path, config: Path | None, output: str) -> None:
+@DRY_RUN
+def apply(kubeconfig: Path, config: Path | None, output: str, dry_run: bool = False) -> None:
     """Do what `plan` shows, now, and say what was done. Exit code 1: something could not be done.
 
     Where a server or `moorings cloud run` serves the cluster this happens by itself; `apply` does not wait for its back-off.
@@ -67,6 +69,9 @@ def apply(kubeconfig: Path, config: Path | None, output: str) -> None:
     from . import output as show
     from . import verbs
 
+    if dry_run:
+        show.plan(asyncio.run(verbs.plan(kubeconfig, config)), output)
+        return
     due, left = asyncio.run(verbs.apply(kubeconfig, config))
     show.apply(due, left, output)
     raise SystemExit(1 if left.steps or left.problems else 0)
@@ -79,7 +84,11 @@ def apply(kubeconfig: Path, config: Path | None, output: str) -> None:
     "--cluster", default="", metavar="UID", help="of a cluster that no longer exists: everything with its owner tag (needs --config)"
 )
 @OUTPUT
-def sweep(kubeconfig: Path, config: Path | None, delete: bool, cluster: str, output: str) -> None:
+@click.option("--delete-disks", is_flag=True, help="with --cluster and --delete: also delete its disks and snapshots, with their data")
+@DRY_RUN
+def sweep(
+    kubeconfig: Path, config: Path | None, delete: bool, cluster: str, output: str, delete_disks: bool = False, dry_run: bool = False
+) -> None:
     """List resources that have the cluster's owner tag and no Service any more, with their age.
 
     Example: moorings cloud sweep --delete
@@ -87,12 +96,19 @@ def sweep(kubeconfig: Path, config: Path | None, delete: bool, cluster: str, out
     import asyncio
 
     from . import output as show
-    from . import verbs
+    from . import session, verbs
 
     if cluster and config is None:
         raise click.UsageError("--cluster needs --config: a cluster that is gone can't say which cloud it was in")
-    work = verbs.sweep_cluster(config, cluster, delete=delete) if cluster and config else verbs.sweep(kubeconfig, config, delete=delete)
-    found = asyncio.run(work)
+    if delete_disks and not (cluster and delete):
+        raise click.UsageError("--delete-disks needs --cluster and --delete")
+    if cluster and delete and asyncio.run(session.is_running(kubeconfig, cluster)):
+        raise click.UsageError(f"--cluster {cluster} is the running cluster of {kubeconfig}: stop its servers first, or omit --cluster")
+    delete = delete and not dry_run
+    if cluster and config:
+        found = asyncio.run(verbs.sweep_cluster(config, cluster, delete=delete, delete_disks=delete_disks))
+    else:
+        found = asyncio.run(verbs.sweep(kubeconfig, config, delete=delete))
     show.sweep(found, output)
     raise SystemExit(1 if found.errors else 0)
 

@@ -49,7 +49,8 @@ def apply(due: Survey, left: Survey, output: str) -> None:
 def sweep(found: Leftovers, output: str) -> None:
     """Print resources without a Service."""
     if output == "json":
-        _json({"deleted": found.deleted, "resources": [_resource(each) for each in found.resources], "errors": dict(found.errors)})
+        resources = [_resource(each) | {"state": _outcome(found, each)} for each in found.resources]
+        _json({"deleted": found.deleted, "resources": resources, "errors": dict(found.errors)})
         return
     rows = [[each.stack, str(each.key), _age(each), _outcome(found, each)] for each in found.resources]
     _table(["FOR", "RESOURCE", "AGE", "STATE"], rows, "nothing is left over")
@@ -90,7 +91,9 @@ def _resource(each: Observed) -> dict[str, object]:
 
 
 def _outcome(found: Leftovers, each: Observed) -> str:
-    return found.errors.get(each.stack) or ("deleted" if found.deleted else "left over")
+    if found.deleted and each.key in found.kept:
+        return "kept: --delete-disks deletes it"
+    return found.errors.get(str(each.key)) or found.errors.get(each.stack) or ("deleted" if found.deleted else "left over")
 
 
 def _age(each: Observed) -> str:

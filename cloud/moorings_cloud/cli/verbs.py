@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -15,23 +15,32 @@ from moorings_cloud.controller.route_controller import RouteController
 from moorings_cloud.controller.service_controller import ServiceController
 from moorings_cloud.controller.services import classes_of, ingress_of, stack_of, wants_load_balancer
 from moorings_cloud.engine.intents import NoIntents
-from moorings_cloud.engine.model import Observed
-from moorings_cloud.engine.provider import Quota
+from moorings_cloud.engine.model import Observed, ResourceKey
+from moorings_cloud.engine.provider import HasNoOwnerTag, Quota
 from moorings_cloud.engine.stacks import Stacks
 from moorings_core.client.resources import SERVICES
+from moorings_core.config import load_file
 from moorings_core.ports.cloud import ready_condition
 
+from .leftover_disks import sweep_disks
+from .read_back import STILL_LISTED, still_listed
 from .session import controller_of, controller_without_cluster
 from .survey import Survey, survey
+
+NO_OWNER_TAG = "kept: it has no owner tag and its machine still exists; delete the machine first"
 
 
 @dataclass(frozen=True, slots=True)
 class Leftovers:
-    """resources: those without a Service; deleted: whether they were to be deleted; errors: by stack, why something is still there."""
+    """resources: those without a Service; deleted: whether they were to be deleted; errors: why something is still there.
+
+    Errors are by stack or by resource. kept: disks and snapshots, where their deletion was not asked for.
+    """
 
     resources: Sequence[Observed]
     deleted: bool
     errors: Mapping[str, str]
+    kept: Collection[ResourceKey] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,21 +105,35 @@ async def sweep(kubeconfig: Path, config: Path | None, *, delete: bool) -> Lefto
         return await swept(cloud.stacks, (await survey(cloud, routes=controller.routes)).orphans, delete=delete)
 
 
-async def sweep_cluster(config: Path, cluster: str, *, delete: bool) -> Leftovers:
+async def sweep_cluster(config: Path, cluster: str, *, delete: bool, delete_disks: bool = False) -> Leftovers:
     """Return everything that a cluster has left which no longer exists; delete it where that is asked. cluster: its UID."""
     make = (await asyncio.to_thread(controller_without_cluster, config)).make
     stacks = Stacks(await asyncio.to_thread(make, cluster), NoIntents())
     try:
         await stacks.refresh()
         found = [each for stack in sorted(stacks.inventory.stacks) for each in stacks.inventory.stack(stack)]
-        return await swept(stacks, found, delete=delete)
+        doubtful = {str(resource.key): NO_OWNER_TAG for resource in found if delete and _may_be_foreign(stacks, resource)}
+        network = await swept(stacks, [resource for resource in found if str(resource.key) not in doubtful], delete=delete)
     finally:
         stacks.close()
+    disks, errors = await asyncio.to_thread(sweep_disks, load_file(config), cluster, delete=delete and delete_disks)
+    kept = () if delete_disks else {disk.key for disk in disks}
+    return Leftovers([*found, *disks], delete, {**network.errors, **doubtful, **errors}, kept)
+
+
+def _may_be_foreign(stacks: Stacks, resource: Observed) -> bool:
+    kind = stacks.types[resource.type]
+    return isinstance(kind, HasNoOwnerTag) and not kind.is_abandoned(resource)
 
 
 async def swept(stacks: Stacks, found: Sequence[Observed], *, delete: bool) -> Leftovers:
     """Delete resources where that is asked, and return what became of them."""
-    return Leftovers(found, delete, await delete_stacks(stacks, {each.stack for each in found}) if delete else {})
+    if not delete:
+        return Leftovers(found, delete, {})
+    errors = await delete_stacks(stacks, {each.stack for each in found}, {each.key for each in found})
+    deleted = {str(resource.key) for resource in found if resource.stack not in errors}
+    left = await asyncio.to_thread(still_listed, deleted, lambda: [str(item.key) for kind in stacks.types.values() for item in kind.list()])
+    return Leftovers(found, delete, errors | dict.fromkeys(left, STILL_LISTED))
 
 
 async def status(kubeconfig: Path, config: Path | None) -> Report:

@@ -9,6 +9,7 @@ from typing import Any
 
 from moorings_cloud.engine.errors import CloudError
 from moorings_cloud.engine.intents import NAME, ConfigMapIntents
+from moorings_cloud.engine.model import ResourceKey
 from moorings_cloud.engine.provider import Provider
 from moorings_cloud.engine.stacks import Stacks
 from moorings_core.backoff import Backoff
@@ -147,14 +148,14 @@ class CloudController:
                 log.warning("reading the cloud's resources failed, retrying", error=str(error) or type(error).__name__)
 
 
-async def delete_stacks(stacks: Stacks, names: Collection[str]) -> dict[str, str]:
+async def delete_stacks(stacks: Stacks, names: Collection[str], only: Collection[ResourceKey] | None = None) -> dict[str, str]:
     """Delete stacks, what Services share last; return by stack why something is left. One that can't be deleted keeps no other."""
     errors, places = dict[str, str](), asyncio.Semaphore(DELETED_AT_ONCE)
 
     async def delete(stack: str) -> None:
         async with places:
             try:
-                await stacks.apply(stack, ())
+                await stacks.apply(stack, (), only)
             except CloudError as error:
                 errors[stack] = str(error)
 

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-from moorings_cloud.engine.errors import CloudError, InvalidConfiguration, ResourceInUse
+from moorings_cloud.engine.errors import AccessDenied, CloudError, ForeignResource, InvalidConfiguration, QuotaExceeded, ResourceInUse
 from moorings_cloud.engine.model import Observed, Resource
-from moorings_cloud.engine.provider import ClusterView
+from moorings_cloud.engine.provider import ClosesLoadBalancers, ClusterView
 from moorings_cloud.engine.stacks import StackError
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
@@ -40,6 +40,8 @@ from .shared_resources import SharedResources
 log = get_logger(__name__)
 POLL_SECONDS, START_SECONDS = 5.0, 30.0
 """How often a load balancer is looked at that has no address yet, and one that has and does not serve yet: AWS needs minutes for that"""
+LASTING_ERRORS = (InvalidConfiguration, QuotaExceeded, ForeignResource, AccessDenied, ResourceInUse)
+"""Errors that the next try is unlikely to cure"""
 IN_USE_SECONDS = 600.0
 """How long a cloud may say that something is in use by what was deleted. AWS holds security groups for some minutes"""
 
@@ -133,7 +135,8 @@ class ServiceSync:
             desired = self._provider.load_balancer(service, view)
         except InvalidConfiguration as error:
             await self._failed(service, error)
-            return None  # what serves already goes on
+            await self._close_if_too_open(stack, service, view)
+            return None
         with self._members.applying(stack, desired, view.nodes):
             return await self._apply(stack, service, desired, view)
 
@@ -150,10 +153,26 @@ class ServiceSync:
             observed = await self._made(stack, desired, settled=settled)
         except CloudError as error:
             await self._failed(service, self._with_cause(error))
+            if isinstance(error, StackError) and any(isinstance(cause, LASTING_ERRORS) for cause in error.errors):
+                await self._close_if_too_open(stack, service, view)
             if isinstance(error, StackError) and error.permanent:
                 return None
             raise
         return await self._serve(stack, service, observed, changed=not settled)
+
+    async def _close_if_too_open(self, stack: str, service: Object, view: ClusterView) -> None:
+        """Close a load balancer that could not be updated, if it admits clients that its Service excludes. Raises CloudError."""
+        if not isinstance(self._provider, ClosesLoadBalancers):
+            return
+        observed = self._stacks.inventory.stack(stack)
+        if changes := self._provider.closure(service, observed, view):
+            await self._stacks.apply(stack, [resource for resource in changes.values() if resource], only=changes.keys())
+            released = {old.outputs.get("address") for old in observed if self._stacks.inventory.get(old.key) is None}
+            self.given[stack] = [entry for entry in ingress_of(service) if entry.get("ip", "") not in released]
+            if self.given[stack] != ingress_of(service):  # the cloud may give these addresses to somebody else
+                await self._patched(service, {"status": {"loadBalancer": {"ingress": self.given[stack] or None}}}, "status")
+            text = "The load balancer is closed until the Service's access restrictions can be applied"
+            self._events.event(service, "Warning", "LoadBalancerClosed", text, every=3600)
 
     async def _made(self, stack: str, desired: Sequence[Resource], *, settled: bool) -> Sequence[Observed]:
         if not settled:

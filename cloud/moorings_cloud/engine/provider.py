@@ -14,7 +14,7 @@ from moorings_core.ports.objects import Object
 
 from .intents import Intent
 from .members import MemberChange
-from .model import Observed, Resource
+from .model import Observed, Resource, ResourceKey
 
 
 class ResourceType(Protocol):
@@ -174,3 +174,19 @@ class ChangesMembers(Protocol):
 
     def change_members(self, name: str, outputs: Mapping[str, str], change: MemberChange, token: str) -> None:
         """Add members, then remove others. After a CloudError the whole list goes to `update`."""
+
+
+@runtime_checkable
+class ClosesLoadBalancers(Protocol):
+    """A provider that can close a load balancer which admits more clients than its Service allows, and can't be updated."""
+
+    def closure(self, service: Object, observed: Sequence[Observed], view: ClusterView) -> Mapping[ResourceKey, Resource | None]:
+        """Return the resources to change, with None for those to delete; nothing if no client is wrongly admitted. Pure."""
+
+
+@runtime_checkable
+class HasNoOwnerTag(Protocol):
+    """The type of resources that are known as a cluster's only by its address ranges, which another cluster may have too."""
+
+    def is_abandoned(self, observed: Observed) -> bool:
+        """Whether the machine that a resource was made for is gone."""

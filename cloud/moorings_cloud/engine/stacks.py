@@ -42,6 +42,7 @@ class Stacks:
         self._provider, self._intents = provider, intents
         self._threads = ThreadPoolExecutor(THREADS, thread_name_prefix=f"cloud-{provider.name}")
         self._deleting = ThreadPoolExecutor(DELETING_THREADS, thread_name_prefix=f"cloud-{provider.name}-deletes")
+        self.types = provider.types
         self.inventory = Inventory()
         self._executor = Executor(provider.types, self.inventory, intents, self._threads, self._deleting)
         self.call, self.change_members = self._executor.call, self._executor.change_members

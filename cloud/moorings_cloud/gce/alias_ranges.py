@@ -44,6 +44,10 @@ class AliasRanges:
         """Give a machine other ranges."""
         return self._set(resource.name, resource.spec["ranges"], Request(token))
 
+    def is_abandoned(self, observed: Observed) -> bool:
+        """Never: alias ranges go with their machine."""
+        return False
+
     def delete(self, observed: Observed, token: str) -> None:
         """Take its ranges from a machine."""
         self._set(observed.name, [], Request(token))

@@ -9,6 +9,7 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
+from moorings_cloud.engine.access import SOURCE_RANGES, refuse_foreign_internal
 from moorings_cloud.engine.errors import InvalidConfiguration
 from moorings_core.ports.objects import Object
 from moorings_core.values.durations import seconds_of
@@ -24,7 +25,7 @@ STRONG = f"{GKE}l4-strong-session-affinity"
 DRAINING = f"{GKE}connection-draining-timeout"
 SPILLOVER = f"{GKE}zonal-affinity-spillover-ratio"
 LABELS = f"{GOOGLE}load-balancer-resource-labels"
-SOURCES = "service.beta.kubernetes.io/load-balancer-source-ranges"
+SOURCES = SOURCE_RANGES
 
 CLASSES = {
     f"{GKE}l4-regional-external": False,
@@ -69,7 +70,7 @@ class Options:
 def options_of(service: Object) -> Options:
     """Return what a Service asks for. Raises InvalidConfiguration."""
     spec, notes = service["spec"], annotations_of(service)
-    internal, local = _internal(spec.get("loadBalancerClass") or "", notes), spec.get("externalTrafficPolicy") == "Local"
+    internal, local = is_internal(service), spec.get("externalTrafficPolicy") == "Local"
     names = [each.strip() for each in notes.get(ADDRESSES, "").split(",") if each.strip()]
     close = internal and str(spec.get("trafficDistribution") or "").startswith(("PreferClose", "PreferSameZone"))
     return Options(
@@ -90,7 +91,7 @@ def options_of(service: Object) -> Options:
 def warnings_of(service: Object) -> Sequence[str]:
     """Return what a Service asks for and does not get."""
     spec, notes = service["spec"], annotations_of(service)
-    internal, local = _internal(spec.get("loadBalancerClass") or "", notes), spec.get("externalTrafficPolicy") == "Local"
+    internal, local = is_internal(service), spec.get("externalTrafficPolicy") == "Local"
     found = [f"annotation {name} {text}" for name, text in IGNORED.items() if name in notes]
     doubts = {
         GLOBAL_ACCESS: (not internal, "has an effect on internal load balancers only"),
@@ -111,10 +112,20 @@ def annotations_of(service: Object) -> Mapping[str, str]:
     return service["metadata"].get("annotations") or {}
 
 
-def _internal(lb_class: str, notes: Mapping[str, str]) -> bool:
-    if lb_class in CLASSES:
-        return CLASSES[lb_class]
-    return next((notes[name] for name in TYPES if name in notes), "") in ("Internal", "internal")
+def is_internal(service: Object) -> bool:
+    """Whether a Service asks for an internal load balancer. Raises InvalidConfiguration where that is in doubt."""
+    notes = annotations_of(service)
+    if (by_class := CLASSES.get(service["spec"].get("loadBalancerClass") or "")) is not None:
+        return by_class
+    types = {name: notes[name] for name in TYPES if name in notes}
+    if next(iter(types.values()), "") in ("Internal", "internal"):
+        return True
+    for name, value in types.items():
+        if value.lower() not in ("", "external"):
+            raise InvalidConfiguration(f"annotation {name} is {value!r}: write Internal or External, in one annotation only")
+    if not any(types.values()):
+        refuse_foreign_internal(service, f"set {TYPES[0]} to Internal or External")
+    return False
 
 
 def _tier(text: str) -> str:

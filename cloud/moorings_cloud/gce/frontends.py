@@ -8,13 +8,13 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Sequence
 
-from moorings_cloud.engine.errors import CloudError, OutcomeUnknown, ResourceNotFound
+from moorings_cloud.engine.errors import CloudError, ForeignResource, OutcomeUnknown, ResourceNotFound
 from moorings_cloud.engine.model import Observed, Resource, Spec
 
 from .api import Api, Request
 from .frontend_change import ADDRESSES, RULES, FrontendChange
 from .frontend_parts import observed_frontend
-from .paths import Json, Mark, mark_of
+from .paths import Json, Mark, mark_of, path_of, plain_address
 from .resources import OURS
 
 
@@ -43,6 +43,7 @@ class Frontends:
 
     def create(self, resource: Resource, token: str) -> Observed:
         """Create the rules of a frontend."""
+        self._require_available(resource, ())
         change = self._change(resource.stack, resource.name, resource.spec, token)
         try:
             return change.run()
@@ -54,6 +55,7 @@ class Frontends:
     def update(self, resource: Resource, observed: Observed, fields: Sequence[str], token: str) -> Observed:
         """Replace rules."""
         spec = self._present(observed).spec
+        self._require_available(resource, [spec["held"], *(part["address"] for part in spec["parts"])])
         self._doubtful.add(resource.name)
         try:
             made = self._change(resource.stack, resource.name, resource.spec, token).run(spec["parts"], spec["held"])
@@ -68,6 +70,19 @@ class Frontends:
         self._change(observed.stack, observed.name, spec, token).delete(spec["parts"], spec["held"])
         self._doubtful.discard(observed.name)
 
+    def _require_available(self, resource: Resource, own: Sequence[str]) -> None:
+        """Raise ForeignResource if a frontend asks for the address of another namespace's Service, unless it is reserved for sharing."""
+        address = plain_address(resource.spec.get("address") or "")
+        if not address or address in map(plain_address, own):
+            return
+        holders = [*self._api.list_all(ADDRESSES, region=self._region), *self._api.list_all(RULES, filter=OURS, region=self._region)]
+        holders = [holder for holder in holders if _has_address(holder, address, resource.spec)]
+        if any(holder.get("purpose") == "SHARED_LOADBALANCER_VIP" for holder in holders):
+            return
+        owners = {(mark.cluster, mark.stack.partition("/")[0]) for mark in map(mark_of, holders) if mark.cluster}
+        if owners - {(self._cluster, resource.stack.partition("/")[0])}:
+            raise ForeignResource(f"address {address} is used by a Service of another namespace or cluster: choose another address")
+
     def _change(self, stack: str, name: str, spec: Spec, token: str) -> FrontendChange:
         return FrontendChange(self._api, self._region, Mark(self._cluster, stack, name), spec, Request(token))
 
@@ -80,3 +95,9 @@ class Frontends:
             self._doubtful.discard(observed.name)
             raise ResourceNotFound(f"frontend {observed.name} is gone")
         return found
+
+
+def _has_address(holder: Json, address: str, wanted: Spec) -> bool:
+    """Whether a reservation or forwarding rule has an address. Internal addresses repeat in other networks."""
+    same_place = wanted["scheme"] == "EXTERNAL" or path_of(holder.get("subnetwork", "")) == wanted["subnetwork"]
+    return same_place and plain_address(holder.get("IPAddress") or holder.get("address") or "") == address

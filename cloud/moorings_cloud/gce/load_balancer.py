@@ -8,13 +8,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
+from moorings_cloud.engine.access import source_ranges
 from moorings_cloud.engine.errors import InvalidConfiguration
 from moorings_cloud.engine.model import Reference, Resource
 from moorings_cloud.engine.names import name_of
 from moorings_cloud.engine.provider import ClusterView
 from moorings_core.ports.objects import Object
 
-from .annotations import SOURCES, Options, annotations_of, options_of
+from .annotations import Options, options_of
 from .facts import Address, Facts
 from .paths import plain_range
 from .ports import EVERYTHING, allowed, forwarded, ports_by_protocol
@@ -163,10 +164,6 @@ class _Builder:
         return [Resource("firewall", name, self._stack, spec | ({"targetTags": list(tags)} if tags else {}))]
 
     def _sources(self, family: str) -> list[str]:
-        given = self._service["spec"].get("loadBalancerSourceRanges") or annotations_of(self._service).get(SOURCES, "").split(",")
-        ranges = [each.strip() for each in given if each.strip()]
-        try:
-            own = {plain_range(each) for each in ranges if (":" in each) == (family == "IPv6")}
-        except ValueError as error:
-            raise InvalidConfiguration(f"loadBalancerSourceRanges: {error}") from None
+        ranges = source_ranges(self._service)
+        own = {plain_range(each) for each in ranges if (":" in each) == (family == "IPv6")}
         return sorted(own) if ranges else [EVERYWHERE[family]]

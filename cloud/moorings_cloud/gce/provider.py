@@ -6,11 +6,12 @@ from collections.abc import Hashable, Mapping, Sequence
 
 from moorings_cloud.engine.errors import CloudError
 from moorings_cloud.engine.intents import Intent
-from moorings_cloud.engine.model import Observed, Resource
+from moorings_cloud.engine.model import Observed, Resource, ResourceKey
 from moorings_cloud.engine.provider import ClusterView, Instance, Quota, ResourceType
 from moorings_core.log import get_logger
 from moorings_core.ports.objects import Object
 
+from .access import too_open
 from .alias_ranges import AliasRanges
 from .annotations import CLASSES, options_of, warnings_of
 from .api import Api, start_of
@@ -79,6 +80,10 @@ class GceProvider:
     def load_balancer(self, service: Object, view: ClusterView) -> Sequence[Resource]:
         """Return the resources of a Service. Raises CloudError."""
         return build_load_balancer(self._settings, service, view)
+
+    def closure(self, service: Object, observed: Sequence[Observed], view: ClusterView) -> Mapping[ResourceKey, Resource | None]:
+        """Return the firewall rules and frontends to delete because they admit clients that the Service excludes."""
+        return {resource.key: None for resource in too_open(self._settings, service, observed)}
 
     def shared(self, services: Sequence[Object], view: ClusterView) -> Sequence[Resource]:
         """Return the groups of machines, their health check and its firewall."""

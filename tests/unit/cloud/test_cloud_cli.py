@@ -107,6 +107,17 @@ def test_sweep_deletes_only_what_has_no_service_and_only_when_asked(run, cloud):
     assert run("sweep") == "nothing is left over\n"
 
 
+def test_dry_runs_write_nothing_and_a_deletion_is_read_back(run, cloud, monkeypatch):
+    orphan = Observed("balancer", "old", "default/old", {"ports": [1]}, {"id": "balancer:0"})
+    cloud.resources[orphan.key] = orphan
+    assert "balancer/old" in run("sweep", "--delete", "--dry-run")
+    assert "group/nodes" in run("apply", "--dry-run")
+    assert cloud.writes == []
+    monkeypatch.setattr(cloud.types["balancer"], "delete", lambda observed, token: None)
+    monkeypatch.setattr("moorings_cloud.cli.read_back.GRACE", 0)
+    assert "still lists it" in run("sweep", "--delete", code=1)
+
+
 def test_a_cluster_that_is_gone_is_swept_by_its_uid(cloud, monkeypatch, tmp_path):
     owners = []
 
@@ -120,7 +131,7 @@ def test_a_cluster_that_is_gone_is_swept_by_its_uid(cloud, monkeypatch, tmp_path
     monkeypatch.setattr(verbs, "controller_without_cluster", lambda file: CloudController(None, make, "gone"))
     config = tmp_path / "cloud.yaml"
     config.touch()
-    words = ["sweep", "--cluster", "uid-1", "--config", str(config), "--delete"]
+    words = ["sweep", "--cluster", "uid-1", "--config", str(config), "--delete", "--kubeconfig", str(config)]
     assert CliRunner().invoke(command, words).exit_code == 0
     assert (owners, cloud.resources) == (["uid-1"], {})
     assert "--cluster needs --config" in CliRunner().invoke(command, ["sweep", "--cluster", "uid-1"]).output

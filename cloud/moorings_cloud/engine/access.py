@@ -1,0 +1,58 @@
+"""Which clients a Service admits to its load balancer, in any cloud. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from ipaddress import collapse_addresses, ip_network
+
+from moorings_core.ports.objects import Object
+
+from .errors import InvalidConfiguration
+
+SOURCE_RANGES = "service.beta.kubernetes.io/load-balancer-source-ranges"
+INTERNAL_ANNOTATIONS = (
+    "networking.gke.io/load-balancer-type",
+    "cloud.google.com/load-balancer-type",
+    "service.beta.kubernetes.io/aws-load-balancer-scheme",
+    "service.beta.kubernetes.io/aws-load-balancer-internal",
+    "service.beta.kubernetes.io/azure-load-balancer-internal",
+)
+PUBLIC_VALUES = ("", "false", "external", "internet-facing")
+
+
+def source_ranges(service: Object) -> list[str]:
+    """Return the ranges of the spec, or else of the annotation; an empty list admits everyone. Raises InvalidConfiguration."""
+    annotation = (service["metadata"].get("annotations") or {}).get(SOURCE_RANGES, "").strip()
+    entries = service["spec"].get("loadBalancerSourceRanges") or (annotation.removesuffix(",").split(",") if annotation else ())
+    ranges = [entry.strip() for entry in entries]
+    for text in ranges:
+        try:
+            ip_network(text, strict=False)
+        except ValueError:
+            raise InvalidConfiguration(f"loadBalancerSourceRanges: {text!r} is no range such as 10.0.0.0/8") from None
+    return ranges
+
+
+def is_restrictive(ranges: Collection[str]) -> bool:
+    """Whether ranges exclude anyone. Many charts write 0.0.0.0/0 by default."""
+    return any(ip_network(text, strict=False).prefixlen for text in ranges)
+
+
+def covers(ranges: Collection[str], sources: Collection[str]) -> bool:
+    """Whether every address of `sources` is in one of `ranges`."""
+    return _merged(ranges) == _merged([*ranges, *sources])
+
+
+def _merged(ranges: Collection[str]) -> list[object]:
+    networks = [ip_network(text, strict=False) for text in ranges]
+    ipv4 = collapse_addresses(network for network in networks if network.version == 4)
+    ipv6 = collapse_addresses(network for network in networks if network.version == 6)
+    return [*ipv4, *ipv6]
+
+
+def refuse_foreign_internal(service: Object, advice: str) -> None:
+    """Raise InvalidConfiguration if a Service that would be public by default asks another cloud for an internal load balancer."""
+    annotations = service["metadata"].get("annotations") or {}
+    for name in INTERNAL_ANNOTATIONS:
+        if annotations.get(name, "").strip().lower() not in PUBLIC_VALUES:
+            raise InvalidConfiguration(f"annotation {name} asks another cloud for an internal load balancer: {advice}")
