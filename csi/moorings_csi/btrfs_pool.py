@@ -76,6 +76,7 @@ class BtrfsPool:
         path = self._path(record)
         if source is None:
             btrfs.create(path)
+            path.chmod(0o755)  # as mkfs makes a root directory, whatever the umask
         else:
             btrfs.snapshot(self._path(source), path, read_only=False)
             failpoint("clone.data")
@@ -171,7 +172,7 @@ class BtrfsPool:
     def remove_temporary_files(self) -> None:
         """Remove temporary files and subvolumes, and the qgroups of deleted subvolumes."""
         self._files.remove_temporary_files()
-        for trial in self._subvolumes.glob(".*"):
+        for trial in self._subvolumes.glob(".probe-*"):
             btrfs.delete(trial)
         for left in self._together.iterdir() if self._together.exists() else ():
             remove_copies(left, self._gone)

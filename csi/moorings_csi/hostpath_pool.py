@@ -14,7 +14,7 @@ from .errors import StorageError
 from .failpoints import failpoint
 from .image_pool import MIN_SIZE, space_of, usage_of
 from .pool import Features, Space, Usage
-from .records import Record, SnapshotRecord, VolumeRecord
+from .records import Record, SnapshotRecord, VolumeRecord, is_data_name
 
 
 class HostPathPool:
@@ -94,7 +94,8 @@ class HostPathPool:
     def remove_temporary_files(self) -> None:
         """Remove copies that were never finished."""
         for copy in self._directory.glob(".*"):
-            shutil.rmtree(copy)
+            if is_data_name(copy.name[1:]):
+                shutil.rmtree(copy)
 
     def move_to_lost_found(self, data: str) -> None:
         """Move a directory to lost+found."""

@@ -14,6 +14,7 @@ from moorings_core.log import get_logger
 
 from . import mkfs
 from .errors import FailedPrecondition, StorageError
+from .records import is_data_name
 
 log = get_logger(__name__)
 MIN_SIZE = 512 << 20
@@ -41,6 +42,8 @@ def prepare(root: Path, fs_type: str, size: int) -> None:
         raise StorageError(f"poolSize {size} is too small for {fs_type}: give at least {MIN_SIZE}")
     file = root.with_name(f"{root.name}.img")
     if not file.exists():
+        if any(is_data_name(path.name) for path in root.glob("*/*")):
+            raise FailedPrecondition(f"{root} has volumes that a new file system would hide: remove poolSize, or choose another root")
         _make(file, fs_type, size)
     loop = loop_devices.attach(file)
     try:
@@ -53,7 +56,7 @@ def prepare(root: Path, fs_type: str, size: int) -> None:
 
 def _make(file: Path, fs_type: str, size: int) -> None:
     """Make the file under another name first: one that has its final name holds a whole file system."""
-    fresh = file.with_suffix(".new")
+    fresh = file.with_name(f".{file.name}.moorings-new")
     fresh.unlink(missing_ok=True)
     fresh.touch(mode=0o600)
     os.truncate(fresh, size)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Literal
@@ -84,3 +85,8 @@ class FormatRecord:
 
 
 Record = VolumeRecord | SnapshotRecord
+
+
+def is_data_name(name: str) -> bool:
+    """Whether a file or directory is named like the data of a record: its id and a UUID. All others in a pool are somebody else's."""
+    return re.fullmatch(r"(vol|snap)-.+-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", name) is not None

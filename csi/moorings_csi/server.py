@@ -43,6 +43,8 @@ async def serve(socket: Path, services: list[Service]) -> grpc.aio.Server:
     if len(os.fsencode(socket)) > MAX_SOCKET_PATH:
         raise errors.StorageError(f"{socket} is too long for a unix socket: at most {MAX_SOCKET_PATH} bytes")
     socket.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
+    if socket.is_file() and socket.stat().st_size:
+        raise errors.StorageError(f"{socket} is a file, not a socket: choose another endpoint")
     socket.unlink(missing_ok=True)
     server = grpc.aio.server()
     for (name, methods), implementation in services:

@@ -10,11 +10,12 @@ import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from typing import Literal
 from uuid import uuid4
 
 
 @contextmanager
-def temporary_file(directory: Path, kind: str) -> Iterator[Path]:
+def temporary_file(directory: Path, kind: Literal["probe", "template"]) -> Iterator[Path]:
     """Yield an empty file of mode 0600; it is gone afterwards."""
     file = directory / f".{kind}-{uuid4()}"
     with _locked(directory, fcntl.LOCK_SH):
@@ -26,10 +27,10 @@ def temporary_file(directory: Path, kind: str) -> Iterator[Path]:
 
 
 def remove_temporary_files(directory: Path) -> None:
-    """Remove hidden files that no living driver uses; while one uses some, all stay until the next call."""
+    """Remove temporary files that no living driver uses; while one uses some, all stay until the next call."""
     try:
         with _locked(directory, fcntl.LOCK_EX | fcntl.LOCK_NB):
-            for file in directory.glob(".*"):
+            for file in (*directory.glob(".probe-*"), *directory.glob(".template-*")):
                 file.unlink(missing_ok=True)
     except BlockingIOError:
         return

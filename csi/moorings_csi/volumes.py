@@ -14,7 +14,7 @@ from .errors import AttachLimit, FailedPrecondition, InvalidRequest, NameTaken, 
 from .failpoints import failpoint
 from .ledger import Ledger, exclusive, id_of
 from .pool import Features, VolumeRequest
-from .records import Record, SnapshotRecord, VolumeRecord
+from .records import Record, SnapshotRecord, VolumeRecord, is_data_name
 from .volume_filesystems import VolumeFilesystems
 
 log = get_logger(__name__)
@@ -55,7 +55,7 @@ class Volumes:
             log.warning("data without a record stays in place: it may belong to a record that can't be read")
             return
         for name in self._pool.stored():
-            if name not in known:
+            if name not in known and is_data_name(name):
                 log.warning("data without a record moved to lost+found", data=name)
                 self._pool.move_to_lost_found(name)
 

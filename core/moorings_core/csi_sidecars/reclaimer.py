@@ -20,6 +20,7 @@ from moorings_core.ports.objects import Object
 
 from .driver_assignment import DriverAssignment
 from .finalizers import has, set_finalizers, with_, without
+from .freshness import is_current
 from .retry_triggers import is_retry_triggered
 
 VOLUME_FINALIZER = "external-provisioner.volume.kubernetes.io/finalizer"
@@ -64,6 +65,8 @@ class Reclaimer:
         elif not _goes_with_claim(volume):
             await set_finalizers(self._client, PERSISTENT_VOLUMES, volume, without(volume, VOLUME_FINALIZER))
         elif not any(f.startswith(ATTACHER) for f in volume["metadata"].get("finalizers", ())):
+            if not await is_current(self._client, PERSISTENT_VOLUMES, volume):
+                return
             await self._delete(volume, driver)
             await self._forget(volume)
 
@@ -79,13 +82,14 @@ class Reclaimer:
     async def _forget(self, volume: Object) -> None:
         """Delete the object of a volume that is deleted. Its finalizer goes last: without it nobody would come back here."""
         name = volume["metadata"]["name"]
+        uid = volume["metadata"]["uid"]
         if "deletionTimestamp" not in volume["metadata"]:
             try:
-                await self._client.delete(PERSISTENT_VOLUMES, name, uid=volume["metadata"]["uid"])
+                await self._client.delete(PERSISTENT_VOLUMES, name, uid=uid)
                 volume = await self._client.get(PERSISTENT_VOLUMES, name)
             except NotFound:
                 return
-        if has(volume, VOLUME_FINALIZER):
+        if volume["metadata"]["uid"] == uid and has(volume, VOLUME_FINALIZER):
             await set_finalizers(self._client, PERSISTENT_VOLUMES, volume, without(volume, VOLUME_FINALIZER))
 
 

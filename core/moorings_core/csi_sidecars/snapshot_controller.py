@@ -27,6 +27,7 @@ from moorings_core.ports.objects import Key, Object, Resource, key_of
 
 from .driver_assignment import DriverAssignment
 from .finalizers import has, set_finalizers, with_, without
+from .freshness import is_current
 from .retry_triggers import is_retry_triggered
 
 TOPOLOGY = "storage.moorings.dev/topology"
@@ -285,6 +286,8 @@ class SnapshotController:
         if alive and asked is not None and "deletionTimestamp" not in asked["metadata"]:
             return  # what asked for it goes first
         if content["spec"]["deletionPolicy"] == "Delete":
+            if not await is_current(self._client, words.content, content):
+                return
             await self._operations.destroy(content, driver)
         await self._set(words.content, content, without(content, words.content_finalizer))
 

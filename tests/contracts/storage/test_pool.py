@@ -1,6 +1,7 @@
 """What every pool promises (moorings_csi.pool.Pool), through Volumes and Snapshots, on real file systems and loop devices."""
 
 import os
+import shutil
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
@@ -400,3 +401,15 @@ def fill(file, size):
         out.write(os.urandom(size))
         out.flush()
         os.fsync(out.fileno())
+
+
+def test_what_others_keep_in_the_directories_of_a_pool_stays(pool):
+    directories = [path for path in pool.root.iterdir() if path.name in ("volumes", "directories", "subvolumes")]
+    files = [directory / name for directory in directories for name in (".env", ".snapshots/1", "database/file")]
+    for file in files:
+        file.parent.mkdir(exist_ok=True)
+        file.write_text("mine")
+    pool.volumes.move_unknown_data()
+    assert {file.read_text() for file in files} == {"mine"}
+    for directory in directories:
+        shutil.rmtree(directory / "database")

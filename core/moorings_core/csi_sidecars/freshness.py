@@ -1,0 +1,16 @@
+"""Confirms a cached object before data is deleted on its account."""
+
+from __future__ import annotations
+
+from moorings_core.ports.client import Client
+from moorings_core.ports.errors import NotFound
+from moorings_core.ports.objects import Object, Resource
+
+
+async def is_current(client: Client, resource: Resource, cached: Object) -> bool:
+    """Whether the API still has this version. A cache may have missed a change to Retain; its watch will bring that. Raises ApiError."""
+    try:
+        live = await client.get(resource, cached["metadata"]["name"])
+    except NotFound:
+        return False
+    return all(live["metadata"][field] == cached["metadata"][field] for field in ("uid", "resourceVersion"))
