@@ -52,6 +52,8 @@ class Trace:
         self._delimiter, self._columns = self._header()
         self.ignored = [name for name in self._columns if name and name not in KNOWN and "/" not in name]
         """The columns that mean nothing here"""
+        self.may_have_serial_dates = True
+        """Whether all times so far could be a spreadsheet's dates"""
         self._check_columns()
         self._resources = sorted(name for name in self._columns if name in RESOURCES or "/" in name)
 
@@ -62,6 +64,7 @@ class Trace:
             if row.time < last:
                 raise self._error(f"time {cells['time']!r} is before that of the row above: sort the rows by time")
             last = row.time
+            self.may_have_serial_dates = self.may_have_serial_dates and trace_values.is_like_serial_date(cells["time"])
             yield row
 
     def _numbered(self) -> Iterator[str]:

@@ -41,12 +41,21 @@ def seconds(cell: str) -> float:
 def moment(cell: str) -> float:
     """Parse what `seconds` does, or a time of ISO 8601; one without a zone is UTC."""
     if not re.match(r"\d{4}-\d\d-\d\d", cell):
-        return seconds(cell)
+        try:
+            return seconds(cell)
+        except ValueError as error:
+            raise ValueError(f"{error} (write dates in ISO 8601, such as 2026-03-01T08:00:00Z)") from None
     try:
         found = datetime.fromisoformat(cell)
     except ValueError:
         raise ValueError("expected a time such as 2026-03-01T08:00:00Z") from None
     return found.replace(tzinfo=found.tzinfo or UTC).timestamp()
+
+
+def is_like_serial_date(cell: str) -> bool:
+    """Whether a cell could be a date from 2000 to 2049 as spreadsheets count them, in days since 1899-12-30."""
+    number = cell.replace(",", ".")
+    return NUMBER.fullmatch(number) is not None and 36_526 <= float(number) < 54_789
 
 
 def whole(cell: str, low: int, high: int) -> int:

@@ -43,6 +43,8 @@ def command(
     if not replay.cell.weight:
         raise BadInput(f"{source}: no machines in it: a row of kind machine adds some")
     notes = [f"Ignored the column {each}" + (f"; did you mean {hint}?" if (hint := trace.hint(each)) else ".") for each in trace.ignored]
+    if trace.may_have_serial_dates:
+        notes.append("The times were read as seconds, but look like a spreadsheet's serial dates. If they are, export them in ISO 8601.")
     report = simulation_report.document(
         Path(source).name, profile.name, replay, _compacted(replay, profile, seed) if compaction else None, notes
     )

@@ -13,6 +13,7 @@ import click
 
 from moorings_core.capacity import manifests, profiles, snapshot, what_if_report
 from moorings_core.capacity.scenario import Answer, Scenario, answer
+from moorings_core.capacity.served_kinds import require_served
 from moorings_core.client.http import HttpClient
 from moorings_core.config.kubeconfig_choice import kubeconfig_of
 from moorings_core.limits import MAX_PLANNED_PODS
@@ -73,6 +74,7 @@ def command(
 
 async def _ask(client: HttpClient, scenario: Scenario, namespace: str | None, scheduler_config: str | None) -> Answer:
     begun = time.perf_counter()
+    await require_served(client, scenario.manifests)
     with snapshot.without_collector():
         used, notes = await profiles.of_cluster(client, scheduler_config)
         cluster = await snapshot.take(client, OfflineScheduler().resources)

@@ -13,6 +13,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from moorings_core.capacity import trace_generator
+from moorings_core.capacity.errors import BadInput
 from moorings_core.capacity.timeline import MAX_INTERVALS, Peak, Timeline, Waits
 from moorings_core.capacity.trace import Row, Trace
 from moorings_core.capacity.trace_lines import lines_of
@@ -143,3 +144,11 @@ def test_timeline_and_waits_stay_small_and_true():
     assert len(timeline.intervals()) <= MAX_INTERVALS
     assert timeline.means() == [pytest.approx(sum(value * seconds for value, seconds in steps) / timeline.end)]
     assert waits.quantile(0.9) == pytest.approx(sorted(seconds for _, seconds in steps)[2699], rel=0.01)
+
+
+def test_dates_of_spreadsheets_are_pointed_to_iso_8601():
+    (note,) = simulate("46085.33,machine,m,1,2,8Gi\n46085.5,job,a,1,1,1Gi,10\n")["notes"]
+    assert "serial dates" in note
+    assert simulate("0,machine,m,1,2,8Gi\n46085.5,job,a,1,1,1Gi,10\n")["notes"] == []
+    with pytest.raises(BadInput, match="ISO 8601"):
+        rows(f"{HEADER}3/4/2026 08:00,machine,m,1,2,8Gi\n".encode())
