@@ -12,9 +12,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from moorings_core.client.http import HttpClient
-from moorings_core.client.resources import NODES
 from moorings_core.ports.cluster import LabNode
-from moorings_core.ports.errors import ApiError, NotFound
 
 from . import (
     certificates,
@@ -25,6 +23,7 @@ from . import (
     network,
     node_overrides,
     node_processes,
+    removal,
     volume_loops,
 )
 from .egress import control as egress
@@ -74,7 +73,7 @@ async def add(name: str, node: LabNode, timeout: float) -> None:
             raise
 
 
-async def remove(name: str, node: str, timeout: float, *, force: bool = False) -> None:
+async def remove(name: str, node: str, timeout: float, *, force: bool = False, dry_run: bool = False) -> None:
     """Drain a node, then remove it with everything on it.
 
     Raises drain.DrainRefused, and the node stays, where that would lose data or break a PodDisruptionBudget; with force that is only said.
@@ -87,15 +86,21 @@ async def remove(name: str, node: str, timeout: float, *, force: bool = False) -
         if len([n for n in lab.config.lab.nodes if "node" in n.roles]) == 1 and not force:
             raise LabError(f"{node} is the last node that pods of lab {name} can run on: --force removes it nevertheless")
         need_server(lab)
+        removal.require_no_mounts([plan.root.resolve(), lab.layout.node_run(node)])
         client = HttpClient.from_kubeconfig(lab.layout.kubeconfig)
         try:
+            if dry_run:
+                await drain.preview(client, node, force=force)
+                say(f"would delete {node} and its disk {plan.root}")
+                return
             running = bool(node_processes.pid_of(lab.layout, node))
             with step(f"moving the pods of {node}"):
                 losses = await drain.drain(client, node, timeout, running=running, force=force)
             for loss in losses:
                 say(f"  {loss}")
             with step(f"removing {node}"):
-                await _delete_node(client, node)
+                await node_processes.power_off(lab.layout, node)  # first: an agent that starts registers the Node again
+                await drain.delete_node(client, node, timeout)
                 await _leave(lab, node)
         finally:
             await client.close()
@@ -127,12 +132,3 @@ async def _leave(lab: Lab, node: str) -> None:
     node_overrides.save(layout, node_overrides.load(layout).without(node))
     replace(lab.state, nodes=tuple(pair for pair in lab.state.nodes if pair[0] != node)).save(layout)
     await asyncio.to_thread(lab_lifecycle.publish_ports, find_lab(lab.state.name))
-
-
-async def _delete_node(client: HttpClient, node: str) -> None:
-    try:
-        await client.delete(NODES, node)
-    except NotFound:
-        return
-    except (ApiError, OSError) as error:
-        raise LabError(f"the API does not take {node} out of the cluster ({error}): `moorings logs server`") from error

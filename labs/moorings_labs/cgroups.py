@@ -134,6 +134,11 @@ def remove(lab: str, node: str | None = None, *nodes: str) -> None:
         _remove(hierarchy / lab)
 
 
+def directories(lab: str) -> list[Path]:
+    """Return where a lab's cgroup is, or would be, in each hierarchy."""
+    return [hierarchy / lab for hierarchy in _hierarchies()]
+
+
 def _clear(group: Path) -> None:
     """Remove a tree of groups; gives up once nothing has gone for a while: hundreds of them can take long together."""
     end = time.monotonic() + LEAVE_SECONDS

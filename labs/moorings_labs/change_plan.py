@@ -12,7 +12,7 @@ from enum import IntEnum
 from typing import NamedTuple
 
 from moorings_core.config.diff import Change, changed_fields
-from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.cluster import ClusterConfig, StorageConfig
 from moorings_core.ports.errors import MooringsError
 
 
@@ -53,6 +53,7 @@ class NotChangeable(MooringsError):
 
 
 NEW_LAB, NEW_CLUSTER = "only in a new lab: `moorings down {lab}`, then `moorings up -f FILE`", "only in a new cluster"
+FIXED_DRIVER = "the running driver and its volumes depend on it; it can change only together with the backend"
 FIXED = (
     (r"metadata\.name|server\.port", "certificates and kubeconfigs have it"),
     (r"network\.(podCIDRs|nodePrefix|allocateNodeCIDRs)", "nodes and pods have their addresses from it"),
@@ -89,7 +90,22 @@ RULES: Sequence[tuple[str, ApplyMethod, str]] = (
 
 def plan(old: ClusterConfig, new: ClusterConfig, lab: str, present: Collection[str]) -> Sequence[PlannedChange]:
     """Return how each change of a file is applied. lab: "" on hosts; present: the lab's nodes, including added ones. Pure."""
-    return [_step(change, lab) for change in changed_fields(old, new) if not _is_done(change, present)]
+    fixed = _fixed_driver_fields(old, new)
+    return [
+        PlannedChange(change, ApplyMethod.NEVER, FIXED_DRIVER) if change.path in fixed else _step(change, lab)
+        for change in changed_fields(old, new)
+        if not _is_done(change, present)
+    ]
+
+
+def _fixed_driver_fields(old: ClusterConfig, new: ClusterConfig) -> set[str]:
+    """Return the paths of the fields that were written into the CSIDriver of a driver that keeps running."""
+    before, after = ({(entry.name, _driver_identity(entry)) for entry in config.storage} for config in (old, new))
+    return {f"storage[{name}].parameters.{field}" for name, _ in before & after for field in ("attach", "storageCapacity", "driver")}
+
+
+def _driver_identity(entry: StorageConfig) -> object:
+    return entry.parameters.get("driver") if entry.backend == "external" else entry.backend
 
 
 def _is_done(change: Change, present: Collection[str]) -> bool:

@@ -80,14 +80,21 @@ async def add(data: Path, wanted: Wanted, timeout: float) -> str:
         return name
 
 
-async def remove(data: Path, name: str, timeout: float, *, force: bool) -> None:
+async def remove(data: Path, name: str, timeout: float, *, force: bool, dry_run: bool = False) -> None:
     """Drain a node, delete it, and remove its machine. Raises MooringsError; the node stays where pods or data would be lost."""
     async with _connected(data) as cluster:
         node = await _node(cluster.client, name)
-        if node is not None and not await asyncio.to_thread(cluster.machines.find, name):
+        machine = await asyncio.to_thread(cluster.machines.find, name)
+        if node is not None and (not machine or node["spec"].get("providerID", "") not in ("", machine)):
             raise CloudNodeError(
                 f"{name} is on no machine that `moorings node add --cloud` has made or taken: use kubectl drain, and delete it"
             )
+        if not machine:
+            say(f"this cluster has no node or machine {name}")
+        if dry_run:
+            await drain.preview(cluster.client, name, force=force)
+            say(f"would remove {machine or 'any leftovers of it'}, with the disk that `node add` made")
+            return
         if node is not None:
             with step(f"moving the pods of {name}"):
                 losses = await drain.drain(cluster.client, name, timeout, running=is_ready(node), force=force)
@@ -95,11 +102,10 @@ async def remove(data: Path, name: str, timeout: float, *, force: bool) -> None:
                 say(f"  {loss}")
         with step(f"removing the machine of {name}"):  # first: its agent would register the Node again
             await asyncio.to_thread(cluster.machines.remove, name)
+        if await asyncio.to_thread(cluster.machines.find, name):
+            raise CloudNodeError(f"the cloud still has the machine of {name}: run the command again")
         if node is not None:
-            try:
-                await cluster.client.delete(NODES, name)
-            except NotFound:
-                pass  # the cloud's controller was quicker
+            await drain.delete_node(cluster.client, name, timeout)
 
 
 @asynccontextmanager

@@ -12,9 +12,10 @@ from dataclasses import dataclass
 
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUMES, PODS
-from moorings_core.ports.errors import MooringsError, NotFound, TooManyRequests
+from moorings_core.ports.errors import ApiError, Conflict, MooringsError, NotFound, TooManyRequests
 from moorings_core.ports.objects import Object
 
+from .lab import LabError, LabTimeout
 from .progress import say
 
 MIRROR = "kubernetes.io/config.mirror"
@@ -58,10 +59,7 @@ async def drain(client: HttpClient, node: str, timeout: float, *, running: bool,
 
     running: whether the node has power; pods of one that has not are gone already, and go from the API with their node.
     """
-    pods = [pod for pod in (await client.list(PODS)).items if pod["spec"].get("nodeName") == node]
-    work = plan(node, pods, (await client.list(PERSISTENT_VOLUMES)).items)
-    if work.losses and not force:
-        raise DrainRefused(f"{node} was not removed, this would be lost with it: {'; '.join(work.losses)}. --force removes it nevertheless")
+    work = await _checked_plan(client, node, force=force)
     cordoned = await _cordon(client, node)
     if not running:
         return list(work.losses)
@@ -77,6 +75,38 @@ async def drain(client: HttpClient, node: str, timeout: float, *, running: bool,
         if cordoned:
             await client.patch(NODES, node, "", {"spec": {"unschedulable": None}})
         raise
+
+
+async def preview(client: HttpClient, node: str, *, force: bool) -> None:
+    """Say what `drain` would evict and lose. Raises DrainRefused."""
+    work = await _checked_plan(client, node, force=force)
+    for pod in work.movable:
+        say(f"would evict pod {_name(pod)}")
+    for loss in work.losses:
+        say(f"would lose {loss}")
+
+
+async def delete_node(client: HttpClient, name: str, timeout: float) -> None:
+    """Delete a Node whose machine has stopped, and wait until it is gone. Raises LabError, LabTimeout."""
+    try:
+        await client.delete(NODES, name)
+        async with asyncio.timeout(timeout):
+            while await client.get(NODES, name):
+                await asyncio.sleep(POLL_SECONDS)
+    except NotFound:
+        return
+    except TimeoutError:
+        raise LabTimeout(f"the Node {name} is still there after {timeout:g}s: check its finalizers, then run the command again") from None
+    except (ApiError, OSError) as error:
+        raise LabError(f"the API does not take {name} out of the cluster ({error}): see the server's log") from error
+
+
+async def _checked_plan(client: HttpClient, node: str, *, force: bool) -> Plan:
+    pods = [pod for pod in (await client.list(PODS)).items if pod["spec"].get("nodeName") == node]
+    work = plan(node, pods, (await client.list(PERSISTENT_VOLUMES)).items)
+    if work.losses and not force:
+        raise DrainRefused(f"{node} was not removed, this would be lost with it: {'; '.join(work.losses)}. --force removes it nevertheless")
+    return work
 
 
 async def _evict(client: HttpClient, pods: Sequence[Object], timeout: float) -> dict[str, str]:
@@ -106,11 +136,18 @@ async def _evict(client: HttpClient, pods: Sequence[Object], timeout: float) -> 
 async def _refused(client: HttpClient, pod: Object) -> str:
     """Ask for a pod's eviction; return why it may not go yet, "" when it may."""
     metadata = pod["metadata"]
-    eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": metadata["name"], "namespace": metadata["namespace"]}}
+    eviction: Object = {
+        "apiVersion": "policy/v1",
+        "kind": "Eviction",
+        "metadata": {"name": metadata["name"], "namespace": metadata["namespace"]},
+    }
+    eviction["deleteOptions"] = {"preconditions": {"uid": metadata["uid"]}}  # a StatefulSet's next pod has the same name
     try:
         await client.create(PODS, eviction, subresource="eviction", name=metadata["name"])
     except NotFound:
         return ""
+    except Conflict as error:
+        return "" if await _is_gone(client, pod) else str(error)
     except TooManyRequests as error:
         causes = (error.details or {}).get("causes", ())
         return " ".join(cause["message"] for cause in causes) or str(error)
@@ -141,7 +178,8 @@ def _is_only_on(volume: Object, node: str) -> bool:
     """Whether a volume can be reached from no other node."""
     terms = volume["spec"].get("nodeAffinity", {}).get("required", {}).get("nodeSelectorTerms", ())
     return bool(terms) and all(
-        any(e["operator"] == "In" and e.get("values") == [node] for e in term.get("matchExpressions", ())) for term in terms
+        any(e["operator"] == "In" and e.get("values") == [node] for e in (*term.get("matchExpressions", ()), *term.get("matchFields", ())))
+        for term in terms
     )
 
 

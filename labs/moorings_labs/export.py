@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import os
 import shutil
 from collections.abc import Iterable
 from pathlib import Path
@@ -39,12 +40,13 @@ API_SECONDS = 10.0
 
 
 class NotExported(MooringsError):
-    """The directory can't be written to."""
+    """The directory can't be written to, or has files that an export would overwrite."""
 
 
 async def logs(lab: Lab, target: Path) -> list[str]:
     """Write a lab's logs and objects below a directory; return what could not be had. Raises NotExported."""
     try:
+        _require_free(target)
         target.mkdir(parents=True, exist_ok=True)
         await asyncio.to_thread(_files, lab, target)
         _write(target / "status.json", json.dumps(await lab_status.status(lab), indent=2))
@@ -53,6 +55,13 @@ async def logs(lab: Lab, target: Path) -> list[str]:
         return await _objects(lab, target / "objects")
     except OSError as error:
         raise NotExported(f"{error.filename or target}: {error.strerror}") from error
+
+
+def _require_free(target: Path) -> None:
+    """Only an earlier export is overwritten: a cluster.yaml alone is probably the user's own."""
+    taken = [name for name in ("cluster.yaml", "status.json", "doctor.txt", "nodes", "objects") if os.path.lexists(target / name)]
+    if taken and not {"status.json", "doctor.txt"}.issubset(taken):
+        raise NotExported(f"{target / taken[0]} exists and is not from an earlier export: name another directory")
 
 
 def _files(lab: Lab, target: Path) -> None:

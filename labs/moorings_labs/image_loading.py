@@ -54,6 +54,8 @@ async def _load_archive(lab: Lab, archive: Path, name: str) -> dict[str, bool]:
         raise LabError(f"{archive} is not an image archive: create one with `docker save` or `ctr image export`")
     await asyncio.to_thread(image_archive.check_architecture, archive, name)
     running = [p for p in lab.plans if p.is_node and node_processes.pid_of(lab.layout, p.node.name)]
+    if not running:
+        raise LabError(f"{name} was not loaded: no node of lab {lab.state.name} is running. Next: moorings up {lab.state.name}")
     await asyncio.gather(*(_import(plan, archive) for plan in running))
     return {plan.node.name: plan in running for plan in lab.plans if plan.is_node}
 

@@ -16,12 +16,14 @@ from contextlib import contextmanager
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
+import yaml
+
 from moorings_core import atomic_files
 from moorings_core.ports.errors import MooringsError
 
 from . import api_port
 from . import layout as layouts
-from .kubeconfig_file import BadKubeconfig, merged, without
+from .kubeconfig_file import BadKubeconfig, is_foreign, merged, without
 from .layout import Layout
 from .progress import say
 
@@ -49,7 +51,7 @@ def name_of(lab: str) -> str:
 
 def is_added(layout: Layout) -> bool:
     """Whether a lab's context was added to a user's kubeconfig."""
-    return bool(_recorded(layout))
+    return bool(recorded(layout))
 
 
 def places(explicit: Path | None, environment: Mapping[str, str]) -> list[KubeconfigTarget]:
@@ -76,16 +78,27 @@ def add(layout: Layout, wanted: list[KubeconfigTarget], *, switch: bool = False)
 
     Return why some could not be changed, by path: an `up` does not fail for that.
     """
-    atomic_files.write(
-        layout.root / "contexts.json", json.dumps([asdict(p) for p in dict.fromkeys([*_recorded(layout), *wanted])]).encode()
-    )
+    atomic_files.write(layout.root / "contexts.json", json.dumps([asdict(p) for p in dict.fromkeys([*recorded(layout), *wanted])]).encode())
     own, name = api_port.kubeconfig(layout), name_of(layout.name)
-    return _change_all(wanted, lambda text: merged(text, own, name, switch=switch))
+    return _change_all(wanted, lambda text: merged(_not_foreign(text, own, name), own, name, switch=switch))
 
 
 def remove(layout: Layout) -> dict[str, str]:
     """Remove a lab's context from all kubeconfigs; return the errors by path."""
-    return _change_all([place for place in _recorded(layout) if _is_there(place)], lambda text: without(text, name_of(layout.name)))
+    if not layout.kubeconfig.exists():
+        return {}  # `up` has not come so far, or an interrupted `down` has removed the context already
+    try:
+        own = api_port.kubeconfig(layout)
+    except (yaml.YAMLError, LookupError, TypeError, ValueError):
+        return {place.path: f"{layout.kubeconfig} is damaged, so the entry can't be compared with it" for place in recorded(layout)}
+    name = name_of(layout.name)
+    return _change_all(list(filter(_is_there, recorded(layout))), lambda text: without(_not_foreign(text, own, name), name))
+
+
+def _not_foreign(text: str, own: str, name: str) -> str:
+    if is_foreign(text, own, name):
+        raise NotMerged(f"its entry {name} is for another cluster; if that no longer exists: kubectl config delete-cluster {name}")
+    return text
 
 
 def say_added(layout: Layout, wanted: list[KubeconfigTarget], problems: Mapping[str, str]) -> None:
@@ -106,7 +119,8 @@ def _change_all(places: list[KubeconfigTarget], edit: Edit) -> dict[str, str]:
     return problems
 
 
-def _recorded(layout: Layout) -> list[KubeconfigTarget]:
+def recorded(layout: Layout) -> list[KubeconfigTarget]:
+    """Return the kubeconfigs to which a lab's context was added."""
     file = layout.root / "contexts.json"
     return [KubeconfigTarget(**raw) for raw in json.loads(file.read_text())] if file.exists() else []
 

@@ -65,6 +65,17 @@ def without(text: str, name: str) -> str:
     return _text(tree) if found else text
 
 
+def is_foreign(text: str, own: str, name: str) -> bool:
+    """Whether a kubeconfig's cluster of that name has neither the authority nor the address of one in `own`. Raises BadKubeconfig."""
+    present = _entry(_items(_tree(text), "clusters"), name)
+    return present is not None and not any(_identity(present) & _identity(entry) for entry in _items(_tree(own), "clusters").value)
+
+
+def _identity(entry: yaml.Node) -> set[str]:
+    values = (_field(_field(entry, "cluster") or entry, field) for field in ("server", "certificate-authority-data"))
+    return {value.value for value in values if isinstance(value, yaml.ScalarNode)}
+
+
 def _tree(text: str) -> yaml.MappingNode:
     try:
         tree = yaml.compose(text, Loader=yaml.SafeLoader)

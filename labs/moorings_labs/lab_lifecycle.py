@@ -16,6 +16,7 @@ from moorings_core import atomic_files
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import NODES
 from moorings_core.config import load_text, with_lab
+from moorings_core.config.cidr_checks import AGENT_PORT
 from moorings_core.config.validation import validate
 from moorings_core.ports.cluster import ClusterConfig, PublishedPort
 from moorings_core.ports.errors import ApiError, MooringsError
@@ -153,8 +154,8 @@ async def _change(lab: Lab, text: str, timeout: float) -> None:
         lab.layout.former_cluster_file.unlink(missing_ok=True)
 
 
-async def down(name: str) -> None:
-    """Remove a lab, complete or not. Raises NoSuchLab, LabError."""
+async def down(name: str, *, dry_run: bool = False) -> None:
+    """Remove a lab, complete or not; with dry_run only check it and say what would go. Raises NoSuchLab, LabError."""
     if layouts.load(name) is None:
         raise no_such_lab(name)
     with locked(name):
@@ -163,13 +164,20 @@ async def down(name: str) -> None:
             return  # another process took it down meanwhile
         layout = Layout(state.name, state.number)
         await asyncio.to_thread(removal.check, layout)
+        if dry_run:
+            say(f"would delete lab {name}: the nodes {', '.join(dict(state.nodes))} with their volumes, and its files in {layout.root}")
+            for place in kubeconfig_contexts.recorded(layout):
+                say(f"would remove the context {kubeconfig_contexts.name_of(name)} from {place.path}")
+            return
         for path, problem in kubeconfig_contexts.remove(layout).items():
             say(f"the context {kubeconfig_contexts.name_of(name)} stays in {path}: {problem}")
-        nodes = (*dict(state.nodes), port_publishing.FORWARDER, DAEMON)
+        groups = [path.name for parent in cgroups.directories(layout.cgroup) for path in parent.glob("*") if path.is_dir()]
+        nodes = {*dict(state.nodes), *groups, port_publishing.FORWARDER, DAEMON}
         await asyncio.gather(*(node_processes.kill(layout, node, len(nodes)) for node in nodes))
         await network.remove(layout, state)
         await asyncio.gather(*(asyncio.to_thread(volume_loops.release, node_root) for node_root in layout.root.glob("nodes/*")))
         await asyncio.gather(asyncio.to_thread(removal.remove_disks, layout), asyncio.to_thread(cgroups.remove, layout.cgroup, *nodes))
+        removal.require_released(layout, state)
         await asyncio.to_thread(removal.remove, layout)
 
 
@@ -215,10 +223,14 @@ async def ready(lab: Lab, wanted: set[str], timeout: float) -> None:
     """Wait until nodes are Ready and their storage can be used. Raises LabTimeout naming what is missing."""
     client = HttpClient.from_kubeconfig(lab.layout.kubeconfig)
     missing = wanted
+    serving: set[str] = set()
     try:
         async with asyncio.timeout(timeout):
             while missing:
-                missing = wanted - await _ready_nodes(client)
+                reported = wanted & await _ready_nodes(client)
+                # After a short power-off the API still has the Ready of before.
+                serving |= {node for node in reported - serving if node_processes.is_listening(lab.layout, node, "agent", AGENT_PORT)}
+                missing = wanted - (reported & serving)
                 await asyncio.sleep(poll_seconds(len(missing)) if missing else 0)
         await wait_for_storage(client, wanted, [each.name for each in lab.config.storage])
     except TimeoutError:
@@ -243,6 +255,7 @@ def _prepare(name: str, text: str, config: ClusterConfig, *, unnamed: bool) -> L
     if layouts.load(name) is None:
         if other := leak_check.labs_under_other_roots().get(Layout(name, 0).id):
             raise layouts.NameTaken(f"lab {name!r} would share its id with a running lab in {other}: choose another name")
+        removal.require_unused(Layout(name, 0).root)
         with numbering():
             state = preflight.choose(name, config, network.used())
             state = replace(state, unnamed=unnamed, incomplete=True, open_by_default=not is_forced_closed())

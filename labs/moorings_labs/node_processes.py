@@ -75,6 +75,13 @@ def program_of(layout: Layout, node: str, program: str) -> int:
     return 0
 
 
+def is_listening(layout: Layout, node: str, program: str, port: int) -> bool:
+    """Whether a program runs and its node listens on a TCP port, whatever faults its links have. Source: proc_net(5); 0A is LISTEN."""
+    pid = program_of(layout, node, program)
+    sockets = (line.split() for table in ("tcp", "tcp6") for line in _read(f"/proc/{pid}/net/{table}").splitlines())
+    return any(fields[1].endswith(b":%04X" % port) and fields[3] == b"0A" for fields in sockets)
+
+
 def command_line(pid: int | None) -> bytes:
     """Return the arguments of a process, each ended by a NUL; nothing if it has ended."""
     return _read(f"/proc/{pid}/cmdline")

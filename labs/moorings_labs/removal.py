@@ -7,13 +7,16 @@ from __future__ import annotations
 
 import shutil
 import subprocess
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from moorings_core.kernel.mounts import mount_table
 from moorings_core.ports.errors import MooringsError
 
-from .layout import Layout, has_own_directory
+from . import cgroups, leak_check, network
+from .lab import LabError
+from .layout import Layout, NameTaken, State, has_own_directory
 
 FILES = (
     "cluster.yaml",
@@ -42,7 +45,28 @@ def check(layout: Layout) -> None:
     if has_own_directory(layout.name) and root.is_symlink():
         raise NotRemoved(f"{root} is a link to {root.readlink()}: a lab is removed only from where it was made; put the directory back")
     real = root.resolve()
-    below = [real] if has_own_directory(layout.name) else _own(layout)
+    require_no_mounts([layout.run, *([real] if has_own_directory(layout.name) else _own(layout))])
+    other = leak_check.labs_under_other_roots().get(layout.id)
+    if other is not None and not other.samefile(root):
+        raise NotRemoved(f"a running lab in {other} has the same id, and would lose its processes and links: take that one down first")
+
+
+def require_unused(root: Path) -> None:
+    """Refuse to make a lab in a directory with other files, which `down` would delete. Raises NameTaken."""
+    interrupted = ("cluster.yaml", ".cluster.yaml.*", ".state.json.*")
+    if any(not any(map(path.match, interrupted)) for path in root.glob("*")):
+        raise NameTaken(f"{root} exists and is not a lab: choose another name, or move it away")
+
+
+def require_released(layout: Layout, state: State) -> None:
+    """Raise LabError if the kernel still has cgroups or namespaces of a lab. Call it while the state exists, so that `down` can go on."""
+    namespaces = [network.NETNS / name for name in (layout.switch, *(layout.namespace(node) for node, _ in state.nodes))]
+    if left := [path for path in (*cgroups.directories(layout.cgroup), *namespaces) if path.exists()]:
+        raise LabError(f"lab {state.name} is partly removed: {left[0]} is still in use. Free it, then run `moorings down {state.name}`")
+
+
+def require_no_mounts(below: Sequence[Path]) -> None:
+    """Raise NotRemoved if something is mounted in directories that are to be deleted."""
     for mount in mount_table():
         if any(Path(mount.path).is_relative_to(place) for place in below):
             raise NotRemoved(f"{mount.path} is a mount of {mount.source} in the lab's directory: first `umount {mount.path}`")

@@ -134,7 +134,7 @@ async def _clouded(client: HttpClient, wanted: Object, waiting: list[str]) -> No
 
 async def _proxied(client: HttpClient, backend: str) -> None:
     while True:
-        live = [n for n in (await client.list(NODES, labels=REAL_NODES)).items if _is_live(n)]
+        live = await _live_nodes(client)
         marks = {n["metadata"]["name"]: n["metadata"].get("annotations", {}) for n in live}
         raise_refusal(backend, {name: a.get(PROXY_ERROR, "") for name, a in marks.items()})
         if all(a.get(PROXY) == backend for a in marks.values()):
@@ -148,7 +148,7 @@ async def _write(client: HttpClient, text: str) -> None:
 
 async def _followed(client: HttpClient, backend: str) -> None:
     while True:
-        live = [n for n in (await client.list(NODES, labels=REAL_NODES)).items if _is_live(n)]
+        live = await _live_nodes(client)
         marks = {n["metadata"]["name"]: n["metadata"].get("annotations", {}) for n in live}
         raise_refusal(backend, {name: a.get(ERROR, "") for name, a in marks.items()})
         if all(a.get(SENDS) == backend and a.get(ACCEPTS) == backend for a in marks.values()):
@@ -165,6 +165,25 @@ def raise_refusal(backend: str, said: Mapping[str, str]) -> None:
     if refused:
         listed = "; ".join(f"{node}: {text}" for node, text in sorted(refused.items()))
         raise SwapRefused(f"{listed}; the choice was taken back")
+
+
+async def absent_nodes(kubeconfig: Path) -> list[str]:
+    """Return the nodes that can't confirm a swap because they are not Ready. Raises SwapRefused if no node can."""
+    client = HttpClient.from_kubeconfig(kubeconfig)
+    try:
+        nodes = (await client.list(NODES, labels=REAL_NODES)).items
+    finally:
+        await client.close()
+    if not any(map(_is_live, nodes)):
+        raise SwapRefused("no node is Ready to confirm the swap: see `kubectl get nodes`")
+    return [node["metadata"]["name"] for node in nodes if not _is_live(node)]
+
+
+async def _live_nodes(client: HttpClient) -> list[Object]:
+    """Return the Ready nodes. If there are nodes and none is Ready, wait: silence confirms nothing."""
+    while (nodes := (await client.list(NODES, labels=REAL_NODES)).items) and not any(map(_is_live, nodes)):
+        await asyncio.sleep(POLL_SECONDS)
+    return list(filter(_is_live, nodes))
 
 
 def _is_live(node: Object) -> bool:

@@ -227,7 +227,7 @@ def _lab_group(cursor: Cursor) -> LabGroup | SimulatedGroup:
 
 
 def _lab_nodes(cursor: Cursor) -> dict[str, Any]:
-    """Return the fields nodes and simulated of a LabConfig. Beside simulated nodes the server need not be written."""
+    """Return the fields nodes and simulated of a LabConfig. The server need not be written."""
     nodes: list[LabNode] = []
     simulated: list[SimulatedGroup] = []
     numbers = Counter[str]()
@@ -238,7 +238,7 @@ def _lab_nodes(cursor: Cursor) -> dict[str, Any]:
         else:
             nodes += _numbered(group, numbers)
     servers = sum("server" in node.roles for node in nodes)
-    if servers > 1 or not (servers or simulated):
+    if servers > 1 or not (nodes or simulated) or (not servers and any(node.name == DEFAULT_NODES[0].name for node in nodes)):
         raise cursor.fail("expected exactly one node with the role server")
     if sum(group.count for group in simulated) > simulation_section.MOST_NODES:
         raise cursor.fail(f"expected at most {simulation_section.MOST_NODES} simulated nodes")

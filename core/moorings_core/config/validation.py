@@ -5,6 +5,7 @@ An existing cluster keeps the file that it has: `load_text` accepts what an earl
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from ipaddress import IPv4Network, IPv6Network
@@ -162,6 +163,9 @@ def _files(config: ClusterConfig) -> Iterator[Problem]:
             audit_policy.load(Path(path))
         except (OSError, MooringsError) as error:
             yield Problem("server.audit.policy", _reason(path, error))
+    directory = Path(config.server.audit.directory)
+    if directory.is_absolute() and (obstacle := next(filter(os.path.isfile, (directory, *directory.parents)), None)):
+        yield Problem("server.audit.directory", f"{obstacle} is a file: expected a directory")
     if isinstance(named := config.server.scheduler, str) and named:
         from .scheduler_configuration import load
 

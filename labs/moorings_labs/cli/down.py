@@ -8,12 +8,15 @@ import click
 
 from moorings_labs.lab_argument import with_lab_argument
 
+from .options import DRY_RUN
+
 
 @click.command()
 @with_lab_argument
-def down(name: str | None) -> None:
+@DRY_RUN
+def down(name: str | None, dry_run: bool = False) -> None:
     """Delete a lab with everything that belongs to it. Example: moorings down"""
     from moorings_labs import doctor, lab_argument, lab_lifecycle
 
     doctor.require(doctor.NEEDED[:1])
-    asyncio.run(lab_lifecycle.down(lab_argument.resolve(name)))
+    asyncio.run(lab_lifecycle.down(lab_argument.resolve(name), dry_run=dry_run))

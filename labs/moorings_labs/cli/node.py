@@ -9,7 +9,7 @@ import click
 
 from moorings_labs.lab_argument import NODE, OPTION
 
-from .options import WAIT
+from .options import DRY_RUN, WAIT
 
 CLOUD = click.option("--cloud", is_flag=True, help="a node of a cluster on hosts, on a machine of its cloud; run it on the server")
 DATA = click.option(
@@ -80,18 +80,19 @@ def add(
 @CLOUD
 @DATA
 @WAIT
-def remove(node_name: str, name: str | None, force: bool, cloud: bool, data: Path, wait: float) -> None:
+@DRY_RUN
+def remove(node_name: str, name: str | None, force: bool, cloud: bool, data: Path, wait: float, dry_run: bool = False) -> None:
     """Drain a node, then remove it and its disk. Example: moorings node remove node-3"""
     from moorings_labs import add_remove_node, doctor, lab_argument
 
     if cloud:
         from moorings_labs import cloud_nodes
 
-        asyncio.run(cloud_nodes.remove(data, node_name, wait, force=force))
+        asyncio.run(cloud_nodes.remove(data, node_name, wait, force=force, dry_run=dry_run))
         return
     doctor.require(doctor.NEEDED[:1])
     name, node = lab_argument.node_of(node_name, name)
-    asyncio.run(add_remove_node.remove(name, node, wait, force=force))
+    asyncio.run(add_remove_node.remove(name, node, wait, force=force, dry_run=dry_run))
 
 
 @node.command()

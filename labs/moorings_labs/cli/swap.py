@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Callable, Coroutine
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -32,8 +33,7 @@ def swap_network_command(backend: str, name: str | None, kubeconfig_file: Path |
     """Swap the network backend without losing packets. Example: moorings swap network routed"""
     from moorings_labs.swap import swap_network
 
-    seconds = asyncio.run(swap_network(kubeconfig_of(name, kubeconfig_file), backend, timeout))
-    click.echo(f"network is {backend} on all nodes after {seconds:.2f} s")
+    _swap_on_nodes("network", swap_network, kubeconfig_of(name, kubeconfig_file), backend, timeout)
 
 
 @swap.command("proxy")
@@ -45,8 +45,23 @@ def swap_proxy_command(backend: str, name: str | None, kubeconfig_file: Path | N
     """Swap the service proxy without dropping connections. Example: moorings swap proxy ipvs"""
     from moorings_labs.swap import swap_proxy
 
-    seconds = asyncio.run(swap_proxy(kubeconfig_of(name, kubeconfig_file), backend, timeout))
-    click.echo(f"the proxy is {backend} on all nodes after {seconds:.2f} s")
+    _swap_on_nodes("the proxy", swap_proxy, kubeconfig_of(name, kubeconfig_file), backend, timeout)
+
+
+swap.add_command(swap_proxy_command, "services")
+
+
+def _swap_on_nodes(
+    subject: str, run: Callable[[Path, str, float], Coroutine[None, None, float]], kubeconfig: Path, backend: str, timeout: float
+) -> None:
+    from moorings_labs.swap import absent_nodes
+
+    asyncio.run(absent_nodes(kubeconfig))  # refuses before anything is written
+    seconds = asyncio.run(run(kubeconfig, backend, timeout))
+    absent = asyncio.run(absent_nodes(kubeconfig))
+    click.echo(f"{subject} is {backend} on all {'Ready ' if absent else ''}nodes after {seconds:.2f} s")
+    if absent:
+        click.echo(f"not confirmed by {', '.join(absent)}: not Ready", err=True)
 
 
 @swap.command("store")

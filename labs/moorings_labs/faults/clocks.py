@@ -7,9 +7,11 @@ the C library for it. Source: libfaketime's README, sections 4b and 4c.
 from __future__ import annotations
 
 import json
+from functools import partial
 from pathlib import Path
 
 from moorings_core import atomic_files
+from moorings_core.config.cidr_checks import AGENT_PORT
 from moorings_labs import doctor, node_processes
 from moorings_labs.lab import Lab, LabError
 
@@ -42,6 +44,18 @@ def heal(lab: Lab, node: str) -> None:
             file.unlink()
             if node_processes.pid_of(lab.layout, node):
                 kill(lab, node, program)
+
+
+def is_shifted(lab: Lab, node: str) -> bool:
+    """Whether a node's programs run with a wrong clock."""
+    return any(lab.plan(node).environment_file(program).exists() for program in _shifted(lab, node))
+
+
+def wait_until_serving(lab: Lab, node: str, timeout: float) -> None:
+    """Wait until the programs that `heal` has restarted accept connections. Raises LabTimeout."""
+    for program in _shifted(lab, node):
+        port = lab.config.server.port if program == "server" else AGENT_PORT
+        wait_until(partial(node_processes.is_listening, lab.layout, node, program, port), f"{program} of {node} does not serve", timeout)
 
 
 def _shifted(lab: Lab, node: str) -> list[str]:

@@ -14,6 +14,7 @@ from . import clocks, disks, links, processes, unix_sockets
 
 def heal(lab: Lab, nodes: Collection[str], kinds: Collection[str], timeout: float) -> None:
     """End faults of some kinds, of all without any. Nodes that are off are started last, the server first. Raises LabError."""
+    restarted = [node for node in nodes if ("clock" in kinds or not kinds) and clocks.is_shifted(lab, node)]
     for node in nodes:
         for kind, end in _ends(lab, node).items():
             if kind in kinds or not kinds:
@@ -21,6 +22,9 @@ def heal(lab: Lab, nodes: Collection[str], kinds: Collection[str], timeout: floa
     for node in sorted(nodes, key=lambda name: name != lab.server):
         if ("kill" in kinds or not kinds) and not node_processes.pid_of(lab.layout, node):
             asyncio.run(lab_lifecycle.start(lab, node, timeout))
+    for node in restarted:
+        if node_processes.pid_of(lab.layout, node):
+            clocks.wait_until_serving(lab, node, timeout)
 
 
 def _ends(lab: Lab, node: str) -> Mapping[str, Callable[[], None]]:

@@ -43,12 +43,12 @@ def process_of(lab: Lab, node: str, program: str) -> int:
     return wait_until(lambda: node_processes.program_of(lab.layout, node, program), f"{program} does not run on {node}")
 
 
-def wait_until(condition: Callable[[], T], problem: str) -> T:
+def wait_until(condition: Callable[[], T], problem: str, timeout: float = WAIT_SECONDS) -> T:
     """Return the first true result of a condition. Raises LabTimeout."""
-    end = time.monotonic() + WAIT_SECONDS
+    end = time.monotonic() + timeout
     while not (found := condition()):
         if time.monotonic() > end:
-            raise LabTimeout(f"{problem} after {WAIT_SECONDS:g}s")
+            raise LabTimeout(f"{problem} after {timeout:g}s")
         time.sleep(POLL_SECONDS)
     return found
 

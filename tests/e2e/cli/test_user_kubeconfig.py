@@ -174,3 +174,12 @@ def test_a_change_made_under_the_lock_of_kubectl_is_awaited_and_kept(lab, tmp_pa
     monkeypatch.setattr(kubeconfig_contexts, "time", SimpleNamespace(monotonic=time.monotonic, sleep=finish_the_other_change))
     assert kubeconfig_contexts.add(lab, [place_of(file)]) == {}
     assert set(names(view(file), "clusters")) == {"prod", "other", "moorings-demo"}
+
+
+def test_another_cluster_of_the_same_name_is_neither_replaced_nor_removed(lab, tmp_path):
+    file = tmp_path / "config"
+    text = MINE.replace("prod", "moorings-demo")
+    file.write_text(text)
+    assert "another cluster" in kubeconfig_contexts.add(lab, [place_of(file)])[str(file)]
+    assert "another cluster" in kubeconfig_contexts.remove(lab)[str(file)]
+    assert file.read_text() == text

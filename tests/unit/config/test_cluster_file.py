@@ -70,7 +70,7 @@ def test_a_lab_has_fast_timers_by_default():
         pytest.param("storage:\n- name: a\n- name: a\n", 2, "storage", "'a' is given twice", id="class twice"),
         pytest.param("server: []\n", 1, "server", "expected a mapping, got a list", id="list for mapping"),
         pytest.param("server: {run: [api, kubelet]}", 1, "server.run[1]", "expected one of api", id="unknown part"),
-        pytest.param("lab:\n  nodes:\n  - {name: a}\n", 3, "lab.nodes", "exactly one node with the role server", id="no server"),
+        pytest.param("lab:\n  nodes:\n  - {name: server}\n", 3, "lab.nodes", "exactly one node with the role server", id="no server"),
         pytest.param("lab:\n  nodes:\n  - {memory: lots}\n", 3, "lab.nodes[0].memory", "512Mi", id="memory"),
         pytest.param("kind: Cluster\nkind: Cluster\n", 2, "kind", "given twice", id="duplicate"),
         pytest.param("a: [\n", 2, "", "not valid YAML", id="no yaml"),

@@ -131,3 +131,10 @@ def test_fields_have_the_names_of_the_file():
         for part in change.path.split("."):
             assert part in found, change.path
             found = found[part].get("properties", {})
+
+
+@pytest.mark.parametrize("field", ["attach: true", "storageCapacity: false", "driver: x.example.com"])
+@pytest.mark.parametrize(("backend", "method"), [("image", ApplyMethod.NEVER), ("hostpath", ApplyMethod.SWAP)])
+def test_fields_of_a_csi_driver_change_only_with_its_backend(field, backend, method):
+    after = BEFORE.replace("default: true", f"default: true, backend: {backend}, parameters: {{{field}}}")
+    assert {step.method for step in plan(load_text(BEFORE), load_text(after), "lab", PRESENT)} == {method}

@@ -10,7 +10,7 @@ from moorings_core.client.resources import CONFIG_MAPS, NODES, PODS
 from moorings_core.pki.authority import Authority
 from moorings_core.pki.kubeconfig import kubeconfig
 from moorings_core.ports.errors import AlreadyExists, NotFound
-from moorings_labs import cloud_nodes
+from moorings_labs import cloud_nodes, drain
 from moorings_labs.cli.node import node as verbs
 from moorings_labs.drain import DrainRefused
 from moorings_testing import node, pod
@@ -112,3 +112,20 @@ def test_it_runs_where_the_authority_is(tmp_path):
         done = CliRunner().invoke(verbs, [*words, "--data", str(tmp_path)])
         assert "run this where `moorings server` has run" in str(done.exception)
     assert "a machine has whole CPUs" in CliRunner().invoke(verbs, ["add", "--cloud", "--cpu", "1.5"]).output
+
+
+async def test_a_dry_run_and_a_namesake_cost_no_machine(api, cloud, tmp_path):
+    await api.create(node("node-1", providerID="cloud://node-1"), node("node-2", providerID="cloud://elsewhere"))
+    cloud.asked = {"node-1": None, "node-2": None}
+    await cloud_nodes.remove(tmp_path, "node-1", 5, force=True, dry_run=True)
+    with pytest.raises(cloud_nodes.CloudNodeError, match="is on no machine"):
+        await cloud_nodes.remove(tmp_path, "node-2", 5, force=True)
+    assert len(cloud.asked) == len((await api.client.list(NODES)).items) == 2
+
+
+async def test_a_drain_spares_the_next_pod_of_the_same_name(api):
+    first = await api.create(pod("db-0", nodeName="node-1"))
+    await api.client.delete(PODS, "db-0", "default", grace=0)
+    second = await api.create(pod("db-0", nodeName="node-2"))
+    assert await drain._evict(api.client, [first], 5) == {}
+    assert await api.client.get(PODS, "db-0", "default") == second

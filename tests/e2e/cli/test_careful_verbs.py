@@ -1,0 +1,125 @@
+"""Verbs delete only what is the lab's, change nothing with --dry-run, and exit with 0 only for what they have seen."""
+
+import json
+import shutil
+
+import pytest
+
+from moorings_core.kernel import mounts
+from moorings_labs import layout
+from moorings_labs.cluster import Cluster
+from tests.e2e.own_lab import own_lab
+
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(240)]
+CLUSTER = "lab: {profile: default, nodes: [{count: 1}]}"
+HEALTH = "/api/v1/nodes/node-1/proxy/healthz"
+
+
+@pytest.fixture(scope="module")
+def own(tmp_path_factory):
+    yield from own_lab("careful", CLUSTER, tmp_path_factory)
+
+
+def refusal(lab, *words):
+    result = lab.moorings(*map(str, words), check=False)
+    assert result.returncode, result.stdout
+    return result.stderr
+
+
+def test_dry_runs_change_nothing(own):
+    assert "server, node-1" in own.moorings("down", "--dry-run").stderr
+    assert "would delete node-1" in own.moorings("node", "remove", "node-1", "--force", "--dry-run").stderr
+    assert not own.get("node", "node-1")["spec"].get("unschedulable")
+    own.kubectl("get", "--raw", HEALTH)
+
+
+def test_a_node_answers_as_soon_as_it_is_started(own):
+    own.moorings("node", "poweroff", "node-1")
+    own.moorings("node", "start", "node-1")
+    own.kubectl("get", "--raw", HEALTH)
+
+
+@pytest.mark.full_setup
+def test_a_node_answers_as_soon_as_its_clock_is_healed(own):
+    with own.fault("clock", "node-1", seconds=5):
+        pass
+    own.kubectl("get", "--raw", HEALTH)
+
+
+def test_taking_down_a_copy_leaves_the_original_running(own, tmp_path, monkeypatch):
+    copy = Cluster(own.name)
+    (tmp_path / copy.name).mkdir()
+    shutil.copy(own.kubeconfig.with_name("state.json"), tmp_path / copy.name)
+    with monkeypatch.context() as patch:
+        patch.setenv(layout.ROOT, str(tmp_path))
+        assert "has the same id" in refusal(copy, "down")
+    own.kubectl("get", "--raw", HEALTH)
+
+
+def test_no_lab_is_made_in_a_directory_of_the_user(tmp_path, monkeypatch):
+    monkeypatch.setenv(layout.ROOT, str(tmp_path))
+    (tmp_path / "project/src").mkdir(parents=True)
+    assert "is not a lab" in refusal(Cluster("project"), "up", "--no-merge")
+    assert [path.name for path in (tmp_path / "project").iterdir()] == ["src"]
+
+
+def test_a_node_is_not_removed_with_what_is_mounted_in_it(own, tmp_path):
+    (tmp_path / "file").touch()
+    target = layout.find(own.name).node_root("node-1") / "mine"
+    target.mkdir()
+    mounts.bind(tmp_path, target)
+    try:
+        assert "umount" in refusal(own, "node", "remove", "node-1", "--force")
+    finally:
+        mounts.unmount(target)
+    assert (tmp_path / "file").exists()
+
+
+def test_a_running_cluster_is_not_swept(own, tmp_path):
+    (tmp_path / "cloud.yaml").write_text("cloud: {backend: none}")
+    uid = own.get("namespace", "kube-system")["metadata"]["uid"]
+    assert "is the running cluster" in refusal(own, "cloud", "sweep", "--cluster", uid, "--config", tmp_path / "cloud.yaml", "--delete")
+
+
+def test_an_export_keeps_the_users_cluster_file(own, tmp_path):
+    (tmp_path / "cluster.yaml").write_text("mine")
+    assert "name another directory" in refusal(own, "export", "logs", tmp_path)
+    assert (tmp_path / "cluster.yaml").read_text() == "mine"
+
+
+@pytest.mark.parametrize(
+    "section",
+    [
+        "server: {audit: {directory: PATH}}",
+        "services: {dns: {resolvConf: PATH}}",
+        "kubelet: {imageCredentialProviderConfig: PATH, imageCredentialProviderBinDir: /usr/bin}",
+    ],
+)
+def test_unusable_paths_are_not_applied(own, tmp_path, section):
+    file = tmp_path / "cluster.yaml"
+    file.write_text(f"{CLUSTER}\n{section.replace('PATH', str(file / 'below'))}")
+    message = refusal(own, "apply", "-f", file)
+    assert "is a file" in message or "does not exist" in message
+
+
+def test_what_if_takes_only_kinds_that_are_served_or_defined(own, tmp_path):
+    def manifest(*kinds):
+        spec = {"group": "example.com", "names": {"kind": "Thing"}, "versions": [{"name": "v1"}]}
+        items = [{"apiVersion": version, "kind": kind, "metadata": {"name": "a"}, "spec": spec} for version, kind in kinds]
+        (tmp_path / "a.json").write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
+        return str(tmp_path / "a.json")
+
+    for mistake in (("apps/v1", "deployment"), ("v1", "Deployment"), ("extensions/v1beta1", "Deployment")):
+        assert "did you mean Deployment in apps/v1?" in refusal(own, "what-if", "--add", manifest(mistake))
+    valid = manifest(("v1", "ConfigMap"), ("example.com/v1", "Thing"), ("apiextensions.k8s.io/v1", "CustomResourceDefinition"))
+    own.moorings("what-if", "--add", valid)
+
+
+def test_a_swap_that_no_node_can_confirm_is_refused(own):
+    own.moorings("node", "remove", "node-1", "--force")
+    try:
+        assert own.get("nodes")["items"] == []
+        assert "no node is Ready" in refusal(own, "swap", "services", "ipvs")
+    finally:
+        own.moorings("node", "add", "node-1")
+    assert "on all nodes" in own.moorings("swap", "services", "nftables").stdout
