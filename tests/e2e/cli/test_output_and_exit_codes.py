@@ -26,7 +26,7 @@ NO_NETWORK_RIGHTS = ["setpriv", "--bounding-set", "-net_admin", "--inh-caps", "-
         ("network:\n  podCIDR: [10.1.0.0/16]", ["{file}:2: network.podCIDR: no such field", "podCIDRs"]),
         ("network: {mtu: wide}", ["{file}:1: network.mtu: expected a whole number"]),
         ("storage: [{fsType: xfs}]", ["{file}:1: storage[0].fsType: no such field"]),
-        ("lab: {nodes: [{count: 2}]}", ["{file}:1: lab.nodes: expected exactly one node with the role server"]),
+        ("lab: {nodes: [{count: 2, roles: [server]}]}", ["{file}:1: lab.nodes: expected exactly one node with the role server"]),
         ("lab: {nodes: [{name: a, cpu: many}]}", ["{file}:1: lab.nodes[0].cpu: expected a number"]),
         ("network: [", ["{file}:1:", "not valid YAML"]),
         ("network: {}\nnetwork: {}", ["{file}:2: network: is given twice"]),
