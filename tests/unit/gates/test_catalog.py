@@ -18,9 +18,9 @@ def test_every_test_file_is_run_without_a_filter(selection):
     assert not words & {"-k", "-m", "--deselect", "--ignore"}
 
 
-def test_every_runner_but_the_benchmarks_has_a_suite():
+def test_every_runner_but_benchmarks_and_fuzzing_has_a_suite():
     runners = {f"tests.{file.parent.name}" for file in ROOT.glob("tests/*/__main__.py")}
-    assert runners - {word for suite in SUITES for word in suite.command.split()} == {"tests.bench", "tests.gates"}
+    assert runners - {word for suite in SUITES for word in suite.command.split()} == {"tests.bench", "tests.fuzz", "tests.gates"}
 
 
 def test_suites_name_paths_that_exist_and_no_share_is_empty():
