@@ -146,6 +146,8 @@ class Handler:
             trail.created_name, trail.annotations = context.created_name, context.annotations
             trail.answered(response)
         response.warnings = limit_warnings(context.warnings[:MAX_WARNINGS]) if context.warnings else ()
+        if response.status >= 400 and target and not (find(self._core.scheme, target) or self._aggregator.remote(request.path)):
+            target = None  # names that a client made up would displace real series
         self._metrics.answered(start, action, target, response.status, len(response.body))
         return response
 

@@ -97,7 +97,10 @@ class RbacAuthorizer:
         key = (user.name, user.groups, namespace)
         found = self._kept.get(key)
         if found is None:
-            found = self._kept[key] = self._collect(user, namespace)
+            found = self._collect(user, namespace)
+            # Any client can make up names of namespaces.
+            if not namespace or self._cache.collection("", "namespaces").get(Key("", namespace)):
+                self._kept[key] = found
         return found
 
     def rules_of(self, reference: Object, namespace: str) -> list[Object] | None:
