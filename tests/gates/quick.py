@@ -19,10 +19,14 @@ WITHOUT_PROXY = ("env", *(f"--unset={name}" for lower in ("http_proxy", "https_p
 
 # Folders, files and node ids below tests/. pytest fails if one of them does not exist.
 KERNEL = """
+    contracts/cloud/disks/test_identity.py
     contracts/cloud/test_cloud.py
     contracts/disks/test_file_disks.py
     contracts/dns/test_builtin.py
+    contracts/gateway/test_fail_closed.py
     contracts/gateway/test_ingress.py
+    contracts/gateway/test_nginx.py
+    contracts/network/test_pod_network_contract.py::TestVxlan
     contracts/network/test_transport.py
     contracts/proxy/test_ebpf.py::TestEbpf::test_cluster_ip_leads_to_every_endpoint_by_tcp_and_udp_and_keeps_a_pods_address
     contracts/proxy/test_nftables.py
@@ -34,6 +38,8 @@ KERNEL = """
     contracts/volume_copy/test_trees.py
     netns/cni/test_connectivity.py
     netns/cni/test_network_policy.py::test_rules_do_not_depend_on_pods_or_policies
+    netns/cni/test_tunnel_guard.py
+    netns/cni/test_used_host.py
     netns/cni/test_verbs.py
     netns/dns
     netns/nftables
@@ -53,6 +59,7 @@ LABS = {
         e2e/clouds/test_shop.py::test_every_pod_sees_the_addresses_of_clients_outside
         e2e/clouds/test_shop.py::test_kubectl_shows_addresses_volumes_zones_and_types
         e2e/gateway/test_lab.py
+        e2e/hosts/test_installation.py::test_a_second_install_keeps_the_cluster_and_reports_what_is_not_in_effect
     """,
 }
 INSTALLATIONS = "e2e/egress e2e/install"

@@ -40,7 +40,7 @@ def test_groups_with_one_prefix_count_on_whether_real_or_simulated():
         ("labels: {a: b c}", "", "lab.nodes[0].labels.a", "not a valid label"),
         ("count: 300", "podCIDRs: [240.0.0.0/16]", "lab.simulation.podCIDRs[0]", "room for 256"),
         ("", "podCIDRs: [10.0.0.0/8]", "lab.simulation.podCIDRs[0]", "overlaps 10.64.0.0/16"),
-        ("", "pods: [{startAfter: 5}]", "lab.simulation.pods[0].startAfter", "such as 200ms"),
+        ("", "pods: [{startAfter: 5}]", "lab.simulation.pods[0].startAfter", "a duration such as"),
         ("", "pods: [{runFor: 5s-1s}]", "lab.simulation.pods[0].runFor", "shorter duration first"),
         ("", "pods: [{failureRate: 5%}]", "lab.simulation.pods[0]", "runFor"),
         ("", "outages: [{share: 0.5}]", "lab.simulation.outages[0].share", "0% to 100%"),
