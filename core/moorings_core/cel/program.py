@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 from cel_expr_python import cel
 
-from moorings_core.bounded_cache import LONG_KEY_TEXT, memoize
+from moorings_core.bounded_cache import memoize
 from moorings_core.histogram import compilations
 
 from . import list_comprehensions, loop_splitting, optionals
@@ -101,7 +101,7 @@ def compile(expression: str, variables: Mapping[str, str], extension: Extension 
     return _compile(expression, tuple(sorted(variables.items())), extension)
 
 
-@memoize(4096, LONG_KEY_TEXT)
+@memoize(4096, long_keys=True)
 def _compile(expression: str, variables: tuple[tuple[str, str], ...], extension: Extension) -> Program:
     known, begun = environment(variables, extension.overloads), time.perf_counter()
     checker = compiler(variables, extension.overloads) if extension.overloads else known

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from moorings_core.bounded_cache import LONG_KEY_TEXT, BoundedCache
+from moorings_core.bounded_cache import BoundedCache
 from moorings_core.component_helpers.node_affinity import matches_node_selector
 from moorings_core.component_helpers.storage_class import class_of
 from moorings_core.component_helpers.volume_matching import candidates, is_free, size
@@ -31,7 +31,7 @@ class ClassVolumes:
 
     def __init__(self) -> None:
         self.all, self.sizes = Accessible(), array("q")
-        self._kinds = BoundedCache[str, tuple[Object, bytearray]](MAX_CACHED_CLAIM_KINDS, LONG_KEY_TEXT)
+        self._kinds = BoundedCache[str, tuple[Object, bytearray]](MAX_CACHED_CLAIM_KINDS, long_keys=True)
 
     def put(self, volume: Object) -> None:
         """Add or replace a volume."""

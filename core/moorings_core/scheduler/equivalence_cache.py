@@ -7,7 +7,7 @@ from weakref import WeakValueDictionary
 
 import numpy as np
 
-from moorings_core.bounded_cache import LONG_KEY_TEXT, BoundedCache
+from moorings_core.bounded_cache import BoundedCache
 from moorings_core.log import get_logger
 
 from . import node_filters as filters
@@ -115,7 +115,7 @@ class EquivalenceCache:
     """The results of recently used classes (LRU)."""
 
     def __init__(self) -> None:
-        self._rows = BoundedCache[bytes, CachedFilterResults](MAX_CLASSES, LONG_KEY_TEXT)
+        self._rows = BoundedCache[bytes, CachedFilterResults](MAX_CLASSES, long_keys=True)
         self._scores = WeakValueDictionary[object, ResourceScores]()
 
     def of(self, pods: EquivalenceClass, columns: NodeInfoTable, *, singly: bool = False) -> CachedFilterResults:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from random import Random
 
-from moorings_core.bounded_cache import LONG_KEY_TEXT, BoundedCache
+from moorings_core.bounded_cache import BoundedCache
 
 from .equivalence_cache import CachedFilterResults
 from .group_rules import GroupRules
@@ -116,7 +116,7 @@ class Rankings:
 
     def __init__(self, columns: NodeInfoTable) -> None:
         self._columns = columns
-        self._uses = BoundedCache[bytes, Use](MAX_RANKINGS, LONG_KEY_TEXT)
+        self._uses = BoundedCache[bytes, Use](MAX_RANKINGS, long_keys=True)
 
     def best(self, row: CachedFilterResults, neighbours: InterPodAffinity | None, volumes: VolumeFilter | None, tie: Random) -> int | None:
         """Return the position of one of the best nodes; None: all nodes have to be evaluated."""

@@ -9,7 +9,7 @@ from collections import Counter
 
 import numpy as np
 
-from moorings_core.bounded_cache import LONG_KEY_TEXT, BoundedCache
+from moorings_core.bounded_cache import BoundedCache
 
 from .equivalence_cache import CachedFilterResults
 from .node_array_types import Booleans, Integers
@@ -102,7 +102,7 @@ class UnschedulableClasses:
 
     def __init__(self, columns: NodeInfoTable) -> None:
         self._columns = columns
-        self._classes = BoundedCache[bytes, NodeStatuses | None](MAX_CLASSES, LONG_KEY_TEXT)
+        self._classes = BoundedCache[bytes, NodeStatuses | None](MAX_CLASSES, long_keys=True)
 
     def add(self, row: CachedFilterResults) -> None:
         """Note that a class fits nowhere; nothing is computed unless it comes again."""

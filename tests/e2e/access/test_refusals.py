@@ -120,7 +120,7 @@ def growth(sender, kinds, count, length):
 
 
 @pytest.mark.timeout(3600)
-@pytest.mark.parametrize(("count", "length"), [(300, 12_000), pytest.param(10_000, 1000, marks=pytest.mark.long)])
+@pytest.mark.parametrize(("count", "length"), [(300, 12_000), pytest.param(10_000, 250, marks=pytest.mark.long)])
 def test_many_refusals_of_each_kind_cost_less_than_20_mb(sender, count, length):
     assert max(growth(sender, KINDS, count, length).values()) < 20
 

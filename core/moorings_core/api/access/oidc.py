@@ -20,7 +20,7 @@ from typing import Any
 import jwt
 
 from moorings_core.api.context import User
-from moorings_core.bounded_cache import LONG_KEY_TEXT, BoundedCache
+from moorings_core.bounded_cache import BoundedCache
 from moorings_core.limits import MAX_ISSUER_DOCUMENT_BYTES
 from moorings_core.log import get_logger
 from moorings_core.ports.cluster import OidcConfig
@@ -58,7 +58,7 @@ class OidcIssuer:
         self._keys: list[jwt.PyJWK] | None = None
         self._fetching = threading.Lock()
         self._asked, self._problem = float("-inf"), ""
-        self._kept = BoundedCache[str, tuple[float, Mapping[str, Any]]](MAX_CACHED_TOKENS, LONG_KEY_TEXT)
+        self._kept = BoundedCache[str, tuple[float, Mapping[str, Any]]](MAX_CACHED_TOKENS, long_keys=True)
         try:
             authority = pem(Path(config.ca_file).read_bytes(), config.ca_file).decode() if config.ca_file else None
             self._tls = ssl.create_default_context(cadata=authority)

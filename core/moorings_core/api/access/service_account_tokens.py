@@ -17,7 +17,7 @@ from moorings_core.api.collection import Stored
 from moorings_core.api.collectors import CounterCollector
 from moorings_core.api.context import Context, User
 from moorings_core.api.watch_cache import WatchCache
-from moorings_core.bounded_cache import LONG_KEY_TEXT, BoundedCache
+from moorings_core.bounded_cache import BoundedCache
 from moorings_core.pki.jwt_keys import ACCOUNT as LEGACY_CLAIM
 from moorings_core.pki.jwt_keys import LEGACY_ISSUER, ExpiredToken, InvalidToken, TokenSigner
 from moorings_core.ports.objects import Key, Object
@@ -48,7 +48,7 @@ class ServiceAccountTokens:
 
     def __init__(self, cache: WatchCache, signer: TokenSigner, audiences: Sequence[str]) -> None:
         self._cache, self._signer, self.audiences = cache, signer, tuple(audiences)
-        self._kept = BoundedCache[str, Mapping[str, Any]](MAX_CACHED_TOKENS, LONG_KEY_TEXT)
+        self._kept = BoundedCache[str, Mapping[str, Any]](MAX_CACHED_TOKENS, long_keys=True)
         self.on_legacy_token_use: Callable[[Object], None] = lambda secret: None
         """Called with the Secret whose token was used"""
         self.uses = CounterCollector(

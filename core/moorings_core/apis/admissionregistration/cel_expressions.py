@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-from moorings_core.bounded_cache import LONG_KEY_TEXT, BoundedCache
+from moorings_core.bounded_cache import BoundedCache
 from moorings_core.limits import MAX_EXPRESSIONS, MAX_EXPRESSIONS_LENGTH
 from moorings_core.scheme.field_errors import FieldError, invalid
 
@@ -63,7 +63,7 @@ class Scope:
             self._schemas["params"] = {}
         self._expressions = None if expressions is None else [_escaped(text) for text in expressions]
         self._variables: dict[str, str] = {}
-        self._checkers: BoundedCache[tuple[Any, ...], Checker] = BoundedCache(MAX_CHECKERS, LONG_KEY_TEXT)
+        self._checkers: BoundedCache[tuple[Any, ...], Checker] = BoundedCache(MAX_CHECKERS, long_keys=True)
         self._common = {} if objects else _common(params)
 
     def add_variable(self, name: str, type_name: str) -> None:

@@ -160,6 +160,6 @@ def _find_some(text: str, pattern: str, most: int) -> list[str]:
     return found
 
 
-@memoize(256)
+@memoize(256, long_keys=True)
 def _compiled(pattern: str) -> Any:
     return re2.compile(pattern)

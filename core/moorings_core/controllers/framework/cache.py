@@ -13,7 +13,7 @@ from collections import OrderedDict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from moorings_core.bounded_cache import LONG_KEY_TEXT, BoundedCache
+from moorings_core.bounded_cache import BoundedCache
 from moorings_core.client.informer import Handler, IndexFunction, Informer, notify
 from moorings_core.client.large_objects import is_large
 from moorings_core.limits import LARGE_CACHED_BYTES
@@ -40,7 +40,7 @@ class Cache:
         self._told: dict[Key, Object] = {}
         self._assumed: OrderedDict[Key, float] = OrderedDict()
         self._condemned: dict[Key, tuple[str, str]] = {}
-        self._graves = BoundedCache[str, None](MAX_TOMBSTONES, LONG_KEY_TEXT)
+        self._graves = BoundedCache[str, None](MAX_TOMBSTONES, long_keys=True)
         self._indexes: dict[str, Index] = {}
         self._mutex = threading.Lock()
         """Keeps the worker thread from seeing half a change of the indexes"""

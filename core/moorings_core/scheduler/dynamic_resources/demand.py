@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from moorings_core.bounded_cache import LONG_KEY_TEXT, BoundedCache
+from moorings_core.bounded_cache import BoundedCache
 from moorings_core.ports.objects import Object, key_of
 from moorings_core.scheduler.node_array_types import Booleans
 
@@ -46,7 +46,7 @@ class Demands:
         self._catalog, self._tracker = catalog, tracker
         self.extended = ExtendedResources(catalog.nodes)
         self._classes: dict[str, Object] = {}
-        self._shapes = BoundedCache[str, Feasibility](MAX_SHAPES, LONG_KEY_TEXT)
+        self._shapes = BoundedCache[str, Feasibility](MAX_SHAPES, long_keys=True)
 
     def class_changed(self, old: Object | None, new: Object | None) -> None:
         """Take in a change of a DeviceClass."""

@@ -126,7 +126,7 @@ def _string(value: str, schema: Object, path: str) -> list[FieldError]:
     return found
 
 
-@memoize(1024)
+@memoize(1024, long_keys=True)
 def compiled(pattern: str) -> Any:
     """Return a pattern of RE2, the dialect of Go. Raises re2.error."""
     options = re2.Options()
