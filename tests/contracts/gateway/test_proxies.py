@@ -88,3 +88,20 @@ async def test_source_ranges_of_a_stream_apply_to_the_balancers_client(world):
 async def test_hsts_is_sent_only_over_tls(world):
     urls = "https://plain.test/", "https://office.test/", "http://plain.test/"
     assert [(await world.request(url)).headers.get("strict-transport-security") for url in urls] == [HSTS, HSTS, None]
+
+
+async def test_ipv4_ranges_hold_for_the_mapped_addresses_of_a_dual_stack_balancer(world):
+    await world.apply(ingress("banned", annotations={"denylist-source-range": "192.0.2.7"}))
+    line = b"PROXY TCP6 ::ffff:192.0.2.7 ::ffff:192.0.2.80 4000 80\r\n"
+    assert [(await send(world.http, host, source=BALANCER, preamble=line)).status for host in ("banned.test", "office.test")] == [403, 200]
+
+
+async def test_a_websocket_whose_tls_a_proxy_ended_is_not_redirected(world):
+    answers = [await send(world.http, "forced.test", "/", f"X-Forwarded-Proto: {scheme}", source=PROXY) for scheme in ("wss", "ws")]
+    assert [answer.status for answer in answers] == [200, 308]
+
+
+async def test_a_client_in_a_trusted_range_is_authenticated_by_a_host_that_redirects(world):
+    login = ingress("login", annotations={"force-ssl-redirect": "true", "enable-cors": "true"})
+    await world.apply(login, ingress("intranet", annotations={"auth-url": "https://login.test/"}))
+    assert [await world.who("http://intranet.test/", source=source) for source in (STRANGER, PROXY)] == ["a", "a"]

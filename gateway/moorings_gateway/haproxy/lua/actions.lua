@@ -10,7 +10,9 @@ local function in_ranges(txn, ranges)
     for index, range in ipairs(ranges) do parsed[index] = core.parse_addr(range) end
     ranges.parsed = parsed
   end
-  local client = core.parse_addr(txn.sf:src())
+  -- A dual-stack load balancer names an IPv4 client as ::ffff:a.b.c.d in its PROXY header.
+  local source = txn.sf:src()
+  local client = core.parse_addr(source:match("^::ffff:(%d+%.[%d.]+)$") or source)
   for _, range in ipairs(ranges.parsed) do
     if core.match_addr(client, range) then return true end
   end

@@ -1,6 +1,8 @@
 -- The client behind trusted proxies: the last address in X-Forwarded-For that is not itself a trusted proxy.
 -- req.origin stays unset if an entry up to there is not an address, and the request gets 400.
+local subrequests = require("subrequests")
 local trusted = Map.new("trusted.map", Map._ip)
+local SCHEMES = { http = "http", https = "https", ws = "http", wss = "https" }
 local PORTS = { http = "80", https = "443" }
 local MAX_HOPS = 32
 
@@ -18,8 +20,9 @@ return function(txn)
     if not client then return end
     if not trusted:lookup(client) then break end
   end
-  local scheme = txn.sf:req_hdr("x-forwarded-proto"):lower()
-  if PORTS[scheme] then
+  local scheme = SCHEMES[txn.sf:req_hdr("x-forwarded-proto"):lower()]
+  -- An authentication request has its client's address and scheme, but needs the rules for HTTPS.
+  if scheme and not subrequests.is_own(txn) then
     txn:set_var("txn.scheme", scheme)
     txn:set_var("req.port", PORTS[scheme])
   end

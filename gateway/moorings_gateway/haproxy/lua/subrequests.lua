@@ -85,9 +85,13 @@ local function replace_headers(txn, names, headers)
   end
 end
 
+function M.is_own(txn)
+  return txn.f:dst_port() == SUBREQUEST_PORT
+end
+
 -- Returns nothing where the request may pass, else status and headers of the answer. Source: nginx's ngx_http_auth_request_module
 function M.authorize(txn, request, auth)
-  if txn.f:dst_port() == SUBREQUEST_PORT then return 500 end -- the URL leads to a protected rule, which would ask again without end
+  if M.is_own(txn) then return 500 end -- the URL leads to a protected rule, which would ask again without end
   local answer = ask(txn, request, auth)
   if not answer then return #txn.sf:pathq() > LONG_URL and 414 or 431 end
   local headers = answer.headers or {}
