@@ -16,6 +16,8 @@ from .resources import GROUP
 NODE_PORTS, IDLE_SECONDS, MAX_CONNECTIONS = "28000-29999", 600, 20_000
 RELOAD_GRACE_SECONDS = 86400
 MAX_TRUSTED_PROXIES = 1000
+MAX_LISTENERS = 64
+"""Of one Gateway. Source: the Gateway API's GatewaySpec"""
 READ, WRITE = ["get", "list", "watch"], ["create", "update", "patch", "delete"]
 WITH_STATUS = (
     "gatewayclasses",
@@ -31,6 +33,11 @@ def port_range(parameters: Mapping[str, Any]) -> range:
     """Return the nodes' ports for frontends."""
     low, high = str(parameters.get("nodePorts", NODE_PORTS)).split("-")
     return range(int(low), int(high) + 1)
+
+
+def namespace_ports(parameters: Mapping[str, Any]) -> int:
+    """Return how many of the nodes' ports the Gateways of one namespace may take."""
+    return int(parameters.get("nodePortsPerNamespace") or max(len(port_range(parameters)) // 2, MAX_LISTENERS))
 
 
 def selects(parameters: Mapping[str, Any], labels: Mapping[str, str]) -> bool:
@@ -99,6 +106,7 @@ HAPROXY = Declaration(
         Parameter("hsts", "text", "the Strict-Transport-Security header of Ingresses", "none", _hsts),
         Parameter("underscoresInHeaders", "true or false", "Ingresses pass on headers with _ or . in their names", "false", flag),
         Parameter("reloadGraceSeconds", "number", "how long connections outlive a reload", str(RELOAD_GRACE_SECONDS), whole(1, 20 * 86400)),
+        Parameter("nodePortsPerNamespace", "number", "how many of nodePorts one namespace may take", "half, at least 64", whole(1, 65535)),
     ),
     "Ingress and the Gateway API, served by HAProxy on the nodes",
     lab_defaults={"issuer": "local"},

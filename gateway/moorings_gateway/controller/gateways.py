@@ -18,6 +18,8 @@ from .listeners import Listener, listeners_of
 from .unenforced import close_unenforced
 from .view import Outcome, View
 
+PORT_RETRY_SECONDS = 30
+
 
 def reconcile_gateway(view: View, key: Key) -> Outcome:
     """Return what follows from a Gateway."""
@@ -30,7 +32,7 @@ def reconcile_gateway(view: View, key: Key) -> Outcome:
     resolved, rejected = [resolve_listener(view, gateway, each) for each in listeners], _rejected(view, gateway)
     ports = _by_frontend([] if rejected else resolved)
     frontends = list(_frontends(view, key, ports))
-    outcome = Outcome()
+    outcome = Outcome(again=PORT_RETRY_SECONDS if len(frontends) < len(ports) else None)
     _request_certificates(view, gateway, listeners, outcome)
     if frontends:
         load_balancer.restrict_sources(view, load_balancer.service_key(gateway), frontends)
@@ -79,7 +81,7 @@ def _frontends(view: View, key: Key, ports: dict[str, list[Resolved]]) -> Iterat
     for name, some in ports.items():
         if name not in node_ports:
             for each in some:
-                each.rejected = each.broken = Problem("PortUnavailable", "all ports of gateway.parameters.nodePorts are in use")
+                each.rejected = each.broken = Problem("PortUnavailable", view.node_ports.shortage(key.namespace))
             continue
         port = some[0].listener.spec["port"]
         frontend: model.Frontend = {"name": name, "port": port, "nodePort": node_ports[name], "listeners": list(map(_listener, some))}

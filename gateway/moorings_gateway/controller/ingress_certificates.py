@@ -13,7 +13,7 @@ from .classes import HTTPS
 from .conditions import Problem
 from .ingress_hosts import Neighbours, hosts_of
 from .references import key_pair
-from .view import Outcome, View, age
+from .view import Outcome, View
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,7 +43,10 @@ def certificates_of(view: View, ingress: Object, neighbours: Neighbours, outcome
     if unnamed:
         message = f"spec.tls: no certificate has the name {', '.join(unnamed[:10])}; the default certificate is served"
         outcome.warnings.append((ingress, "InvalidCertificate", message))
-    return [Certificate(frontend=HTTPS, hostname=host, pems=[chain], order=age(ingress)) for host, chain in chosen.items()]
+    return [
+        Certificate(frontend=HTTPS, hostname=host, pems=[chain], order=view.host_ages.order(ingress, host))
+        for host, chain in chosen.items()
+    ]
 
 
 def _offers(view: View, ingress: Object, outcome: Outcome, *, issues: bool) -> Iterator[_Offer]:

@@ -1,6 +1,6 @@
 """What the Ingresses of one host mean for each other: which paths are taken, and the settings that hold for the whole host.
 
-A host's namespaces are ranked by their oldest Ingress for it. An Ingress is affected only by its own namespace and by earlier ones.
+A host's namespaces are ranked by how long they have had it. An Ingress is affected only by its own namespace and by earlier ones.
 """
 
 from __future__ import annotations
@@ -20,6 +20,8 @@ from .unenforced import has_restriction, needs_client_certificate
 from .values import boolean
 from .view import View
 
+ACME = "/.well-known/acme-challenge/"
+"""Source: RFC 8555, 8.3"""
 SHARED_WITH = "shared-with"
 TLS = "tls"
 CLIENT_CERTIFICATE = "client-certificate"
@@ -95,10 +97,13 @@ class Neighbours:
         return ""
 
     def refused_guard(self, host: str) -> Object | None:
-        """Return an Ingress of this namespace with a restricted path that is in conflict: its requests would fall to open paths."""
+        """Return an Ingress of this namespace with a restricted path that is in conflict: its requests would fall to open paths.
+
+        Challenges are public, although cert-manager gives its solvers an allowlist (of all addresses).
+        """
         for other in self._view.select(INGRESSES, "host", host) if self._seniors(host) else ():
             is_guard = key_of(other).namespace == self._namespace and has_restriction(other) and serves_ingress(self._view, other)
-            if is_guard and any(self.path_conflict(host, claim) for claim in _claims(other, host)):
+            if is_guard and any(self.path_conflict(host, claim) for claim in _claims(other, host) if not claim.key.startswith(ACME)):
                 return other
         return None
 
@@ -123,6 +128,7 @@ class Neighbours:
         """Return a host's Ingresses in the namespaces that had it before this one."""
         if host not in self._earlier:
             served = [other for other in self._view.shared(INGRESSES, "host", host, self._namespace) if serves_ingress(self._view, other)]
+            served.sort(key=lambda other: self._view.host_ages.order(other, host))
             ranking = [*(key_of(other).namespace for other in served), self._namespace]
             earlier = set(ranking[: ranking.index(self._namespace)])
             self._earlier[host] = [other for other in served if key_of(other).namespace in earlier]

@@ -1,6 +1,6 @@
 """The reconciler of an Ingress: its rules and certificates, its status, Events about what does not work.
 
-Source: networking.k8s.io/v1 IngressSpec. Where Ingresses have the same host and path the oldest wins, as in ingress-nginx.
+Source: networking.k8s.io/v1 IngressSpec. Where Ingresses have the same host and path the one that had the host first wins.
 """
 
 from __future__ import annotations
@@ -23,12 +23,10 @@ from .classes import HTTP, HTTPS, class_problem, ingress_addresses, serves_ingre
 from .conditions import Problem, status_of
 from .ingress_annotations import options_of
 from .ingress_certificates import certificates_of
-from .ingress_hosts import CLIENT_CERTIFICATE, SHARED_WITH, TLS, Claim, Neighbours, hosts_of, tls_hosts
+from .ingress_hosts import ACME, CLIENT_CERTIFICATE, SHARED_WITH, TLS, Claim, Neighbours, hosts_of, tls_hosts
 from .unenforced import has_restriction
-from .view import Outcome, View, age
+from .view import Outcome, View
 
-ACME = "/.well-known/acme-challenge/"
-"""Source: RFC 8555, 8.3"""
 TO_HTTPS: Actions = {"redirect": {"scheme": "https", "statusCode": 308}}
 PATHS = 1
 FALLBACKS = 2
@@ -45,6 +43,7 @@ def reconcile_ingress(view: View, key: Key) -> Outcome:
         return _released(view, ingress)
     translation = _Translation(view, ingress)
     translation.outcome.statuses.append((INGRESSES, ingress, {"loadBalancer": {"ingress": ingress_addresses(view) or None}}))
+    translation.outcome.host_ages = view.host_ages.record(key)
     return translation.outcome
 
 
@@ -109,7 +108,7 @@ class _Translation:
         claim = Claim.of({"pathType": "ImplementationSpecific", "path": text}, True)
         if is_guarded(self._options.actions) and self._is_free(field, host, claim):
             self._warn("UnenforcedRestriction", f"{field}: paths that begin with {claim.key[:100]} get 503 until the path is corrected")
-            yield closed({**self._rule(field, ("Regex", covering(text)), PATHS), "hosts": [(HTTP, host), (HTTPS, host)]})
+            yield closed({**self._rule(field, host, ("Regex", covering(text)), PATHS), "hosts": [(HTTP, host), (HTTPS, host)]})
 
     def _is_free(self, field: str, host: str, claim: Claim | None) -> bool:
         if conflict := self._neighbours.path_conflict(host, claim):
@@ -141,15 +140,17 @@ class _Translation:
 
     def _redirect(self, annotation: str, host: str, match: tuple[str, str], redirect: Object) -> Rule:
         rank = PATHS if match[0] == "Exact" else FALLBACKS
-        return {**self._rule(annotation, match, rank), "hosts": [(HTTP, host), (HTTPS, host)], "actions": {"redirect": redirect}}
+        rule = self._rule(annotation, redirect.get("hostname", host), match, rank)
+        return {**rule, "hosts": [(HTTP, host), (HTTPS, host)], "actions": {"redirect": redirect}}
 
-    def _rule(self, field: str, match: tuple[str, str], rank: int) -> Rule:
+    def _rule(self, field: str, host: str, match: tuple[str, str], rank: int) -> Rule:
         route = f"Ingress/{self._namespace}/{self._ingress['metadata']['name']}"
-        about = {"route": route, "field": field, "pathType": match[0], "path": match[1], "order": [rank, *age(self._ingress)]}
+        order = [rank, *self._view.host_ages.order(self._ingress, host)]
+        about = {"route": route, "field": field, "pathType": match[0], "path": match[1], "order": order}
         return cast("Rule", {**about, "hosts": [], "backends": []})
 
     def _rules(self, field: str, host: str, match: tuple[str, str], backend: Backend, rank: int, written: str = "/") -> Iterator[Rule]:
-        rule: Rule = {**self._rule(field, match, rank), "hosts": [(HTTP, host), (HTTPS, host)], "backends": [backend]}
+        rule: Rule = {**self._rule(field, host, match, rank), "hosts": [(HTTP, host), (HTTPS, host)], "backends": [backend]}
         if self._options.canary is not None:
             if has_restriction(self._ingress):
                 rule["actions"] = {"status": 503}

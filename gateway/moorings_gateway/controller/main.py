@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Hashable, Iterator, Mapping
+from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
 from typing import Any
@@ -23,7 +24,7 @@ from .conditions import Problem
 from .informers import INDEXES, OWNED, essence, informers
 from .install import install
 from .listeners import parent_of
-from .ownership import NODE_PORTS, SINGLE_KEY, owner_of
+from .ownership import HOST_AGES, NODE_PORTS, SINGLE_KEY, owner_of
 from .shard_work import BINDING, SLICES
 from .view import Cache, Outcome, View, Work
 
@@ -77,10 +78,14 @@ class GatewayController:
             tasks.create_task(self._queue.run())
 
     def _start(self) -> None:
+        host_ages: dict[Key, str] = {}
         for secret in self._informers[SECRETS].items.values():
             owner, ports = owner_of(secret), secret["metadata"]["annotations"].get(NODE_PORTS)
             if owner and ports and secret["metadata"]["namespace"] == NAMESPACE:
                 self._cache.node_ports.restore(str(owner), orjson.loads(ports))
+            if owner and owner.kind == resources.INGRESSES.kind:
+                host_ages[owner.key] = secret["metadata"]["annotations"].get(HOST_AGES, "")
+        self._cache.host_ages.restore(self._informers[resources.INGRESSES].items.values(), host_ages, datetime.now(UTC))
         found = {Work(kind, SINGLE_KEY) for kind in SINGLE} | set(shard_work.restore(self._cache))
         for resource, informer in self._informers.items():
             found.update(work for obj in informer.items.values() for work in _works(self._cache, resource, obj))
@@ -91,6 +96,8 @@ class GatewayController:
 
     def _changed(self, resource: Resource, old: Object | None, new: Object | None) -> None:
         states = [obj for obj in (old, new) if obj is not None]
+        if resource == resources.INGRESSES:
+            self._cache.host_ages.observe(key_of(states[0]), new, datetime.now(UTC))
         for work in {work for obj in states for work in _works(self._cache, resource, obj)}:
             self._queue.add(work)
         if essence(resource, old) != essence(resource, new):
@@ -122,7 +129,7 @@ class GatewayController:
         except Problem as problem:
             self._warn(work, [(source, problem.reason, problem.message)] if source else [])
             if outcome.fragment:  # the version that is being served may lack a new restriction
-                for write in writer.plan(work, Outcome(outcome.fragment, statuses=outcome.statuses), self._informers):
+                for write in writer.plan(work, replace(outcome, objects=[]), self._informers):
                     await writer.apply(self._client, write)
             raise
         self._warn(work, outcome.warnings)

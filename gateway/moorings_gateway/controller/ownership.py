@@ -19,6 +19,8 @@ DIGEST = f"{PREFIX}digest"
 """Of the object as it was wanted"""
 NODE_PORTS = f"{PREFIX}node-ports"
 """Of a fragment: the node ports of its frontends by name, as JSON"""
+HOST_AGES = f"{PREFIX}host-ages"
+"""Of an Ingress' fragment: see `HostAges.record`"""
 
 
 def owner_of(obj: Object) -> Work | None:

@@ -14,6 +14,7 @@ from moorings_core.client.resources import NODES
 from moorings_core.ports.objects import Key, Object, Resource
 from moorings_gateway.model import Fragment
 
+from .host_ages import HostAges
 from .node_ports import NodePorts
 from .shards import Shards
 
@@ -56,6 +57,7 @@ class Outcome:
 
     objects: all that it owns; what it owned before and is not among them is deleted. statuses: the object as it was read, and the fields
     of its status. warnings: the object, reason and message of Events. counts: see `View.counts`. again: seconds.
+    host_ages: see `HostAges.record`.
     """
 
     fragment: Fragment = field(default_factory=lambda: Fragment())
@@ -64,6 +66,7 @@ class Outcome:
     warnings: list[tuple[Object, str, str]] = field(default_factory=list)
     counts: set[Count] = field(default_factory=set)
     again: float | None = None
+    host_ages: str = ""
 
 
 class Cache:
@@ -72,6 +75,7 @@ class Cache:
     def __init__(self, informers: Mapping[Resource, Informer], parameters: Mapping[str, Any], enqueue: Callable[[Work], None]) -> None:
         self.informers, self.parameters, self._enqueue = informers, parameters, enqueue
         self.node_ports = NodePorts.of(parameters)
+        self.host_ages = HostAges()
         self.shards = Shards()
         self.derived: dict[Derived, Any] = {}
         self.counters: dict[Hashable, Counter[Any]] = {}
@@ -143,6 +147,7 @@ class View:
     def __init__(self, cache: Cache, reader: Work | Derived, now: datetime) -> None:
         self._cache, self._reader, self.now = cache, reader, now
         self.parameters, self.node_ports = cache.parameters, cache.node_ports
+        self.host_ages = cache.host_ages
 
     def get(self, resource: Resource, key: Key) -> Object | None:
         """Return an object, or None."""

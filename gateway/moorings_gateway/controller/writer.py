@@ -17,15 +17,13 @@ from moorings_gateway.resources import FRAGMENT
 
 from .conditions import Problem, status_of
 from .informers import OWNED
-from .ownership import DIGEST, NODE_PORTS, OWNER, digest_of, fragment_name
+from .ownership import DIGEST, HOST_AGES, NODE_PORTS, OWNER, digest_of, fragment_name
 from .view import Outcome, Work
 
 
 def plan(work: Work, outcome: Outcome, informers: Mapping[Resource, Informer]) -> list[Write]:
     """Return the writes that are due, the fragment's first. Raises Problem."""
-    wanted = {
-        (resource, key_of(obj)): _marked(work, resource, obj) for resource, obj in (*_fragment(work, outcome.fragment), *outcome.objects)
-    }
+    wanted = {(resource, key_of(obj)): _marked(work, resource, obj) for resource, obj in (*_fragment(work, outcome), *outcome.objects)}
     writes = [write for (resource, key), obj in wanted.items() for write in _object(resource, obj, informers[resource].items.get(key))]
     for resource in OWNED:
         stale = (obj for obj in informers[resource].by_index("owner", str(work)) if (resource, key_of(obj)) not in wanted)
@@ -42,13 +40,16 @@ async def apply(client: Client, write: Write) -> None:
         raise result
 
 
-def _fragment(work: Work, fragment: model.Fragment) -> Iterator[tuple[Resource, Object]]:
-    if not any(fragment.values()):
+def _fragment(work: Work, outcome: Outcome) -> Iterator[tuple[Resource, Object]]:
+    fragment = outcome.fragment
+    if not (any(fragment.values()) or outcome.host_ages):
         return
     data = model.encode(fragment)
     name = fragment_name(work)
     ports = {each["name"]: each["nodePort"] for each in fragment.get("frontends", ())}
     annotations = {NODE_PORTS: orjson.dumps(ports).decode()} if ports else {}
+    if outcome.host_ages:
+        annotations[HOST_AGES] = outcome.host_ages
     yield SECRETS, {"metadata": {"namespace": NAMESPACE, "name": name, "annotations": annotations}, "type": FRAGMENT, "data": data}
 
 

@@ -140,6 +140,28 @@ async def test_a_restricted_path_in_conflict_does_not_fall_to_an_open_one(world)
     assert [await world.who(f"http://portal.test{path}") for path in ("/team/admin", "/x/admin")] == [503, "a"]
 
 
+@pytest.mark.parametrize(("name", "taken", "challenge"), [("beside", "/", 302), ("below", "/.well-known", "a")])
+async def test_cert_managers_solver_in_a_later_namespace(world, name, taken, challenge):
+    host = f"{name}.test"
+    token = "/.well-known/acme-challenge/token"
+    solver = ingress(
+        f"{name}-solver", rule(host, ("Exact", token, "a")), annotations=ELSEWHERE | {"whitelist-source-range": "0.0.0.0/0,::/0"}
+    )
+    blog = ingress(name, rule(host, ("Prefix", "/blog", "a")), annotations=ELSEWHERE)
+    await world.apply(ingress(name, rule(host, ("Prefix", taken, "a"))), foreign(blog), foreign(solver))
+    assert [await world.who(f"http://{host}{path}") for path in (token, "/blog")] == [challenge, 302]
+
+
+async def test_an_old_ingress_does_not_take_over_a_host_by_adding_it(world):
+    await world.apply(foreign(ingress("veteran", annotations=ELSEWHERE)), foreign(certificate("veteran", "young.test")))
+    created = (await world.api.client.get(INGRESSES, "veteran", "other"))["metadata"]["creationTimestamp"]
+    await until(lambda: datetime.now(UTC) > datetime.fromisoformat(created) + timedelta(seconds=1))
+    await world.apply(certificate("young", "young.test"), secured("young", "young.test"))
+    await world.api.client.patch(INGRESSES, "veteran", "other", {"spec": secured("veteran", "young.test")["spec"]})
+    await world.settled()
+    assert (await world.who("https://young.test/"), await served(world, "young.test")) == ("a", ["young"])
+
+
 async def test_costly_password_files_close_only_their_own_paths(world, monkeypatch):
     def protected(name, count, hashed=HASHES["bcrypt"]):
         users = "".join(f"{name}{number}:{hashed}\n" for number in range(count))

@@ -2,15 +2,16 @@
 
 import asyncio
 from contextlib import asynccontextmanager, suppress
+from datetime import UTC, datetime, timedelta
 
 import pytest
 
 from moorings_core.client.resources import EVENTS, SECRETS, SERVICES
 from moorings_core.ports.gateway import CONTROLLER, NAMESPACE
 from moorings_gateway import model
-from moorings_gateway.controller import main, writer
+from moorings_gateway.controller import gateways, main, writer
 from moorings_gateway.controller.ownership import OWNER
-from moorings_gateway.resources import FRAGMENT, GATEWAY_CLASSES, GATEWAYS, GROUP, ROUTES
+from moorings_gateway.resources import FRAGMENT, GATEWAY_CLASSES, GATEWAYS, GROUP, INGRESSES, ROUTES
 from moorings_testing.waiting import until
 
 pytestmark = pytest.mark.slow
@@ -137,6 +138,36 @@ async def test_a_listener_says_when_the_node_ports_are_used_up(api):
     async with running(api, nodePorts="28000-28001"):
         await api.create(gateway())
         assert (await condition(api, GATEWAYS, "public", "Accepted"))["reason"] == "PortUnavailable"
+
+
+async def test_a_gateway_gets_the_node_port_that_its_namespace_frees(api, monkeypatch):
+    async def is_served():
+        return "Gateway/default/second" in await fragments(api)
+
+    monkeypatch.setattr(gateways, "PORT_RETRY_SECONDS", 0.05)
+    async with running(api, nodePortsPerNamespace=1):
+        await api.create(gateway())
+        await attached(api, 0)
+        await api.create(gateway("second"))
+        assert "nodePortsPerNamespace" in (await condition(api, GATEWAYS, "second", "Accepted"))["message"]
+        await api.client.delete(GATEWAYS, "public", "default")
+        await until(is_served)
+
+
+async def test_only_a_host_that_was_added_during_a_restart_is_younger_than_its_ingress(api):
+    async def ages(count):
+        rules = (await fragments(api)).get("Ingress/default/site", {}).get("rules", ())
+        return len(rules) == count and [rule["order"][1] for rule in rules]
+
+    spec = {"rules": [{"host": "a.test"}], "defaultBackend": {"service": {"name": "a", "port": {"number": 80}}}}
+    async with running(api):
+        await api.create({"apiVersion": INGRESSES.api_version, "kind": "Ingress", "metadata": {"name": "site"}, "spec": spec})
+        (created,) = await until(lambda: ages(1))
+    await until(lambda: datetime.now(UTC) > datetime.fromisoformat(created) + timedelta(seconds=1))
+    await api.client.patch(INGRESSES, "site", "default", {"spec": {"rules": [{"host": "a.test"}, {"host": "b.test"}]}})
+    async with running(api):
+        first, second = await until(lambda: ages(2))
+    assert created == first < second
 
 
 async def test_a_service_with_the_name_of_a_gateways_is_not_taken_over(api):
