@@ -27,7 +27,7 @@ from moorings_core.ports.objects import Key, Object, key_of
 from moorings_labs.progress import say
 
 from . import moves, new_drivers
-from .class_objects import create_helper, delete_class, find_helper, replace_class
+from .class_objects import BACKUP, class_or_backup, create_helper, delete_class, find_helper, replace_class
 from .class_plan import CARRIED_OVER, OF_VOLUMES, ClassChange, class_change, kept_after, provisioner
 from .cluster_view import listed, read_view
 from .former_volumes import drop_unused_drivers
@@ -59,7 +59,8 @@ class StorageSwap:
         entries = {entry.name: entry for entry in load_text(stored["data"][FILE]).storage}
         running = drivers(list(entries.values()), kept_drivers(stored))
         changed = [entry for entry in storage if entry.name in names]
-        changes = [class_change(entry, entries.get(entry.name), view.get(STORAGE_CLASSES, entry.name)) for entry in changed]
+        by_name = {live["metadata"]["name"]: live for live in view.all(STORAGE_CLASSES)}
+        changes = [class_change(entry, entries.get(entry.name), class_or_backup(by_name, entry.name)) for entry in changed]
         found = {change.entry.name: _claims_of(change, view) for change in changes}
         ephemeral = [claim for claims in found.values() for claim in claims if is_ephemeral(claim)]
         under_way = [move for claims in found.values() for claim in claims for move in moves.unfinished(view, key_of(claim))]
@@ -70,7 +71,7 @@ class StorageSwap:
         removed = sorted(set(names) - {each.name for each in storage})
         under_way.sort(key=timestamps.created)
         for change in changes:
-            for suffix in ["former"] * change.differs(["provisioner"]) + ["next"] * bool(keys[change.entry.name]):
+            for suffix in [BACKUP] + ["former"] * change.differs(["provisioner"]) + ["next"] * bool(keys[change.entry.name]):
                 await find_helper(client, change.entry.name, suffix)
         warnings = [*_carried_over(changes), *moves.budget_warnings(view, [key for claims in keys.values() for key in claims])]
         classes = [live for name in removed if name in entries and (live := _class_made_by(entries[name], view))]

@@ -28,6 +28,7 @@ from moorings_labs.progress import say
 from moorings_labs.swap import SwapTimeout
 
 from . import class_plan, following, former_volumes, moves
+from .class_objects import class_or_backup
 from .class_swap import StorageSwap, left_behind
 from .cluster_view import listed, read_view
 
@@ -116,9 +117,10 @@ async def swap(client: Client, name: str, backend: str, given: Mapping[str, Any]
     stored = await client.get(CONFIG_MAPS, NAME, NAMESPACE)
     storage = load_text(stored["data"][FILE]).storage
     classes = {each["metadata"]["name"]: each for each in await listed(client, STORAGE_CLASSES)}
-    if name not in classes and name not in {each.name for each in storage}:
+    present = class_or_backup(classes, name)
+    if present is None and name not in {each.name for each in storage}:
         raise NoSuchThing(f"there is no StorageClass {name!r}; the cluster has {', '.join(sorted(classes)) or 'none'}")
-    running, default = drivers(storage, kept_drivers(stored)), name in classes and is_default(classes[name])
+    running, default = drivers(storage, kept_drivers(stored)), present is not None and is_default(present)
     wanted = class_plan.swapped(storage, running, name, backend, given, is_default=default)
     config = load_text(with_storage(stored["data"][FILE], wanted))
     wrong = [*(each for use in uses(config) if (use.port, use.backend) == ("storage", backend) for each in problems(use)), *ignored(config)]

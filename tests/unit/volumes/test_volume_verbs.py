@@ -1,6 +1,7 @@
 """`moorings volume` and `swap storage` stay in their scope, keep what users have set, and report only what they have read back."""
 
 from datetime import UTC, datetime
+from itertools import count
 
 import pytest
 from click.testing import CliRunner
@@ -108,7 +109,7 @@ async def test_a_class_made_with_kubectl_keeps_its_settings_and_stays_out_of_the
     assert (await scene.client.get(STORAGE_CLASSES, "own"))["reclaimPolicy"] == "Delete"
 
 
-@pytest.mark.parametrize("name", ["slow-next", "slow-former"])
+@pytest.mark.parametrize("name", ["slow-next", "slow-former", "slow-before-swap"])
 async def test_a_swap_does_not_replace_a_users_class_that_has_the_name_of_a_helper(scene, name):
     await scene.bound("data")
     own = await scene.api.create(storage_class(name))
@@ -129,3 +130,45 @@ async def test_a_swap_is_not_confirmed_while_a_volume_has_the_former_driver(scen
     await scene.bound("data", driver="former.example.com")
     with pytest.raises(following.MoveFailed, match="default/data"):
         await verbs.confirm_swap(scene.client, "slow")
+
+
+class Killed(BaseException):
+    pass
+
+
+class DyingClient:
+    """Makes no call after some writes to StorageClasses, so no handler can clean up."""
+
+    def __init__(self, client, writes):
+        self._client = client
+        self._writes = writes
+
+    def __getattr__(self, verb):
+        async def call(resource, *arguments, **options):
+            if not self._writes:
+                raise Killed
+            self._writes -= resource == STORAGE_CLASSES and verb not in ("get", "list")
+            return await getattr(self._client, verb)(resource, *arguments, **options)
+
+        return call
+
+
+async def test_a_swap_that_is_killed_after_any_write_is_completed_with_the_settings_of_its_class(scene):
+    settings = {"reclaimPolicy": "Retain", "mountOptions": ["noatime"]}
+    for writes in count(1):
+        name = f"own{writes}"
+        metadata = {"name": name, "labels": {"team": "db"}, "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}}
+        await scene.api.create(storage_class(name, metadata=metadata, **settings))
+        try:
+            await verbs.swap(DyingClient(scene.client, writes), name, "hostpath", {}, {}, 5)
+            break
+        except Killed:
+            classes = (await scene.client.list(STORAGE_CLASSES)).items
+        await verbs.swap(scene.client, name, "hostpath", {}, {}, None)
+        assert (await scene.client.list(STORAGE_CLASSES)).items == classes
+        await verbs.swap(scene.client, name, "hostpath", {}, {}, 5)
+        live = await scene.client.get(STORAGE_CLASSES, name)
+        await scene.client.delete(STORAGE_CLASSES, name)
+        assert live == live | settings | {"provisioner": "hostpath.csi.moorings.dev", "metadata": live["metadata"] | metadata}
+        assert {left["metadata"]["name"] for left in (await scene.client.list(STORAGE_CLASSES)).items} == {"slow", "fast"}
+    assert writes > 4
