@@ -6,12 +6,14 @@ from contextlib import suppress
 import pytest
 
 from moorings_core.api.admission.node_restriction.volumes import move as node_may_write
+from moorings_core.api.context import User
+from moorings_core.api.local_client import LocalClient
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, VOLUME_MOVES
 from moorings_core.component_helpers.volume_moves import HOLD, MOVED_FROM, is_former, role_of
 from moorings_core.controllers.volumes.moves.start import is_over
 from moorings_core.ports.errors import Forbidden, Invalid, NotFound
 from moorings_core.supervise import until as unless
-from moorings_testing import in_memory_api, node, pod, until, volume
+from moorings_testing import claim, in_memory_api, node, pod, until, volume
 
 from .move_world import OWNER, World, csi_node
 
@@ -94,12 +96,13 @@ async def test_a_free_volume_with_other_data_is_never_taken_as_the_new_one(world
     assert "claimRef" not in (await world.get(PERSISTENT_VOLUMES, "a-free"))["spec"]
 
 
-async def test_no_user_gives_a_bound_claim_another_volume(world):
+async def test_no_user_gives_a_bound_claim_another_volume(api, world):
     async with world.running():
         await settled(world)
     with pytest.raises(Invalid, match="spec is immutable"):
         await world.client.patch(PERSISTENT_VOLUME_CLAIMS, "data", "default", {"spec": {"volumeName": "other"}})
-    await world.client.patch(PERSISTENT_VOLUME_CLAIMS, "data", "default", {"metadata": {"annotations": {HOLD: "x"}}})
+    controllers = LocalClient(api.core, User("system:kube-controller-manager"))
+    await controllers.patch(PERSISTENT_VOLUME_CLAIMS, "data", "default", {"metadata": {"annotations": {HOLD: "x"}}})
     switch = {"metadata": {"annotations": {MOVED_FROM: "old"}}, "spec": {"volumeName": "other"}}
     with pytest.raises(Forbidden, match="changed only by a VolumeMove"):
         await world.client.patch(PERSISTENT_VOLUME_CLAIMS, "data", "default", switch)
@@ -113,3 +116,17 @@ def test_a_node_reports_only_on_its_own_side_of_a_move(node_name, field, allowed
     old = {"metadata": {"name": "move"}, "status": {"source": {"node": "a"}, "target": {"node": "b"}}}
     new = old | {"status": old["status"] | {field: {"volume": "x"}}}
     assert (node_may_write(type("View", (), {"node": node_name}), "UPDATE", "status", new, old) == "") is allowed
+
+
+@pytest.mark.parametrize("name", [HOLD, MOVED_FROM])
+async def test_users_may_restore_keep_and_remove_the_annotations_of_a_move_but_not_set_them(api, name):
+    async def annotate(annotations):
+        await api.client.patch(PERSISTENT_VOLUME_CLAIMS, "restored", "default", {"metadata": {"annotations": annotations}})
+
+    await api.create(claim("restored", metadata={"annotations": {name: "first"}}))
+    await annotate({"note": "mine"})
+    with pytest.raises(Forbidden, match="set only by a VolumeMove"):
+        await annotate({name: "second"})
+    await annotate({name: None})
+    with pytest.raises(Forbidden, match="set only by a VolumeMove"):
+        await annotate({name: "first"})
