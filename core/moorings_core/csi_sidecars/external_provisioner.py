@@ -208,7 +208,8 @@ class Provisioner:
     async def _settle(self, claim: Object, storage_class: Object, driver: Driver) -> None:
         """End an intent: the volume exists as an object, or the claim is going and so must be what was made for it."""
         name = f"pvc-{claim['metadata']['uid']}"
-        was_bound = claim["spec"].get("volumeName") == name  # then its reclaim policy has decided, and users can write the finalizer
+        # Users can write the finalizer, and the first volume of a bound claim may be retained, also after a move to another one.
+        was_bound = bool(claim["spec"].get("volumeName"))
         if "deletionTimestamp" in claim["metadata"] and not was_bound and not await self._exists(name):
             await self._unmake(claim, storage_class, driver)
         await set_finalizers(self._client, PERSISTENT_VOLUME_CLAIMS, claim, without(claim, INTENT))
