@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from moorings_cloud.aws.annotations import NOT_SERVED, PREFIX, SERVED, warnings
 from moorings_cloud.aws.facts import Facts, Machine, Subnet, choose_subnets
 from moorings_cloud.aws.network_load_balancer import load_balancer
 from moorings_cloud.aws.shared_access import Need, needs, node_groups, shared, shared_group
+from moorings_cloud.aws.tags import CLUSTER
 from moorings_cloud.engine.errors import InvalidConfiguration
 from moorings_cloud.engine.model import Reference
 from moorings_cloud.engine.provider import ClusterView
@@ -314,3 +317,21 @@ def test_nodes_of_other_clouds_are_left_out():
     seen = view()
     seen.nodes.extend([foreign, {"metadata": {"name": "y"}, "spec": {}}, node(2)])
     assert built(service(), seen)["target-group"][0].spec["targets"] == ["i-0000", "i-0001", "i-0002"]
+
+
+def test_a_service_cannot_name_a_security_group_that_moorings_manages():
+    seen = replace(view(), facts=replace(FACTS, groups={"sg-managed": {CLUSTER: "any"}, "sg-own": {}}))
+    assert "sg-own" in balancer(service(annotations={"aws-load-balancer-security-groups": "sg-own"}), seen).spec["securityGroups"]
+    with pytest.raises(InvalidConfiguration, match="managed for other load balancers"):
+        built(service(annotations={"aws-load-balancer-security-groups": "sg-own,sg-managed"}), seen)
+
+
+def test_restrictions_that_the_users_own_security_groups_would_ignore_are_refused():
+    groups = {"aws-load-balancer-security-groups": "office"}
+    assert built(service(annotations=groups, loadBalancerSourceRanges=["0.0.0.0/0"])) == built(service(annotations=groups))
+    for restricted in (
+        service(annotations=groups, loadBalancerSourceRanges=["192.0.2.0/24"]),
+        service(annotations=groups | {"aws-load-balancer-security-group-prefix-lists": "pl-1"}),
+    ):
+        with pytest.raises(InvalidConfiguration, match="remove one or the other"):
+            built(restricted)
