@@ -57,6 +57,12 @@ async def logs(lab: Lab, target: Path) -> list[str]:
         raise NotExported(f"{error.filename or target}: {error.strerror}") from error
 
 
+def preview(target: Path) -> str:
+    """Describe what an export would do to a directory. Raises NotExported."""
+    _require_free(target)
+    return f"would {'overwrite the export in' if (target / 'status.json').exists() else 'write to'} {target.absolute()}"
+
+
 def _require_free(target: Path) -> None:
     """Only an earlier export is overwritten: a cluster.yaml alone is probably the user's own."""
     taken = [name for name in ("cluster.yaml", "status.json", "doctor.txt", "nodes", "objects") if os.path.lexists(target / name)]

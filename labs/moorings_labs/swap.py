@@ -63,9 +63,7 @@ async def swap_cloud(kubeconfig: Path, backend: str, parameters: Mapping[str, ob
     wanted = written(CloudConfig(backend, parameters))
 
     def choose(text: str) -> str:
-        if load_text(text).cloud.backend == backend:
-            raise SwapRefused(f"{backend} is the cloud already; `moorings up -f FILE` changes its parameters in a lab")
-        return with_cloud(text, backend, parameters)
+        return with_other_cloud(text, backend, parameters)
 
     waiting: list[str] = []
 
@@ -82,6 +80,13 @@ async def swap_cloud(kubeconfig: Path, backend: str, parameters: Mapping[str, ob
     except SwapTimeout as late:
         names = f"; {backend} did not serve {', '.join(waiting[:10])}: `kubectl describe service` says why" if waiting else ""
         raise SwapTimeout(f"{late}{names}") from None
+
+
+def with_other_cloud(text: str, backend: str, parameters: Mapping[str, object]) -> str:
+    """Return a cluster file with another cloud. Raises UnknownBackend, SwapRefused."""
+    if load_text(text).cloud.backend == backend:
+        raise SwapRefused(f"{backend} is the cloud already; `moorings up -f FILE` changes its parameters in a lab")
+    return with_cloud(text, backend, parameters)
 
 
 async def _swap(

@@ -10,6 +10,8 @@ import click
 
 from moorings_labs.lab_argument import with_lab_argument
 
+from .options import DRY_RUN
+
 
 @click.group()
 def export() -> None:
@@ -19,7 +21,8 @@ def export() -> None:
 @export.command()
 @click.argument("directory", required=False, type=click.Path(file_okay=False, path_type=Path))
 @with_lab_argument
-def logs(directory: Path | None, name: str | None) -> None:
+@DRY_RUN
+def logs(directory: Path | None, name: str | None, dry_run: bool = False) -> None:
     """Write the logs of nodes and pods, the API's objects and the output of `doctor` to a directory; print its path.
 
     Secrets are left out; logs of pods are not redacted. Example: moorings export logs ./logs
@@ -32,6 +35,9 @@ def logs(directory: Path | None, name: str | None) -> None:
     from moorings_labs.progress import say
 
     lab = find_lab(lab_argument.resolve(name))
+    if dry_run:
+        say(exporting.preview(directory) if directory else "would write to a new temporary directory")
+        return
     target = directory or Path(tempfile.mkdtemp(prefix=f"moorings-{lab.state.name}-"))
     for problem in asyncio.run(exporting.logs(lab, target)):
         say(f"left out: {problem}")

@@ -10,7 +10,7 @@ import click
 
 from moorings_labs.lab_argument import NODE, OPTION
 
-from .options import WAIT
+from .options import DRY_RUN, WAIT
 
 if TYPE_CHECKING:
     from moorings_labs.lab import Lab
@@ -186,25 +186,27 @@ def memory(node_name: str, name: str | None) -> None:
 @OPTION
 @click.option("--program", type=PROGRAMS, required=True, help="the program that keeps the file")
 @click.option("--file", required=True, help="relative to the node's directory")
-def truncate(node_name: str, name: str | None, program: str, file: str) -> None:
+@DRY_RUN
+def truncate(node_name: str, name: str | None, program: str, file: str, dry_run: bool = False) -> None:
     """Cut a state file in half, for good, and kill its program.
 
     Example: moorings fault truncate node-1 --program agent --file agent/cni/attachments.journal
     """
     from moorings_labs.faults import processes
 
-    processes.truncate(*_target(node_name, name), program, file)
+    processes.truncate(*_target(node_name, name), program, file, dry_run=dry_run)
 
 
 @fault.command()
 @NODE
 @OPTION
 @_component("cni", "csi", "proxy", required=True)
-def flush(node_name: str, name: str | None, component: str) -> None:
+@DRY_RUN
+def flush(node_name: str, name: str | None, component: str, dry_run: bool = False) -> None:
     """Delete a component's nftables tables and unix sockets, once. Example: moorings fault flush node-1 --component proxy"""
     from moorings_labs.faults import flushing
 
-    flushing.flush(*_target(node_name, name), component)
+    flushing.flush(*_target(node_name, name), component, dry_run=dry_run)
 
 
 @fault.command()

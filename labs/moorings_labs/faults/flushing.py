@@ -6,6 +6,7 @@ from moorings_cni import nat_rules
 from moorings_cni.network_policy import static_rules
 from moorings_core.kernel.nftables import libnftables
 from moorings_labs.lab import Lab
+from moorings_labs.progress import say
 from moorings_proxy.ebpf import proxier as ebpf
 from moorings_proxy.ipvs import ruleset as ipvs
 from moorings_proxy.nftables import ruleset as nftables
@@ -15,12 +16,16 @@ from . import components
 TABLES = {"cni": (nat_rules.TABLE, static_rules.TABLE), "csi": (), "proxy": (nftables.TABLE, ipvs.TABLE, ebpf.TABLE)}
 
 
-def flush(lab: Lab, node: str, component: str) -> None:
+def flush(lab: Lab, node: str, component: str, *, dry_run: bool = False) -> None:
     """Delete what a component has of both. Raises NoSuchNode, LabError."""
     components.require(lab, node, component)
     netns = str(components.netns(lab, node))
     listed = libnftables.run_sync("list tables", netns=netns).splitlines()
-    if tables := [table for table in listed if table.rpartition(" ")[2] in TABLES[component]]:
+    tables = [table for table in listed if table.rpartition(" ")[2] in TABLES[component]]
+    if dry_run:
+        say(f"would delete {', '.join([*tables, *map(str, components.sockets(lab, node, component))]) or 'nothing'}")
+        return
+    if tables:
         libnftables.run_sync("\n".join(f"delete {table}" for table in tables), netns=netns)
     for path in components.sockets(lab, node, component):
         path.unlink(missing_ok=True)

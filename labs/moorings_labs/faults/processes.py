@@ -12,6 +12,7 @@ from typing import TypeVar
 from moorings_labs import cgroups, node_processes
 from moorings_labs.lab import Lab, LabError, LabTimeout, NoSuchNode
 from moorings_labs.node_processes import send
+from moorings_labs.progress import say
 
 T = TypeVar("T")
 WAIT_SECONDS, POLL_SECONDS = 20.0, 0.01
@@ -77,13 +78,16 @@ def thaw(lab: Lab, node: str) -> None:
         send(node_processes.program_of(lab.layout, node, program), signal.SIGCONT)
 
 
-def truncate(lab: Lab, node: str, program: str, file: str) -> None:
+def truncate(lab: Lab, node: str, program: str, file: str, *, dry_run: bool = False) -> None:
     """Cut a file of a node to half its size, and kill the program that keeps it. file: relative to the node's directory."""
     root = lab.plan(node).root.resolve()
     path = Path(root, file).resolve()
     if not path.is_relative_to(root) or not path.is_file():
         raise FaultError(f"--file {file}: expected a file below {root}")
     pid = process_of(lab, node, program)
+    if dry_run:
+        say(f"would cut {path} to {path.stat().st_size // 2:,} bytes and kill the {program} of {node}")
+        return
     send(pid, signal.SIGSTOP)
     try:
         os.truncate(path, path.stat().st_size // 2)

@@ -8,6 +8,7 @@ import pytest
 from moorings_core.kernel import mounts
 from moorings_labs import layout
 from moorings_labs.cluster import Cluster
+from moorings_labs.lab import find_lab
 from tests.e2e.own_lab import own_lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(240)]
@@ -31,6 +32,30 @@ def test_dry_runs_change_nothing(own):
     assert "would delete node-1" in own.moorings("node", "remove", "node-1", "--force", "--dry-run").stderr
     assert not own.get("node", "node-1")["spec"].get("unschedulable")
     own.kubectl("get", "--raw", HEALTH)
+
+
+def test_dry_runs_of_swaps_validate_and_write_nothing(own):
+    own.moorings("swap", "cloud", "metal")
+    own.kubectl("create", "service", "loadbalancer", "web", "--tcp=80")
+    ingress = own.wait_for("an address", lambda: own.get("service", "web")["status"]["loadBalancer"].get("ingress"))
+    stored = own.get("configmap", "moorings", "-n", "kube-system")
+    assert f"default/web would lose {ingress[0]['ip']}" in own.moorings("swap", "cloud", "none", "--dry-run").stdout
+    for port, backend in (("network", "routed"), ("proxy", "ipvs"), ("store", "memory")):
+        assert f"to {backend};" in own.moorings("swap", port, backend, "--dry-run").stdout
+    assert "is the cloud already" in refusal(own, "swap", "cloud", "metal", "--dry-run")
+    assert "nonsense" in refusal(own, "swap", "cloud", "nonsense", "--dry-run")
+    assert own.get("configmap", "moorings", "-n", "kube-system") == stored
+
+
+def test_dry_runs_of_faults_and_exports_leave_files_and_tables(own, tmp_path):
+    file = find_lab(own.name).plan("node-1").root / "sample"
+    file.write_text("1234")
+    assert "to 2 bytes" in own.moorings("fault", "truncate", "node-1", "--program", "agent", "--file", "sample", "--dry-run").stderr
+    assert file.read_text() == "1234"
+    for _ in range(2):
+        assert "moorings_proxy" in own.moorings("fault", "flush", "node-1", "--component", "proxy", "--dry-run").stderr
+    assert "would write to" in own.moorings("export", "logs", str(tmp_path / "logs"), "--dry-run").stderr
+    assert not (tmp_path / "logs").exists()
 
 
 def test_a_node_answers_as_soon_as_it_is_started(own):
