@@ -47,13 +47,18 @@ def logs(directory: Path | None, name: str | None, dry_run: bool = False) -> Non
 @export.command()
 @with_lab_argument
 @click.option("--kubeconfig", type=click.Path(dir_okay=False, path_type=Path), help="add the context to this file; default: yours")
-def kubeconfig(name: str | None, kubeconfig: Path | None) -> None:
+@DRY_RUN
+def kubeconfig(name: str | None, kubeconfig: Path | None, dry_run: bool = False) -> None:
     """Add a lab's context to your kubeconfig and make it the current one, as `up` does. Example: moorings export kubeconfig demo"""
     from moorings_labs import kubeconfig_contexts, lab_argument
     from moorings_labs.lab import find_lab
 
     lab = find_lab(lab_argument.resolve(name))
     places = kubeconfig_contexts.places(kubeconfig, os.environ)
+    if dry_run:
+        for place in places:
+            click.echo(f"would write the context {kubeconfig_contexts.name_of(lab.state.name)} to {place.path}", err=True)
+        return
     problems = kubeconfig_contexts.add(lab.layout, places, switch=True)
     kubeconfig_contexts.say_added(lab.layout, places, problems)
     if problems:

@@ -56,6 +56,8 @@ def test_dry_runs_of_faults_and_exports_leave_files_and_tables(own, tmp_path):
         assert "moorings_proxy" in own.moorings("fault", "flush", "node-1", "--component", "proxy", "--dry-run").stderr
     assert "would write to" in own.moorings("export", "logs", str(tmp_path / "logs"), "--dry-run").stderr
     assert not (tmp_path / "logs").exists()
+    assert "would write" in own.moorings("export", "kubeconfig", "--kubeconfig", str(tmp_path / "config"), "--dry-run").stderr
+    assert not (tmp_path / "config").exists()
 
 
 def test_a_node_answers_as_soon_as_it_is_started(own):
