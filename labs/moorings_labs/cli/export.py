@@ -10,6 +10,8 @@ import click
 
 from moorings_labs.lab_argument import with_lab_argument
 
+from .options import DRY_RUN
+
 
 @click.group()
 def export() -> None:
@@ -19,7 +21,8 @@ def export() -> None:
 @export.command()
 @click.argument("directory", required=False, type=click.Path(file_okay=False, path_type=Path))
 @with_lab_argument
-def logs(directory: Path | None, name: str | None) -> None:
+@DRY_RUN
+def logs(directory: Path | None, name: str | None, dry_run: bool = False) -> None:
     """Write the logs of nodes and pods, the API's objects and the output of `doctor` to a directory; print its path.
 
     Secrets are left out; logs of pods are not redacted. Example: moorings export logs ./logs
@@ -32,6 +35,9 @@ def logs(directory: Path | None, name: str | None) -> None:
     from moorings_labs.progress import say
 
     lab = find_lab(lab_argument.resolve(name))
+    if dry_run:
+        say(exporting.preview(directory) if directory else "would write to a new temporary directory")
+        return
     target = directory or Path(tempfile.mkdtemp(prefix=f"moorings-{lab.state.name}-"))
     for problem in asyncio.run(exporting.logs(lab, target)):
         say(f"left out: {problem}")
@@ -41,13 +47,18 @@ def logs(directory: Path | None, name: str | None) -> None:
 @export.command()
 @with_lab_argument
 @click.option("--kubeconfig", type=click.Path(dir_okay=False, path_type=Path), help="add the context to this file; default: yours")
-def kubeconfig(name: str | None, kubeconfig: Path | None) -> None:
+@DRY_RUN
+def kubeconfig(name: str | None, kubeconfig: Path | None, dry_run: bool = False) -> None:
     """Add a lab's context to your kubeconfig and make it the current one, as `up` does. Example: moorings export kubeconfig demo"""
     from moorings_labs import kubeconfig_contexts, lab_argument
     from moorings_labs.lab import find_lab
 
     lab = find_lab(lab_argument.resolve(name))
     places = kubeconfig_contexts.places(kubeconfig, os.environ)
+    if dry_run:
+        for place in places:
+            click.echo(f"would write the context {kubeconfig_contexts.name_of(lab.state.name)} to {place.path}", err=True)
+        return
     problems = kubeconfig_contexts.add(lab.layout, places, switch=True)
     kubeconfig_contexts.say_added(lab.layout, places, problems)
     if problems:
