@@ -166,7 +166,9 @@ async def _policies(api: FakeApi, measure: Measure) -> None:
     for pod in api.objects[PODS].values():
         pod["status"]["podIPs"] = [{"ip": pod["status"]["podIP"]}]
     local = [api.read(PODS, f"logs-{number}") for number in range(10)]
-    attached = [SimpleNamespace(pod=f"d/{pod['metadata']['name']}", pod_uid="", addresses=(pod["status"]["podIP"],)) for pod in local]
+    attached = [
+        SimpleNamespace(key="eth0", pod=f"d/{pod['metadata']['name']}", pod_uid="", addresses=(pod["status"]["podIP"],)) for pod in local
+    ]
     kernel = no_kernel.Nftables()
     with (
         patch.multiple(nftables, connect=kernel, run_sync=no_kernel.Silent),
