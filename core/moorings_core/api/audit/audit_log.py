@@ -27,7 +27,10 @@ from .request_stages import Entry, Trail
 
 log = get_logger(__name__)
 MAX_QUEUED_EVENTS = 50_000
+MAX_QUEUED_BYTES = 256 << 20
 TICK_SECONDS = 0.1
+FLUSH_BYTES = 128 << 10
+"""With this much in the queue, the writer does not wait for its tick"""
 BATCH = 500
 NAME = "audit.log"
 
@@ -47,6 +50,10 @@ class AuditLog:
     def __init__(self, policy: PolicyRuleEvaluator, file: LogFile) -> None:
         self._policy, self._file = policy, file
         self._waiting: deque[Entry | bytes] = deque()
+        self._bytes_put = 0
+        self._bytes_taken = 0
+        """Two counters, so that only one thread writes each"""
+        self._wake = threading.Event()
         self._stop = threading.Event()
         self._thread = threading.Thread(target=self._run, name="audit", daemon=True)
         self._descriptor, self._size, self._failing = -1, 0, False
@@ -60,6 +67,7 @@ class AuditLog:
     def close(self) -> None:
         """Write what is left and stop; blocks for as long as the disk takes."""
         self._stop.set()
+        self._wake.set()
         if self._thread.ident is not None:
             self._thread.join()
 
@@ -74,14 +82,20 @@ class AuditLog:
 
     def _put(self, entry: Entry) -> None:
         """Queue an entry; short ones are encoded at once, which takes less time than in another thread of the interpreter."""
-        if len(self._waiting) >= MAX_QUEUED_EVENTS:
+        if len(self._waiting) >= MAX_QUEUED_EVENTS or self._bytes_put - self._bytes_taken >= MAX_QUEUED_BYTES:
             self.lost += 1
-        else:
-            short = entry.trail.audit_config.level == METADATA and len(entry.body) <= LARGE_BYTES
-            self._waiting.append(_line(entry) if short else entry)
+            return
+        short = entry.trail.audit_config.level == METADATA and len(entry.body) <= LARGE_BYTES
+        queued = _line(entry) if short else entry
+        self._bytes_put += _size(queued)
+        self._waiting.append(queued)
+        if self._bytes_put - self._bytes_taken >= FLUSH_BYTES:
+            self._wake.set()
 
     def _run(self) -> None:
-        while not self._stop.wait(TICK_SECONDS):
+        while not self._stop.is_set():
+            self._wake.wait(TICK_SECONDS)
+            self._wake.clear()
             self._drain()
         self._drain()
         if self._descriptor >= 0:
@@ -90,6 +104,7 @@ class AuditLog:
     def _drain(self) -> None:
         while self._waiting:
             batch = [self._waiting.popleft() for _ in range(min(BATCH, len(self._waiting)))]
+            self._bytes_taken += sum(map(_size, batch))
             try:
                 lines = b"".join(entry if isinstance(entry, bytes) else _line(entry) for entry in batch)
                 self._write(lines)
@@ -139,6 +154,11 @@ class AuditLog:
         if self._failing:
             log.warning("audit events are written again", lost=self.lost)
         self._failing = False
+
+
+def _size(entry: Entry | bytes) -> int:
+    """Return about how many bytes a queued entry keeps in memory."""
+    return len(entry) if isinstance(entry, bytes) else len(entry.body) + len(entry.trail.request.body) + len(entry.trail.request.target)
 
 
 def _line(entry: Entry) -> bytes:
