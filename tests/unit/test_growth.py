@@ -6,6 +6,7 @@ import asyncio
 import importlib
 import inspect
 import pkgutil
+from types import SimpleNamespace
 
 import pytest
 
@@ -46,6 +47,12 @@ class Counting:
     def reconcile(self, key, view, now):
         view.within(PODS, "d")
         return Result()
+
+
+@pytest.fixture(autouse=True)
+def endless_time_slices(monkeypatch):
+    """Where a slice ends depends on the machine's load, and so would the steps that a change is charged with."""
+    monkeypatch.setattr("moorings_core.time_slice.time", SimpleNamespace(monotonic=lambda: 0.0))
 
 
 def growing(rows, meter=WorkMeter, sizes=SIZES):
