@@ -12,7 +12,7 @@ from itertools import islice
 
 from moorings_core.client.informer import IndexFunction
 from moorings_core.ports.client import Delete, Patch, Propagation
-from moorings_core.ports.errors import Invalid, NotFound
+from moorings_core.ports.errors import Conflict, Invalid, NotFound
 from moorings_core.ports.objects import Object, Resource
 
 from . import writes
@@ -149,7 +149,7 @@ class GarbageCollector:
             return Result([_disown(resource, obj, gone)] if gone else [])
         if waiting:
             return self._foreground(resource, obj, view)
-        return Result([_delete(resource, obj, _own_policy(obj))])
+        return _collect(resource, obj, _own_policy(obj), view)
 
     def _ask(self, obj: Object, reference: Object, view: View) -> bool | LiveRead | PendingEvent:
         """Return whether the owner is gone; a Question while that is not known; a Note if the reference can't be followed."""
@@ -172,11 +172,10 @@ class GarbageCollector:
     def _foreground(self, resource: Resource, obj: Object, view: View) -> Result:
         """All owners are terminating and wait for this object. Breaks cycles of owners that wait for each other."""
         dependents = list(self._dependents(obj, view))
-        intents = []
+        propagation: Propagation = "Foreground" if dependents else _own_policy(obj)
         if any(_is_foreground(dependent) for _, dependent in dependents):
-            intents.append(_unblock(resource, obj))
-        intents.append(_delete(resource, obj, "Foreground" if dependents else _own_policy(obj)))
-        return Result(intents)
+            return Result([_unblock(resource, obj), _delete(resource, obj, propagation, obj["metadata"]["resourceVersion"])])
+        return _collect(resource, obj, propagation, view)
 
     def _deleting(self, resource: Resource, obj: Object, view: View) -> Result:
         finalizers = obj["metadata"].get("finalizers") or ()
@@ -218,9 +217,25 @@ def _own_policy(obj: Object) -> Propagation:
     return "Orphan" if ORPHAN in finalizers else "Foreground" if FOREGROUND in finalizers else "Background"
 
 
-def _delete(resource: Resource, obj: Object, propagation: Propagation) -> Intent:
+def _collect(resource: Resource, obj: Object, propagation: Propagation, view: View) -> Result:
+    """Delete the cached version of an object, because it may have been orphaned or adopted since.
+
+    That never succeeds for an object that is written all the time, so after a conflict a live read of its owners decides instead.
+    """
     metadata = obj["metadata"]
-    version = metadata["resourceVersion"]  # the object may have been orphaned or adopted since it was read
+    version = metadata["resourceVersion"]
+    if any(isinstance(error, Conflict) for error in view.errors):
+        question = LiveRead(resource, metadata.get("namespace", ""), metadata["name"])
+        live = view.answers.get(question)
+        if live is None:
+            return Result(reads=[question])
+        if isinstance(live, dict) and _facts(live) == _facts(obj):
+            version = ""
+    return Result([_delete(resource, obj, propagation, version)])
+
+
+def _delete(resource: Resource, obj: Object, propagation: Propagation, version: str) -> Intent:
+    metadata = obj["metadata"]
     write = Delete(resource, metadata.get("namespace", ""), metadata["name"], uid=metadata["uid"], propagation=propagation, version=version)
     return Intent(write, ignored_errors=(NotFound,))
 

@@ -10,6 +10,8 @@ from moorings_core.client.resources import CONFIG_MAPS, DEPLOYMENTS, EVENTS, NAM
 from moorings_core.controllers.garbagecollector import GarbageCollector
 from moorings_core.controllers.manager import deletable
 from moorings_core.controllers.namespace import NamespaceController
+from moorings_core.ports.client import Delete
+from moorings_core.ports.errors import Conflict
 from moorings_core.scheme.kinds import built_in
 
 from .simulator import Api, Kubelet, World
@@ -244,3 +246,24 @@ def test_every_deletable_kind_is_collected_in_one_version():
     assert {CONFIG_MAPS, DEPLOYMENTS, PODS, NODES, EVENTS} <= set(found)
     assert len({(r.group, r.plural) for r in found}) == len(found)
     assert sum(1 for r in found if r.plural == "events") == 1
+
+
+@pytest.mark.parametrize("how", ["Background", "Foreground"])
+@pytest.mark.parametrize(("change", "left"), [({}, []), ({"ownerReferences": []}, ["busy"])])
+async def test_an_object_that_changes_before_every_delete_is_collected_unless_its_owners_change(monkeypatch, how, change, left):
+    api, sim = world()
+    make(api, CONFIG_MAPS, "busy", make(api, DEPLOYMENTS, "top"))
+    await sim.settle()
+    write = api.write
+
+    def write_after_another_client(request):
+        if isinstance(request, Delete) and request.version:
+            busy = api.read(CONFIG_MAPS, "busy", "d")
+            api.update(CONFIG_MAPS, busy | {"metadata": busy["metadata"] | change, "data": {"seen": request.version}})
+            raise Conflict("the object has been modified")
+        return write(request)
+
+    monkeypatch.setattr(api, "write", write_after_another_client)
+    api.delete(DEPLOYMENTS, "top", "d", how=how)
+    await sim.settle()
+    assert (names(api), names(api, DEPLOYMENTS)) == (left, [])
