@@ -6,6 +6,7 @@ import json
 import ssl
 import threading
 import time
+from collections.abc import Callable
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
@@ -29,6 +30,9 @@ class Issuer:
         self._server.socket = context.wrap_socket(self._server.socket, server_side=True)
         self.url = f"https://127.0.0.1:{self._server.server_address[1]}"
         self.asked: list[str] = []
+        self.jwks_uri = f"{self.url}/keys"
+        self.redirects: dict[str, str] = {}
+        self.before_answer: Callable[[], object] = lambda: None
         self.names_keys = True
         """Whether keys and tokens have a `kid`, which RFC 7517 leaves open"""
         self.turn_key()
@@ -53,7 +57,7 @@ class Issuer:
 
     def _document(self, path: str) -> object:
         if path == "/.well-known/openid-configuration":
-            return {"issuer": self.url, "jwks_uri": f"{self.url}/keys"}
+            return {"issuer": self.url, "jwks_uri": self.jwks_uri}
         key = json.loads(jwt.algorithms.RSAAlgorithm.to_jwk(self._key.public_key()))
         if not self.names_keys:
             return {"keys": [_another(), key]}
@@ -66,7 +70,10 @@ class Issuer:
             def do_GET(self) -> None:
                 issuer.asked.append(self.path)
                 body = json.dumps(issuer._document(self.path)).encode()
-                self.send_response(200)
+                issuer.before_answer()
+                self.send_response(302 if self.path in issuer.redirects else 200)
+                if self.path in issuer.redirects:
+                    self.send_header("Location", issuer.redirects[self.path])
                 self.send_header("Content-Length", str(len(body)))
                 self.end_headers()
                 self.wfile.write(body)

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
+import threading
 import time
 
 import jwt
@@ -107,3 +109,36 @@ async def test_a_token_in_use_ends_when_its_key_is_withdrawn(issuer, monkeypatch
     issuer.turn_key()
     with pytest.raises(TokenRejected, match="signature"):
         await verifier.user(token)
+
+
+def verifier_of(issuer):
+    return oidc.OidcIssuer(OidcConfig(issuer.url, "cluster", ca_file=str(issuer.authority)))
+
+
+@pytest.mark.parametrize("redirected", [False, True])
+async def test_keys_are_fetched_only_over_https(issuer, redirected):
+    issuer.redirects["/keys"] = "/moved"
+    assert (await verifier_of(issuer).user(issuer.token())).name == f"{issuer.url}#7"
+    plain = issuer.jwks_uri.replace("https:", "http:")
+    if redirected:
+        issuer.redirects["/keys"] = plain
+    else:
+        issuer.jwks_uri = plain
+    with pytest.raises(TokenRejected, match="https:// is expected"):
+        await verifier_of(issuer).user(issuer.token())
+
+
+async def test_known_keys_are_used_while_another_request_waits_for_the_issuer(issuer, monkeypatch):
+    monkeypatch.setattr(oidc, "KEYS_SECONDS", 0)
+    verifier = verifier_of(issuer)
+    await verifier.user(issuer.token())
+    asked = threading.Event()
+    may_answer = threading.Event()
+    issuer.before_answer = lambda: (asked.set(), may_answer.wait())
+    fetching = asyncio.create_task(verifier.user(issuer.token(sub="8")))
+    try:
+        assert await asyncio.to_thread(asked.wait, 5)
+        assert (await asyncio.wait_for(verifier.user(issuer.token(sub="9")), 5)).name == f"{issuer.url}#9"
+    finally:
+        may_answer.set()
+        await fetching

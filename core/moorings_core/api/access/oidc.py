@@ -50,6 +50,15 @@ class UnusableIssuer(MooringsError):
     exit_code = 2
 
 
+class _HttpsOnly(urllib.request.BaseHandler):
+    """Refuses every other scheme, also as the target of a redirect."""
+
+    def default_open(self, request: urllib.request.Request) -> None:
+        """Raise ValueError, or leave the request to the next handler."""
+        if request.type != "https":
+            raise ValueError(f"{request.full_url!r} is not a valid URL: https:// is expected")
+
+
 class OidcIssuer:
     """One trusted issuer."""
 
@@ -96,6 +105,12 @@ class OidcIssuer:
 
     def _signing_keys(self, kid: str | None, *, refresh: bool = False) -> list[jwt.PyJWK]:
         """Return the keys that may have signed a token; refresh: fetch them again, unless that was done just before."""
+        known = self._keys
+        if refresh or known is None or not self._fetching.locked():  # a slow issuer must not hold up the tokens of known keys
+            known = self._current_keys(refresh=refresh)
+        return [key for key in known if key.public_key_use in (None, "sig") and (not kid or key.key_id == kid)]
+
+    def _current_keys(self, *, refresh: bool) -> list[jwt.PyJWK]:
         with self._fetching:
             age = time.monotonic() - self._asked
             if age >= (COOLDOWN_SECONDS if refresh or self._keys is None else KEYS_SECONDS):
@@ -103,8 +118,7 @@ class OidcIssuer:
                 self._keys = self._published() or self._keys
             if self._keys is None:
                 raise ValueError(f"the keys of {self._config.issuer} are not known: {self._problem}")
-            known = self._keys
-        return [key for key in known if key.public_key_use in (None, "sig") and (not kid or key.key_id == kid)]
+            return self._keys
 
     def _published(self) -> list[jwt.PyJWK] | None:
         """Return the keys that the issuer publishes, None if that fails: the cached ones stay valid then."""
@@ -146,9 +160,8 @@ class OidcIssuer:
 
     def _fetch(self, url: str) -> dict[str, Any]:
         """Return a document of the issuer. Raises OSError, ValueError."""
-        if not url.startswith("https://"):
-            raise ValueError(f"{url!r} is not a valid URL: https:// is expected")
-        with urllib.request.urlopen(url, context=self._tls, timeout=FETCH_SECONDS) as answer:
+        opener = urllib.request.build_opener(_HttpsOnly, urllib.request.HTTPSHandler(context=self._tls))
+        with opener.open(url, timeout=FETCH_SECONDS) as answer:
             text = answer.read(MAX_ISSUER_DOCUMENT_BYTES + 1)
         if len(text) > MAX_ISSUER_DOCUMENT_BYTES:
             raise ValueError(f"{url} has more than {MAX_ISSUER_DOCUMENT_BYTES} bytes")
