@@ -86,8 +86,12 @@ class CredentialProviders:
         self._config, self._directory, self._identities = config, directory, PodIdentities(client)
         self._cache: dict[tuple[str, Hashable, str], tuple[float, Mapping[str, Credentials]]] = {}
         self._calls: dict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
-        self.uses_pod_tokens = False
-        """Whether credentials may be those of one service account, and not of the whole node"""
+        self._token_patterns: set[str] = set()
+        """Never shrinks, because the configuration may change during a pull"""
+
+    def uses_pod_tokens(self, image: str) -> bool:
+        """Whether the credentials for an image may be those of one service account, and not of the whole node."""
+        return bool(matching(image, [dict.fromkeys(self._token_patterns, Credentials("", ""))]))
 
     async def credentials(self, image: str, pod: Object) -> tuple[list[Credentials], list[str]]:
         """Return what the plugins for an image answer, and what went wrong: a pull goes on without, as upstream."""
@@ -96,7 +100,7 @@ class CredentialProviders:
             providers = await asyncio.to_thread(read_config, self._config)
         except MooringsError as error:
             return [], [str(error)]
-        self.uses_pod_tokens |= any(provider.tokens for provider in providers)
+        self._token_patterns.update(pattern for provider in providers if provider.tokens for pattern in provider.patterns)
         for provider in providers:
             if matching(image, [dict.fromkeys(provider.patterns, Credentials("", ""))]):
                 try:

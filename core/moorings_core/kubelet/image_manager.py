@@ -150,7 +150,7 @@ class ImageManager:
         if found is None:
             raise ImageNotReady("ErrImagePull", f'image "{name}" not found after it was pulled', self._timing.image_backoff)
         if self._records is not None:
-            is_node_wide = accepted in provided and self._providers is not None and not self._providers.uses_pod_tokens
+            is_node_wide = accepted in provided and self._providers is not None and not self._providers.uses_pod_tokens(name)
             await self._records.record_pull(found.id, name, None if is_node_wide else accepted)
             self._verified.append((key[0], found.id))
         tell("Normal", "Pulled", f'Successfully pulled image "{name}" in {time.monotonic() - begun:.3g}s')

@@ -1,15 +1,19 @@
 """An image that was pulled with credentials is only for pods that have credentials."""
 
 import asyncio
+import json
 import shutil
 import uuid
 from unittest.mock import AsyncMock
 
 import pytest
 
+from moorings_core.kubelet.credential_provider_tokens import PodIdentities
 from moorings_core.kubelet.image_manager import ImageManager, ImageNotReady
-from moorings_core.ports.cluster import Timing
+from moorings_core.ports.cluster import KubeletConfig, Timing
 from moorings_core.ports.runtime import Credentials, ImageInfo, RuntimeFailure, StoredImage
+
+from .test_credential_providers import PROVIDER, answer, providers
 
 IMAGE = ImageInfo("sha256:1", (), 0, "")
 OWNER = Credentials("owner", "spring-tide")
@@ -118,3 +122,19 @@ async def test_a_private_name_of_a_preloaded_image_needs_credentials_and_the_loa
     node.names = ("docker.io/library/loaded:1",)
     assert await node.run(OWNER, policy="Always") == "runs"
     assert [await node.run(), await node.run(image="loaded:1", policy="Never")] == ["ErrImagePull", "runs"]
+
+
+@pytest.mark.parametrize(("with_tokens", "outcome"), [("other.org", "runs"), ("a.example", "ErrImagePull")])
+async def test_a_provider_s_image_is_open_unless_pod_tokens_are_used_for_it(node, tmp_path, monkeypatch, with_tokens, outcome):
+    monkeypatch.setattr(PodIdentities, "of", AsyncMock(return_value=None))
+    providers(tmp_path, f"echo '{answer(cacheDuration='0s')}'")
+    tokens = {"serviceAccountTokenAudience": "registry", "cacheType": "Token", "requireServiceAccount": True}
+    second = PROVIDER | {"name": "second", "matchImages": [with_tokens], "tokenAttributes": tokens}
+    file = tmp_path / "config.yaml"
+    file.write_text(json.dumps({"providers": [PROVIDER, second]}))
+    config = KubeletConfig(image_credential_provider_config=str(file), image_credential_provider_bin_dir=str(tmp_path))
+    node.manager = ImageManager(node, Timing(), config, AsyncMock(), tmp_path)
+    node.accepted = {Credentials("me", "secret")}
+    assert await node.run(image="a.example/x") == "runs"
+    (tmp_path / "plugin").unlink()
+    assert await node.run(image="a.example/x") == outcome
