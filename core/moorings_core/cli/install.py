@@ -103,7 +103,7 @@ def server(
     kubeconfig = data / installation.ADMIN_KUBECONFIG
     if _await("server", kubeconfig, partial(install_wait.server_problem, identity_of(data, address), restart), wait):
         _compare_with_cluster(kubeconfig, text, is_new_file="--config" in given.values)
-    click.echo(f"Next: export KUBECONFIG={kubeconfig}; moorings token create", err=True)
+    click.echo(f"Next: export KUBECONFIG={shlex.quote(str(kubeconfig))}; moorings token create", err=True)
 
 
 @command.command()
