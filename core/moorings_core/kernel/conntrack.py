@@ -69,9 +69,9 @@ class Conntrack:
         family is socket.AF_INET or AF_INET6. Raises OSError. Kernel 5.8 and later filter; an older one returns all.
         """
         flags, ip, proto = FILTER_PROTOCOL, b"", wire.attribute(1, bytes([protocol]))
-        if destination:
+        if destination and family == socket.AF_INET:  # many kernels invert the match of IPv6 addresses (ctnetlink_filter_match_tuple)
             flags |= FILTER_DESTINATION_IP
-            ip = wire.attribute(2 if family == socket.AF_INET else 4, socket.inet_pton(family, destination))
+            ip = wire.attribute(2, socket.inet_pton(family, destination))
         if port:
             flags |= FILTER_DESTINATION_PORT
             proto += wire.attribute(3, struct.pack(">H", port))
