@@ -9,6 +9,7 @@ from dataclasses import replace
 from typing import Protocol
 
 from moorings_core import problems
+from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SERVICE_CIDRS, SERVICES
 from moorings_core.kernel import malloc_trim
@@ -24,6 +25,7 @@ from .healthcheck import HealthServers, ProxyHealth
 from .node_health import NodeHealthServers, health
 from .packed_table import PackedTable
 from .service_entries import ServiceEntries
+from .service_events import report_closed_ranges, report_refused_ips
 
 log = get_logger(__name__)
 COALESCE = 0.005
@@ -93,6 +95,7 @@ class ProxyComponent:
         self._place = NodeTopology(context.name, "", context.addresses)
         self._entries = ServiceEntries(self._services, self._slices)
         self._external_ips = ExternalIps(self._services, self._slices, self._settings)
+        self._events = EventRecorder(context.client, "moorings-proxy", context.name)
         self._served = PackedTable()
         self._dirty: set[Key] = set()
         self._changes: list[Object] = []
@@ -129,6 +132,7 @@ class ProxyComponent:
             for informer in (self._services, self._slices, self._nodes, self._cidrs):
                 group.create_task(informer.run())
             await self._start(proxy)
+            group.create_task(self._events.run())
             group.create_task(self._follow(proxy))
             group.create_task(self._heal(proxy))
 
@@ -241,7 +245,14 @@ class ProxyComponent:
 
     def _entry(self, name: Key) -> ServiceEntry | None:
         entry = self._entries.get(name, self._place)
-        return self._external_ips.restrict(name, entry, self._settings) if entry else None
+        if entry is None:
+            return None
+        permitted = self._external_ips.restrict(name, entry, self._settings)
+        if permitted.external_ips != entry.external_ips:
+            report_refused_ips(self._events, self._services.items[name], set(entry.external_ips) - set(permitted.external_ips))
+        if entry.source_ranges:
+            report_closed_ranges(self._events, self._services.items[name], entry)
+        return permitted
 
     def _delta(self, names: set[Key]) -> Delta:
         found = {name: self._entry(name) for name in names}

@@ -73,6 +73,8 @@ def trim_service(service: Object) -> Object:
     kept: Object = {"metadata": _identity(metadata), "spec": spec}
     if ranges := requested_ranges(service):
         spec["loadBalancerSourceRanges"] = ranges
+    if ranges or "externalIPs" in spec:
+        kept["metadata"]["uid"] = metadata.get("uid", "")  # `kubectl describe` finds Events by it
     if "externalIPs" in spec:
         kept["metadata"]["creationTimestamp"] = metadata.get("creationTimestamp", "")
     if PROXY_NAME in (metadata.get("labels") or {}):

@@ -9,10 +9,8 @@ from collections.abc import Sequence
 from ipaddress import ip_address, ip_network
 
 from moorings_core.addresses import parse_network
-from moorings_core.log import get_logger
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Object
 
-log = get_logger(__name__)
 ANNOTATION = "service.beta.kubernetes.io/load-balancer-source-ranges"
 MAX_ELEMENTS = 1000
 """Ranges times ports of one Service: the kernel needs quadratic time to delete them, while all other Services wait"""
@@ -31,11 +29,9 @@ def source_ranges(service: Object, balanced: Sequence[str], node_addresses: Sequ
 
     Where a load balancer's address is an address of the node, the node's own packets to it come from it: a range with the node covers it.
     """
-    texts = requested_ranges(service) if service["spec"].get("type") == "LoadBalancer" else []
-    if problem := _problem(texts, len(service["spec"].get("ports") or ())):
-        log.warning("load balancer is closed: correct its loadBalancerSourceRanges", service=str(key_of(service)), problem=problem)
+    if ranges_problem(service):
         return tuple(NOBODY.values())
-    ranges = [network for text in texts if (network := parse_network(text.strip()))]
+    ranges = [network for text in _effective_ranges(service) if (network := parse_network(text.strip()))]
     open_versions = {network.version for network in ranges if network.prefixlen == 0}
     limits = [network for network in ranges if network.version not in open_versions]
     if not limits:
@@ -48,7 +44,14 @@ def source_ranges(service: Object, balanced: Sequence[str], node_addresses: Sequ
     return (*map(str, limits), *(NOBODY[version] for version in closed_versions))
 
 
-def _problem(texts: Sequence[str], ports: int) -> str:
+def _effective_ranges(service: Object) -> list[str]:
+    return requested_ranges(service) if service["spec"].get("type") == "LoadBalancer" else []
+
+
+def ranges_problem(service: Object) -> str:
+    """Return why a Service's ranges can't be enforced, or an empty string."""
+    texts = _effective_ranges(service)
+    ports = len(service["spec"].get("ports") or ())
     if len(texts) * ports > MAX_ELEMENTS:
         return f"{len(texts)} ranges times {ports} ports exceed the limit of {MAX_ELEMENTS}"
     return next((f"{text[:60]!r} is not a CIDR range" for text in texts if parse_network(text.strip()) is None), "")

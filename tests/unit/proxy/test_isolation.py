@@ -6,7 +6,8 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from moorings_core.client.resources import ENDPOINT_SLICES, SERVICES
+from moorings_core.client.informer import Informer
+from moorings_core.client.resources import ENDPOINT_SLICES, EVENTS, SERVICES
 from moorings_core.kernel.nftables import wire
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.node import NodeContext
@@ -119,3 +120,25 @@ async def test_the_api_servers_address_is_not_captured(api, table):
     servers = {"addressType": "IPv4", "ports": [{"name": "https", "port": 6443}], "endpoints": [{"addresses": ["192.0.2.1"]}]}
     await api.client.create(ENDPOINT_SLICES, {"metadata": metadata, **servers})
     await serves(table, INTRUDER)
+
+
+@pytest.mark.parametrize(
+    ("spec", "reason", "text"),
+    [
+        ({"externalIPs": ["10.64.0.7"]}, "ExternalIPNotServed", "10.64.0.7"),
+        ({"loadBalancerSourceRanges": ["10.0.0.0/8"] * (MAX_ELEMENTS + 1)}, "LoadBalancerClosed", "exceed the limit"),
+        ({"loadBalancerSourceRanges": ["fd00::/8"]}, "LoadBalancerClosed", "closed to IPv4"),
+    ],
+)
+async def test_the_owner_gets_an_event_for_what_is_not_served(api, table, spec, reason, text):
+    service = await create(api, Key("default", "web"), type="LoadBalancer", **spec)
+    status = {"status": {"loadBalancer": {"ingress": [{"ip": "203.0.113.1"}]}}}
+    await api.client.patch(SERVICES, "web", "default", status, subresource="status")
+    events = Informer(api.client, EVENTS, fields=f"involvedObject.kind=Service,involvedObject.uid={service['metadata']['uid']}")
+    async with asyncio.TaskGroup() as group:
+        watch = group.create_task(events.run())
+        await until(lambda: len(events.items), "the Service has an Event")
+        watch.cancel()
+    (event,) = events.items.values()
+    assert event["reason"] == reason
+    assert text in event["message"]
