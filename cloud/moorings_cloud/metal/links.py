@@ -77,12 +77,19 @@ class Links:
         self._links: dict[str, HostLink] | None = None
         """None while the kernel is not being read, as nothing is wanted"""
         self._wanted: dict[str, tuple[str, Collection[str]]] = {}
+        self._without_link: set[str] = set()
         self._woken = asyncio.Event()
 
     def want(self, address: str, group: str, interfaces: Collection[str] = (BY_SUBNET,)) -> None:
         """Compete for an address on these interfaces, and on no others. group: see `Layer2.want`."""
         self._wanted[address] = (group, interfaces)
         names = set() if self._links is None else choose_links(address, interfaces, self._links)
+        if names:
+            self._without_link.discard(address)
+        elif self._links is not None and address not in self._without_link:
+            # Not a problem of the node: the interfaces may be meant to exist only on other nodes.
+            self._without_link.add(address)
+            log.warning("this node has no interface of the L2Advertisement", address=address, interfaces=",".join(sorted(interfaces)))
         if self._links is None or names - self._layers.keys():
             self._woken.set()
         for name, layer in self._layers.items():
@@ -94,6 +101,7 @@ class Links:
     def unwant(self, address: str) -> None:
         """Leave an address on all links."""
         self._wanted.pop(address, None)
+        self._without_link.discard(address)
         for layer in self._layers.values():
             layer.unwant(address)
 

@@ -71,3 +71,20 @@ async def test_an_l2_advertisement_limits_nodes_and_interfaces(segment, api) -> 
         await client.delete(L2_ADVERTISEMENTS, "edge", NAMESPACE)
         await answered_by(segment, set(), link="eth0")
         assert not await answering(segment)
+
+
+async def test_each_node_warns_once_of_an_interface_that_it_lacks(segment, api, caplog) -> None:
+    client = api.client
+    async with cluster(segment, client, (), metallb=True, externalTrafficPolicy="Local") as nodes:
+
+        async def all_warned() -> bool:
+            return caplog.text.count(f"address={ADDRESS} interfaces=eht0") == len(nodes)
+
+        await configure(client, POOLS, "dmz", addresses=[f"{ADDRESS}/32"])
+        await configure(client, L2_ADVERTISEMENTS, "edge", interfaces=["eht0"])
+        await until(all_warned, "both nodes warn")
+        await configure(client, L2_ADVERTISEMENTS, "again", interfaces=["eht0"])
+        assert not await answering(segment, "eth0")
+        await configure(client, L2_ADVERTISEMENTS, "correct", interfaces=["eth0"])
+        await answered_by(segment, {"n1"}, {"n2"}, link="eth0")
+        assert caplog.text.count("has no interface") == len(nodes)
