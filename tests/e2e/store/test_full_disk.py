@@ -95,4 +95,4 @@ def test_a_new_server_on_a_full_disk_says_what_is_full(server):
         disk.fill()
         server.launch()
         assert server.ended() == 1
-        assert server.log == f"moorings: {server.data}/pki/ca.crt: No space left on device (free some space, then run this again)\n"
+        assert server.log == f"moorings: {server.data}/pki/ca.key: No space left on device (free some space, then run this again)\n"
