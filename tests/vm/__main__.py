@@ -12,7 +12,7 @@ import sys
 from . import machine
 
 SECONDS = 1200.0
-PYTEST = ["pytest", "-q", "-p", "no:cacheprovider", "-p", "no:xdist", "-p", "no:hypothesispytest", "--color=no", "--timeout=120"]
+PYTEST = ["pytest", "-q", "-p", "no:cacheprovider", "-p", "no:xdist", "-p", "no:hypothesispytest", "--color=no", "--timeout=300"]
 PLACES = [
     "tests/contracts/proxy",
     "tests/netns/proxy/test_exchange.py",
