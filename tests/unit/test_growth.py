@@ -18,7 +18,7 @@ from tests.bench.growth import table
 from tests.bench.growth.cluster import Size
 from tests.bench.growth.meter import LineMeter, WorkMeter
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]  # tracing is much slower once a cloud test has added its audit hook
 SIZES = (Size(25, 250), Size(100, 1000))
 FLOOR, MOST = 300, 1.5
 SCHEDULER_SIZES = (Size(100, 1000), Size(2000, 4000))
