@@ -4,6 +4,8 @@ import base64
 
 import pytest
 
+from moorings_core.kernel import loop_devices
+
 from .writers import Writers
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
@@ -101,8 +103,16 @@ def test_apply_adds_and_removes_nodes_and_with_a_kubeconfig_leaves_restarts_to_t
     assert "hunter2" not in done.stdout + done.stderr + str(lab.get("configmap", "moorings", "-n", "kube-system"))
 
 
-def test_a_volume_goes_from_a_local_pool_to_attached_disks_and_on_to_another_zone(installed_file_disks, make_lab, tmp_path, monkeypatch):
+@pytest.fixture
+def file_cloud(installed_file_disks, tmp_path, monkeypatch):
+    """The cloud's disks are outside the lab, so taking the lab down does not detach them."""
     monkeypatch.setenv("PYTHONPATH", str(installed_file_disks))
+    yield
+    for disk in tmp_path.glob("cloud/data/*"):
+        assert loop_devices.detach(loop_devices.identity(disk))
+
+
+def test_a_volume_goes_from_a_local_pool_to_attached_disks_and_on_to_another_zone(file_cloud, make_lab, tmp_path):
     lab = make_lab(FIRST)
     for number in (1, 2):  # what a cloud's controller does
         lab.kubectl("patch", "node", f"node-{number}", "-p", f'{{"spec": {{"providerID": "files:///z{number}/node-{number}"}}}}')
