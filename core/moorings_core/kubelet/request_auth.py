@@ -39,7 +39,7 @@ class RequestAuthorizer:
 
     def __init__(self, client: Client, node: str) -> None:
         self._client, self._node = client, node
-        self._users = BoundedCache[str, tuple[float, UserInfo]](REMEMBERED)
+        self._users = BoundedCache[str, tuple[float, UserInfo]](REMEMBERED, long_keys=True)
         self._allowed = BoundedCache[tuple[UserInfo, str, str], float](REMEMBERED)
 
     async def admit(self, request: Request) -> None:

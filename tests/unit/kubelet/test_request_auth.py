@@ -8,6 +8,9 @@ from moorings_core.kubelet.request_auth import RequestAuthorizer
 from moorings_core.kubelet.server import AgentServer
 from moorings_core.ports.errors import Forbidden, Unauthorized
 
+TOKEN = "t" * 1200
+"""As long as a service account's token"""
+
 
 class Reviews:
     """An API server that knows one token and what its user may do; it counts what it is asked."""
@@ -18,7 +21,7 @@ class Reviews:
     async def create(self, resource, body):
         self.asked.append(body["spec"])
         if resource.plural == "tokenreviews":
-            known = body["spec"]["token"] == "good"
+            known = body["spec"]["token"] == TOKEN
             return {"status": {"authenticated": known, "user": {"username": "scraper", "groups": ["g"], "extra": {"k": ["v"]}}}}
         return {"status": {"allowed": body["spec"]["resourceAttributes"]["subresource"] in self.allowed}}
 
@@ -59,15 +62,15 @@ async def test_unauthenticated_callers_get_401(given):
 async def test_each_path_requires_its_subresource_permission(path, right, enough):
     callers = RequestAuthorizer(Reviews(right), "n")
     if enough:
-        await callers.admit(request(path, token="good"))
+        await callers.admit(request(path, token=TOKEN))
         return
     with pytest.raises(Forbidden, match="user=scraper, verb=get, resource=nodes"):
-        await callers.admit(request(path, token="good"))
+        await callers.admit(request(path, token=TOKEN))
 
 
 async def test_the_review_names_the_node_the_verb_and_all_that_is_known_of_the_user():
     api = Reviews("proxy")
-    await RequestAuthorizer(api, "n").admit(request("/run/a", token="good", method="POST"))
+    await RequestAuthorizer(api, "n").admit(request("/run/a", token=TOKEN, method="POST"))
     spec = api.asked[-1]
     assert spec["resourceAttributes"] == {"verb": "create", "version": "v1", "resource": "nodes", "subresource": "proxy", "name": "n"}
     assert (spec["user"], spec["groups"], spec["extra"]) == ("scraper", ["g"], {"k": ["v"]})
@@ -77,11 +80,11 @@ async def test_allowed_reviews_are_cached_and_denied_ones_are_not():
     api = Reviews("metrics")
     callers = RequestAuthorizer(api, "n")
     for _ in range(3):
-        await callers.admit(request(token="good"))
+        await callers.admit(request(token=TOKEN))
     assert len(api.asked) == 2
     for _ in range(2):
         with pytest.raises(Forbidden):
-            await callers.admit(request("/stats/summary", token="good"))
+            await callers.admit(request("/stats/summary", token=TOKEN))
     assert len(api.asked) == 4
 
 
@@ -92,7 +95,7 @@ async def test_a_client_certificate_is_a_user_too():
 
 
 @pytest.mark.parametrize(
-    ("right", "token", "code"), [("healthz", "good", 200), ("proxy", "good", 200), ("configz", "good", 403), ("healthz", "", 401)]
+    ("right", "token", "code"), [("healthz", TOKEN, 200), ("proxy", TOKEN, 200), ("configz", TOKEN, 403), ("healthz", "", 401)]
 )
 async def test_health_is_for_callers_with_the_right_to_it(right, token, code):
     """Source: nodeAuthorizerAttributesGetter in upstream's pkg/kubelet/server/auth.go."""
