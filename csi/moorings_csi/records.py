@@ -88,5 +88,5 @@ Record = VolumeRecord | SnapshotRecord
 
 
 def is_data_name(name: str) -> bool:
-    """Whether a file or directory is named like the data of a record: its id and a UUID. All others in a pool are somebody else's."""
+    """Whether a file or directory is named like the data of a record: its id and a UUID. All others in a pool are not the driver's."""
     return re.fullmatch(r"(vol|snap)-.+-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", name) is not None

@@ -49,7 +49,7 @@ class Reads:
         return min(alive, key=lambda each: (each["CreateTime"], each["VolumeId"]), default=None)
 
     def snapshot(self, snapshot_id: str) -> Item | None:
-        """Return a snapshot, whoever owns it."""
+        """Return a snapshot of any owner."""
         return next(iter(self._list("describe_snapshots", "Snapshots", {"snapshot-id": [snapshot_id]})), None)
 
     def snapshot_named(self, name: str) -> Item | None:

@@ -169,7 +169,7 @@ class ServiceSync:
             await self._stacks.apply(stack, [resource for resource in changes.values() if resource], only=changes.keys())
             released = {old.outputs.get("address") for old in observed if self._stacks.inventory.get(old.key) is None}
             self.given[stack] = [entry for entry in ingress_of(service) if entry.get("ip", "") not in released]
-            if self.given[stack] != ingress_of(service):  # the cloud may give these addresses to somebody else
+            if self.given[stack] != ingress_of(service):  # the cloud may give these addresses to another load balancer
                 await self._patched(service, {"status": {"loadBalancer": {"ingress": self.given[stack] or None}}}, "status")
             text = "The load balancer is closed until the Service's access restrictions can be applied"
             self._events.event(service, "Warning", "LoadBalancerClosed", text, every=3600)

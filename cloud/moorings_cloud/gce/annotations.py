@@ -9,7 +9,7 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from moorings_cloud.engine.access import SOURCE_RANGES, refuse_foreign_internal
+from moorings_cloud.engine.access import refuse_foreign_internal
 from moorings_cloud.engine.errors import InvalidConfiguration
 from moorings_core.ports.objects import Object
 from moorings_core.values.durations import seconds_of
@@ -25,7 +25,6 @@ STRONG = f"{GKE}l4-strong-session-affinity"
 DRAINING = f"{GKE}connection-draining-timeout"
 SPILLOVER = f"{GKE}zonal-affinity-spillover-ratio"
 LABELS = f"{GOOGLE}load-balancer-resource-labels"
-SOURCES = SOURCE_RANGES
 
 CLASSES = {
     f"{GKE}l4-regional-external": False,

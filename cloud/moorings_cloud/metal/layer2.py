@@ -126,7 +126,7 @@ class Layer2:
     def _turn(self, announcer: LinkAnnouncer, beats: HeartbeatSocket, now: float) -> None:
         """Do what is due: others hear first which addresses this node has, then it answers for them."""
         ownership = self.ownership
-        # On a secondary link no host is known that could be asked whether the link works, and waiting for one would stall a failover.
+        # On a secondary link no host is known to probe the link with, and waiting for one would stall a failover.
         heard = now if self._secondary else max(announcer.heard, self._heard)
         for address in ownership.tick(now, heard, self._handover.closed_flows.prepare):
             self._handover.took(address, self._predecessor(address, ownership.predecessor(address)))

@@ -110,7 +110,7 @@ def _enforced(policies: Iterable[Policy], node: str, metrics: str) -> list[Polic
 
 
 async def _metrics(client: HttpClient, node: str) -> str:
-    """Return the metrics of a node; "" where its agent can't be asked."""
+    """Return the metrics of a node; "" if its agent does not answer."""
     try:
         answer = await client.raw("GET", f"/api/v1/nodes/{node}/proxy/metrics")
     except (ApiError, OSError):

@@ -85,7 +85,7 @@ def require_systemd() -> None:
 
 
 def require_own_unit(role: str, flags: installation.Flags) -> None:
-    """Raise SystemdError if the unit is somebody else's, or a drop-in would keep these flags from taking effect."""
+    """Raise SystemdError if moorings did not write the unit, or a drop-in would keep these flags from taking effect."""
     file = installation.unit_file(role)
     if file.exists() and b"# Written by `moorings install" not in file.read_bytes():
         raise SystemdError(f"{file} was not written by `moorings install`: move it away, and give its flags to this command")

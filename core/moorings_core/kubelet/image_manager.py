@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import time
-from collections import deque
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import nullcontext
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from moorings_core.backoff import Backoff
+from moorings_core.bounded_cache import BoundedCache
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import KubeletConfig, Timing
 from moorings_core.ports.errors import MooringsError
@@ -78,7 +78,7 @@ class ImageManager:
         self._failures: dict[tuple[str, str], _Failure] = {}
         """by pod's uid and image"""
         self._records = ImagePullRecords(runtime, records) if records else None
-        self._verified: deque[tuple[str, str]] = deque(maxlen=MAX_VERIFIED_USES)
+        self._verified = BoundedCache[tuple[str, str], None](MAX_VERIFIED_USES)
         """Pod uids and image IDs: a container restarts without the API and the registry, even if its Secret has changed"""
 
     async def ensure(self, container: Object, tell: Tell, pod: Object, shown: Shown = _nothing) -> ImageInfo:
@@ -106,7 +106,7 @@ class ImageManager:
             return True
         if not self._records.accepts(image.id, name, [*await shown(), *await self._provided(name, pod, tell)]):
             return False
-        self._verified.append(use)
+        self._verified[use] = None
         return True
 
     async def _provided(self, name: str, pod: Object, tell: Tell) -> Sequence[Credentials]:
@@ -152,7 +152,7 @@ class ImageManager:
         if self._records is not None:
             is_node_wide = accepted in provided and self._providers is not None and not self._providers.uses_pod_tokens(name)
             await self._records.record_pull(found.id, name, None if is_node_wide else accepted)
-            self._verified.append((key[0], found.id))
+            self._verified[key[0], found.id] = None
         tell("Normal", "Pulled", f'Successfully pulled image "{name}" in {time.monotonic() - begun:.3g}s')
         return found
 

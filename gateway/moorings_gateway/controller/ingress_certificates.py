@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass
 
 from moorings_core.ports.objects import Key, Object
@@ -11,7 +11,7 @@ from moorings_gateway.model import Certificate
 from . import local_issuer, pem
 from .classes import HTTPS
 from .conditions import Problem
-from .ingress_hosts import Neighbours, hosts_of
+from .ingress_hosts import Neighbours, covers, hosts_of, wildcard_of
 from .references import key_pair
 from .view import Outcome, View
 
@@ -32,13 +32,15 @@ def certificates_of(view: View, ingress: Object, neighbours: Neighbours, outcome
     chosen: dict[str, str] = {}
     unnamed = []
     for host in sorted(ruled.union(*(offer.listed for offer in offers))):  # wildcards come first
-        ranked = sorted(offers, key=lambda offer: (host not in offer.listed, _wildcard(host) not in offer.listed, host not in offer.names))
-        best = next((offer for offer in ranked if _covers(offer.names, host)), None)
+        ranked = sorted(
+            offers, key=lambda offer: (host not in offer.listed, wildcard_of(host) not in offer.listed, host not in offer.names)
+        )
+        best = next((offer for offer in ranked if covers(offer.names, host)), None)
         if best is None:
-            unnamed += [host] * any(_covers(offer.listed, host) for offer in offers)
+            unnamed += [host] * any(covers(offer.listed, host) for offer in offers)
         elif conflict := neighbours.certificate_conflict(host, has_rule=host in ruled):
             outcome.warnings.append((ingress, "HostConflict", f"spec.tls: the certificate is not served for {host}: {conflict}"))
-        elif host in best.listed or chosen.get(_wildcard(host)) != best.pem:
+        elif host in best.listed or chosen.get(wildcard_of(host)) != best.pem:
             chosen[host] = best.pem
     if unnamed:
         message = f"spec.tls: no certificate has the name {', '.join(unnamed[:10])}; the default certificate is served"
@@ -64,11 +66,3 @@ def _offers(view: View, ingress: Object, outcome: Outcome, *, issues: bool) -> I
         except Problem as problem:
             if not is_issued:
                 outcome.warnings.append((ingress, problem.reason, f"spec.tls[{number}]: {problem}; the default certificate is served"))
-
-
-def _wildcard(host: str) -> str:
-    return f"*.{host.partition('.')[2]}"
-
-
-def _covers(names: Container[str], host: str) -> bool:
-    return host in names or _wildcard(host) in names

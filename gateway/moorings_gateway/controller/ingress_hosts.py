@@ -5,7 +5,7 @@ A host's namespaces are ranked by how long they have had it. An Ingress is affec
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from dataclasses import dataclass
 
 from moorings_core.ports.objects import Object, key_of
@@ -32,11 +32,21 @@ def hosts_of(ingress: Object) -> list[str]:
     return list(dict.fromkeys(rule.get("host", "") for rule in ingress["spec"].get("rules") or ()))
 
 
+def wildcard_of(host: str) -> str:
+    """Return the wildcard name that covers a host in a certificate."""
+    return f"*.{host.partition('.')[2]}"
+
+
+def covers(names: Container[str], host: str) -> bool:
+    """Whether the names include a host or its wildcard."""
+    return host in names or wildcard_of(host) in names
+
+
 def tls_hosts(ingress: Object) -> set[str]:
     """Return the hosts of an Ingress' rules that its `tls` lists, by name or by wildcard."""
     hosts = hosts_of(ingress)
     listed = {name for tls in ingress["spec"].get("tls") or () for name in tls.get("hosts") or hosts}
-    return {host for host in hosts if host in listed or f"*.{host.partition('.')[2]}" in listed}
+    return {host for host in hosts if covers(listed, host)}
 
 
 def host_settings(ingress: Object) -> Iterator[str]:

@@ -1,6 +1,6 @@
 """The local issuer: TLS Secrets signed by a CA of the cluster's own, for labs and other places that no public CA reaches.
 
-Ingresses and Gateways ask for a Secret with their hosts. It is issued unless somebody else has made or changed it, issued again when
+Ingresses and Gateways ask for a Secret with their hosts. It is issued unless another client has made or changed it, issued again when
 the hosts change or a third of its lifetime is left, and deleted when nothing asks for it any more.
 """
 

@@ -33,7 +33,7 @@ def class_or_backup(classes: Mapping[str, Object], name: str) -> Object | None:
 
 
 async def find_helper(client: Client, name: str, suffix: str) -> Object | None:
-    """Return the helper class that an earlier swap has left. Raises Refused if somebody else's class has its name."""
+    """Return the helper class that an earlier swap has left. Raises Refused if a user's class has its name."""
     try:
         helper = await client.get(STORAGE_CLASSES, f"{name}-{suffix}")
     except NotFound:
