@@ -17,8 +17,6 @@ from pathlib import Path
 from typing import Any
 
 from moorings_core import problems
-from moorings_core.agent.network_swap_plan import view_of
-from moorings_core.agent.peers import facts, read, spec_ranges
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NAMESPACES, NODES
 from moorings_core.client.shared_informer import SharedInformer
@@ -28,6 +26,8 @@ from moorings_core.kernel.namespaces import identity, own
 from moorings_core.kernel.rtnetlink import Monitor, RtnetlinkError
 from moorings_core.kernel.rtnetlink.monitor import is_of_peer
 from moorings_core.log import get_logger
+from moorings_core.pod_network.announcements import view_of
+from moorings_core.pod_network.peers import facts, read, spec_ranges
 from moorings_core.ports.errors import ApiError, MooringsError
 from moorings_core.ports.network import ACCEPTS, Attachment, NetworkBackend, NetworkError, NotReady, Transport
 from moorings_core.ports.node import NodeContext

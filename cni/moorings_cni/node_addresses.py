@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from ipaddress import ip_address, ip_network
 
-from moorings_core.agent.peers import read
+from moorings_core.pod_network.peers import read
 from moorings_core.ports.objects import Object
 
 

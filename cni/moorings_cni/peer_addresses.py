@@ -5,10 +5,10 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Sequence
 
-from moorings_core.agent.network_swap_plan import view_of
-from moorings_core.agent.peer_cache import PeerCache
 from moorings_core.client.informer import Informer
 from moorings_core.log import get_logger
+from moorings_core.pod_network.announcements import view_of
+from moorings_core.pod_network.peer_cache import PeerCache
 from moorings_core.ports.network import NetworkError, Peer, PeerChange, Transport, TunnelTransport
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object

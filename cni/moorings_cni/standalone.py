@@ -121,7 +121,7 @@ def _own_addresses() -> list[str]:
 
 async def serve_cluster(options: Options, kubeconfig: Path, name: str, addresses: tuple[str, ...], backend: str) -> None:
     """Run the pod network of a node of the kubeconfig's cluster until cancelled."""
-    from moorings_core.agent.network_swap import NetworkSwap
+    from moorings_core.swaps.network.node import NetworkSwap
 
     client = HttpClient.from_kubeconfig(kubeconfig)
     config = ClusterConfig()

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import click
 
-from moorings_core.agent.passwords import read_passwords
+from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.config import load_text, with_lab

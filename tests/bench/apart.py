@@ -8,11 +8,11 @@ from pathlib import Path
 
 import uvloop
 
-from moorings_core.cli.server import tune_interpreter
 from moorings_core.client.http import HttpClient
 from moorings_core.config import load_file
 from moorings_core.controllers.manager import Manager
 from moorings_core.scheduler.scheduler import Scheduler
+from moorings_core.server.main import tune_interpreter
 from moorings_core.simulated_nodes.simulator import simulate
 
 

@@ -13,12 +13,12 @@ import uvloop
 from moorings_core.api.context import User
 from moorings_core.api.local_client import LocalClient
 from moorings_core.api.rest_storage import RestStorage
-from moorings_core.cli.server import tune_interpreter
 from moorings_core.client.resources import NAMESPACES, PODS, SERVICE_ACCOUNTS
 from moorings_core.ports.client import Create, Write
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Object
+from moorings_core.server.main import tune_interpreter
 from moorings_core.store.sqlite import SqliteStore
 
 from .report import figure

@@ -13,12 +13,12 @@ from collections import defaultdict
 from random import Random
 from unittest.mock import patch
 
-from moorings_core.cli.server import tune_interpreter
 from moorings_core.client.resources import EVENTS, NODES, PODS, REPLICA_SETS
 from moorings_core.ports.client import Create, ObjectList, WatchEvent
 from moorings_core.ports.objects import Object
 from moorings_core.scheduler.offline import OfflineScheduler
 from moorings_core.scheduler.scheduler import Scheduler
+from moorings_core.server.main import tune_interpreter
 
 from .report import figure
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
+from moorings_core.client.cluster_file_informer import cluster_file_informer
 from moorings_core.client.resources import NODES
 from moorings_core.config.cloud_choice import NAME, NAMESPACE
 from moorings_core.kubelet.token_manager import TokenManager
@@ -12,7 +13,6 @@ from moorings_core.pki.trust_bundle import REACHED, RETIRE, SERVE, TrustBundle
 from moorings_core.ports.client import Client
 
 from .certificate_rotation import CertificateRotation
-from .cluster_file_informer import cluster_file_informer
 
 log = get_logger(__name__)
 

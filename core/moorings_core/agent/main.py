@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 
 from moorings_core import release
 from moorings_core.backoff import Backoff
+from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.http import HttpClient
 from moorings_core.client.problem_reports import publish_problems, write_node_condition
@@ -58,18 +59,17 @@ from moorings_core.ports.errors import ApiError
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.runtime import Features, Runtime, RuntimeContext, RuntimeFailure
 from moorings_core.supervise import Run, run_all, supervise, until
+from moorings_core.swaps.cloud.node import CloudSwap
+from moorings_core.swaps.network.node import NetworkSwap
+from moorings_core.swaps.services.node import ProxySwap
+from moorings_core.swaps.storage.node import StorageSwap
 from moorings_core.volume_mover.mover_pods import MoverPods
 from moorings_core.volume_mover.node import MoverNode
 
 from .ca_rotation import CaRotation
 from .certificate_rotation import BY_HAND, CertificateRotation, agent_context
-from .cloud_swap import CloudSwap
 from .housekeeping import housekeeping
-from .network_swap import NetworkSwap
-from .passwords import read_passwords
-from .proxy_swap import ProxySwap
 from .server_failover import ServerFailover
-from .storage_swap import StorageSwap
 
 if TYPE_CHECKING:
     from moorings_core.kubelet.cadvisor_metrics import CadvisorMetrics

@@ -1,6 +1,6 @@
 """Worker threads for requests with large objects, so that the event loop goes on serving all others.
 
-Python runs one thread at a time and changes it every tenth of a millisecond (`cli/server.py`). A request of ordinary size stays on the
+Python runs one thread at a time and changes it every tenth of a millisecond (`server/main.py`). A request of ordinary size stays on the
 event loop, where it costs less. What a worker asks of state that the event loop changes, it asks there, by `on_loop`; where it has to wait,
 the event loop waits for it, by `await_on_loop`.
 """

@@ -8,15 +8,13 @@ from pathlib import Path
 import click
 
 from moorings_core.config import installation, load_file
-from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
-from moorings_core.ports.store import Page
-from moorings_core.store import active_store, backup
+from moorings_core.server.store_choice import read_store
+from moorings_core.store import backup
 from moorings_core.store.cluster_identity import cluster_id
 from moorings_core.store.verification import restored_in_memory, verified_archive
 
 from .host_options import CONFIG, DATA, DRY_RUN
-from .server_store import existing_store
 
 
 class ForeignFile(MooringsError):
@@ -53,9 +51,3 @@ async def _cluster_in(file: Path) -> str:
             return await cluster_id(await restored_in_memory(*backup.read(source)))
     except MooringsError:
         return ""
-
-
-async def read_store(config: ClusterConfig, data: Path) -> tuple[str, Page]:
-    """Return the ID of a server's cluster, and all its objects as stored. Raises StoreError."""
-    async with existing_store(data, active_store.load(data, config.server.store)) as store:
-        return await cluster_id(store), await store.inner.list("")

@@ -32,10 +32,10 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.errors import MooringsError, NotFound, ServerTimeout, ServiceUnavailable
 from moorings_core.ports.objects import Object, key_of
 from moorings_core.ports.simulation import REAL_NODES
+from moorings_core.server.certificates import ADMIN, signing_authority
 
 from .admin_connection import connected
 from .cluster_findings import some, version_of
-from .server_certificates import ADMIN, signing_authority
 
 T = TypeVar("T")
 POLL_SECONDS = 0.25

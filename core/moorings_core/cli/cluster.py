@@ -15,7 +15,7 @@ from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import API_SERVER_LEASES, CONFIG_MAPS, EVENTS, LEASES, NODES
 from moorings_core.ports.errors import MooringsError, ServerTimeout, ServiceUnavailable
 from moorings_core.ports.simulation import REAL_NODES
-from moorings_core.store.swap_controller import IN_USE
+from moorings_core.swaps.store.server import IN_USE
 
 from . import cluster_findings as findings
 from .admin_connection import KUBECONFIG, cluster_config, with_client

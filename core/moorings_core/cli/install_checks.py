@@ -16,10 +16,9 @@ from moorings_core.pki.authority import hosts_of
 from moorings_core.pki.node_credentials import NodeCredentials
 from moorings_core.ports.cluster import ClusterConfig, StoreConfig
 from moorings_core.ports.errors import MooringsError
+from moorings_core.server.store_choice import SWAP_ADVICE, holds_cluster
 from moorings_core.store import active_store
 from moorings_core.values import names
-
-from .server_store import SWAP_ADVICE, holds_cluster
 
 AGENT_ROOT = Path("/var/lib/moorings/agent")
 

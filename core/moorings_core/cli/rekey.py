@@ -15,12 +15,12 @@ from moorings_core.pki.authority import hosts_of
 from moorings_core.pki.encryption_keys import Keyring, add_key
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.objects import Object
+from moorings_core.server.store_choice import existing_store
 from moorings_core.store import active_store
 from moorings_core.store.active_store import ActiveStore
 from moorings_core.store.encryption import MARK, EncryptedStore
 
 from .host_options import CONFIG, DATA, DRY_RUN
-from .server_store import existing_store
 
 SERVER_LEASES = "coordination.k8s.io/leases/kube-system/apiserver-"
 POLL_SECONDS = 0.5

@@ -16,13 +16,13 @@ from moorings_core.config import installation, load_file
 from moorings_core.config.backends import create
 from moorings_core.ports.cluster import StoreConfig
 from moorings_core.ports.store import Record, Store, StoreContext, UnfinishedCopy, open_for_copy
+from moorings_core.server.store_choice import UNFINISHED
 from moorings_core.store import active_store, backup
 from moorings_core.store.active_store import ActiveStore
 from moorings_core.store.cluster_identity import cluster_id
 from moorings_core.store.verification import BadCopy, require_equal, restored_in_memory
 
 from .host_options import CONFIG, DATA, DRY_RUN
-from .server_store import UNFINISHED
 
 
 @click.command()

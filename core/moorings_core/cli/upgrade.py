@@ -18,6 +18,7 @@ from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError, NotFound
 from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import REAL_NODES
+from moorings_core.server.store_choice import existing_store
 from moorings_core.store import active_store
 
 from . import cluster_findings, upgrade_findings
@@ -25,7 +26,6 @@ from .admin_connection import KUBECONFIG, cluster_config, with_client
 from .cluster import OUTPUT, report
 from .cluster_findings import Finding
 from .host_options import DATA
-from .server_store import existing_store
 
 
 @click.group()

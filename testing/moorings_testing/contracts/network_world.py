@@ -13,11 +13,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, TypeVar, cast
 
-from moorings_core.agent.network_swap import NetworkSwap
 from moorings_core.ports.client import Client, WatchEvent
 from moorings_core.ports.cluster import ClusterConfig, NetworkConfig
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.runtime import CniDirectories
+from moorings_core.swaps.network.node import NetworkSwap
 from moorings_testing.api import in_memory_api
 from moorings_testing.netlab import Net, Server
 

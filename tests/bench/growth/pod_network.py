@@ -14,7 +14,6 @@ from moorings_cni import component, uplink
 from moorings_cni.nat_rules import Zones
 from moorings_cni.network_policy import nftables_enforcer
 from moorings_cni.transports import routed, underlay, vxlan
-from moorings_core.agent import network_swap
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NETWORK_POLICIES, NODES, PODS
 from moorings_core.kernel import nftables, rtnetlink
@@ -22,6 +21,7 @@ from moorings_core.ports.cluster import ClusterConfig, NetworkConfig
 from moorings_core.ports.network import ACCEPTS, ERROR, SENDS, VTEP_MAC, NetworkError
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object
+from moorings_core.swaps.network import node as network_swap
 
 from . import changes, cluster, no_kernel
 from .agents import Measure, measure_rows

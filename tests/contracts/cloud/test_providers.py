@@ -9,8 +9,8 @@ from tests.unit.cloud.controlled import addresses, balanced, found, given
 from tests.unit.cloud.test_cloud_swap import choose, served, uses
 
 from moorings_cloud.controller import service_sync
-from moorings_core.cli import cloud_swap
 from moorings_core.config import with_cloud
+from moorings_core.swaps.cloud import server as cloud_swap
 from moorings_testing import config_map, node
 from moorings_testing.contracts.cloud import CloudContract
 

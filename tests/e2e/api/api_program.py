@@ -9,10 +9,10 @@ import time
 import uvloop
 
 from moorings_core.api.server import ApiServer, ServerOptions
-from moorings_core.cli.server import tune_interpreter
 from moorings_core.config import load_text
 from moorings_core.log import setup_logging
 from moorings_core.pki.jwt_keys import TokenSigner
+from moorings_core.server.main import tune_interpreter
 from moorings_core.store.sqlite import SqliteStore
 
 

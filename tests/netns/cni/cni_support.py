@@ -17,7 +17,6 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from moorings_core.agent.network_swap import NetworkSwap
 from moorings_core.client.resources import CONFIG_MAPS, NODES
 from moorings_core.kernel import sysctl
 from moorings_core.kernel.namespaces import call_in, enter
@@ -27,6 +26,7 @@ from moorings_core.ports.errors import AlreadyExists, Conflict, NotFound
 from moorings_core.ports.network import RANGES
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Key, Object, Resource, key_of
+from moorings_core.swaps.network.node import NetworkSwap
 
 counter = itertools.count()
 SOURCE_CHECKS = """

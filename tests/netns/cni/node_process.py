@@ -6,11 +6,11 @@ from pathlib import Path
 
 from cni_support import MemoryClient
 
-from moorings_core.agent.network_swap import NetworkSwap
 from moorings_core.client.resources import NETWORK_POLICIES, NODES
 from moorings_core.kernel.namespaces import enter
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.node import NodeContext
+from moorings_core.swaps.network.node import NetworkSwap
 
 
 def main(netns: str, root: str, run: str, name: str, address: str, cidr: str, *closed: str) -> None:

@@ -14,14 +14,14 @@ from moorings_cni.masquerade import Masquerade
 from moorings_cni.nat_rules import zones_of
 from moorings_cni.peer_addresses import PeerAddresses
 from moorings_cni.transports import unreachable, vxlan
-from moorings_core.agent import network_swap
-from moorings_core.agent.peer_cache import PeerCache
 from moorings_core.bird.daemon import Bird
 from moorings_core.client.resources import NODES
 from moorings_core.config import backends
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.namespaces import enter
+from moorings_core.pod_network.peer_cache import PeerCache
 from moorings_core.ports.network import ACCEPTS, VTEP_MAC, Peer, PeerChange, Unreachable
+from moorings_core.swaps.network import node as network_swap
 
 pytestmark = pytest.mark.netns
 TRANSPORTS = ["vxlan", "routed", "underlay"]

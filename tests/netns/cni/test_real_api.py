@@ -5,7 +5,6 @@ import asyncio
 import pytest
 from cni_support import Fabric
 
-from moorings_core.agent.network_swap import NetworkSwap
 from moorings_core.api.server import ApiServer, ServerOptions
 from moorings_core.client.resources import CONFIG_MAPS, NODES
 from moorings_core.kernel.namespaces import call_in
@@ -13,6 +12,7 @@ from moorings_core.pki.jwt_keys import TokenSigner
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.node import NodeContext
 from moorings_core.store.memory import MemoryStore
+from moorings_core.swaps.network.node import NetworkSwap
 
 pytestmark = pytest.mark.netns
 

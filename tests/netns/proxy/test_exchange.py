@@ -8,7 +8,6 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core.agent.proxy_swap import ProxySwap
 from moorings_core.client.resources import CONFIG_MAPS, ENDPOINT_SLICES, NODES, SERVICES
 from moorings_core.kernel import bpf
 from moorings_core.kernel.ipvs import MISSING, is_there
@@ -16,6 +15,7 @@ from moorings_core.kernel.nftables import wire
 from moorings_core.ports.cluster import ClusterConfig, NetworkConfig, ServicesConfig
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.proxy import BACKEND, ERROR, ProxyError
+from moorings_core.swaps.services.node import ProxySwap
 from moorings_proxy import component
 from moorings_proxy.component import ProxyComponent
 from moorings_proxy.ebpf import EbpfProxy

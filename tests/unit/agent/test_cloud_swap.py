@@ -8,11 +8,11 @@ from contextlib import suppress
 
 from tests.packages import importable, install
 
-from moorings_core.agent.cloud_swap import CloudSwap
 from moorings_core.api.config_passwords import secret_of
 from moorings_core.config.cloud_choice import IN_USE
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.node import NodeContext
+from moorings_core.swaps.cloud.node import CloudSwap
 from moorings_testing import config_map, in_memory_api, until
 
 PACKAGE = """

@@ -6,13 +6,13 @@ import platform
 import pytest
 from tests.packages import importable, install, install_example_addon
 
-from moorings_core.cli.addon_access import reconcile_access
 from moorings_core.client.resources import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES, CONFIG_MAPS, NODES, SECRETS
 from moorings_core.config import load_text
 from moorings_core.config.backends import create
 from moorings_core.ports.errors import Forbidden
 from moorings_core.ports.objects import Object, Resource
 from moorings_core.ports.server import ServerContext
+from moorings_core.server.addon_access import reconcile_access
 from moorings_testing import node, until
 
 INGRESSES = Resource("networking.k8s.io", "v1", "ingresses", "Ingress", True)

@@ -10,11 +10,12 @@ from click.testing import CliRunner
 from tests.server_data import make_data
 
 from moorings_core.api.identity_lease import ADDRESS
-from moorings_core.cli import group, server_store
+from moorings_core.cli import group
 from moorings_core.cli.rekey import SERVER_LEASES, RekeyTimeout
 from moorings_core.ports.cluster import StoreConfig
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.store import PutRecord
+from moorings_core.server import store_choice as server_store
 from moorings_core.store.active_store import ActiveStore
 from moorings_core.store.memory import MemoryStore
 from moorings_core.store.sqlite import SqliteStore

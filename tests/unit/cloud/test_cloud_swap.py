@@ -12,13 +12,13 @@ from tests.packages import importable, install
 
 from moorings_cloud.controller.services import FINALIZER
 from moorings_cloud.engine.errors import QuotaExceeded
-from moorings_core.cli import cloud_swap
-from moorings_core.cli.cloud_swap import CloudSwap
 from moorings_core.client.cloud_view import ADDRESSES, addresses_by_cloud, seen_by
 from moorings_core.client.resources import CONFIG_MAPS, SERVICES
 from moorings_core.config import load_text, with_cloud
 from moorings_core.config.cloud_choice import DRAIN, ERROR, IN_USE, LEAVING
 from moorings_core.ports.server import ServerContext
+from moorings_core.swaps.cloud import server as cloud_swap
+from moorings_core.swaps.cloud.server import CloudSwap
 from moorings_testing import config_map, until
 
 from .controlled import addresses, balanced, found, given

@@ -4,8 +4,6 @@ from datetime import UTC, datetime
 
 import pytest
 
-from moorings_core.cli.server_certificates import prepare_pki
-from moorings_core.cli.server_keys import files_for
 from moorings_core.kubelet.token_manager import TokenManager
 from moorings_core.pki import ca_rotation, file_set
 from moorings_core.pki.authority import Authority
@@ -14,6 +12,8 @@ from moorings_core.pki.jwt_keys import InvalidToken, TokenSigner
 from moorings_core.pki.kubeconfig import embedded_certificate
 from moorings_core.pki.renewal import is_issued_by
 from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.server.certificates import prepare_pki
+from moorings_core.server.keys import files_for
 
 NOW = datetime.now(UTC)
 

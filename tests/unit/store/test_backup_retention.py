@@ -6,9 +6,9 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from tests.server_data import make_data
 
-from moorings_core.cli import scheduled_backup
 from moorings_core.config import load_text
 from moorings_core.ports.cluster import BackupsConfig
+from moorings_core.server import scheduled_backup
 from moorings_core.store.backup import BadBackup
 from moorings_core.store.backup_directory import DirectoryTarget
 from moorings_core.store.backup_retention import backups_of, expired, name_of

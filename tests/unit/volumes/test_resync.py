@@ -10,11 +10,11 @@ import sys
 
 import pytest
 
-from moorings_core.agent.peer_cache import PeerCache
 from moorings_core.csi_sidecars.storage_capacity import CapacityController
 from moorings_core.kernel import mounts
 from moorings_core.kubelet.csi.published_volume import PublishedVolume
 from moorings_core.kubelet.csi.volume_stats import VolumeStats
+from moorings_core.pod_network.peer_cache import PeerCache
 from moorings_core.protos import csi_pb2 as csi
 from moorings_testing import until
 

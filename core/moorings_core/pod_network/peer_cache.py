@@ -9,7 +9,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from moorings_core.ports.network import ACCEPTS, SENDS, Peer, PeerChange, SelectiveTransport, Transport
 from moorings_core.ports.objects import Object
 
-from .network_swap_plan import view_of
+from .announcements import view_of
 from .peer_claims import Claims
 from .peers import PeerView, RangeLedger, facts, read, resolve_part, seniority
 

@@ -24,10 +24,9 @@ from moorings_core.ports.cluster import StoreConfig
 from moorings_core.ports.errors import ApiError, MooringsError
 from moorings_core.ports.objects import Object
 from moorings_core.ports.store import Store, open_for_copy
-
-from . import active_store as choices
-from .active_store import ActiveStore
-from .swap import StoreSwapRefused, SwappableStore
+from moorings_core.store import active_store as choices
+from moorings_core.store.active_store import ActiveStore
+from moorings_core.store.swap import StoreSwapRefused, SwappableStore
 
 log = get_logger(__name__)
 NAMESPACE, NAME, FILE = "kube-system", "moorings", "cluster.yaml"

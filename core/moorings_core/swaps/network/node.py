@@ -1,7 +1,7 @@
 """The node's network component: runs the network backend, which wires pods, and carries out live swaps of the transport.
 
 Data: Nodes and the ConfigMap kube-system/moorings in; annotations of the own Node out; transports found by entry point act on
-the kernel. See agent/network_swap_plan.py for the rules.
+the kernel. See pod_network/announcements.py for the rules.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from typing import Any
 import yaml
 
 from moorings_core import problems
+from moorings_core.client.cluster_file_informer import cluster_file_informer
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import NODES
 from moorings_core.client.shared_informer import SharedInformer
@@ -23,6 +24,17 @@ from moorings_core.config import backends
 from moorings_core.config.cloud_choice import FILE, NAME, NAMESPACE
 from moorings_core.kernel.rtnetlink.monitor import Monitor, is_of_pod
 from moorings_core.log import get_logger
+from moorings_core.pod_network.announcements import (
+    Announcements,
+    FirstLiveNode,
+    SwapStep,
+    TransportState,
+    joined,
+    listed,
+    next_step,
+    view_of,
+)
+from moorings_core.pod_network.peer_cache import PeerCache
 from moorings_core.ports.errors import ApiError, reason_of
 from moorings_core.ports.network import (
     ACCEPTS,
@@ -39,10 +51,6 @@ from moorings_core.ports.network import (
 from moorings_core.ports.node import NodeComponent, NodeContext
 from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import REAL_NODES
-
-from .cluster_file_informer import cluster_file_informer
-from .network_swap_plan import Announcements, FirstLiveNode, SwapStep, TransportState, joined, listed, next_step, view_of
-from .peer_cache import PeerCache
 
 log = get_logger(__name__)
 PERIOD, RETRY, CALM = 10.0, 2.0, 1.0

@@ -14,6 +14,7 @@ from functools import lru_cache
 import yaml
 
 from moorings_core.backoff import Backoff
+from moorings_core.client.cluster_file_informer import cluster_file_informer
 from moorings_core.client.resources import NODES
 from moorings_core.config import backends
 from moorings_core.config.cloud_choice import FILE, NAME, NAMESPACE
@@ -21,8 +22,6 @@ from moorings_core.log import get_logger
 from moorings_core.ports.errors import ApiError, MooringsError, reason_of
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.proxy import BACKEND, ERROR, ProxyComponent, ProxyError
-
-from .cluster_file_informer import cluster_file_informer
 
 log = get_logger(__name__)
 RETRY, RETRY_MOST, CHECK = 0.5, 10.0, 5.0

@@ -14,8 +14,8 @@ from moorings_core import problems
 from moorings_core.config.backends import create
 from moorings_core.log import get_logger
 from moorings_core.pki.encryption_keys import Keyring
-from moorings_core.ports.cluster import StoreConfig
-from moorings_core.ports.store import Store, StoreContext, StoreError
+from moorings_core.ports.cluster import ClusterConfig, StoreConfig
+from moorings_core.ports.store import Page, Store, StoreContext, StoreError
 from moorings_core.store import active_store
 from moorings_core.store.active_store import ActiveStore
 from moorings_core.store.cluster_identity import cluster_id
@@ -100,3 +100,9 @@ async def _own_cluster(data: Path, choice: ActiveStore, store: Store) -> str:
             f"backup. To give up that cluster and all its pods, delete {data / active_store.FILE}"
         )
     return cluster
+
+
+async def read_store(config: ClusterConfig, data: Path) -> tuple[str, Page]:
+    """Return the ID of a server's cluster, and all its objects as stored. Raises StoreError."""
+    async with existing_store(data, active_store.load(data, config.server.store)) as store:
+        return await cluster_id(store), await store.inner.list("")

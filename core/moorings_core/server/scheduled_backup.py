@@ -1,6 +1,6 @@
 """One run of the backup schedule, in a process of its own: it has all objects in memory several times, which the server must not.
 
-    python -m moorings_core.cli.scheduled_backup DATA < cluster.yaml
+    python -m moorings_core.server.scheduled_backup DATA < cluster.yaml
 
 It prints the time of the newest backup in seconds since 1970, or says on stderr why there is no new one.
 """
@@ -22,7 +22,7 @@ from moorings_core.store.backup_directory import DirectoryTarget
 from moorings_core.store.backup_retention import backups_of, expired, name_of
 from moorings_core.store.verification import verified_archive
 
-from .backup import read_store
+from .store_choice import read_store
 
 
 def run(config: ClusterConfig, data: Path, now: datetime) -> datetime:

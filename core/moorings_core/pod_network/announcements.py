@@ -8,7 +8,7 @@ keep them together, whatever the order of events and however old each node's vie
   sends by it. The API orders all writes and a view is a prefix of that order, so of two conflicting steps one sees the other.
 - accept before announcing acceptance.
 
-Both functions are pure, the goal on a given view and the one step that is safe now; agent/network_swap.py carries out the steps.
+Both functions are pure, the goal on a given view and the one step that is safe now; swaps/network/node.py carries out the steps.
 """
 
 from __future__ import annotations

@@ -28,7 +28,7 @@ from moorings_core.ports.objects import Object
 from moorings_core.ports.server import ServerContext
 from moorings_core.supervise import ChangingComponents, Run, supervise
 
-from .cloud_departure import Departure
+from .departure import Departure
 
 log = get_logger(__name__)
 LEASE = "cloud-controller-manager"

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import base64
 
-from moorings_core.client.resources import SECRETS
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Forbidden, NotFound
+
+from .resources import SECRETS
 
 
 async def read_passwords(client: Client) -> dict[str, str]:

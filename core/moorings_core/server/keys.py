@@ -11,7 +11,7 @@ from moorings_core.pki.ca_rotation import Rotation
 from moorings_core.pki.kubeconfig import embedded_certificate, with_authority, with_certificate
 from moorings_core.pki.trust_bundle import certificates_of
 
-from .server_certificates import ADMIN, AGENT_CLIENT, AUTHORITY, SERVING, key_of
+from .certificates import ADMIN, AGENT_CLIENT, AUTHORITY, SERVING, key_of
 
 
 def files_for(rotation: Rotation, pki: Path, now: datetime) -> dict[str, bytes]:

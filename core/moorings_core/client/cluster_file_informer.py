@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from moorings_core.client.informer import Informer
-from moorings_core.client.resources import CONFIG_MAPS
-from moorings_core.client.shared_informer import SharedInformer
 from moorings_core.config.cloud_choice import NAME, NAMESPACE
 from moorings_core.ports.client import Client
+
+from .informer import Informer
+from .resources import CONFIG_MAPS
+from .shared_informer import SharedInformer
 
 
 def cluster_file_informer(client: Client) -> Informer:

@@ -19,8 +19,8 @@ from moorings_core.pki.encryption_keys import Keyring
 from moorings_core.ports.objects import Object
 from moorings_core.supervise import Run, until
 
-from .server_certificates import AUTHORITY, ServerCertificates
-from .server_keys import files_for
+from .certificates import AUTHORITY, ServerCertificates
+from .keys import files_for
 
 log = get_logger(__name__)
 

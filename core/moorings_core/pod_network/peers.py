@@ -16,7 +16,7 @@ from moorings_core.bounded_cache import memoize
 from moorings_core.ports.network import ACCEPTS, RANGES, VTEP_MAC, Peer
 from moorings_core.ports.objects import Object
 
-from .network_swap_plan import view_of
+from .announcements import view_of
 from .peer_claims import address_block, range_block
 from .range_holders import RangeClaim, RangeHolders
 

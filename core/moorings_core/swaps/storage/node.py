@@ -9,6 +9,8 @@ from typing import Any
 
 from yaml import YAMLError
 
+from moorings_core.client.cluster_file_informer import cluster_file_informer
+from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.resources import NODES
 from moorings_core.config import ConfigError
 from moorings_core.config.backends import create, load
@@ -21,9 +23,6 @@ from moorings_core.log import get_logger
 from moorings_core.ports.errors import ApiError, reason_of
 from moorings_core.ports.node import NodeContext
 from moorings_core.supervise import ChangingComponents
-
-from .cluster_file_informer import cluster_file_informer
-from .passwords import read_passwords
 
 log = get_logger(__name__)
 STABLE_SECONDS = 5.0

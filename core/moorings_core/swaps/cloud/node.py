@@ -8,6 +8,8 @@ from dataclasses import replace
 from functools import partial
 
 from moorings_core.client.cloud_view import CloudView
+from moorings_core.client.cluster_file_informer import cluster_file_informer
+from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.config.addons import Addon, run_addon
 from moorings_core.config.cloud_choice import FILE, NAME, NAMESPACE, read_choice, with_passwords
 from moorings_core.config.passwords import extract_passwords
@@ -15,9 +17,6 @@ from moorings_core.ports.cluster import CloudConfig
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object
 from moorings_core.supervise import ChangingComponents, Run
-
-from .cluster_file_informer import cluster_file_informer
-from .passwords import read_passwords
 
 
 class CloudSwap:

@@ -1,0 +1,1 @@
+"""Swaps of backends on a running cluster."""
