@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from moorings_labs import image_archive
 from moorings_labs.cluster import Cluster
-from moorings_labs.image_archive import Image
+from moorings_labs.image import image_archive
+from moorings_labs.image.image_archive import Image
 
 NAME = "moorings.dev/metrics-server:test"
 ARGUMENTS = ("--kubelet-insecure-tls", "--metric-resolution=10s", "--kubelet-request-timeout=5s")

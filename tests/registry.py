@@ -16,9 +16,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from moorings_labs import image_architecture
 from moorings_labs import layout as layouts
 from moorings_labs.cluster import Cluster
+from moorings_labs.image import image_architecture
 
 from .etcd_process import HERE
 

@@ -3,3 +3,9 @@
 Core imports no backend (moorings_cni, _csi, _proxy, _cloud): it finds them by entry point, see `ports` and `config`.
 Data comes in over the Kubernetes API (`api`), is kept by a store (`store`) and goes out by CRI, CNI and CSI on the nodes.
 """
+
+import sys
+
+from .moved_modules import Finder
+
+sys.meta_path.insert(0, Finder())

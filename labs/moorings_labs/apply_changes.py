@@ -22,13 +22,13 @@ from moorings_core.config.passwords import extract_passwords
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.objects import Object
+from moorings_core.terminal.progress import step
 
 from . import change_plan, program_restart, swap
 from . import layout as layouts
 from .change_plan import ApplyMethod, PlannedChange
 from .lab import Lab, LabTimeout
 from .layout import Layout
-from .progress import step
 from .storage.class_swap import StorageSwap
 
 POLL_SECONDS = 0.05
@@ -72,7 +72,7 @@ async def apply(lab: Lab, text: str, steps: Sequence[PlannedChange], options: Ap
         with step("restarts"):
             await _start_again(lab, restarts, options.timeout)
     if any(each.change.path == "lab.simulated" and not each.change.new for each in steps):
-        from .simulated_nodes import remove_simulated
+        from .lifecycle.simulated_nodes import remove_simulated
 
         await remove_simulated(lab)
     former.unlink()

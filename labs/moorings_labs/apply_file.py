@@ -11,6 +11,7 @@ from pathlib import Path
 import click
 
 from moorings_core.client.cluster_passwords import read_passwords
+from moorings_core.client.drain import DrainRefused
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.config import load_text, with_lab
@@ -20,15 +21,17 @@ from moorings_core.config.validation import validate
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 
-from . import add_remove_node, apply_changes, change_plan, lab_argument, lab_lifecycle, node_overrides, preflight
+from . import apply_changes, change_plan
 from .apply_changes import ApplyOptions
 from .change_plan import ApplyMethod, NotChangeable, PlannedChange
-from .drain import DrainRefused
+from .cli import lab_argument
 from .egress import control as egress
 from .egress import settings
 from .lab import LabError, find_lab, need_server
-from .load_balancer_pool import with_pools
-from .locks import locked
+from .lifecycle import add_remove_node, lab_lifecycle, preflight
+from .lifecycle.locks import locked
+from .networking.load_balancer_pool import with_pools
+from .node import node_overrides
 from .storage.verbs import await_moves
 
 LIVE = (ApplyMethod.OBJECT, ApplyMethod.SWAP, ApplyMethod.PORTS)

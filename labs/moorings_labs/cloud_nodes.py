@@ -14,10 +14,11 @@ from functools import partial
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from moorings_core.client import kubeconfig
+from moorings_core.client import drain, kubeconfig
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import CONFIG_MAPS, NAMESPACES, NODES
 from moorings_core.config import backends, load_text
+from moorings_core.operations.nodes import node_removal
 from moorings_core.pki.authority import Authority
 from moorings_core.pki.node_credentials import NodeCredentials
 from moorings_core.ports.cloud import MachineRequest, Machines, MakesMachines
@@ -25,11 +26,11 @@ from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError, NotFound
 from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import REAL_NODES
+from moorings_core.terminal.progress import say, step
 
-from . import drain, name_validation
-from .add_remove_node import next_name
-from .lab_status import is_ready
-from .progress import say, step
+from .lifecycle import name_validation
+from .lifecycle.add_remove_node import next_name
+from .lifecycle.lab_status import is_ready
 
 POLL_SECONDS = 0.5
 
@@ -92,12 +93,12 @@ async def remove(data: Path, name: str, timeout: float, *, force: bool, dry_run:
         if not machine:
             say(f"this cluster has no node or machine {name}")
         if dry_run:
-            await drain.preview(cluster.client, name, force=force)
+            await node_removal.preview(cluster.client, name, force=force)
             say(f"would remove {machine or 'any leftovers of it'}, with the disk that `node add` made")
             return
         if node is not None:
             with step(f"moving the pods of {name}"):
-                losses = await drain.drain(cluster.client, name, timeout, running=is_ready(node), force=force)
+                losses = await drain.drain(cluster.client, name, timeout, running=is_ready(node), force=force, report=say)
             for loss in losses:
                 say(f"  {loss}")
         with step(f"removing the machine of {name}"):  # first: its agent would register the Node again
@@ -105,7 +106,7 @@ async def remove(data: Path, name: str, timeout: float, *, force: bool, dry_run:
         if await asyncio.to_thread(cluster.machines.find, name):
             raise CloudNodeError(f"the cloud still has the machine of {name}: run the command again")
         if node is not None:
-            await drain.delete_node(cluster.client, name, timeout)
+            await node_removal.delete_node(cluster.client, name, timeout)
 
 
 @asynccontextmanager

@@ -19,8 +19,8 @@ from typing import Any
 
 from moorings_core.ports.errors import MooringsError
 
-from . import kubectl_program
 from . import layout as layouts
+from .host import kubectl_program
 
 POLL_SECONDS = 0.1
 Done = subprocess.CompletedProcess[str]
@@ -90,7 +90,7 @@ class Cluster:
     def get(self, *words: str) -> Any:
         """Return what `kubectl get WORDS -o json` prints. While `wait_for` polls, simple forms are read without starting kubectl."""
         if _is_polling.get() and type(self) is Cluster:  # a subclass may run kubectl with other arguments
-            from . import direct_get  # every pytest run imports this module
+            from .access import direct_get  # every pytest run imports this module
 
             if (answer := direct_get.get(self.kubeconfig, words)) is not None:
                 return answer

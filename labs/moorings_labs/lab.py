@@ -10,9 +10,9 @@ from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.simulation import CUT_OFF
 
 from . import layout as layouts
-from . import node_overrides, node_processes
 from .layout import Layout, State
-from .node_files import NodePlan
+from .node import node_overrides, node_processes
+from .node.node_files import NodePlan
 
 
 class LabError(MooringsError):

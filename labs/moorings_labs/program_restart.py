@@ -6,9 +6,9 @@ import asyncio
 import signal
 from collections.abc import Callable
 
-from . import node_processes
 from .lab import LabTimeout
 from .layout import Layout
+from .node import node_processes
 
 POLL_SECONDS = 0.05
 

@@ -24,8 +24,8 @@ from typing import Any
 
 import pytest
 
-from . import kubectl_program
 from .cluster import Cluster, CommandFailed, run
+from .host import kubectl_program
 
 MOORINGS = [sys.executable, "-m", "moorings_core.cli"]
 UP_SECONDS, UNDO_SECONDS = 180.0, 90.0
@@ -131,7 +131,8 @@ def text_of(source: Source) -> str:
 
 def take_down(name: str) -> None:
     """Take a lab down and fail the test where anything of it is left."""
-    from . import layout, leak_check
+    from . import layout
+    from .host import leak_check
 
     own = layout.find(name).id
     run([*MOORINGS, "down", name], timeout=60)

@@ -18,8 +18,7 @@ from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.scheme.selectors import from_label_selector
-
-from .progress import say
+from moorings_core.terminal.progress import say
 
 POLL_SECONDS, POLL_SECONDS_PER_NODE = 0.05, 0.015
 STORAGE_SECONDS = 30.0

@@ -17,9 +17,10 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from moorings_labs import layout, leak_check
+from moorings_labs import layout
 from moorings_labs.cluster import Cluster, run
-from moorings_labs.image_archive import Image, write_archive
+from moorings_labs.host import leak_check
+from moorings_labs.image.image_archive import Image, write_archive
 from tests.e2e.lab import places
 from tests.e2e.lab.loads import load
 

@@ -12,8 +12,9 @@ import time
 from pathlib import Path
 from statistics import median
 
-from moorings_labs import layout, leak_check
+from moorings_labs import layout
 from moorings_labs.cluster import Cluster, run
+from moorings_labs.host import leak_check
 
 from .report import figure
 

@@ -17,9 +17,10 @@ import uvloop
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import PODS
 from moorings_core.ports.client import Delete
-from moorings_labs import node_processes, pytest_plugin
+from moorings_labs import pytest_plugin
 from moorings_labs.cluster import Cluster
 from moorings_labs.lab import find_lab
+from moorings_labs.node import node_processes
 from tests.e2e.access.server_process import Server
 from tests.e2e.lab.pods_support import container, pod
 

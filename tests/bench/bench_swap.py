@@ -19,8 +19,9 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
 
-from moorings_labs import layout, leak_check
+from moorings_labs import layout
 from moorings_labs.cluster import Cluster, run
+from moorings_labs.host import leak_check
 from moorings_proxy.ebpf.compiler import missing
 from tests.e2e.lab import places
 from tests.e2e.lab.loads import load

@@ -14,9 +14,9 @@ from unittest import mock
 import yaml
 
 from moorings_labs import layout as layouts
-from moorings_labs import network
 from moorings_labs.cluster import Cluster
 from moorings_labs.layout import Layout
+from moorings_labs.networking import network
 from moorings_labs.pytest_plugin import finish, make
 from tests.cloud_devices import Devices
 

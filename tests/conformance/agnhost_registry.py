@@ -10,8 +10,8 @@ import json
 import tarfile
 from pathlib import Path
 
-from moorings_labs import image_archive
-from moorings_labs.image_archive import Image
+from moorings_labs.image import image_archive
+from moorings_labs.image.image_archive import Image
 
 PLACE = "var/registry/pause"
 MANIFEST = "application/vnd.oci.image.manifest.v1+json"

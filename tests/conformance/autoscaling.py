@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from moorings_labs.cluster import Cluster
-from moorings_labs.image_archive import Image
+from moorings_labs.image.image_archive import Image
 from tests import metrics_server
 
 PROGRAMS = ("resource-consumer", "consume-cpu", "metrics-server")

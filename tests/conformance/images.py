@@ -13,8 +13,8 @@ from collections.abc import Collection, Iterator
 from pathlib import Path
 
 from moorings_core.pki.authority import Authority
-from moorings_labs import image_archive
-from moorings_labs.image_archive import Image
+from moorings_labs.image import image_archive
+from moorings_labs.image.image_archive import Image
 
 from . import agnhost_registry, autoscaling, mock_driver, programs
 

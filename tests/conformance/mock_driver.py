@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterable
 from pathlib import Path
 
-from moorings_labs.image_archive import Image
+from moorings_labs.image.image_archive import Image
 
 PROGRAMS = ("mock-csi", "csi-provisioner", "csi-attacher", "csi-resizer", "csi-snapshotter", "csi-node-driver-registrar")
 """What scripts/upstream.sh builds for them"""

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from moorings_labs import layout
 from moorings_labs.cluster import Cluster
-from moorings_labs.image_archive import Image, write_archive
+from moorings_labs.image.image_archive import Image, write_archive
 from tests import registry
 
 from .images import AGNHOST, PAUSE

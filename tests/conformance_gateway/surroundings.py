@@ -5,9 +5,10 @@ from __future__ import annotations
 import tempfile
 from pathlib import Path
 
-from moorings_labs import layout, load_balancer_pool
+from moorings_labs import layout
 from moorings_labs.cluster import Cluster
-from moorings_labs.image_archive import Image, write_archive
+from moorings_labs.image.image_archive import Image, write_archive
+from moorings_labs.networking import load_balancer_pool
 from tests.conformance.images import REGISTRY, UPSTREAM
 from tests.conformance.suite import LOAD_SECONDS
 

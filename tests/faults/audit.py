@@ -7,8 +7,10 @@ from pathlib import Path
 
 from moorings_cni.journal import Journal
 from moorings_core.kernel.rtnetlink import connect
-from moorings_labs import cgroups, layout, leak_check, node_processes
+from moorings_labs import layout
 from moorings_labs.cluster import Cluster
+from moorings_labs.host import cgroups, leak_check
+from moorings_labs.node import node_processes
 
 NODES = ("node-1", "node-2", "node-3")
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from moorings_core.terminal.output import aligned
+
 from .cells import CELLS, FAULTS, TARGETS
 from .gaps import GAPS, Gap
 
@@ -13,8 +15,7 @@ LEGEND = "ok, FAILED: run now    -: a cell that was not run    =: the same as an
 def render(passed: Mapping[str, bool]) -> str:
     """Return the matrix for results by cell name."""
     rows = [["", *FAULTS], *([target, *(_entry(target, fault, passed) for fault in FAULTS)] for target in TARGETS)]
-    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    table = ["  ".join(map(str.ljust, row, widths)).rstrip() for row in rows]
+    table = aligned(rows)
     targets = [f"{target}: {parts}" for target, parts in TARGETS.items() if parts]
     return "\n".join([*table, "", LEGEND, *(f"[{number}] {_note(gap)}" for number, gap in enumerate(GAPS, 1)), "", *targets])
 

@@ -5,8 +5,9 @@ import subprocess
 
 import pytest
 
-from moorings_labs import cgroups, node_processes
+from moorings_labs.host import cgroups
 from moorings_labs.layout import Layout
+from moorings_labs.node import node_processes
 from moorings_testing import until
 
 pytestmark = pytest.mark.netns

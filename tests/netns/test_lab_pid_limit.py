@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from moorings_core.kubelet.eviction import signals
-from moorings_labs import cgroups
+from moorings_labs.host import cgroups
 from moorings_labs.layout import Layout
 
 pytestmark = pytest.mark.netns

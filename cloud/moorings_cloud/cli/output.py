@@ -10,6 +10,7 @@ import click
 
 from moorings_cloud.engine.model import Observed
 from moorings_cloud.engine.plan import Step
+from moorings_core.terminal.output import table
 
 from .survey import Survey
 from .verbs import Leftovers, Report
@@ -113,6 +114,4 @@ def _table(heading: Sequence[str], rows: Sequence[Sequence[str]], empty: str) ->
     if not rows:
         click.echo(empty)
         return
-    widths = [max(len(row[i]) for row in (heading, *rows)) for i in range(len(heading))]
-    for row in (heading, *rows):
-        click.echo("  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip())
+    table([heading, *rows])

@@ -12,11 +12,12 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from typing import NamedTuple
 
-from moorings_core import metrics, problems
+from moorings_core import problems
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NAMESPACES, NETWORK_POLICIES, PODS
 from moorings_core.kernel.nftables import BatchError, Monitor
 from moorings_core.log import get_logger
+from moorings_core.monitoring import metrics
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.network import Attachment, NetworkError

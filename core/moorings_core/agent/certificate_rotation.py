@@ -17,7 +17,7 @@ from moorings_core.http.server import HttpServer
 from moorings_core.http.tls import serving_context
 from moorings_core.kubelet.node_events import reference
 from moorings_core.log import get_logger
-from moorings_core.metrics import Metric, register_source
+from moorings_core.monitoring.metrics import Metric, register_source
 from moorings_core.pki import file_set
 from moorings_core.pki.node_credentials import NodeCredentials
 from moorings_core.pki.validity import names_as_issuer, validity

@@ -10,9 +10,9 @@ from prometheus_client.core import CounterMetricFamily, HistogramMetricFamily, M
 from prometheus_client.registry import Collector
 from prometheus_client.utils import floatToGoString
 
-from moorings_core.histogram import Histogram
 from moorings_core.limits import MAX_METRIC_SERIES
-from moorings_core.native_histogram import NativeHistogram
+from moorings_core.monitoring.histogram import Histogram
+from moorings_core.monitoring.native_histogram import NativeHistogram
 
 Series = TypeVar("Series")
 

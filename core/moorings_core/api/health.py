@@ -9,7 +9,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 
 from moorings_core.http.message import Request, Response
-from moorings_core.metrics import Metric
+from moorings_core.monitoring.metrics import Metric
 
 Check = Callable[[], str]
 """Returns "" if it passes, else the problem"""

@@ -11,7 +11,7 @@ from prometheus_client import CollectorRegistry, Gauge, ProcessCollector, genera
 from prometheus_client.core import CounterMetricFamily, HistogramMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from moorings_core.native_histogram import NativeHistogram
+from moorings_core.monitoring.native_histogram import NativeHistogram
 
 from .audit.audit_log import AuditLog
 from .collectors import NativeHistogramFamily, cumulative, make_room
@@ -126,7 +126,9 @@ class Metrics:
         """Return everything in Prometheus' protobuf format, which has native histograms."""
         for look in self.before_collect:
             look()
-        from moorings_core import metrics_protobuf  # here: a server that is never scraped this way does not pay for protobuf's library
+        from moorings_core.monitoring import (
+            metrics_protobuf,  # here: a server that is never scraped this way does not pay for protobuf's library
+        )
 
         return metrics_protobuf.encode(self._registry.collect())
 

@@ -8,7 +8,7 @@ import platform
 import orjson
 
 from moorings_core.http.message import Request, Response
-from moorings_core.metrics import render
+from moorings_core.monitoring.metrics import render
 from moorings_core.pki.jwt_keys import TokenSigner
 from moorings_core.scheme.discovery import Discovery, Document
 from moorings_core.scheme.kinds import Scheme

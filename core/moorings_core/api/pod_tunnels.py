@@ -12,10 +12,10 @@ import socket
 from collections.abc import Mapping
 from urllib.parse import quote
 
-from moorings_core import websocket
 from moorings_core.client.transport import Connection, ConnectionBroken, Dial, request_head
 from moorings_core.client.transport import Endpoint as Way
-from moorings_core.duplex import run_until_first_ends, websocket_messages
+from moorings_core.http import websocket
+from moorings_core.http.duplex import run_until_first_ends, websocket_messages
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import ServiceUnavailable
 from moorings_core.ports.objects import Key, Object

@@ -15,9 +15,9 @@ from prometheus_client.registry import Collector
 
 from moorings_core.api.local_client import LocalClient
 from moorings_core.client.resources import SECRETS
-from moorings_core.histogram import compilations, evaluations
 from moorings_core.http.server import HttpServer
 from moorings_core.log import get_logger
+from moorings_core.monitoring.histogram import compilations, evaluations
 from moorings_core.pki.jwt_keys import TokenSigner
 from moorings_core.ports.client import Write
 from moorings_core.ports.cluster import ClusterConfig

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from moorings_core.terminal.output import aligned
+
 from .svg import printable
 
 UNITS = ((86400, "d"), (3600, "h"), (60, "m"), (1, "s"))
@@ -14,8 +16,7 @@ MAX_ROWS = 20
 def table(header: Sequence[str], rows: Sequence[Sequence[object]]) -> list[str]:
     """Return aligned lines and an empty one; nothing without rows."""
     cells = [[printable(f"{cell:,}" if isinstance(cell, int) else str(cell)) for cell in row] for row in (header, *rows[:MAX_ROWS])]
-    widths = [max(map(len, column)) for column in zip(*cells, strict=True)]
-    lines = ["  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip() for row in cells]
+    lines = aligned(cells)
     return [*lines, *([f"and {len(rows) - MAX_ROWS:,} more: -o json has all"] if len(rows) > MAX_ROWS else ()), ""] if rows else []
 
 

@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 from cel_expr_python import cel
 
 from moorings_core.bounded_cache import memoize
-from moorings_core.histogram import compilations
+from moorings_core.monitoring.histogram import compilations
 
 from . import list_comprehensions, loop_splitting, optionals
 from .ast_rewriting import MutableAst

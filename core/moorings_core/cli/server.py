@@ -7,6 +7,7 @@ from pathlib import Path
 import click
 
 from moorings_core.log import setup_logging
+from moorings_core.moved_modules import names_moved_to
 from moorings_core.server.main import run_server
 
 
@@ -20,3 +21,6 @@ def command(config_file: Path | None, data: Path, advertise: str, bind: str, log
     """Run a control plane: store, API, controllers, scheduler."""
     setup_logging(log_level)
     run_server(config_file, data, advertise, bind)
+
+
+__getattr__ = names_moved_to("moorings_core.server.main")

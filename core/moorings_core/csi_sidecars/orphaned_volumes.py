@@ -9,7 +9,7 @@ from moorings_core.client.informer import Informer
 from moorings_core.kubelet.csi.client import CsiError
 from moorings_core.kubelet.csi.driver_registration import Driver, PluginWatcher
 from moorings_core.log import get_logger
-from moorings_core.metrics import Metric, register_source
+from moorings_core.monitoring.metrics import Metric, register_source
 
 from .driver_assignment import DriverAssignment
 

@@ -3,4 +3,5 @@ for upgrades. Knows nothing of Kubernetes; a request handler comes in, connectio
 
 `listener` accepts connections, `connection` speaks HTTP on one, `response_writer` writes its responses, `connection_limits` bounds the
 number and memory of all. `http2` serves GET and HEAD to clients that offer only HTTP/2.
+`websocket` has the frames of upgraded connections, `duplex` runs both of their directions.
 """

@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
 from moorings_core.client.events import EventRecorder
 from moorings_core.log import get_logger
-from moorings_core.metrics import Metric, register_source
+from moorings_core.monitoring.metrics import Metric, register_source
 from moorings_core.ports.cluster import KubeletConfig
 from moorings_core.ports.objects import Object
 from moorings_core.ports.runtime import Runtime, RuntimeFailure, RuntimeUnreachable, StoredImage

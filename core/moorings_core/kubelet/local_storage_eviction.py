@@ -20,7 +20,7 @@ from typing import NamedTuple
 
 from moorings_core.component_helpers.sidecars import is_sidecar, sidecars
 from moorings_core.log import get_logger
-from moorings_core.metrics import Metric, register_source
+from moorings_core.monitoring.metrics import Metric, register_source
 from moorings_core.ports.objects import Object
 from moorings_core.ports.runtime import Runtime, RuntimeFailure
 from moorings_core.values.quantity import parse, render

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 
-from moorings_core.metrics import Metric
+from moorings_core.monitoring.metrics import Metric
 from moorings_core.ports.objects import Object
 
 TYPES = {

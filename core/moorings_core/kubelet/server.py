@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING
 
 import orjson
 
-from moorings_core import metrics
 from moorings_core.http.message import Request, Response
 from moorings_core.http.server import HttpServer
+from moorings_core.monitoring import metrics
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.objects import Object
 from moorings_core.ports.runtime import Runtime, RuntimeFailure

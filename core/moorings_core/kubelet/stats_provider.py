@@ -13,7 +13,7 @@ from collections import defaultdict, deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from moorings_core.metrics import Metric, render
+from moorings_core.monitoring.metrics import Metric, render
 from moorings_core.ports.objects import Object
 from moorings_core.ports.runtime import ContainerUsage, Runtime
 

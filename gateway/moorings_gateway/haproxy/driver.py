@@ -13,7 +13,7 @@ from typing import Any
 
 from moorings_core import problems
 from moorings_core.log import get_logger
-from moorings_core.metrics import Metric
+from moorings_core.monitoring.metrics import Metric
 from moorings_core.ports.gateway import RUN_DIRECTORY
 from moorings_core.ports.node import NodeContext
 from moorings_gateway.model import is_udp

@@ -10,12 +10,13 @@ from contextlib import AsyncExitStack, suppress
 from functools import partial
 from typing import Any
 
-from moorings_core import metrics, problems
+from moorings_core import problems
 from moorings_core.client.informer import Informer
 from moorings_core.client.keyed_worker import KeyedWorker
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SECRETS
 from moorings_core.client.shared_informer import SharedInformer
 from moorings_core.log import get_logger
+from moorings_core.monitoring import metrics
 from moorings_core.ports.gateway import NAMESPACE
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Key, Object, key_of

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from typing import Protocol
 
-from moorings_core.metrics import Metric
+from moorings_core.monitoring.metrics import Metric
 from moorings_core.ports.node import NodeContext
 from moorings_gateway.routing_table import Changes, RoutingTable
 

@@ -9,6 +9,7 @@ from moorings_labs.cli.doctor import doctor_command
 from moorings_labs.cli.down import down
 from moorings_labs.cli.exec import exec_
 from moorings_labs.cli.kubeconfig import kubeconfig
+from moorings_labs.cli.lab_argument import DEFAULT
 from moorings_labs.cli.load import load
 from moorings_labs.cli.logs import logs
 from moorings_labs.cli.node import node, poweroff, start
@@ -17,7 +18,6 @@ from moorings_labs.cli.status import status
 from moorings_labs.cli.swap import swap, swap_network_command, swap_proxy_command, swap_store_command
 from moorings_labs.cli.up import up
 from moorings_labs.cli.verify import verify
-from moorings_labs.lab_argument import DEFAULT
 
 __all__ = [
     "DEFAULT",

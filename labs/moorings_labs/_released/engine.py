@@ -2,13 +2,13 @@
 
 from pathlib import Path
 
-from moorings_labs import image_loading
-from moorings_labs.image_loading import IMPORT_SECONDS
+from moorings_labs.host.volume_loops import XFS_MAGIC
 from moorings_labs.lab import Lab, LabError, LabTimeout, NoSuchLab, NoSuchNode
 from moorings_labs.lab import find_lab as find
-from moorings_labs.lab_lifecycle import POLL_SECONDS, check, down, power_off, ready, start, up
-from moorings_labs.lab_status import STATUS_SECONDS, is_ready, status
-from moorings_labs.volume_loops import XFS_MAGIC
+from moorings_labs.lifecycle import image_loading
+from moorings_labs.lifecycle.image_loading import IMPORT_SECONDS
+from moorings_labs.lifecycle.lab_lifecycle import POLL_SECONDS, check, down, power_off, ready, start, up
+from moorings_labs.lifecycle.lab_status import STATUS_SECONDS, is_ready, status
 
 __all__ = [
     "IMPORT_SECONDS",

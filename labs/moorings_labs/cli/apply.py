@@ -7,10 +7,10 @@ from pathlib import Path
 
 import click
 
-from moorings_labs.bundled_files import ClusterFile
-from moorings_labs.lab_argument import with_lab_argument
+from moorings_labs.bundled.bundled_files import ClusterFile
 
 from .connection import KUBECONFIG, hosts_kubeconfig
+from .lab_argument import with_lab_argument
 from .options import DRY_RUN, FORCE, KEEP, NO_WAIT, TRUST_TRACKING, given
 
 

@@ -9,7 +9,7 @@ import click
 from .options import OUTPUT
 
 if TYPE_CHECKING:
-    from moorings_labs.output import Row
+    from moorings_core.terminal.output import Row
 
 
 @click.command()
@@ -20,7 +20,7 @@ def backends(name: str | None, output: str) -> None:
 
     Example: moorings backends image
     """
-    from moorings_labs.output import show
+    from moorings_core.terminal.output import show
 
     if name is None:
         rows = _installed()

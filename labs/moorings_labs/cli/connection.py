@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from moorings_labs import lab_argument
+from . import lab_argument
 
 if TYPE_CHECKING:
     from moorings_core.ports.client import Client

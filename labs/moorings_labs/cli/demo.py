@@ -12,6 +12,6 @@ def demo(name: str) -> None:
 
     It needs root and kubectl, and requests nothing from outside. The lab stays up until `moorings down demo`.
     """
-    from moorings_labs.demo import main
+    from moorings_labs.bundled.demo import main
 
     main(name)

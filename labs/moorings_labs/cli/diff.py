@@ -7,7 +7,7 @@ from pathlib import Path
 
 import click
 
-from moorings_labs.bundled_files import ClusterFile
+from moorings_labs.bundled.bundled_files import ClusterFile
 
 
 @click.command()
@@ -19,9 +19,12 @@ def diff(file: Path, name: str | None) -> None:
     Example: moorings diff -f cluster.yaml
     """
     from moorings_core.config import read, with_lab
-    from moorings_labs import apply_changes, lab_argument, lab_lifecycle, layout, preflight
+    from moorings_labs import apply_changes, layout
     from moorings_labs.change_plan import ApplyMethod
-    from moorings_labs.load_balancer_pool import with_pools
+    from moorings_labs.lifecycle import lab_lifecycle, preflight
+    from moorings_labs.networking.load_balancer_pool import with_pools
+
+    from . import lab_argument
 
     text = read(file)
     name, _ = lab_argument.for_up(name, lab_lifecycle.check(text, str(file)).name)

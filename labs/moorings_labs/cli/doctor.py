@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING
 
 import click
 
-from moorings_labs.bundled_files import ClusterFile
+from moorings_labs.bundled.bundled_files import ClusterFile
 
 from .options import OUTPUT
 
 if TYPE_CHECKING:
-    from moorings_labs.output import Row
+    from moorings_core.terminal.output import Row
 
 
 @click.command("doctor")
@@ -27,8 +27,9 @@ def doctor_command(output: str, file: Path | None = None) -> None:
     Exit code 1: no lab can run here, or not the one of the cluster file. Example: moorings doctor -f cluster.yaml
     """
     from moorings_core.config import read
-    from moorings_labs import cluster_needs, doctor
-    from moorings_labs.output import show
+    from moorings_core.terminal.output import show
+    from moorings_labs.host import doctor
+    from moorings_labs.lifecycle import cluster_needs
 
     checks = [*(cluster_needs.checks(read(file), str(file)) if file else doctor.CHECKS), *doctor.addon_checks()]
     findings = doctor.examine(checks)

@@ -6,8 +6,7 @@ import asyncio
 
 import click
 
-from moorings_labs.lab_argument import with_lab_argument
-
+from .lab_argument import with_lab_argument
 from .options import DRY_RUN
 
 
@@ -16,7 +15,10 @@ from .options import DRY_RUN
 @DRY_RUN
 def down(name: str | None, dry_run: bool = False) -> None:
     """Delete a lab with everything that belongs to it. Example: moorings down"""
-    from moorings_labs import doctor, lab_argument, lab_lifecycle
+    from moorings_labs.host import doctor
+    from moorings_labs.lifecycle import lab_lifecycle
+
+    from . import lab_argument
 
     doctor.require(doctor.NEEDED[:1])
     asyncio.run(lab_lifecycle.down(lab_argument.resolve(name), dry_run=dry_run))

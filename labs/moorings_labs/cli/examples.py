@@ -10,7 +10,7 @@ import click
 from .options import OUTPUT
 
 if TYPE_CHECKING:
-    from moorings_labs.output import Row
+    from moorings_core.terminal.output import Row
 
 
 @click.command()
@@ -24,8 +24,8 @@ def examples(name: str | None, directory: Path, output: str) -> None:
 
     Example: moorings examples hello && kubectl apply -f hello
     """
-    from moorings_labs import example_files
-    from moorings_labs.output import show
+    from moorings_core.terminal.output import show
+    from moorings_labs.bundled import example_files
 
     if name is not None:
         click.echo(example_files.copy(name, directory))

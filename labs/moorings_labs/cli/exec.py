@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import click
 
-from moorings_labs.lab_argument import NODE, OPTION
-from moorings_labs.signals import become_inside
+from moorings_core.terminal.signals import become_inside
+
+from .lab_argument import NODE, OPTION
 
 TERMINAL = ("-i", "-t", "-it", "-ti")
 """Flags with which docker and kubectl allocate a terminal; accepted and ignored: the command always has the user's own"""
@@ -17,9 +18,11 @@ TERMINAL = ("-i", "-t", "-it", "-ti")
 @OPTION
 def exec_(node_name: str, command: tuple[str, ...], name: str | None) -> None:
     """Run a command inside a node, and exit with its exit code. Example: moorings exec node-1 -- ip route"""
-    from moorings_labs import lab_argument, node_namespaces
     from moorings_labs.egress import node_settings
     from moorings_labs.lab import find_lab
+    from moorings_labs.node import node_namespaces
+
+    from . import lab_argument
 
     if node_name in TERMINAL and len(command) > 1:
         node_name, command = command[0], command[1:]

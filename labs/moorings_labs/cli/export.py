@@ -8,8 +8,7 @@ from pathlib import Path
 
 import click
 
-from moorings_labs.lab_argument import with_lab_argument
-
+from .lab_argument import with_lab_argument
 from .options import DRY_RUN
 
 
@@ -29,10 +28,11 @@ def logs(directory: Path | None, name: str | None, dry_run: bool = False) -> Non
     """
     import tempfile
 
-    from moorings_labs import export as exporting
-    from moorings_labs import lab_argument
+    from moorings_core.terminal.progress import say
     from moorings_labs.lab import find_lab
-    from moorings_labs.progress import say
+    from moorings_labs.lifecycle import export as exporting
+
+    from . import lab_argument
 
     lab = find_lab(lab_argument.resolve(name))
     if dry_run:
@@ -50,8 +50,10 @@ def logs(directory: Path | None, name: str | None, dry_run: bool = False) -> Non
 @DRY_RUN
 def kubeconfig(name: str | None, kubeconfig: Path | None, dry_run: bool = False) -> None:
     """Add a lab's context to your kubeconfig and make it the current one, as `up` does. Example: moorings export kubeconfig demo"""
-    from moorings_labs import kubeconfig_contexts, lab_argument
+    from moorings_labs.access import kubeconfig_contexts
     from moorings_labs.lab import find_lab
+
+    from . import lab_argument
 
     lab = find_lab(lab_argument.resolve(name))
     places = kubeconfig_contexts.places(kubeconfig, os.environ)

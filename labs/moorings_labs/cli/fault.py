@@ -8,8 +8,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 import click
 
-from moorings_labs.lab_argument import NODE, OPTION
-
+from .lab_argument import NODE, OPTION
 from .options import DRY_RUN, WAIT
 
 if TYPE_CHECKING:
@@ -36,8 +35,9 @@ def _require_alone(component: str | None, **others: object) -> None:
 
 
 def _target(node_name: str, name: str | None) -> tuple[Lab, str]:
-    from moorings_labs import lab_argument
     from moorings_labs.lab import find_lab
+
+    from . import lab_argument
 
     name, node = lab_argument.node_of(node_name, name)
     lab = find_lab(name)
@@ -55,8 +55,8 @@ def fault() -> None:
 @PROGRAM
 def kill(node_name: str, name: str | None, program: str | None) -> None:
     """Kill -9 a program, which its node starts again, or power the node off. Example: moorings fault kill node-1 --program agent"""
-    from moorings_labs import lab_lifecycle
     from moorings_labs.faults import processes
+    from moorings_labs.lifecycle import lab_lifecycle
 
     if program:
         processes.kill(*_target(node_name, name), program)
@@ -173,8 +173,8 @@ def clock(node_name: str, name: str | None, seconds: int) -> None:
 @OPTION
 def memory(node_name: str, name: str | None) -> None:
     """Limit a node to the memory that it uses now: what needs more is OOM-killed. Example: moorings fault memory node-1"""
-    from moorings_labs import cgroups
     from moorings_labs.faults import processes
+    from moorings_labs.host import cgroups
 
     lab, node = _target(node_name, name)
     processes.require_running(lab, node)
@@ -216,9 +216,10 @@ def flush(node_name: str, name: str | None, component: str, dry_run: bool = Fals
 @WAIT
 def heal(node_name: str, name: str | None, kinds: tuple[str, ...], wait: float) -> None:
     """End the faults of a node or of all, and start nodes that are off. Example: moorings fault heal"""
-    from moorings_labs import lab_argument
     from moorings_labs.faults import healing
     from moorings_labs.lab import find_lab
+
+    from . import lab_argument
 
     name, node = lab_argument.node_of(node_name, name)
     lab = find_lab(name)

@@ -11,9 +11,9 @@ from .options import OUTPUT
 @OUTPUT
 def list_command(output: str) -> None:
     """List the labs of this machine. Example: moorings list -o name"""
-    from moorings_labs import lab_status
-    from moorings_labs.output import show
-    from moorings_labs.progress import say
+    from moorings_core.terminal.output import show
+    from moorings_core.terminal.progress import say
+    from moorings_labs.lifecycle import lab_status
 
     rows = lab_status.listing()
     columns = ["name", "state", "nodes", "context", *(["ports", "subnet", "kubeconfig", "egress"] if output == "wide" else [])]

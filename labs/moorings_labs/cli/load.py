@@ -7,12 +7,11 @@ from typing import TYPE_CHECKING
 
 import click
 
-from moorings_labs.lab_argument import OPTION
-
+from .lab_argument import OPTION
 from .options import OUTPUT
 
 if TYPE_CHECKING:
-    from moorings_labs.output import Row
+    from moorings_core.terminal.output import Row
 
 
 @click.command()
@@ -24,9 +23,11 @@ def load(images: tuple[str, ...], name: str | None, output: str) -> None:
 
     The last argument may be the lab. Example: moorings load web:dev web.tar
     """
-    from moorings_labs import image_loading, lab_argument
+    from moorings_core.terminal.output import show
     from moorings_labs.lab import find_lab
-    from moorings_labs.output import show
+    from moorings_labs.lifecycle import image_loading
+
+    from . import lab_argument
 
     images, name = image_loading.words(images, name)
     done = asyncio.run(image_loading.load(find_lab(lab_argument.resolve(name)), images))

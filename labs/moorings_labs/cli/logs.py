@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import click
 
-from moorings_labs.lab_argument import OPTION
-from moorings_labs.signals import become
+from moorings_core.terminal.signals import become
+
+from .lab_argument import OPTION
 
 
 @click.command()
@@ -20,8 +21,9 @@ def logs(what: str, name: str | None, follow: bool, tail: int) -> None:
     """
     from fnmatch import fnmatchcase
 
-    from moorings_labs import lab_argument
     from moorings_labs.lab import NoSuchNode, find_lab
+
+    from . import lab_argument
 
     name, what = lab_argument.node_of(what, name)
     lab = find_lab(name)

@@ -7,8 +7,7 @@ from pathlib import Path
 
 import click
 
-from moorings_labs.lab_argument import NODE, OPTION
-
+from .lab_argument import NODE, OPTION
 from .options import DRY_RUN, WAIT
 
 CLOUD = click.option("--cloud", is_flag=True, help="a node of a cluster on hosts, on a machine of its cloud; run it on the server")
@@ -50,7 +49,10 @@ def add(
     """Add a node to a running lab, or with --cloud to a cluster on hosts. Example: moorings node add --cpu 2 --memory 1Gi"""
     from moorings_core.ports.cluster import LabNode
     from moorings_core.values.quantity import to_int
-    from moorings_labs import add_remove_node, doctor, lab_argument
+    from moorings_labs.host import doctor
+    from moorings_labs.lifecycle import add_remove_node
+
+    from . import lab_argument
 
     if wrong := next((label for label in labels if not label.partition("=")[1]), None):
         raise click.UsageError(f"--label {wrong}: expected NAME=VALUE")
@@ -83,7 +85,10 @@ def add(
 @DRY_RUN
 def remove(node_name: str, name: str | None, force: bool, cloud: bool, data: Path, wait: float, dry_run: bool = False) -> None:
     """Drain a node, then remove it and its disk. Example: moorings node remove node-3"""
-    from moorings_labs import add_remove_node, doctor, lab_argument
+    from moorings_labs.host import doctor
+    from moorings_labs.lifecycle import add_remove_node
+
+    from . import lab_argument
 
     if cloud:
         from moorings_labs import cloud_nodes
@@ -100,8 +105,10 @@ def remove(node_name: str, name: str | None, force: bool, cloud: bool, data: Pat
 @OPTION
 def poweroff(node_name: str, name: str | None) -> None:
     """Power a node off abruptly: all of its processes are killed, its disk is kept. Example: moorings node poweroff node-1"""
-    from moorings_labs import lab_argument, lab_lifecycle
     from moorings_labs.lab import find_lab
+    from moorings_labs.lifecycle import lab_lifecycle
+
+    from . import lab_argument
 
     name, node = lab_argument.node_of(node_name, name)
     asyncio.run(lab_lifecycle.power_off(find_lab(name), node))
@@ -113,8 +120,10 @@ def poweroff(node_name: str, name: str | None) -> None:
 @WAIT
 def shutdown(node_name: str, name: str | None, wait: float) -> None:
     """Shut a node down gracefully: its pods end in order of priority, then it is powered off. Example: moorings node shutdown node-1"""
-    from moorings_labs import lab_argument, lab_lifecycle
     from moorings_labs.lab import find_lab
+    from moorings_labs.lifecycle import lab_lifecycle
+
+    from . import lab_argument
 
     name, node = lab_argument.node_of(node_name, name)
     asyncio.run(lab_lifecycle.shut_down(find_lab(name), node, wait))
@@ -126,8 +135,10 @@ def shutdown(node_name: str, name: str | None, wait: float) -> None:
 @WAIT
 def start(node_name: str, name: str | None, wait: float) -> None:
     """Start a node that is powered off, and wait until it is Ready. Example: moorings node start node-1"""
-    from moorings_labs import lab_argument, lab_lifecycle
     from moorings_labs.lab import find_lab
+    from moorings_labs.lifecycle import lab_lifecycle
+
+    from . import lab_argument
 
     name, node = lab_argument.node_of(node_name, name)
     asyncio.run(lab_lifecycle.start(find_lab(name), node, wait))

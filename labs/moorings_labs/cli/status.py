@@ -6,8 +6,7 @@ import asyncio
 
 import click
 
-from moorings_labs.lab_argument import with_lab_argument
-
+from .lab_argument import with_lab_argument
 from .options import OUTPUT
 
 
@@ -16,11 +15,13 @@ from .options import OUTPUT
 @OUTPUT
 def status(name: str | None, output: str) -> None:
     """Show the nodes of a lab. Example: moorings status -o json"""
-    from moorings_labs import lab_argument, lab_status
+    from moorings_core.terminal.output import show
+    from moorings_core.terminal.progress import say
     from moorings_labs.egress import control as egress
     from moorings_labs.lab import find_lab
-    from moorings_labs.output import show
-    from moorings_labs.progress import say
+    from moorings_labs.lifecycle import lab_status
+
+    from . import lab_argument
 
     lab = find_lab(lab_argument.resolve(name))
     rows = asyncio.run(lab_status.status(lab, count_pods=output in ("wide", "json", "yaml")))

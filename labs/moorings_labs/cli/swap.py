@@ -9,9 +9,8 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from moorings_labs.lab_argument import with_lab_argument
-
 from .connection import KUBECONFIG, hosts_kubeconfig, kubeconfig_of, with_client
+from .lab_argument import with_lab_argument
 from .options import DRY_RUN, FORCE, KEEP, NO_WAIT, TRUST_TRACKING
 from .options import given as options_given
 
@@ -131,10 +130,11 @@ def swap_cloud_command(
 
     Example: moorings swap cloud gce -p project=my-project -p region=europe-west4 -p network=default
     """
-    from moorings_labs import lab_argument
     from moorings_labs.lab import find_lab
-    from moorings_labs.load_balancer_pool import parameters_in
+    from moorings_labs.networking.load_balancer_pool import parameters_in
     from moorings_labs.swap import swap_cloud, with_other_cloud
+
+    from . import lab_argument
 
     kubeconfig, parameters = kubeconfig_of(name, kubeconfig_file), _parameters(given)
     if hosts_kubeconfig(name, kubeconfig_file) is None:

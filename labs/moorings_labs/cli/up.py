@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING
 
 import click
 
-from moorings_labs.bundled_files import ClusterFile
-from moorings_labs.lab_argument import with_lab_argument
-from moorings_labs.signals import ended_by_signals
+from moorings_core.terminal.signals import ended_by_signals
+from moorings_labs.bundled.bundled_files import ClusterFile
 
+from .lab_argument import with_lab_argument
 from .options import WAIT
 
 if TYPE_CHECKING:
@@ -41,7 +41,11 @@ def up(
     Example: moorings up -f cluster.yaml -p 8080:30080
     """
     from moorings_core.config import published_ports, read
-    from moorings_labs import doctor, lab_argument, lab_lifecycle, layout, preflight
+    from moorings_labs import layout
+    from moorings_labs.host import doctor
+    from moorings_labs.lifecycle import lab_lifecycle, preflight
+
+    from . import lab_argument
 
     try:
         publish = [published_ports.parse(port) for port in ports]
@@ -67,8 +71,9 @@ def up(
 
 
 def _undo(name: str) -> None:
-    from moorings_labs import lab_lifecycle, layout
-    from moorings_labs.progress import say, step
+    from moorings_core.terminal.progress import say, step
+    from moorings_labs import layout
+    from moorings_labs.lifecycle import lab_lifecycle
 
     try:
         with step("undoing the incomplete `up` (--retain keeps it)"):
@@ -80,8 +85,8 @@ def _undo(name: str) -> None:
 
 
 def _say_how_to_use(lab: Lab, kubeconfig: Path | None, merge: bool) -> None:
-    from moorings_labs import kubeconfig_contexts
-    from moorings_labs.progress import say
+    from moorings_core.terminal.progress import say
+    from moorings_labs.access import kubeconfig_contexts
 
     places = kubeconfig_contexts.places(kubeconfig, os.environ) if merge else []
     kubeconfig_contexts.say_added(lab.layout, places, kubeconfig_contexts.add(lab.layout, places))
@@ -90,7 +95,7 @@ def _say_how_to_use(lab: Lab, kubeconfig: Path | None, merge: bool) -> None:
 
 def _say_how_to_reach_ingresses(lab: Lab) -> None:
     if lab.config.gateway.backend != "none":
-        from moorings_labs import ingress_address
-        from moorings_labs.progress import say
+        from moorings_core.terminal.progress import say
+        from moorings_labs.access import ingress_address
 
         say(asyncio.run(ingress_address.how_to_reach(lab.layout)))

@@ -10,17 +10,17 @@ import click
 from .options import OUTPUT
 
 if TYPE_CHECKING:
-    from moorings_labs import leak_check
-    from moorings_labs.output import Row
+    from moorings_core.terminal.output import Row
+    from moorings_labs.host import leak_check
 
 
 @click.command()
 @OUTPUT
 def verify(output: str) -> None:
     """List resources that deleted labs have left on this machine. Exit code 1: something was found."""
-    from moorings_labs import leak_check
-    from moorings_labs.output import show
-    from moorings_labs.progress import say
+    from moorings_core.terminal.output import show
+    from moorings_core.terminal.progress import say
+    from moorings_labs.host import leak_check
 
     found = [*_half_made(), *leak_check.leftovers(leak_check.read(), leak_check.living())]
     rows: list[Row] = [{"kind": r.kind, "lab": r.lab, "name": r.name} for r in found]
@@ -31,8 +31,9 @@ def verify(output: str) -> None:
 
 def _half_made() -> list[leak_check.Resource]:
     """Return the labs whose `up` was interrupted and is no longer running."""
-    from moorings_labs import layout, leak_check
-    from moorings_labs.locks import is_changing
+    from moorings_labs import layout
+    from moorings_labs.host import leak_check
+    from moorings_labs.lifecycle.locks import is_changing
 
     names = [state.name for state in layout.all_labs() if state.incomplete and not is_changing(state.name)]
     return [leak_check.Resource("lab", f"{name} (half made: moorings down {name})", layout.Layout(name, 0).id) for name in names]

@@ -9,9 +9,8 @@ from typing import TYPE_CHECKING, Any
 import click
 from click.core import ParameterSource
 
-from moorings_labs.lab_argument import OPTION, with_lab_argument
-
 from .connection import KUBECONFIG, with_client
+from .lab_argument import OPTION, with_lab_argument
 from .options import DRY_RUN, FORCE, KEEP, NO_WAIT, OUTPUT, TRUST_TRACKING, given
 
 if TYPE_CHECKING:

@@ -10,11 +10,12 @@ from dataclasses import replace
 from urllib.parse import urlsplit
 
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_labs import egress_layout, node_files, node_processes
+from moorings_core.terminal.progress import say
 from moorings_labs.lab import Lab, LabError, LabTimeout
 from moorings_labs.layout import DAEMON, Layout
-from moorings_labs.network import NetworkError
-from moorings_labs.progress import say
+from moorings_labs.networking import egress_layout
+from moorings_labs.networking.network import NetworkError
+from moorings_labs.node import node_files, node_processes
 
 from . import http_proxy, loopback, mode, node_settings, registry_hosts, settings, uplink
 from .settings import Settings

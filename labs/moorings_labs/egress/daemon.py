@@ -14,9 +14,9 @@ from moorings_core.kernel import open_file_limit
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.log import setup_logging
 from moorings_core.supervise import supervise
-from moorings_labs import egress_layout, forwarder
 from moorings_labs import layout as layouts
 from moorings_labs.layout import Layout
+from moorings_labs.networking import egress_layout, forwarder
 
 from . import dns_relay, image_sharing, registry_hosts, settings, uplink
 

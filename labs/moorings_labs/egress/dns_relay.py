@@ -10,8 +10,8 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from moorings_core.kubelet.dns_config import read_resolv_conf
-from moorings_labs import egress_layout
 from moorings_labs.layout import Layout
+from moorings_labs.networking import egress_layout
 from moorings_proxy.dns import wire
 from moorings_proxy.dns.acl import ClientAcl, OpenSocket
 from moorings_proxy.dns.forward import Forwarder

@@ -10,9 +10,11 @@ import socket
 from pathlib import Path
 
 from moorings_core import atomic_files
-from moorings_labs import egress_layout, node_processes, program_restart
+from moorings_labs import program_restart
 from moorings_labs.lab import Lab, LabError
-from moorings_labs.node_files import NodePlan
+from moorings_labs.networking import egress_layout
+from moorings_labs.node import node_processes
+from moorings_labs.node.node_files import NodePlan
 
 from . import http_proxy
 from .settings import Settings, load

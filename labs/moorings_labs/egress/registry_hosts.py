@@ -7,8 +7,8 @@ from collections.abc import Collection
 from urllib.parse import urlsplit
 
 from moorings_core import atomic_files
-from moorings_labs import egress_layout
 from moorings_labs.layout import Layout
+from moorings_labs.networking import egress_layout
 
 from . import loopback
 from .settings import Settings

@@ -9,8 +9,8 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
 from moorings_core import atomic_files
-from moorings_labs import egress_layout
 from moorings_labs.layout import Layout
+from moorings_labs.networking import egress_layout
 
 from . import http_proxy, loopback
 

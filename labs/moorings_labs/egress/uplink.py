@@ -14,8 +14,8 @@ from moorings_core.kernel import sysctl
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.kernel.nftables import libnftables
 from moorings_core.kernel.rtnetlink import connect
-from moorings_labs import egress_layout, network
 from moorings_labs.layout import Layout
+from moorings_labs.networking import egress_layout, network
 
 TAP = "uplink"
 TABLE = "ip egress"

@@ -12,8 +12,9 @@ from pathlib import Path
 
 from moorings_core import atomic_files
 from moorings_core.config.cidr_checks import AGENT_PORT
-from moorings_labs import doctor, node_processes
+from moorings_labs.host import doctor
 from moorings_labs.lab import Lab, LabError
+from moorings_labs.node import node_processes
 
 from .processes import FaultError, kill, process_of, programs, require_running, wait_until
 

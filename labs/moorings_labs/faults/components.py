@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from moorings_labs import network
 from moorings_labs.lab import Lab, NoSuchNode
+from moorings_labs.networking import network
 
 from .processes import FaultError, require_running
 

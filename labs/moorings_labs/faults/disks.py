@@ -13,9 +13,9 @@ import subprocess
 import time
 from pathlib import Path
 
-from moorings_labs import cgroups
+from moorings_labs.host import cgroups
 from moorings_labs.lab import Lab, LabError
-from moorings_labs.node_processes import command_line, send
+from moorings_labs.node.node_processes import command_line, send
 
 from . import components
 from .processes import FaultError, process_of, require_running, wait_until

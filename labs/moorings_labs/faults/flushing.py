@@ -5,8 +5,8 @@ from __future__ import annotations
 from moorings_cni import nat_rules
 from moorings_cni.network_policy import static_rules
 from moorings_core.kernel.nftables import libnftables
+from moorings_core.terminal.progress import say
 from moorings_labs.lab import Lab
-from moorings_labs.progress import say
 from moorings_proxy.ebpf import proxier as ebpf
 from moorings_proxy.ipvs import ruleset as ipvs
 from moorings_proxy.nftables import ruleset as nftables

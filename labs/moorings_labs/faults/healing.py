@@ -6,8 +6,10 @@ import asyncio
 from collections.abc import Callable, Collection, Mapping
 from functools import partial
 
-from moorings_labs import cgroups, lab_lifecycle, node_processes
+from moorings_labs.host import cgroups
 from moorings_labs.lab import Lab
+from moorings_labs.lifecycle import lab_lifecycle
+from moorings_labs.node import node_processes
 
 from . import clocks, disks, links, processes, unix_sockets
 

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from moorings_core.kernel.nftables import libnftables
 from moorings_core.ports import dns
-from moorings_labs import network
 from moorings_labs.lab import Lab
+from moorings_labs.networking import network
 
 from . import components
 from .processes import FaultError, require_running

@@ -9,10 +9,11 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import TypeVar
 
-from moorings_labs import cgroups, node_processes
+from moorings_core.terminal.progress import say
+from moorings_labs.host import cgroups
 from moorings_labs.lab import Lab, LabError, LabTimeout, NoSuchNode
-from moorings_labs.node_processes import send
-from moorings_labs.progress import say
+from moorings_labs.node import node_processes
+from moorings_labs.node.node_processes import send
 
 T = TypeVar("T")
 WAIT_SECONDS, POLL_SECONDS = 20.0, 0.01

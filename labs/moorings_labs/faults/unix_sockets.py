@@ -6,8 +6,8 @@ import os
 from pathlib import Path
 
 from moorings_core import atomic_files
-from moorings_labs import node_processes
 from moorings_labs.lab import Lab
+from moorings_labs.node import node_processes
 
 from . import components
 from .processes import FaultError, wait_until

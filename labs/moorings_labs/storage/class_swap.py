@@ -24,7 +24,7 @@ from moorings_core.controllers.volumes.moves.preflight import Refused, check_pod
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import StorageConfig
 from moorings_core.ports.objects import Key, Object, key_of
-from moorings_labs.progress import say
+from moorings_core.terminal.progress import say
 
 from . import moves, new_drivers
 from .class_objects import BACKUP, class_or_backup, create_helper, delete_class, find_helper, replace_class

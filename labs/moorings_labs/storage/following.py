@@ -15,8 +15,8 @@ from moorings_core.controllers.volumes.moves.state import NEW, own_name
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import MooringsError, NotFound, ServerTimeout, ServiceUnavailable
 from moorings_core.ports.objects import Object
-from moorings_labs.output import Row
-from moorings_labs.progress import CLEAR_LINE, say
+from moorings_core.terminal.output import Row
+from moorings_core.terminal.progress import CLEAR_LINE, say
 
 POLL_SECONDS, BAR_WIDTH = 0.2, 20
 COLUMNS = ("namespace", "claim", "phase", "progress", "left", "message")

@@ -23,8 +23,8 @@ from moorings_core.controllers.volumes.moves.start import is_over
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict, MooringsError, NotFound
 from moorings_core.ports.objects import Key, Object, key_of
-from moorings_labs import output
-from moorings_labs.progress import say
+from moorings_core.terminal import output
+from moorings_core.terminal.progress import say
 from moorings_labs.swap import SwapTimeout
 
 from . import class_plan, following, former_volumes, moves

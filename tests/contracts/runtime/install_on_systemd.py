@@ -5,7 +5,7 @@ import sys
 from pathlib import Path
 
 from moorings_labs.cluster import run
-from moorings_labs.image_archive import DEMO
+from moorings_labs.image.image_archive import DEMO
 
 SECONDS = 300
 CLUSTER = "network: {backend: routed, swapTo: [routed]}\nstorage: []\nkubelet: {evictionHard: {}, imageGCHighThresholdPercent: 100}\n"

@@ -9,7 +9,7 @@ from moorings_core.cri.remote_runtime import CriRuntime
 from moorings_core.kubelet.cgroup_drivers import CONTROL, ROOT, driver
 from moorings_core.kubelet.cgroups import PodCgroups
 from moorings_core.ports.runtime import POD_UID, ContainerSpec, Namespaces, Resources, SandboxSpec
-from moorings_labs.image_archive import DEMO
+from moorings_labs.image.image_archive import DEMO
 
 UID = "11aa-22bb"
 RESOURCES = {"requests": {"cpu": "500m"}, "limits": {"cpu": "1500m", "memory": "64Mi"}}

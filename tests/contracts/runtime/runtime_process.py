@@ -13,9 +13,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from moorings_labs import cgroups, golden_image, image_archive, oci_runtime
-from moorings_labs.node_files import PRIVATE
-from moorings_labs.node_init import __file__ as INIT
+from moorings_labs.host import cgroups, oci_runtime
+from moorings_labs.image import golden_image, image_archive
+from moorings_labs.node.node_files import PRIVATE
+from moorings_labs.node.node_init import __file__ as INIT
 
 START_SECONDS = 90.0
 WHEN_LET = 'while [ -e "$0" ]; do sleep 0.05; done; exec "$@"'

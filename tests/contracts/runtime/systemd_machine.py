@@ -14,7 +14,7 @@ import sys
 import time
 from pathlib import Path
 
-from moorings_labs import golden_image, image_archive
+from moorings_labs.image import golden_image, image_archive
 from tests.vm import machine
 
 SYSTEMD = Path("/lib/systemd/systemd")

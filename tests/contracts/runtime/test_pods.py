@@ -31,7 +31,7 @@ from moorings_core.kubelet.volumes.volume_manager import VolumeManager
 from moorings_core.ports.cluster import ClusterConfig, Timing
 from moorings_core.ports.errors import BadRequest
 from moorings_core.store.memory import MemoryStore
-from moorings_labs.image_archive import DEMO
+from moorings_labs.image.image_archive import DEMO
 from moorings_testing import waiting
 
 pytestmark = [pytest.mark.node, pytest.mark.skipif(os.geteuid() != 0, reason="containerd needs root")]

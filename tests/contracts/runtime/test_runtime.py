@@ -16,8 +16,8 @@ from moorings_core.kubelet.pleg import PodLifecycleEventGenerator
 from moorings_core.kubelet.pod_actions import ProbeView
 from moorings_core.kubelet.probes import ContainerProbes
 from moorings_core.ports.runtime import POD_UID, Resources, RuntimeFailure, RuntimeUnreachable
-from moorings_labs import doctor
-from moorings_labs.image_archive import DEMO
+from moorings_labs.host import doctor
+from moorings_labs.image.image_archive import DEMO
 from moorings_testing.contracts.runtime import RuntimeContract, started
 
 pytestmark = [pytest.mark.node, pytest.mark.skipif(os.geteuid() != 0, reason="containerd needs root")]

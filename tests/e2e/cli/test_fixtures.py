@@ -7,8 +7,9 @@ import sys
 
 import pytest
 
-from moorings_labs import layout, leak_check
+from moorings_labs import layout
 from moorings_labs.cluster import run
+from moorings_labs.host import leak_check
 from moorings_labs.pytest_plugin import text_of
 from tests.e2e.cli.test_lab_lifecycle import await_path, what_changed
 

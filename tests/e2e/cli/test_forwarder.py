@@ -12,7 +12,7 @@ from contextlib import closing, contextmanager
 
 import pytest
 
-from moorings_labs import port_publishing
+from moorings_labs.access import port_publishing
 
 HERE = "127.0.0.1"
 

@@ -12,8 +12,9 @@ from pathlib import Path
 
 import pytest
 
-from moorings_labs import layout, leak_check
+from moorings_labs import layout
 from moorings_labs.cluster import Cluster, run
+from moorings_labs.host import leak_check
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(240)]
 MOORINGS = [sys.executable, "-m", "moorings_core.cli"]

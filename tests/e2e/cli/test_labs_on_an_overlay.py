@@ -5,7 +5,9 @@ import subprocess
 import pytest
 
 from moorings_core.kernel import mounts
-from moorings_labs import doctor, golden_image, layout, snapshotter
+from moorings_labs import layout
+from moorings_labs.host import doctor, snapshotter
+from moorings_labs.image import golden_image
 
 
 @pytest.fixture

@@ -5,7 +5,8 @@ import subprocess
 import pytest
 
 from moorings_core.kernel import loop_devices, mounts
-from moorings_labs import layout, leak_check
+from moorings_labs import layout
+from moorings_labs.host import leak_check
 from moorings_labs.layout import Layout
 
 

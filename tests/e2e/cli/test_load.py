@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from moorings_labs import golden_image, host_images, image_archive
 from moorings_labs.cluster import run
+from moorings_labs.image import golden_image, host_images, image_archive
 
 BUILD = Path(__file__).parents[3] / "build"
 LIBRARIES = (f"usr/lib/{platform.machine()}-linux-gnu", f"lib/{platform.machine()}-linux-gnu")

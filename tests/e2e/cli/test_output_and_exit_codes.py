@@ -8,8 +8,8 @@ import sys
 import pytest
 import yaml
 
-from moorings_labs import image_architecture, image_archive
 from moorings_labs.cluster import run
+from moorings_labs.image import image_architecture, image_archive
 
 pytestmark = pytest.mark.lab
 MOORINGS = [sys.executable, "-m", "moorings_core.cli"]

@@ -13,10 +13,11 @@ import pytest
 from moorings_core import atomic_files
 from moorings_core.pki.authority import Authority
 from moorings_core.pki.kubeconfig import kubeconfig
-from moorings_labs import kubeconfig_contexts, layout
+from moorings_labs import layout
+from moorings_labs.access import kubeconfig_contexts
+from moorings_labs.access.kubeconfig_contexts import KubeconfigTarget
+from moorings_labs.access.kubeconfig_file import merged
 from moorings_labs.cluster import Cluster, run
-from moorings_labs.kubeconfig_contexts import KubeconfigTarget
-from moorings_labs.kubeconfig_file import merged
 from moorings_labs.layout import Layout
 
 KUBECTL = Cluster("none").kubectl_command()[0]

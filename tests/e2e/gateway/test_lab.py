@@ -8,8 +8,9 @@ import sys
 
 import pytest
 
-from moorings_labs import layout, leak_check
+from moorings_labs import layout
 from moorings_labs.cluster import run
+from moorings_labs.host import leak_check
 from tests.e2e.lab import places
 
 pytestmark = pytest.mark.lab

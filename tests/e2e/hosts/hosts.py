@@ -9,8 +9,9 @@ import sys
 import time
 from pathlib import Path
 
-from moorings_labs import cgroups, golden_image
 from moorings_labs.cluster import CommandFailed, run
+from moorings_labs.host import cgroups
+from moorings_labs.image import golden_image
 
 MOORINGS = [sys.executable, "-m", "moorings_core.cli"]
 SERVER, NODE, OUTSIDE = "198.18.7.1", "198.18.7.2", "198.18.7.254"

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from moorings_core.kernel.bpf import cgroups
-from moorings_labs.cgroups import SYSTEM
+from moorings_labs.host.cgroups import SYSTEM
 
 from .places import Place
 

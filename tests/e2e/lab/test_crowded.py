@@ -9,8 +9,8 @@ import pytest
 from moorings_core.cri import shared_shim
 from moorings_core.ports.cluster import UNCROWDED_NODES
 from moorings_core.ports.runtime import SHIM_GROUP
-from moorings_labs import cgroups
-from moorings_labs.node_processes import command_line, first_process, program_of
+from moorings_labs.host import cgroups
+from moorings_labs.node.node_processes import command_line, first_process, program_of
 from tests.e2e.own_lab import own_lab
 
 from . import places

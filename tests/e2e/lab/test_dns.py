@@ -9,8 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from moorings_labs import layout, leak_check
+from moorings_labs import layout
 from moorings_labs.cluster import run
+from moorings_labs.host import leak_check
 
 from . import places
 

@@ -22,7 +22,9 @@ import pytest
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.pki.authority import Authority
 from moorings_core.pki.node_credentials import NodeCredentials
-from moorings_labs import cgroups, image_architecture, node_processes
+from moorings_labs.host import cgroups
+from moorings_labs.image import image_architecture
+from moorings_labs.node import node_processes
 
 from . import places
 from .pods_support import container, pod, room, secret

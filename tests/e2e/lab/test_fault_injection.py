@@ -8,8 +8,10 @@ from datetime import datetime
 import pytest
 
 from moorings_core.kernel.namespaces import call_in
-from moorings_labs import cgroups, node_processes, pytest_plugin
+from moorings_labs import pytest_plugin
 from moorings_labs.cluster import Cluster
+from moorings_labs.host import cgroups
+from moorings_labs.node import node_processes
 from tests.faults import cells, workloads
 from tests.faults.trial import Trials
 

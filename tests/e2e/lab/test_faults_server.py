@@ -10,7 +10,8 @@ import subprocess
 import pytest
 import yaml
 
-from moorings_labs import layout, leak_check
+from moorings_labs import layout
+from moorings_labs.host import leak_check
 
 pytestmark = pytest.mark.lab
 IMAGE = "moorings.dev/busybox:1"

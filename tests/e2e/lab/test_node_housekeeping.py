@@ -12,9 +12,10 @@ from contextlib import contextmanager, suppress
 import pytest
 
 from moorings_core.kubelet.cgroup_drivers import ROOT, is_unified
-from moorings_labs import leak_check, pytest_plugin
+from moorings_labs import pytest_plugin
 from moorings_labs.cluster import Cluster, run
-from moorings_labs.image_archive import Image, write_archive
+from moorings_labs.host import leak_check
+from moorings_labs.image.image_archive import Image, write_archive
 from tests import registry
 
 from . import places

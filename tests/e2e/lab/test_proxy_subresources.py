@@ -6,8 +6,8 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from moorings_core import websocket
 from moorings_core.client.kubeconfig import load, tls_context
+from moorings_core.http import websocket
 
 from .pods_support import room
 

@@ -12,7 +12,7 @@ import pytest
 
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import VOLUME_MOVES
-from moorings_labs import leak_check
+from moorings_labs.host import leak_check
 from tests.e2e.lab import places
 from tests.e2e.lab.test_faults_server import server_process, wait_server
 from tests.gates.rotation import every_nth, offset

@@ -11,7 +11,7 @@ from prometheus_client.parser import text_string_to_metric_families
 from moorings_core.api.metrics_endpoint import Metrics
 from moorings_core.api.non_resource_urls import prefers_protobuf
 from moorings_core.api.request_info import parse
-from moorings_core.native_histogram import MAX_BUCKETS, ZERO_THRESHOLD, NativeHistogram
+from moorings_core.monitoring.native_histogram import MAX_BUCKETS, ZERO_THRESHOLD, NativeHistogram
 from moorings_core.protos import prometheus_pb2 as prometheus
 
 POD = parse("/api/v1/namespaces/d/pods/p")

@@ -12,7 +12,7 @@ from moorings_core.config.json_schema import schema
 from moorings_core.config.validation import validate
 from moorings_core.ports.cluster import AddonConfig, ClusterConfig
 from moorings_core.ports.server import ServerContext
-from moorings_labs.doctor import addon_checks, examine
+from moorings_labs.host.doctor import addon_checks, examine
 
 SERVER = ServerContext(None, ClusterConfig())
 HALF = """

@@ -5,9 +5,9 @@ import struct
 
 import pytest
 
-from moorings_core import websocket
-from moorings_core.duplex import websocket_messages
-from moorings_core.websocket import BINARY, CLOSE, CONTINUATION, PING, TEXT, Reader, WebSocketError, frame, masked_frame
+from moorings_core.http import websocket
+from moorings_core.http.duplex import websocket_messages
+from moorings_core.http.websocket import BINARY, CLOSE, CONTINUATION, PING, TEXT, Reader, WebSocketError, frame, masked_frame
 
 FIN = 0x80
 

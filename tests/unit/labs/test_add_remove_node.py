@@ -2,11 +2,14 @@
 
 import pytest
 
+from moorings_core.client import drain
 from moorings_core.config import load_text
 from moorings_core.ports.cluster import LabNode
-from moorings_labs import add_remove_node, drain, layout, node_overrides
+from moorings_labs import layout
 from moorings_labs.layout import MAX_NODES, Layout, NoSubnet, State
-from moorings_labs.network import position
+from moorings_labs.lifecycle import add_remove_node
+from moorings_labs.networking.network import position
+from moorings_labs.node import node_overrides
 
 STATE = State("demo", 7, (("server", "100.64.7.10"), ("node-1", "100.64.7.11"), ("node-3", "100.64.7.13")))
 

@@ -10,8 +10,8 @@ from moorings_core.pki.authority import Authority
 from moorings_core.pki.kubeconfig import embedded_certificate, with_certificate
 from moorings_core.pki.node_credentials import NodeCredentials
 from moorings_core.pki.validity import validity
-from moorings_labs import certificates
 from moorings_labs.layout import Layout, State
+from moorings_labs.lifecycle import certificates
 
 
 @pytest.mark.security(14)

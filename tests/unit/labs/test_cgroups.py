@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorings_labs import cgroups
+from moorings_labs.host import cgroups
 
 
 def controller(root, name, **files):

@@ -6,13 +6,14 @@ import pytest
 from click.testing import CliRunner
 
 from moorings_core import atomic_files
+from moorings_core.client import drain
+from moorings_core.client.drain import DrainRefused
 from moorings_core.client.resources import CONFIG_MAPS, NODES, PODS
 from moorings_core.pki.authority import Authority
 from moorings_core.pki.kubeconfig import kubeconfig
 from moorings_core.ports.errors import AlreadyExists, NotFound
-from moorings_labs import cloud_nodes, drain
+from moorings_labs import cloud_nodes
 from moorings_labs.cli.node import node as verbs
-from moorings_labs.drain import DrainRefused
 from moorings_testing import node, pod
 
 
@@ -127,5 +128,5 @@ async def test_a_drain_spares_the_next_pod_of_the_same_name(api):
     first = await api.create(pod("db-0", nodeName="node-1"))
     await api.client.delete(PODS, "db-0", "default", grace=0)
     second = await api.create(pod("db-0", nodeName="node-2"))
-    assert await drain._evict(api.client, [first], 5) == {}
+    assert await drain.evict(api.client, [first], 5) == {}
     assert await api.client.get(PODS, "db-0", "default") == second

@@ -5,7 +5,8 @@ import platform
 
 import pytest
 
-from moorings_labs import cluster_needs, doctor
+from moorings_labs.host import doctor
+from moorings_labs.lifecycle import cluster_needs
 
 
 def needed(text):

@@ -6,8 +6,8 @@ import socket
 import pytest
 
 from moorings_core.kernel import filesystems
-from moorings_labs.doctor import CHECKS, Check, MissingRequirement, examine, link, reflink, require
-from moorings_labs.doctor import OPTIONAL as RARE
+from moorings_labs.host.doctor import CHECKS, Check, MissingRequirement, examine, link, reflink, require
+from moorings_labs.host.doctor import OPTIONAL as RARE
 
 GOOD = Check("good", lambda: "", "nothing")
 NEEDED = Check("bad", lambda: "the thing is not there (apt-get install thing)", "pods", needed=True)

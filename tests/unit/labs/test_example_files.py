@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorings_labs.example_files import SUMMARIES, NoSuchExample, TargetExists, catalog, copy
+from moorings_labs.bundled.example_files import SUMMARIES, NoSuchExample, TargetExists, catalog, copy
 
 
 def test_every_example_has_a_summary_and_a_name_of_its_own():

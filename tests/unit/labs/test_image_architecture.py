@@ -5,7 +5,8 @@ import platform
 
 import pytest
 
-from moorings_labs import image_archive, image_loading
+from moorings_labs.image import image_archive
+from moorings_labs.lifecycle import image_loading
 
 
 @pytest.mark.parametrize("compressed", [False, True])

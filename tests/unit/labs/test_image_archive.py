@@ -6,7 +6,7 @@ import tarfile
 
 import pytest
 
-from moorings_labs import image_archive
+from moorings_labs.image import image_archive
 
 
 @pytest.mark.slow

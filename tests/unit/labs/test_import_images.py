@@ -5,8 +5,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from moorings_labs import image_loading
 from moorings_labs.lab import LabTimeout
+from moorings_labs.lifecycle import image_loading
 
 
 @pytest.fixture

@@ -3,7 +3,7 @@
 import os
 import signal
 
-from moorings_labs.node_init import Child
+from moorings_labs.node.node_init import Child
 
 
 def test_programs_start_with_unblocked_signals(tmp_path):

@@ -5,8 +5,8 @@ from ipaddress import IPv4Network
 import pytest
 
 from moorings_labs import layout
+from moorings_labs.host.leak_check import Owner, Resource, difference, leftovers
 from moorings_labs.layout import Layout, State
-from moorings_labs.leak_check import Owner, Resource, difference, leftovers
 
 DEMO = Layout("demo", 7)
 

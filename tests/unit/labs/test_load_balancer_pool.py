@@ -5,7 +5,7 @@ import yaml
 
 from moorings_core.config import load_text
 from moorings_labs.layout import Layout
-from moorings_labs.load_balancer_pool import with_pools
+from moorings_labs.networking.load_balancer_pool import with_pools
 
 LAYOUT = Layout("one", 7)
 

@@ -4,7 +4,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from moorings_labs.layout import Layout, State
-from moorings_labs.network import MACHINE, View, plan
+from moorings_labs.networking.network import MACHINE, View, plan
 
 LAYOUT = Layout("demo", 7)
 STATE = State("demo", 7, (("server", "100.64.7.10"), ("node-1", "100.64.7.11"), ("node-2", "100.64.7.12")))

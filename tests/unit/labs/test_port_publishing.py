@@ -7,7 +7,7 @@ import pytest
 from moorings_core.config import ConfigError, load_text
 from moorings_core.config.published_ports import parse, written
 from moorings_core.ports.cluster import LabNode, PublishedPort
-from moorings_labs import port_publishing
+from moorings_labs.access import port_publishing
 from moorings_labs.layout import State
 
 NODES = (LabNode("server", ("server",)), LabNode("node-1", ports=(PublishedPort(8443, 443),)), LabNode("node-2"))

@@ -6,8 +6,9 @@ from ipaddress import IPv4Network
 import pytest
 
 from moorings_core.config import ConfigError, load_text
-from moorings_labs import change_plan, layout, preflight
+from moorings_labs import change_plan, layout
 from moorings_labs.layout import Layout
+from moorings_labs.lifecycle import preflight
 
 
 @pytest.fixture(autouse=True)

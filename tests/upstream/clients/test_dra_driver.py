@@ -9,8 +9,8 @@ import re
 import pytest
 import yaml
 
-from moorings_labs import image_archive
-from moorings_labs.image_archive import DEMO, Image
+from moorings_labs.image import image_archive
+from moorings_labs.image.image_archive import DEMO, Image
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(240)]
 CLUSTER = "lab: {profile: fast, nodes: [{name: server, roles: [server]}, {count: 1}]}"

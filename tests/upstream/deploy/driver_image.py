@@ -10,7 +10,7 @@ import sysconfig
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
-from moorings_labs.image_archive import Image
+from moorings_labs.image.image_archive import Image
 
 REPOSITORY = Path(__file__).parents[3]
 PROGRAMS = ("mkfs.ext4", "mkfs.xfs", "mkfs.btrfs", "e2fsck", "resize2fs")

@@ -8,7 +8,7 @@ from dataclasses import replace
 import pytest
 import yaml
 
-from moorings_labs import image_archive
+from moorings_labs.image import image_archive
 
 from .driver_image import SITE, image
 from .test_manifests import MANIFESTS, SIDECARS, UPSTREAM

@@ -8,7 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from moorings_labs import image_archive, layout
+from moorings_labs import layout
+from moorings_labs.image import image_archive
 
 from .driver_image import REPOSITORY, image
 

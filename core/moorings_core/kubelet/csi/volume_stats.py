@@ -13,7 +13,7 @@ from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS
 from moorings_core.log import get_logger
-from moorings_core.metrics import Metric, register_source
+from moorings_core.monitoring.metrics import Metric, register_source
 from moorings_core.ports.objects import Object
 from moorings_core.protos import csi_pb2 as csi
 

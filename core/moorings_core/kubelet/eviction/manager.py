@@ -12,7 +12,7 @@ from moorings_core.kubelet.node_events import reference
 from moorings_core.kubelet.pod_state import PodSettings
 from moorings_core.kubelet.pod_workers import EVICTION_SECONDS, PodWorkers
 from moorings_core.log import get_logger
-from moorings_core.metrics import Metric, register_source
+from moorings_core.monitoring.metrics import Metric, register_source
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.objects import Object
 from moorings_core.ports.runtime import RuntimeFailure

@@ -12,8 +12,8 @@ from typing import Protocol
 
 import orjson
 
-from moorings_core import websocket
-from moorings_core.duplex import websocket_messages
+from moorings_core.http import websocket
+from moorings_core.http.duplex import websocket_messages
 
 from . import spdy
 

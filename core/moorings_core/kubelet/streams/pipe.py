@@ -6,8 +6,8 @@ import asyncio
 from collections.abc import AsyncIterator, Callable, Coroutine
 from typing import Any
 
-from moorings_core import websocket
-from moorings_core.duplex import run_until_first_ends, websocket_messages
+from moorings_core.http import websocket
+from moorings_core.http.duplex import run_until_first_ends, websocket_messages
 
 CHUNK = 64 * 1024
 Copy = Callable[[asyncio.StreamReader, asyncio.StreamWriter], Coroutine[Any, Any, None]]

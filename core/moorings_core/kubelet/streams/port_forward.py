@@ -10,8 +10,8 @@ import asyncio
 from collections.abc import Sequence
 from urllib.parse import parse_qsl
 
-from moorings_core import websocket
-from moorings_core.duplex import run_until_first_ends, websocket_messages
+from moorings_core.http import websocket
+from moorings_core.http.duplex import run_until_first_ends, websocket_messages
 from moorings_core.ports.errors import BadRequest, ServiceUnavailable
 
 from . import spdy

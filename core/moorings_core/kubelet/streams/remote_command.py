@@ -13,7 +13,7 @@ from urllib.parse import urlsplit
 import orjson
 
 from moorings_core.client.transport import request_head
-from moorings_core.duplex import run_until_first_ends
+from moorings_core.http.duplex import run_until_first_ends
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import ServiceUnavailable
 

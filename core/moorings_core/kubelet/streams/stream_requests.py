@@ -10,7 +10,7 @@ from collections.abc import AsyncIterator
 from functools import partial
 from urllib.parse import parse_qsl
 
-from moorings_core import websocket
+from moorings_core.http import websocket
 from moorings_core.http.message import Request, Response, Takeover
 from moorings_core.kubelet.containers import container_named
 from moorings_core.kubelet.pod_workers import PodWorkers

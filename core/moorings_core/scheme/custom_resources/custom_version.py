@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any
 
 import orjson
 
-from moorings_core.histogram import evaluations
 from moorings_core.limits import LARGE_BYTES
+from moorings_core.monitoring.histogram import evaluations
 from moorings_core.ports.objects import Object
 from moorings_core.scheme.field_errors import FieldError, invalid
 from moorings_core.scheme.printer_column import Column

@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from moorings_labs import image_archive
 from moorings_labs.cluster import run
-from moorings_labs.image_archive import Image
+from moorings_labs.image import image_archive
+from moorings_labs.image.image_archive import Image
 
 
 @pytest.fixture(scope="module")

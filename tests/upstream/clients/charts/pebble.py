@@ -13,7 +13,7 @@ from pathlib import Path
 from moorings_core import programs
 from moorings_core.kernel.namespaces import call_in
 from moorings_labs.cluster import Cluster
-from moorings_labs.image_archive import Image
+from moorings_labs.image.image_archive import Image
 from tests.e2e.lab import places
 
 from .postgres_image import libraries

@@ -8,7 +8,7 @@ import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
-from moorings_labs.image_archive import USERS, Image
+from moorings_labs.image.image_archive import USERS, Image
 
 PACKAGES = Path(__file__).parents[4] / "build" / "postgresql"
 VERSION = next((path.name for path in PACKAGES.glob("usr/lib/postgresql/*")), "")

@@ -10,7 +10,7 @@ from cryptography import x509
 
 from moorings_labs import pytest_plugin
 from moorings_labs.cluster import Cluster
-from moorings_labs.image_archive import Image
+from moorings_labs.image.image_archive import Image
 from tests.e2e.lab import places
 
 from . import pebble

@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorings_labs.image_archive import Image
+from moorings_labs.image.image_archive import Image
 
 from .postgres_image import image
 

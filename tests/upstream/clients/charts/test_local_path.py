@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorings_labs.image_archive import Image
+from moorings_labs.image.image_archive import Image
 
 pytestmark = pytest.mark.lab
 IMAGES = ("docker.io/rancher/local-path-provisioner:v0.0.37", "docker.io/library/busybox:latest")

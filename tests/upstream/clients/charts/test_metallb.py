@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from moorings_labs.image_archive import Image
+from moorings_labs.image.image_archive import Image
 from tests.e2e.lab import places
 from tests.traffic import ask_tcp
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorings_labs.image_archive import Image
+from moorings_labs.image.image_archive import Image
 
 pytestmark = [pytest.mark.lab, pytest.mark.charts, pytest.mark.timeout(300)]
 IMAGE = "registry.k8s.io/metrics-server/metrics-server:v0.8.0"

@@ -6,7 +6,7 @@ import json
 import pytest
 
 from moorings_labs.cluster import run
-from moorings_labs.image_archive import Image
+from moorings_labs.image.image_archive import Image
 
 pytestmark = pytest.mark.lab
 IMAGE = "docker.io/bitnami/sealed-secrets-controller:0.39.1"

@@ -1,0 +1,1 @@
+"""Prometheus metrics: the registry of sources, histograms, and their formats. Each component defines its own metrics."""

@@ -1,0 +1,155 @@
+"""Keeps released import paths working: the old name of a moved module imports the new one.
+
+Both names are one module object, so classes are identical and setting a constant has an effect. Nothing in moorings uses an old name.
+Every process imports this file, so it avoids importlib.abc and importlib.util. Source: the Python reference, "The import system"; runpy.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable
+from importlib import import_module
+from importlib.machinery import ModuleSpec
+from types import CodeType, ModuleType
+
+MOVED = {
+    "moorings_core.agent.cloud_swap": "moorings_core.swaps.cloud.node",
+    "moorings_core.agent.cluster_file_informer": "moorings_core.client.cluster_file_informer",
+    "moorings_core.agent.network_swap": "moorings_core.swaps.network.node",
+    "moorings_core.agent.network_swap_plan": "moorings_core.pod_network.announcements",
+    "moorings_core.agent.passwords": "moorings_core.client.cluster_passwords",
+    "moorings_core.agent.peer_cache": "moorings_core.pod_network.peer_cache",
+    "moorings_core.agent.peer_claims": "moorings_core.pod_network.peer_claims",
+    "moorings_core.agent.peers": "moorings_core.pod_network.peers",
+    "moorings_core.agent.proxy_swap": "moorings_core.swaps.services.node",
+    "moorings_core.agent.range_holders": "moorings_core.pod_network.range_holders",
+    "moorings_core.agent.storage_swap": "moorings_core.swaps.storage.node",
+    "moorings_core.cli.addon_access": "moorings_core.server.addon_access",
+    "moorings_core.cli.backup_schedule": "moorings_core.server.backup_schedule",
+    "moorings_core.cli.ca_rotation_follower": "moorings_core.server.ca_rotation_follower",
+    "moorings_core.cli.cloud_departure": "moorings_core.swaps.cloud.departure",
+    "moorings_core.cli.cloud_swap": "moorings_core.swaps.cloud.server",
+    "moorings_core.cli.scheduled_backup": "moorings_core.server.scheduled_backup",
+    "moorings_core.cli.server_certificates": "moorings_core.server.certificates",
+    "moorings_core.cli.server_keys": "moorings_core.server.keys",
+    "moorings_core.cli.server_store": "moorings_core.server.store_choice",
+    "moorings_core.cli.stage_access": "moorings_core.server.stage_access",
+    "moorings_core.duplex": "moorings_core.http.duplex",
+    "moorings_core.histogram": "moorings_core.monitoring.histogram",
+    "moorings_core.metrics": "moorings_core.monitoring.metrics",
+    "moorings_core.metrics_protobuf": "moorings_core.monitoring.metrics_protobuf",
+    "moorings_core.native_histogram": "moorings_core.monitoring.native_histogram",
+    "moorings_core.store.swap_controller": "moorings_core.swaps.store.server",
+    "moorings_core.websocket": "moorings_core.http.websocket",
+    "moorings_labs.add_remove_node": "moorings_labs.lifecycle.add_remove_node",
+    "moorings_labs.api_port": "moorings_labs.access.api_port",
+    "moorings_labs.audit": "moorings_labs.host.leak_check",
+    "moorings_labs.bundled_files": "moorings_labs.bundled.bundled_files",
+    "moorings_labs.busybox": "moorings_labs.host.busybox",
+    "moorings_labs.certificates": "moorings_labs.lifecycle.certificates",
+    "moorings_labs.cgroups": "moorings_labs.host.cgroups",
+    "moorings_labs.cluster_needs": "moorings_labs.lifecycle.cluster_needs",
+    "moorings_labs.demo": "moorings_labs.bundled.demo",
+    "moorings_labs.direct_get": "moorings_labs.access.direct_get",
+    "moorings_labs.doctor": "moorings_labs.host.doctor",
+    "moorings_labs.drain": "moorings_core.client.drain",
+    "moorings_labs.egress_layout": "moorings_labs.networking.egress_layout",
+    "moorings_labs.example_files": "moorings_labs.bundled.example_files",
+    "moorings_labs.exchange": "moorings_labs.swap",
+    "moorings_labs.export": "moorings_labs.lifecycle.export",
+    "moorings_labs.forwarder": "moorings_labs.networking.forwarder",
+    "moorings_labs.golden": "moorings_labs.image.golden_image",
+    "moorings_labs.golden_image": "moorings_labs.image.golden_image",
+    "moorings_labs.host_images": "moorings_labs.image.host_images",
+    "moorings_labs.host_packages": "moorings_labs.host.host_packages",
+    "moorings_labs.image_architecture": "moorings_labs.image.image_architecture",
+    "moorings_labs.image_archive": "moorings_labs.image.image_archive",
+    "moorings_labs.image_loading": "moorings_labs.lifecycle.image_loading",
+    "moorings_labs.images": "moorings_labs.image.image_archive",
+    "moorings_labs.ingress_address": "moorings_labs.access.ingress_address",
+    "moorings_labs.init": "moorings_labs.node.node_init",
+    "moorings_labs.kubeconfig_contexts": "moorings_labs.access.kubeconfig_contexts",
+    "moorings_labs.kubeconfig_file": "moorings_labs.access.kubeconfig_file",
+    "moorings_labs.kubectl_program": "moorings_labs.host.kubectl_program",
+    "moorings_labs.lab_argument": "moorings_labs.cli.lab_argument",
+    "moorings_labs.lab_lifecycle": "moorings_labs.lifecycle.lab_lifecycle",
+    "moorings_labs.lab_status": "moorings_labs.lifecycle.lab_status",
+    "moorings_labs.leak_check": "moorings_labs.host.leak_check",
+    "moorings_labs.load_balancer_pool": "moorings_labs.networking.load_balancer_pool",
+    "moorings_labs.locks": "moorings_labs.lifecycle.locks",
+    "moorings_labs.name_validation": "moorings_labs.lifecycle.name_validation",
+    "moorings_labs.netns_exec": "moorings_labs.host.netns_exec",
+    "moorings_labs.network": "moorings_labs.networking.network",
+    "moorings_labs.node_files": "moorings_labs.node.node_files",
+    "moorings_labs.node_init": "moorings_labs.node.node_init",
+    "moorings_labs.node_namespaces": "moorings_labs.node.node_namespaces",
+    "moorings_labs.node_overrides": "moorings_labs.node.node_overrides",
+    "moorings_labs.node_processes": "moorings_labs.node.node_processes",
+    "moorings_labs.node_zygote": "moorings_labs.node.node_zygote",
+    "moorings_labs.oci": "moorings_labs.host.oci_runtime",
+    "moorings_labs.oci_runtime": "moorings_labs.host.oci_runtime",
+    "moorings_labs.output": "moorings_core.terminal.output",
+    "moorings_labs.pools": "moorings_labs.networking.load_balancer_pool",
+    "moorings_labs.port_publishing": "moorings_labs.access.port_publishing",
+    "moorings_labs.preflight": "moorings_labs.lifecycle.preflight",
+    "moorings_labs.progress": "moorings_core.terminal.progress",
+    "moorings_labs.reachability": "moorings_labs.access.reachability",
+    "moorings_labs.removal": "moorings_labs.lifecycle.removal",
+    "moorings_labs.signals": "moorings_core.terminal.signals",
+    "moorings_labs.simulated_nodes": "moorings_labs.lifecycle.simulated_nodes",
+    "moorings_labs.snapshotter": "moorings_labs.host.snapshotter",
+    "moorings_labs.volume_loops": "moorings_labs.host.volume_loops",
+}
+"""Old name: new name, sorted. A package's entry covers its modules"""
+
+RENAMED = {
+    "moorings_labs.golden": {"GoldenError": "GoldenImageError"},
+    "moorings_labs.oci": {"NoProgram": "NoOciRuntime"},
+}
+"""Names inside a moved module, by the module's old name"""
+
+
+def new_name(name: str) -> str | None:
+    """Return where a module has moved, None if it has not."""
+    package, _, module = name.rpartition(".")
+    return MOVED.get(name) or (f"{MOVED[package]}.{module}" if package in MOVED else None)
+
+
+def names_moved_to(*modules: str) -> Callable[[str], object]:
+    """Return the `__getattr__` of a module that stays, while some of its released names have moved to these."""
+
+    def find(name: str) -> object:
+        if not name.startswith("_"):
+            for module in map(import_module, modules):
+                if hasattr(module, name):
+                    return getattr(module, name)
+        raise AttributeError(f"no such name in this module: {name!r}")
+
+    return find
+
+
+class _Loader:
+    def __init__(self, target: str) -> None:
+        self._target = target
+
+    def create_module(self, spec: ModuleSpec) -> None:
+        return None
+
+    def exec_module(self, placeholder: ModuleType) -> None:
+        module = import_module(self._target)
+        for old, new in RENAMED.get(placeholder.__name__, {}).items():
+            setattr(module, old, getattr(module, new))
+        sys.modules[placeholder.__name__] = module
+
+    def get_code(self, name: str) -> CodeType:
+        """Serve `python -m OLD`, which a running process of a release may start after the package was upgraded."""
+        return compile(f"import runpy; runpy.run_module({self._target!r}, run_name='__main__', alter_sys=True)", name, "exec")
+
+
+class Finder:
+    """Must precede Python's path finder, which would load a moved package's modules a second time under their old names."""
+
+    def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:
+        """Return the spec of an old name."""
+        successor = new_name(name)
+        return ModuleSpec(name, _Loader(successor)) if successor else None  # type: ignore[arg-type]

@@ -1,0 +1,1 @@
+"""Adds nodes to a running cluster and removes them."""

@@ -1,0 +1,119 @@
+"""The lab argument of commands: NAME, --name NAME or LAB/NODE; default: the lab that `up` created without a name.
+
+Only click is imported here, as in `cli`.
+"""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import click
+from click.core import ParameterSource
+from click.shell_completion import CompletionItem
+
+Verb = Callable[..., Any]
+DEFAULT = "moorings"
+
+
+def _labs(context: click.Context, parameter: click.Parameter, incomplete: str) -> list[CompletionItem]:
+    """Complete the names of labs, as far as this user may read them."""
+    from moorings_core.ports.errors import MooringsError
+    from moorings_labs import layout
+
+    try:
+        return [CompletionItem(state.name) for state in layout.all_labs() if state.name.startswith(incomplete)]
+    except (MooringsError, OSError):
+        return []
+
+
+def _nodes(context: click.Context, parameter: click.Parameter, incomplete: str) -> list[CompletionItem]:
+    """Complete the names of a lab's nodes."""
+    from moorings_core.ports.errors import MooringsError
+    from moorings_labs import layout
+
+    try:
+        state = layout.load(resolve(context.params.get("name")))
+        return [CompletionItem(node) for node, _ in (state.nodes if state else ()) if node.startswith(incomplete)]
+    except (MooringsError, OSError):
+        return []
+
+
+OPTION = click.option(
+    "--name",
+    envvar="MOORINGS_LAB_NAME",
+    metavar="LAB",
+    shell_complete=_labs,
+    help="the lab; default: the one created by `up` without a name",
+)
+ARGUMENT = click.argument("lab", required=False, metavar="[LAB]", shell_complete=_labs)
+NODE = click.argument("node_name", metavar="[LAB/]NODE", shell_complete=_nodes)
+
+
+def with_lab_argument(verb: Verb) -> Verb:
+    """Give a verb its lab as `name`: from its last word or from --name, None without either."""
+
+    @functools.wraps(verb)
+    def called(*words: Any, name: str | None, lab: str | None, **options: Any) -> Any:
+        return verb(*words, name=one_of(lab, name), **options)
+
+    return ARGUMENT(OPTION(called))
+
+
+def one_of(word: str | None, option: str | None) -> str | None:
+    """Return the lab that a word or --name names; a word goes before the environment. Raises UsageError where they differ."""
+    if word is None:
+        return option
+    given = click.get_current_context().get_parameter_source("name") is ParameterSource.COMMANDLINE
+    if given and option != word:
+        raise click.UsageError(f"two labs are named, {word!r} and {option!r}: leave one out")
+    return word
+
+
+def resolve(name: str | None) -> str:
+    """Return the name of the lab that a verb means. Raises UsageError where that is not clear, BadName."""
+    from moorings_labs import layout
+    from moorings_labs.lifecycle import name_validation
+
+    if name is not None:
+        return name if layout.load(name) is not None else name_validation.check_lab(name)
+    labs = [state.name for state in layout.all_labs() if state.unnamed or state.name == DEFAULT]
+    if len(labs) > 1:
+        raise click.UsageError(f"several labs exist, {', '.join(labs)}: choose one with --name")
+    return labs[0] if labs else DEFAULT
+
+
+def kubeconfig(lab: str) -> Path:
+    """Return the administrator's kubeconfig of a lab, for verbs of other packages. Raises LabError, BadName."""
+    from moorings_labs.lab import find_lab, need_server
+
+    found = find_lab(resolve(lab))
+    need_server(found)
+    return found.layout.kubeconfig
+
+
+def node_of(text: str, name: str | None) -> tuple[str, str]:
+    """Return the lab and the node that [LAB/]NODE and --name mean. Raises UsageError, BadName."""
+    from moorings_labs.lifecycle import name_validation
+
+    lab, node = name_validation.split_node(text)
+    return resolve(one_of(lab, name)), node
+
+
+def for_up(given: str | None, declared: str) -> tuple[str, bool]:
+    """Return the name of the lab that `up` makes or finishes, and whether the command line gave no name.
+
+    declared: the metadata.name of its cluster file. A lab "moorings" that was made from a file of that name is this lab: files did not
+    name labs in the first release.
+    """
+    from moorings_labs import layout
+    from moorings_labs.lab import find_lab
+    from moorings_labs.lifecycle import name_validation
+
+    if given is not None:
+        return (given if layout.load(given) is not None else name_validation.check_lab(given)), False
+    if layout.load(declared) is None and layout.load(DEFAULT) is not None and find_lab(DEFAULT).config.name == declared:
+        return DEFAULT, True
+    return declared, True

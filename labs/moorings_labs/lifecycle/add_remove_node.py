@@ -1,0 +1,129 @@
+"""`moorings node add` and `node remove`: adds nodes to a running lab, drains and removes them.
+
+The state is written to disk first, as by `up`: an `add` that was killed is finished by the next `up`, a `remove` by the next `remove`.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import re
+import shutil
+from collections.abc import Sequence
+from dataclasses import replace
+
+from moorings_core.client import drain
+from moorings_core.client.http import HttpClient
+from moorings_core.operations.nodes import node_removal
+from moorings_core.ports.cluster import LabNode
+from moorings_core.terminal.progress import say, step
+from moorings_labs.egress import control as egress
+from moorings_labs.host import volume_loops
+from moorings_labs.image import golden_image
+from moorings_labs.lab import Lab, LabError, find_lab, has_ipv6, need_server
+from moorings_labs.layout import FIRST_NODE, MAX_NODES, Layout, NoSubnet, State
+from moorings_labs.networking import network
+from moorings_labs.node import node_overrides, node_processes
+
+from . import certificates, lab_lifecycle, name_validation, removal
+from .locks import locked
+
+
+class NodeExists(LabError):
+    """The lab has a node of that name already."""
+
+
+def next_name(taken: Sequence[str]) -> str:
+    """Return the name of the next node: one more than the last number in use."""
+    numbers = [int(found[1]) for name in taken if (found := re.fullmatch(r"node-(\d+)", name))]
+    return f"node-{max(numbers, default=0) + 1}"
+
+
+def with_address(state: State, name: str) -> State:
+    """Return the state with a node of that name and a free address; one that is there keeps its own. Raises NoSubnet."""
+    if name in dict(state.nodes):
+        return state
+    taken = {address for _, address in state.nodes}
+    layout = Layout(state.name, state.number)
+    free = [address for i in range(MAX_NODES) if (address := layout.address(FIRST_NODE + i)) not in taken]
+    if not free:
+        raise NoSubnet(f"lab {state.name} has {len(taken)} nodes: its subnet has no address for another one")
+    return replace(state, nodes=(*state.nodes, (name, free[0])))
+
+
+async def add(name: str, node: LabNode, timeout: float) -> None:
+    """Add a node to a running lab and return when it is Ready. Raises LabError, NodeExists, BadName, NoSubnet, LabTimeout."""
+    with locked(name):
+        lab = find_lab(name)
+        need_server(lab)
+        node = replace(node, name=name_validation.check_node(node.name or next_name([n.name for n in lab.config.lab.nodes])))
+        if any(other.name == node.name for other in lab.config.lab.nodes):
+            raise NodeExists(f"lab {name} has a node {node.name} already; `moorings node start {node.name}` gives it its power back")
+        with_address(lab.state, node.name).save(lab.layout)
+        node_overrides.save(lab.layout, node_overrides.load(lab.layout).with_node(node))
+        try:
+            await _join(find_lab(name), node.name, timeout)
+        except BaseException:
+            with step(f"undoing what was made of {node.name}"):
+                await _leave(find_lab(name), node.name)
+            raise
+
+
+async def remove(name: str, node: str, timeout: float, *, force: bool = False, dry_run: bool = False) -> None:
+    """Drain a node, then remove it with everything on it.
+
+    Raises drain.DrainRefused, and the node stays, where that would lose data or break a PodDisruptionBudget; with force that is only said.
+    """
+    with locked(name):
+        lab = find_lab(name)
+        plan = lab.plan(node)
+        if plan.is_server:
+            raise LabError(f"{node} is the server of lab {name}: without it there is no lab (`moorings down {name}`)")
+        if len([n for n in lab.config.lab.nodes if "node" in n.roles]) == 1 and not force:
+            raise LabError(f"{node} is the last node that pods of lab {name} can run on: --force removes it nevertheless")
+        need_server(lab)
+        removal.require_no_mounts([plan.root.resolve(), lab.layout.node_run(node)])
+        client = HttpClient.from_kubeconfig(lab.layout.kubeconfig)
+        try:
+            if dry_run:
+                await node_removal.preview(client, node, force=force)
+                say(f"would delete {node} and its disk {plan.root}")
+                return
+            running = bool(node_processes.pid_of(lab.layout, node))
+            with step(f"moving the pods of {node}"):
+                losses = await drain.drain(client, node, timeout, running=running, force=force, report=say)
+            for loss in losses:
+                say(f"  {loss}")
+            with step(f"removing {node}"):
+                await node_processes.power_off(lab.layout, node)  # first: an agent that starts registers the Node again
+                await node_removal.delete_node(client, node, timeout)
+                await _leave(lab, node)
+        finally:
+            await client.close()
+
+
+async def _join(lab: Lab, node: str, timeout: float) -> None:
+    plan = lab.plan(node)
+    with step(f"making {node}"):
+        await network.make(lab.layout, lab.state, {node}, six=has_ipv6(lab.config))
+        await egress.resume(lab, timeout)
+        await asyncio.to_thread(certificates.make, lab.layout, lab.state, lab.config)
+        prepared = await asyncio.to_thread(golden_image.directory)
+        await asyncio.to_thread(lab_lifecycle.start_machine, plan, prepared)
+    with step(f"{node} ready"):
+        await lab_lifecycle.ready(lab, {node}, timeout)
+    await asyncio.to_thread(lab_lifecycle.publish_ports, lab)
+
+
+async def _leave(lab: Lab, node: str) -> None:
+    """Remove what a node has on this machine, and then from what is written down."""
+    layout, root = lab.layout, lab.layout.node_root(node)
+    await node_processes.power_off(layout, node)
+    await network.remove_port(layout, dict(lab.state.nodes)[node])
+    await network.remove_namespaces(layout.namespace(node))
+    await asyncio.to_thread(volume_loops.release, root)
+    for directory in (root, layout.node_run(node), layout.pki / node):
+        if directory.exists():
+            await asyncio.to_thread(shutil.rmtree, directory)
+    node_overrides.save(layout, node_overrides.load(layout).without(node))
+    replace(lab.state, nodes=tuple(pair for pair in lab.state.nodes if pair[0] != node)).save(layout)
+    await asyncio.to_thread(lab_lifecycle.publish_ports, find_lab(lab.state.name))

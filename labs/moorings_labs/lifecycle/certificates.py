@@ -1,0 +1,53 @@
+"""Certificates of a lab: created once and kept in its directory; `up` issues those again that a long pause has let expire."""
+
+from __future__ import annotations
+
+import ipaddress
+from datetime import UTC, datetime
+from pathlib import Path
+
+from moorings_core import atomic_files
+from moorings_core.pki.authority import KUBELET_CLIENT, Authority
+from moorings_core.pki.kubeconfig import embedded_certificate, kubeconfig
+from moorings_core.pki.node_credentials import NodeCredentials
+from moorings_core.pki.validity import validity
+from moorings_core.ports.cluster import ClusterConfig
+from moorings_labs.layout import Layout, State
+
+
+def make(layout: Layout, state: State, config: ClusterConfig) -> None:
+    """Create what is missing: the CA, the certificates of the server and of every node, the administrator's kubeconfig."""
+    authority = Authority.load_or_create(layout.pki, config.name)
+    servers = {n.name for n in config.lab.nodes if "server" in n.roles}
+    url = f"https://{next(a for n, a in state.nodes if n in servers)}:{config.server.port}"
+    now = datetime.now(UTC)
+    for name, address in state.nodes:
+        credentials = NodeCredentials(layout.pki / name)
+        if not credentials.exist() or validity(credentials.certificate.read_bytes()).end < now:
+            credentials.issue(authority, state.name, url, name, [address, layout.address6(address)])
+        if name in servers:
+            _server(layout, authority, name, address, config)
+    if not layout.kubeconfig.exists() or _is_due(layout.kubeconfig, now):
+        admin = authority.issue("admin", organizations=["system:masters"])
+        atomic_files.write(layout.kubeconfig, kubeconfig(state.name, url, authority.cert_pem, "admin", admin))
+
+
+def _is_due(file: Path, now: datetime) -> bool:
+    try:
+        return validity(embedded_certificate(file.read_bytes())).due < now
+    except ValueError:  # the user has made it their own
+        return False
+
+
+def _server(layout: Layout, authority: Authority, name: str, address: str, config: ClusterConfig) -> None:
+    pki = layout.node_root(name) / "server" / "pki"
+    pki.mkdir(parents=True, exist_ok=True, mode=0o700)
+    if not (pki / "ca.key").exists():  # with it the server signs certificate requests
+        authority.certificate.write(pki, "ca")
+    if (pki / "agent-client.crt").exists():
+        return
+    first = str(ipaddress.ip_network(config.services.cidrs[0])[1])
+    names = ["kubernetes", "kubernetes.default", "kubernetes.default.svc", f"kubernetes.default.svc.{config.services.dns.domain}"]
+    hosts = [address, layout.address6(address), "127.0.0.1", "localhost", first, name, *names]
+    authority.issue("kube-apiserver", hosts=hosts).write(pki, "server")
+    authority.issue(KUBELET_CLIENT).write(pki, "agent-client")

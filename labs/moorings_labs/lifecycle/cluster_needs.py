@@ -1,0 +1,65 @@
+"""Which of doctor's checks a cluster file depends on."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from functools import partial
+
+from moorings_core.config import load_text
+from moorings_core.config.parameters import uses
+from moorings_core.config.validation import validate
+from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.errors import MooringsError
+from moorings_core.simulated_nodes.stage_loading import load_stages
+from moorings_labs.egress import mode
+from moorings_labs.host import doctor
+
+from . import preflight
+
+BACKEND_CHECKS = {
+    "vxlan": ("vxlan",),
+    "ipvs": ("ip_vs",),
+    "ebpf": ("ebpf",),
+    "image": ("loop",),
+    "btrfs": ("btrfs",),
+    "haproxy": ("haproxy",),
+    "aws": ("aws",),
+    "gce": ("gce",),
+    "libvirt": ("libvirt",),
+}
+
+
+def checks(text: str, source: str) -> list[doctor.Check]:
+    """Return all checks, with those that the cluster file depends on marked as needed. Raises ConfigError where it can't be read."""
+    names = set(_needed_names(load_text(text, source)))
+    general = [replace(check, needed=check.needed or check.name in names) for check in doctor.CHECKS]
+    return [*general, doctor.Check("cluster file", partial(_refusal, text, source), "labs from this file", needed=True)]
+
+
+def _needed_names(config: ClusterConfig) -> Iterator[str]:
+    yield "kubectl"
+    if mode.is_open(config):
+        yield from ("slirp4netns", "tun")
+    if config.lab.simulation.stages:
+        yield "stages"
+    if config.server.backups.scheme == "s3":
+        yield "aws"
+    for use in uses(config):
+        yield from BACKEND_CHECKS.get(use.backend, ())
+        if use.port in ("network", "cloud") and use.parameters.get("bgp"):
+            yield "bird"
+        if use.port == "storage":
+            yield str(use.parameters.get("fsType") or ("ext4" if use.backend == "image" else ""))
+            yield str(use.parameters.get("poolFsType") or "")
+            if use.parameters.get("poolSize"):
+                yield "loop"
+
+
+def _refusal(text: str, source: str) -> str:
+    """Validate the file as `up` does. That runs each backend's own check, so backends of other packages are covered."""
+    try:
+        load_stages(validate(text, source, preflight.machine()).config.lab.simulation.stages)
+    except MooringsError as error:
+        return "; ".join(str(error).splitlines())
+    return ""

@@ -1,0 +1,299 @@
+"""The life of a lab: creates, starts, stops and removes labs and their nodes. Every step is idempotent, so that `up` can resume.
+
+What is to be made is written down before anything is made, so that a lab whose `up` was killed can be finished or taken down.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import signal
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+from moorings_core import atomic_files
+from moorings_core.client.http import HttpClient
+from moorings_core.client.resources import NODES
+from moorings_core.config import load_text, with_lab
+from moorings_core.config.cidr_checks import AGENT_PORT
+from moorings_core.config.validation import validate
+from moorings_core.ports.cluster import ClusterConfig, PublishedPort
+from moorings_core.ports.errors import ApiError, MooringsError
+from moorings_core.ports.simulation import REAL_NODES
+from moorings_core.terminal.progress import say, step
+from moorings_labs import layout as layouts
+from moorings_labs.access import api_port, kubeconfig_contexts, port_publishing, reachability
+from moorings_labs.egress import control as egress
+from moorings_labs.egress import settings as egress_settings
+from moorings_labs.egress.mode import is_forced_closed
+from moorings_labs.host import cgroups, leak_check, volume_loops
+from moorings_labs.image import golden_image
+from moorings_labs.lab import Lab, LabError, LabTimeout, find_lab, has_ipv6, need_server, no_such_lab
+from moorings_labs.layout import DAEMON, Layout
+from moorings_labs.networking import network
+from moorings_labs.networking.load_balancer_pool import with_pools
+from moorings_labs.node import node_files, node_namespaces, node_overrides, node_processes
+from moorings_labs.node.node_files import NodePlan
+from moorings_labs.storage_readiness import poll_seconds, wait_for_storage
+
+from . import certificates, name_validation, preflight, removal
+from .lab_status import is_ready
+from .locks import locked, numbering
+
+POLL_SECONDS = 0.05
+MAX_SERVER_EXITS = 2
+"""Times that a server may exit during start before `up` gives up: a missing prerequisite does not appear by itself"""
+
+
+def check(text: str, source: str) -> ClusterConfig:
+    """Return the configuration of a cluster file. Raises ConfigError and UnknownBackend, which name the file."""
+    try:
+        load_text(text, source)
+    except MooringsError:
+        validate(text, source, preflight.machine())  # finds all that is wrong
+        raise
+    return load_text(with_lab(text), source)
+
+
+async def up(
+    name: str,
+    text: str,
+    timeout: float,
+    *,
+    unnamed: bool = False,
+    publish: Sequence[PublishedPort] = (),
+    begun: Callable[[str], None] | None = None,
+) -> Lab:
+    """Create or complete a lab; return when every node is Ready. Raises LabError, BadName, BadPort, PortTaken, ConfigError, UnknownBackend.
+
+    unnamed: verbs without a name are to mean this lab. publish: ports of the machine, in addition to those of the cluster file.
+    begun: is called with the name of a lab that was not there, before anything of it is made.
+    """
+    text = with_lab(text)
+    config = load_text(text)
+    state = layouts.load(name)
+    variables = egress_settings.machine_variables(egress_settings.load(layouts.find(name)).variables if state else {})
+    way_out = egress.plan(config, variables, open_by_default=state is None or state.open_by_default)
+    if state is None:
+        name_validation.check_lab(name)
+        port_publishing.probe(
+            Layout(name, 0),
+            port_publishing.check([*port_publishing.of_nodes(config.lab.nodes), *publish], [n.name for n in config.lab.nodes]),
+        )
+    with locked(name):
+        if begun is not None and layouts.load(name) is None:
+            begun(name)
+        lab = _prepare(name, text, config, unnamed=unnamed)
+        changed = replace(lab, config=node_overrides.apply(lab.layout, config))
+        port_publishing.probe(lab.layout, port_publishing.ports_of_lab(lab.layout, changed.config.lab.nodes, publish))
+        port_publishing.save(lab.layout, publish)
+        with step("network"):
+            await network.make(lab.layout, lab.state, dict(lab.state.nodes), six=has_ipv6(config))
+            reachability.require_route(lab)
+            await egress.apply(lab, way_out, timeout, optional=not config.lab.egress)
+        with step("certificates and images"):
+            await asyncio.to_thread(certificates.make, lab.layout, lab.state, config)
+            prepared = await asyncio.to_thread(golden_image.directory)
+        with step("machines"):
+            await _start_machines(lab.plans, prepared)
+        with step("API"):
+            api_port.reserve(lab)
+            await _publish_api(changed)
+            await _api(lab, timeout)
+        with step("nodes ready"):
+            await ready(lab, {plan.node.name for plan in lab.plans if plan.is_node}, timeout)
+        if with_pools(text, lab.layout) != lab.layout.cluster_file.read_text() or lab.layout.former_cluster_file.exists():
+            await _change(lab, with_pools(text, lab.layout), timeout)
+            lab = find_lab(name)
+        if lab.config.lab.simulated and "controllers" in lab.config.server.run:
+            from .simulated_nodes import wait_for_simulated
+
+            with step("simulated nodes"):
+                await wait_for_simulated(lab, timeout)
+        await asyncio.to_thread(publish_ports, lab)
+        replace(lab.state, incomplete=False).save(lab.layout)
+        return lab
+
+
+def publish_ports(lab: Lab) -> None:
+    """Open the published ports, and close those that are no longer published."""
+    ports = [*port_publishing.ports_of_lab(lab.layout, lab.config.lab.nodes), *api_port.published(lab)]
+    port_publishing.publish(lab.layout, port_publishing.plan(ports, lab.config.lab.nodes, lab.state))
+
+
+async def _publish_api(lab: Lab) -> None:
+    """Open the ports early where the kubeconfig may name one of them."""
+    if api_port.published(lab):
+        await asyncio.to_thread(publish_ports, lab)
+
+
+async def _change(lab: Lab, text: str, timeout: float) -> None:
+    from moorings_labs import apply_changes
+
+    if steps := apply_changes.planned_changes(lab.layout, text):
+        for each in steps:
+            say(f"{each}")
+        if await apply_changes.apply(lab, text, steps, apply_changes.ApplyOptions(timeout)):
+            say("the volumes move while their pods run: `moorings volume moves` shows how far they are")
+    else:
+        atomic_files.write(lab.layout.cluster_file, text.encode())  # the same in other words
+        lab.layout.former_cluster_file.unlink(missing_ok=True)
+
+
+async def down(name: str, *, dry_run: bool = False) -> None:
+    """Remove a lab, complete or not; with dry_run only check it and say what would go. Raises NoSuchLab, LabError."""
+    if layouts.load(name) is None:
+        raise no_such_lab(name)
+    with locked(name):
+        state = layouts.load(name)
+        if state is None:
+            return  # another process took it down meanwhile
+        layout = Layout(state.name, state.number)
+        await asyncio.to_thread(removal.check, layout)
+        if dry_run:
+            say(f"would delete lab {name}: the nodes {', '.join(dict(state.nodes))} with their volumes, and its files in {layout.root}")
+            for place in kubeconfig_contexts.recorded(layout):
+                say(f"would remove the context {kubeconfig_contexts.name_of(name)} from {place.path}")
+            return
+        for path, problem in kubeconfig_contexts.remove(layout).items():
+            say(f"the context {kubeconfig_contexts.name_of(name)} stays in {path}: {problem}")
+        groups = [path.name for parent in cgroups.directories(layout.cgroup) for path in parent.glob("*") if path.is_dir()]
+        nodes = {*dict(state.nodes), *groups, port_publishing.FORWARDER, DAEMON}
+        await asyncio.gather(*(node_processes.kill(layout, node, len(nodes)) for node in nodes))
+        await network.remove(layout, state)
+        await asyncio.gather(*(asyncio.to_thread(volume_loops.release, node_root) for node_root in layout.root.glob("nodes/*")))
+        await asyncio.gather(asyncio.to_thread(removal.remove_disks, layout), asyncio.to_thread(cgroups.remove, layout.cgroup, *nodes))
+        removal.require_released(layout, state)
+        await asyncio.to_thread(removal.remove, layout)
+
+
+async def power_off(lab: Lab, node: str) -> None:
+    """Power a node off abruptly: its processes are killed and its network state is lost; its disk is kept. Raises LabError."""
+    plan = lab.plan(node)
+    with locked(lab.state.name):
+        await node_processes.power_off(lab.layout, plan.node.name)
+        await network.remove_port(lab.layout, plan.address)  # connections that can't be closed keep the namespace for minutes
+        await network.remove_namespaces(lab.layout.namespace(plan.node.name))
+
+
+async def shut_down(lab: Lab, node: str, timeout: float) -> None:
+    """Have a node end its pods gracefully, then power it off. Raises LabError, LabTimeout."""
+    name = lab.plan(node).node.name
+    if agent := node_processes.program_of(lab.layout, name, "agent"):
+        os.kill(agent, signal.SIGPWR)
+        try:
+            async with asyncio.timeout(timeout):
+                while node_processes.program_of(lab.layout, name, "agent") == agent:
+                    await asyncio.sleep(POLL_SECONDS)
+        except TimeoutError:
+            raise LabTimeout(f"{name} is still ending its pods after {timeout:g}s. Next: moorings node poweroff {name}") from None
+    await power_off(lab, node)
+
+
+async def start(lab: Lab, node: str, timeout: float) -> None:
+    """Start a node that is powered off, and wait until it is Ready. Raises LabError, NodeError, LabTimeout."""
+    plan = lab.plan(node)
+    if not plan.is_server:
+        need_server(lab)
+    with locked(lab.state.name):
+        await network.make(lab.layout, lab.state, {node}, six=has_ipv6(lab.config))
+        await egress.resume(lab, timeout)
+        await asyncio.to_thread(node_namespaces.start, plan)
+        await _publish_api(lab)
+        await _api(lab, timeout)
+        if plan.is_node:
+            await ready(lab, {node}, timeout)
+
+
+async def ready(lab: Lab, wanted: set[str], timeout: float) -> None:
+    """Wait until nodes are Ready and their storage can be used. Raises LabTimeout naming what is missing."""
+    client = HttpClient.from_kubeconfig(lab.layout.kubeconfig)
+    missing = wanted
+    serving: set[str] = set()
+    try:
+        async with asyncio.timeout(timeout):
+            while missing:
+                reported = wanted & await _ready_nodes(client)
+                # After a short power-off the API still has the Ready of before.
+                serving |= {node for node in reported - serving if node_processes.is_listening(lab.layout, node, "agent", AGENT_PORT)}
+                missing = wanted - (reported & serving)
+                await asyncio.sleep(poll_seconds(len(missing)) if missing else 0)
+        await wait_for_storage(client, wanted, [each.name for each in lab.config.storage])
+    except TimeoutError:
+        node = min(missing)
+        last = node_files.last_lines(lab.layout, node, "agent")
+        hint = f"moorings logs {node}"
+        raise LabTimeout(f"node {node} is not Ready after {timeout:g}s; its agent's last lines:\n{last}\nNext: {hint}") from None
+    finally:
+        await client.close()
+
+
+async def _ready_nodes(client: HttpClient) -> set[str]:
+    try:
+        page = await client.list(NODES, labels=REAL_NODES)
+    except (ApiError, OSError, TimeoutError):
+        return set()
+    return {n["metadata"]["name"] for n in page.items if is_ready(n)}
+
+
+def _prepare(name: str, text: str, config: ClusterConfig, *, unnamed: bool) -> Lab:
+    """Write the state of a new lab to disk before anything is created; an existing lab keeps its state."""
+    if layouts.load(name) is None:
+        if other := leak_check.labs_under_other_roots().get(Layout(name, 0).id):
+            raise layouts.NameTaken(f"lab {name!r} would share its id with a running lab in {other}: choose another name")
+        removal.require_unused(Layout(name, 0).root)
+        with numbering():
+            state = preflight.choose(name, config, network.used())
+            state = replace(state, unnamed=unnamed, incomplete=True, open_by_default=not is_forced_closed())
+            layout = Layout(state.name, state.number)
+            layout.root.mkdir(parents=True, exist_ok=True, mode=0o700)
+            atomic_files.write(layout.cluster_file, with_pools(text, layout).encode())
+            state.save(layout)
+        return find_lab(name)
+    lab = find_lab(name)
+    from moorings_labs import apply_changes, change_plan  # here: most verbs change no file, and a lab's first `up` does not
+
+    change_plan.require_possible(apply_changes.planned_changes(lab.layout, with_pools(text, lab.layout)), name)
+    return lab
+
+
+async def _api(lab: Lab, timeout: float) -> None:
+    """Wait until the server answers. Raises LabTimeout, and LabError at once when the server ends again and again."""
+    client = HttpClient.from_kubeconfig(lab.layout.kubeconfig)
+    ended = node_files.ends(lab.layout, lab.server, "server")
+    try:
+        async with asyncio.timeout(timeout):
+            while True:
+                try:
+                    await client.list(NODES, limit=1)
+                    return
+                except (ApiError, OSError, TimeoutError):
+                    if node_files.ends(lab.layout, lab.server, "server") >= ended + MAX_SERVER_EXITS:
+                        last = node_files.last_lines(lab.layout, lab.server, "server")
+                        raise LabError(f"the server exits during start; its last lines:\n{last}") from None
+                    await asyncio.sleep(POLL_SECONDS)
+    except TimeoutError:
+        await asyncio.to_thread(reachability.require_unfiltered, lab)
+        last = node_files.last_lines(lab.layout, lab.server, "server")
+        raise LabTimeout(f"the server does not answer after {timeout:g}s; its last lines:\n{last}\nNext: moorings logs server") from None
+    finally:
+        await client.close()
+
+
+async def _start_machines(plans: Sequence[NodePlan], prepared: Path) -> None:
+    forked = {plan.node.name: plan for plan in plans if plan.crowded and not plan.is_server}
+    await asyncio.gather(*(asyncio.to_thread(_make_disk if plan.node.name in forked else start_machine, plan, prepared) for plan in plans))
+    await asyncio.to_thread(node_namespaces.fork_all, list(forked.values()))
+
+
+def start_machine(plan: NodePlan, prepared: Path) -> None:
+    """Start a node; a new one gets its disk first."""
+    _make_disk(plan, prepared)
+    node_namespaces.start(plan)
+
+
+def _make_disk(plan: NodePlan, prepared: Path) -> None:
+    if plan.is_node:
+        plan.root.mkdir(parents=True, exist_ok=True)
+        golden_image.copy(prepared, plan.root / "containerd")

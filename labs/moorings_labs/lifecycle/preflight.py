@@ -1,0 +1,97 @@
+"""Preflight checks of a cluster file against this machine, before `up` creates anything."""
+
+from __future__ import annotations
+
+import socket
+from collections.abc import Sequence
+from ipaddress import IPv4Network, IPv6Network
+from pathlib import Path
+
+from moorings_core.config import ConfigError, load_text
+from moorings_core.config.cidr_checks import node_ranges
+from moorings_core.config.errors import combine_errors
+from moorings_core.config.validation import Machine, validate
+from moorings_core.kernel.rtnetlink import connect
+from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.terminal.progress import say
+from moorings_labs import layout as layouts
+from moorings_labs.lab import LabError
+from moorings_labs.layout import PREFIX, State
+from moorings_labs.node.node_files import KUBELET
+
+Routes = dict[str, list[IPv4Network | IPv6Network]]
+
+
+def check(name: str, text: str, source: str) -> None:
+    """Print warnings about a cluster file. Raises ConfigError with all errors that prevent a lab, and StageError.
+
+    For an existing lab, errors that its own file already has are ignored.
+    """
+    here = machine()
+    _check_stages(text, source)
+    if layouts.load(name) is None:
+        for warning in validate(text, source, here).warnings:
+            say(f"warning: {warning}")
+        return
+    own = layouts.find(name).cluster_file.read_text()
+    known = {error.expected for error in _errors(own, source, here)}
+    if new := [error for error in _errors(text, source, here) if error.expected not in known]:
+        raise combine_errors(new)
+    for field, path in sorted(_agent_files(load_text(text, source)) - _agent_files(load_text(own))):
+        if path and not Path(path).is_relative_to(KUBELET) and not Path(path).exists():  # each node has its own KUBELET
+            raise LabError(f"{source}: {field}: {path} does not exist; create it first. Nothing was changed")
+
+
+def _agent_files(config: ClusterConfig) -> set[tuple[str, str]]:
+    return {
+        ("services.dns.resolvConf", config.services.dns.resolv_conf),
+        ("kubelet.imageCredentialProviderConfig", config.kubelet.image_credential_provider_config),
+        ("kubelet.imageCredentialProviderBinDir", config.kubelet.image_credential_provider_bin_dir),
+    }
+
+
+def _check_stages(text: str, source: str) -> None:
+    """The server would start nevertheless, and only its log would say why no simulated node comes. Raises StageError."""
+    if stages := load_text(text, source).lab.simulation.stages:
+        from moorings_core.simulated_nodes.stage_loading import load_stages
+
+        load_stages(stages)
+
+
+def machine() -> Machine:
+    """Return what this machine has for the nodes of a lab."""
+    return Machine(layouts.root(), routes(), layouts.MAX_NODES)
+
+
+def _errors(text: str, source: str, here: Machine) -> Sequence[ConfigError]:
+    try:
+        validate(text, source, here)
+    except ConfigError as error:
+        return error.all
+    return ()
+
+
+def routes() -> Routes:
+    """Return the networks that this machine reaches, by the name of the link; the default route and those to labs are left out."""
+    found: Routes = {}
+    with connect() as connection:
+        names = {link.index: link.name for link in connection.links()}
+        for route in (*connection.routes(socket.AF_INET), *connection.routes(socket.AF_INET6)):
+            name = names.get(route.link, "")
+            if name and name != "lo" and not name.startswith(f"{PREFIX}-") and route.destination.prefixlen:
+                found.setdefault(name, []).append(route.destination)
+    return found
+
+
+def choose(name: str, config: ClusterConfig, used: list[IPv4Network]) -> State:
+    """Return the state of a new lab on a subnet that its pods and Services do not have, or at least not for now. Raises NoSubnet."""
+    nodes = config.lab.nodes
+    services = [IPv4Network(cidr) for cidr in config.services.cidrs if ":" not in cidr]
+    pods = [IPv4Network(cidr) for cidr in config.network.pod_cidrs if ":" not in cidr]
+    try:
+        return layouts.choose(name, nodes, [*used, *services, *pods], config.lab.subnet)
+    except layouts.NoSubnet:
+        if config.lab.subnet:
+            raise
+        first = [part for part in node_ranges(config, 2 * len(nodes)) if isinstance(part, IPv4Network)]
+        return layouts.choose(name, nodes, [*used, *first])

@@ -1,0 +1,58 @@
+"""The simulated nodes of a lab, which its server runs: `up` waits for them, and removes the last ones."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+
+from moorings_core.client.http import HttpClient
+from moorings_core.client.informer import Informer
+from moorings_core.client.paging import PAGE, pages_of
+from moorings_core.client.resources import NODES
+from moorings_core.ports.client import Delete
+from moorings_core.ports.errors import ApiError, NotFound
+from moorings_core.ports.objects import Object
+from moorings_core.ports.simulation import SIMULATED
+from moorings_core.simulated_nodes.node_objects import OWNER
+from moorings_core.simulated_nodes.outages import reach
+from moorings_core.supervise import until
+from moorings_labs.lab import Lab, LabTimeout
+
+from .lab_status import is_ready
+
+
+async def wait_for_simulated(lab: Lab, timeout: float) -> None:
+    """Wait until each has been Ready, or is cut off on purpose. Raises LabTimeout."""
+    missing, done = {name for group in lab.config.lab.simulated for name in group.names}, asyncio.Event()
+
+    def note(old: Object | None, new: Object | None) -> None:
+        if new is not None and (is_ready(new) or reach(new, lab.config.lab.simulation.outages, time.time()).cut_off):
+            missing.discard(new["metadata"]["name"])
+        if not missing:
+            done.set()
+
+    client = HttpClient.from_kubeconfig(lab.layout.kubeconfig)
+    nodes = Informer(client, NODES, labels=SIMULATED, page=PAGE, packed=True)
+    nodes.on_change(note)
+    try:
+        async with asyncio.timeout(timeout):
+            await until(done, nodes.run())
+    except TimeoutError:
+        which = f"{len(missing)} simulated nodes, {min(missing, default='')} for one,"
+        raise LabTimeout(f"{which} are not Ready after {timeout:g}s. Next: moorings logs {lab.server}") from None
+    finally:
+        await client.close()
+
+
+async def remove_simulated(lab: Lab) -> None:
+    """Delete the Nodes of a lab whose file has no simulated ones any more: its server runs no simulator that would. Raises ApiError."""
+    client = HttpClient.from_kubeconfig(lab.layout.kubeconfig)
+    try:
+        found = [node["metadata"] async for node in pages_of(client, NODES, labels=SIMULATED)]
+        own = [Delete(NODES, "", each["name"]) for each in found if (each.get("annotations") or {}).get(OWNER) == lab.config.name]
+        for start in range(0, len(own), PAGE):
+            for result in await client.commit(own[start : start + PAGE]):
+                if isinstance(result, ApiError) and not isinstance(result, NotFound):
+                    raise result
+    finally:
+        await client.close()

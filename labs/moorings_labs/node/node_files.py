@@ -1,0 +1,154 @@
+"""A lab node's files: what its PID 1, its containerd and its agent read, and their logs."""
+
+from __future__ import annotations
+
+import json
+import sys
+from dataclasses import dataclass
+from pathlib import Path
+
+from moorings_core import atomic_files
+from moorings_core.ports import dns
+from moorings_core.ports.cluster import LabNode
+from moorings_labs.host import oci_runtime, snapshotter
+from moorings_labs.image import golden_image
+from moorings_labs.layout import Layout
+from moorings_labs.networking import egress_layout
+
+PRIVATE = ("/run/containerd", "/var/lib/cni", "/run/cdi")
+"""Directories that containerd, its shims and DRA drivers use regardless of their configuration: each node has its own."""
+VAR_LOG = "/var/log"
+"""Each node has its own, with the logs of its programs and pods: log collectors mount it, and would find those of all nodes"""
+KUBELET = "/var/lib/kubelet"
+"""Where manifests of CSI drivers have the kubelet's directory: each node's own is seen there, too"""
+PYTHON = (sys.executable, "-X", "no_debug_ranges")
+"""Columns in tracebacks cost an agent 0.5 MB"""
+FIRST = -10
+"""The agent's priority (nice): it renews the node's Lease in time even while many pods start."""
+
+
+@dataclass(frozen=True, slots=True)
+class NodePlan:
+    """A node with everything that its files say."""
+
+    layout: Layout
+    node: LabNode
+    address: str
+    server: str
+    """the server's address"""
+    six: str = ""
+    """the node's IPv6 address, "" in a cluster without IPv6"""
+    advertise: str = ""
+    """the address at which pods reach a server on this node; default: address"""
+    crowded: bool = False
+    """see `LabConfig.is_crowded`"""
+
+    @property
+    def root(self) -> Path:
+        """The node's own directory."""
+        return self.layout.node_root(self.node.name)
+
+    @property
+    def run(self) -> Path:
+        """The directory of its sockets."""
+        return self.layout.node_run(self.node.name)
+
+    @property
+    def socket(self) -> Path:
+        """containerd's socket."""
+        return self.run / "containerd.sock"
+
+    @property
+    def registries(self) -> Path:
+        """The directory that says where the images of which registry come from."""
+        return self.layout.registries(self.node.name)
+
+    @property
+    def is_server(self) -> bool:
+        """Whether the control plane runs here."""
+        return "server" in self.node.roles
+
+    @property
+    def is_node(self) -> bool:
+        """Whether pods run here."""
+        return "node" in self.node.roles
+
+    def environment_file(self, program: str) -> Path:
+        """Return the file with more variables for the next starts of a program, until the node is powered off."""
+        return self.run / f"{program}.environment.json"
+
+
+def write_files(plan: NodePlan) -> None:
+    """Write the node's configuration."""
+    for directory in (plan.root / "logs", plan.root / "agent", plan.run):
+        directory.mkdir(parents=True, exist_ok=True)
+    if plan.is_node:
+        places = (plan.root / "containerd", plan.run, plan.root / "agent", plan.registries)
+        text = golden_image.configuration(
+            *places,
+            oci_runtime.PLACE,
+            snapshotter.snapshotter(),
+            shared_shim=plan.crowded,
+            last_registries=egress_layout.registries(plan.layout),
+        )
+        atomic_files.write(plan.root / "containerd.toml", text.encode())
+    config = {
+        "hostname": plan.node.name,
+        "tmpfs": PRIVATE,
+        "binds": [
+            [str(plan.root), str(plan.root)],
+            [str(plan.root / "logs"), VAR_LOG],
+            *([[str(plan.root / "agent"), KUBELET]] if plan.is_node else []),
+        ],
+        "covers": [[str(egress_layout.resolv_conf(plan.layout)), "/etc/resolv.conf"]],
+        "fixed": oci_runtime.fixed(),
+        "hidden": oci_runtime.hidden(),
+        "sysctls": {"/proc/sys/net/ipv4/ip_forward": "1"},
+        "children": _children(plan),
+    }
+    atomic_files.write(plan.root / "init.json", json.dumps(config).encode())
+
+
+def last_lines(layout: Layout, node: str, component: str, count: int = 5) -> str:
+    """Return the end of a component's log."""
+    file = layout.node_root(node) / "logs" / f"{component}.log"
+    return "\n".join(file.read_text(errors="replace").splitlines()[-count:]) if file.exists() else ""
+
+
+def ends(layout: Layout, node: str, program: str) -> int:
+    """Return how often a node's PID 1 has seen a program end."""
+    file = layout.node_root(node) / "logs" / "init.log"
+    return file.read_text(errors="replace").count(f" {program} ended after ") if file.exists() else 0
+
+
+def _children(plan: NodePlan) -> list[dict[str, object]]:
+    program = [*PYTHON, "-m", "moorings_core.cli"]
+    logs, pki = plan.root / "logs", plan.layout.pki
+    found: list[dict[str, object]] = []
+    if plan.is_server:
+        options = [
+            "--config",
+            str(plan.layout.cluster_file),
+            "--data",
+            str(plan.root / "server"),
+            "--advertise",
+            plan.advertise or plan.address,
+        ]
+        found.append({"name": "server", "command": [*program, "server", *options], "log": str(logs / "server.log")})
+    if plan.is_node:
+        containerd = ["containerd", "--config", str(plan.root / "containerd.toml"), "--log-level", "warn"]
+        found.append({"name": "containerd", "command": containerd, "log": str(logs / "containerd.log")})
+        name = plan.node.name
+        options = ["--credentials", str(pki / name), "--node-name", name, "--root", str(plan.root / "agent")]
+        options += ["--kubelet-dir", KUBELET]
+        options += ["--run", str(plan.run), "--containerd-socket", str(plan.socket), "--node-ip", plan.address]
+        options += ["--node-ip", plan.six] if plan.six else []
+        options += ["--cgroup", f"/{plan.layout.cgroup}/{name}", "--cpu", str(plan.node.cpu), "--memory", str(plan.node.memory)]
+        for key, value in plan.node.labels.items():
+            options += ["--label", f"{key}={value}"]
+        sockets = [[dns.SOCKETS, kind, address, dns.PORT] for address in (plan.address, plan.six) if address for kind in ("udp", "tcp")]
+        found.append(
+            {"name": "agent", "command": [*program, "agent", *options], "log": str(logs / "agent.log"), "sockets": sockets, "nice": FIRST}
+        )
+    of_lab = {"lab_environment_file": str(egress_layout.environment(plan.layout))}
+    return [child | of_lab | {"environment_file": str(plan.environment_file(str(child["name"])))} for child in found]

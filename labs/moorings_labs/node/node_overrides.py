@@ -1,0 +1,57 @@
+"""Nodes that were added to or removed from a lab after its creation: stored alongside the cluster file, which stays unchanged."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import asdict, dataclass, replace
+
+from moorings_core import atomic_files
+from moorings_core.ports.cluster import ClusterConfig, LabNode
+from moorings_labs.layout import Layout
+
+
+@dataclass(frozen=True, slots=True)
+class NodeOverrides:
+    """Differences from the nodes of the cluster file."""
+
+    added: tuple[LabNode, ...] = ()
+    removed: tuple[str, ...] = ()
+
+    def of(self, nodes: tuple[LabNode, ...]) -> tuple[LabNode, ...]:
+        """Return the lab's nodes, given those of the cluster file."""
+        own = {node.name for node in self.added}
+        return (*(node for node in nodes if node.name not in self.removed and node.name not in own), *self.added)
+
+    def with_node(self, node: LabNode) -> NodeOverrides:
+        """Return the members with another node."""
+        return replace(self, added=(*self.added, node))
+
+    def beside(self, nodes: tuple[LabNode, ...]) -> NodeOverrides:
+        """Return the overrides without the added nodes that a cluster file has by now: it says what they are."""
+        names = {node.name for node in nodes} & {node.name for node in self.added}
+        return NodeOverrides(tuple(each for each in self.added if each.name not in names), tuple(n for n in self.removed if n not in names))
+
+    def without(self, name: str) -> NodeOverrides:
+        """Return the overrides without a node, wherever it was defined."""
+        kept = tuple(node for node in self.added if node.name != name)
+        return NodeOverrides(kept, tuple(dict.fromkeys((*self.removed, name))))
+
+
+def load(layout: Layout) -> NodeOverrides:
+    """Read what is kept of a lab."""
+    file = layout.root / "members.json"
+    if not file.exists():
+        return NodeOverrides()
+    raw = json.loads(file.read_text())
+    return NodeOverrides(tuple(LabNode(**{**node, "roles": tuple(node["roles"])}) for node in raw["added"]), tuple(raw["removed"]))
+
+
+def save(layout: Layout, members: NodeOverrides) -> None:
+    """Keep it."""
+    added = [{field: value for field, value in asdict(node).items() if field != "ports"} for node in members.added]
+    atomic_files.write(layout.root / "members.json", json.dumps({"added": added, "removed": members.removed}).encode())
+
+
+def apply(layout: Layout, config: ClusterConfig) -> ClusterConfig:
+    """Return a lab's configuration with the nodes that it has."""
+    return replace(config, lab=replace(config.lab, nodes=load(layout).of(config.lab.nodes)))

@@ -1,0 +1,151 @@
+"""A lab node's processes: PID 1 and its parent, the holder. Powering off kills PID 1, and all others of the node with it."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import signal
+import subprocess
+import time
+from collections.abc import Sequence
+from contextlib import suppress
+from pathlib import Path
+
+from moorings_core import atomic_files
+from moorings_labs.host import cgroups
+from moorings_labs.layout import Layout
+
+KILL_SECONDS, THAW_SECONDS = 10.0, 1.0
+
+
+def end_unknown(layout: Layout, node: str) -> list[int]:
+    """End what is left in a node's cgroup, as where an `up` was killed before it noted a start; return what does not end."""
+    end = time.monotonic() + KILL_SECONDS
+    while (left := cgroups.members(layout.cgroup, node)) and time.monotonic() < end:
+        for pid in left:
+            send(pid)
+        cgroups.thaw_containers(layout.cgroup, node)
+        time.sleep(0.005)
+    return left
+
+
+def start_beside_nodes(layout: Layout, name: str, command: Sequence[str]) -> None:
+    """Start a process of the lab on the machine, with a directory and a cgroup as if it were a node. name: begins with a dot."""
+    logs = layout.node_root(name) / "logs"
+    logs.mkdir(parents=True, exist_ok=True)
+    joined = cgroups.joined(cgroups.make(layout.cgroup, name), command)
+    with (logs / f"{name.lstrip('.')}.log").open("ab") as log:
+        process = subprocess.Popen(joined, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+    write_pid(layout, name, process.pid)
+
+
+def write_pid(layout: Layout, node: str, pid: int) -> None:
+    """Record the process that holds a node."""
+    atomic_files.write(_pid_file(layout, node), f"{pid} {_start_time(pid)}".encode())
+
+
+def pid_of(layout: Layout, node: str) -> int:
+    """Return the process that holds a running node, 0 when it is off. Ids that were given to another process do not count."""
+    file = _pid_file(layout, node)
+    if not file.exists():
+        return 0
+    pid, _, started = file.read_text().partition(" ")
+    return int(pid) if _start_time(int(pid)) == started.strip() != "" else 0
+
+
+def first_process(layout: Layout, node: str) -> int:
+    """Return the machine's id of the node's PID 1, 0 when the node is off."""
+    holder = pid_of(layout, node)
+    if not holder:
+        return 0
+    children = Path(f"/proc/{holder}/task/{holder}/children")
+    listed = children.read_text().split() if children.exists() else []
+    return int(listed[0]) if listed else 0
+
+
+def program_of(layout: Layout, node: str, program: str) -> int:
+    """Return the machine's id of a node's server, agent or containerd, 0 when it does not run."""
+    first = first_process(layout, node)
+    mark = b"containerd\0--config\0" if program == "containerd" else b"\0-m\0moorings_core.cli\0%b\0" % program.encode()
+    for pid in _read(f"/proc/{first}/task/{first}/children").split():
+        command = command_line(int(pid))
+        if mark in command and not command.startswith(b"sh\0"):
+            return int(pid)
+    return 0
+
+
+def is_listening(layout: Layout, node: str, program: str, port: int) -> bool:
+    """Whether a program runs and its node listens on a TCP port, whatever faults its links have. Source: proc_net(5); 0A is LISTEN."""
+    pid = program_of(layout, node, program)
+    sockets = (line.split() for table in ("tcp", "tcp6") for line in _read(f"/proc/{pid}/net/{table}").splitlines())
+    return any(fields[1].endswith(b":%04X" % port) and fields[3] == b"0A" for fields in sockets)
+
+
+def command_line(pid: int | None) -> bytes:
+    """Return the arguments of a process, each ended by a NUL; nothing if it has ended."""
+    return _read(f"/proc/{pid}/cmdline")
+
+
+def environment(pid: int) -> list[bytes]:
+    """Return the NAME=VALUE entries with which a process was started."""
+    return _read(f"/proc/{pid}/environ").split(b"\0")
+
+
+def _read(file: str) -> bytes:
+    """Return a file of a process, nothing if that has ended."""
+    try:
+        return Path(file).read_bytes()
+    except OSError:
+        return b""
+
+
+async def power_off(layout: Layout, node: str) -> None:
+    """Kill a node at once, as a power cut does, and remove its cgroups."""
+    await kill(layout, node)
+    await asyncio.to_thread(cgroups.remove, layout.cgroup, node)
+
+
+async def kill(layout: Layout, node: str, together: int = 1) -> None:
+    """Kill the processes of a node, and wait until they are gone. together: how many nodes share the kernel's time to end."""
+    first, holder = first_process(layout, node), pid_of(layout, node)
+    for pid in (first, holder):
+        send(pid)
+    cgroups.thaw(layout.cgroup, node)  # frozen processes of cgroup v1 do not end
+    thawed, patience = time.monotonic(), max(together / 10, 1)
+    async with asyncio.timeout(KILL_SECONDS * together):
+        while _start_time(first) or pid_of(layout, node):
+            if time.monotonic() > thawed + THAW_SECONDS * patience:  # PID 1 does not end before its frozen children
+                await asyncio.to_thread(cgroups.thaw_containers, layout.cgroup, node)
+                thawed = time.monotonic()
+            _reap(holder)
+            await asyncio.sleep(0.005 * patience)
+    _pid_file(layout, node).unlink(missing_ok=True)
+    await asyncio.to_thread(end_unknown, layout, node)
+
+
+def _pid_file(layout: Layout, node: str) -> Path:
+    return layout.node_root(node) / "pid"
+
+
+def _start_time(pid: int) -> str:
+    """Return when a process started, "" when there is none or it is a zombie: an id alone may have been reused."""
+    try:
+        fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    except OSError:
+        return ""
+    return "" if fields[0] in ("Z", "X") or pid == 0 else fields[19]
+
+
+def send(pid: int | None, number: signal.Signals = signal.SIGKILL) -> None:
+    """Send a signal to a process that may have ended; without a process nothing is sent."""
+    if pid:
+        with suppress(ProcessLookupError):
+            os.kill(pid, number)
+
+
+def _reap(pid: int) -> None:
+    """Take the exit code of a holder that this very process started."""
+    try:
+        os.waitpid(pid, os.WNOHANG)
+    except ChildProcessError:
+        return
