@@ -55,6 +55,7 @@ SUITES = (
     Suite("e2e", "api", "e2e/api e2e/access", parts=3),
     Suite("e2e", "storage", "e2e/storage e2e/store", parts=3),
     Suite("e2e", "moves", "e2e/moves", setup="quick"),
+    Suite("e2e", "swaps", "e2e/swaps", parts=3),
     Suite("e2e", "hosts", "e2e/hosts", parts=3),
     Suite("e2e", "egress", "e2e/egress"),
     Suite("install", "all", "e2e/install", parts=2),

@@ -16,7 +16,7 @@ from moorings_core.ports.errors import AlreadyExists, NotFound
 from moorings_core.ports.network import CLAIMS
 from moorings_core.ports.objects import Object, Resource
 
-from .apiextensions import group_snapshot_crds, snapshot_crds, volume_move_crd
+from .apiextensions import backend_swap_crd, group_snapshot_crds, snapshot_crds, volume_move_crd
 from .config_passwords import secret_of
 from .flowcontrol import bootstrap_config as flows
 
@@ -45,7 +45,7 @@ def objects(config: ClusterConfig, text: str, address: str, port: int) -> list[t
     made += flows.objects()
     for storage in config.storage:
         made += storage_objects(storage)
-    return [*made, *snapshot_crds.objects(), *group_snapshot_crds.objects(), *volume_move_crd.objects()]
+    return [*made, *snapshot_crds.objects(), *group_snapshot_crds.objects(), *volume_move_crd.objects(), *backend_swap_crd.objects()]
 
 
 def storage_objects(storage: StorageConfig) -> list[tuple[Resource, Object]]:

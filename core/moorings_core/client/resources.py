@@ -70,5 +70,6 @@ VOLUME_GROUP_SNAPSHOT_CLASSES = Resource(
     "groupsnapshot.storage.k8s.io", "v1", "volumegroupsnapshotclasses", "VolumeGroupSnapshotClass", False
 )
 VOLUME_MOVES = Resource("storage.moorings.dev", "v1alpha1", "volumemoves", "VolumeMove", True)
+BACKEND_SWAPS = Resource("moorings.dev", "v1alpha1", "backendswaps", "BackendSwap", False)
 TOKEN_REVIEWS = Resource("authentication.k8s.io", "v1", "tokenreviews", "TokenReview", False)
 SUBJECT_ACCESS_REVIEWS = Resource("authorization.k8s.io", "v1", "subjectaccessreviews", "SubjectAccessReview", False)

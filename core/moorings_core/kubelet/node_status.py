@@ -25,7 +25,7 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.cloud import PROVIDED_IP, UNINITIALIZED
 from moorings_core.ports.cluster import KubeletConfig, Timing
 from moorings_core.ports.errors import AlreadyExists, ApiError, NotFound
-from moorings_core.ports.node import READS_PASSWORDS, RECLAIMED
+from moorings_core.ports.node import FOLLOWS_SWAPS, READS_PASSWORDS, RECLAIMED
 from moorings_core.ports.objects import Object
 from moorings_core.ports.runtime import Runtime, RuntimeFailure
 from moorings_core.values.names import is_native
@@ -241,7 +241,7 @@ class NodeStatus:
             "capacity": capacity | reclaimed,
             "allocatable": facts.allocatable() | reclaimed,
             "conditions": await self._conditions(before),
-            "declaredFeatures": list(FEATURES),
+            "declaredFeatures": sorted((*FEATURES, FOLLOWS_SWAPS)),
             "daemonEndpoints": {"kubeletEndpoint": {"Port": facts.port}},
             "nodeInfo": {
                 **machine(),

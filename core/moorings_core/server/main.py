@@ -51,6 +51,7 @@ from moorings_core.store.encryption import EncryptedStore
 from moorings_core.store.swap import SwappableStore
 from moorings_core.supervise import Run, run_all
 from moorings_core.swaps.cloud.server import CloudSwap
+from moorings_core.swaps.controller import SwapController
 from moorings_core.swaps.store.server import StoreSwapController
 from moorings_core.text_files import read_text
 
@@ -60,6 +61,7 @@ from .backup_schedule import BackupSchedule
 from .ca_rotation_follower import CaRotationFollower
 from .certificates import ServerCertificates, prepare_pki
 from .stage_access import SIMULATOR, StageToken
+from .swap_steps import port_steps
 
 log = get_logger(__name__)
 ISSUER = "https://kubernetes.default.svc.cluster.local"
@@ -169,6 +171,9 @@ async def serve(config: ClusterConfig, text: str, paths: Paths, advertise: str, 
         **simulated_nodes(server, config, election, partial(stage_token.client, own)),
         **addon_components(server, config, election, partial(addon_tokens.client, server=own)),
     }
+    if "controllers" in config.server.run:
+        swaps = server.client("system:apiserver")
+        background["swaps"] = election.of(swaps, "moorings-swap-controller", SwapController(swaps, port_steps(), events).run)
     if config.server.backups.to:
         schedule = BackupSchedule(config.server.backups, text, paths.data)
         server.register_metrics(schedule)

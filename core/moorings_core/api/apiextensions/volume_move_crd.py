@@ -32,18 +32,18 @@ def objects() -> Iterator[tuple[Resource, Object]]:
 
 def _spec() -> Object:
     fields = {
-        "claimName": _about(NAME, "The claim that is moved."),
-        "storageClassName": _about(NAME, "The class of the new volume; default: that of the present one."),
-        "size": _about(SIZE, "The size of the new volume; default and least: that of the present one."),
-        "accessModes": _about(_list(MODE, 4), "Those of the new volume; default: those of the present one."),
-        "nodeName": _about(NAME, "The node on which the new volume is made; default: where the claim's pods run."),
-        "zone": _about(NAME, "The zone in which the new volume is made."),
-        "volumeName": _about(NAME, "A former volume of the claim, in place of a new one."),
-        "discardChanges": _about(BOOLEAN, "With volumeName: nothing is copied, the claim gets the data as it was."),
-        "readAll": _about(BOOLEAN, "Default true: every byte is compared while the pods are held. False trusts changed block tracking."),
-        "force": _about(BOOLEAN, "The containers of pods without a controller are restarted, too."),
-        "keepSeconds": _about(INTEGER | {"minimum": 0, "maximum": 1 << 32}, "Until the old volume is forgotten, from completion on."),
-        "after": _about(TEXT, "NAMESPACE/NAME of a move that has to end first, unless the pods of another namespace hold it up."),
+        "claimName": about(NAME, "The claim that is moved."),
+        "storageClassName": about(NAME, "The class of the new volume; default: that of the present one."),
+        "size": about(SIZE, "The size of the new volume; default and least: that of the present one."),
+        "accessModes": about(_list(MODE, 4), "Those of the new volume; default: those of the present one."),
+        "nodeName": about(NAME, "The node on which the new volume is made; default: where the claim's pods run."),
+        "zone": about(NAME, "The zone in which the new volume is made."),
+        "volumeName": about(NAME, "A former volume of the claim, in place of a new one."),
+        "discardChanges": about(BOOLEAN, "With volumeName: nothing is copied, the claim gets the data as it was."),
+        "readAll": about(BOOLEAN, "Default true: every byte is compared while the pods are held. False trusts changed block tracking."),
+        "force": about(BOOLEAN, "The containers of pods without a controller are restarted, too."),
+        "keepSeconds": about(INTEGER | {"minimum": 0, "maximum": 1 << 32}, "Until the old volume is forgotten, from completion on."),
+        "after": about(TEXT, "NAMESPACE/NAME of a move that has to end first, unless the pods of another namespace hold it up."),
     }
     return structure(fields, required=["claimName"]) | {"x-kubernetes-validations": [rule("self == oldSelf", "Value is immutable")]}
 
@@ -66,13 +66,14 @@ def _status() -> Object:
             "source": side,
             "target": side,
             "snapshot": structure({"volume": TEXT, "unused": TEXT}),
-            "sender": _about(structure(sender), "Written by the agent of the source's node."),
-            "receiver": _about(structure({"address": TEXT, "port": INTEGER, "error": TEXT}), "Written by the agent of the target's node."),
+            "sender": about(structure(sender), "Written by the agent of the source's node."),
+            "receiver": about(structure({"address": TEXT, "port": INTEGER, "error": TEXT}), "Written by the agent of the target's node."),
         }
     )
 
 
-def _about(schema: Object, description: str) -> Object:
+def about(schema: Object, description: str) -> Object:
+    """Return a schema with a description."""
     return schema | {"description": description}
 
 

@@ -1,0 +1,16 @@
+"""The steps of each port, for the swap controller."""
+
+from __future__ import annotations
+
+from moorings_core.swaps.steps import Steps
+
+
+def port_steps() -> dict[str, Steps]:
+    """Return the steps by port."""
+    return {
+        "network": Steps(),
+        "services": Steps(),
+        "dns": Steps(),
+        "storage": Steps(),
+        "gateway": Steps(),
+    }

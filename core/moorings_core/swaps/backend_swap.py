@@ -1,0 +1,122 @@
+"""The BackendSwap object, typed. Its schema is in api/apiextensions/backend_swap_crd.py. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from enum import StrEnum
+from typing import Any, TypedDict
+
+from moorings_core.config.parameters import SHARED
+from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.objects import Object
+
+from .choice import Choice, Section
+
+TIMED_OUT = "TimedOut"
+CANCELLED = "Cancelled"
+STEP_FAILED = "StepFailed"
+
+
+class SwapFailed(MooringsError):
+    """A step can't succeed. The text goes into the swap's status, so it says what failed, where, and what to do."""
+
+
+class Phase(StrEnum):
+    """Where a swap stands."""
+
+    PENDING = "Pending"
+    CHECKING = "Checking"
+    PREPARING = "Preparing"
+    SWITCHING = "Switching"
+    VERIFYING = "Verifying"
+    RETIRING = "Retiring"
+    ROLLING_BACK = "RollingBack"
+    COMPLETED = "Completed"
+    REFUSED = "Refused"
+    ROLLED_BACK = "RolledBack"
+    FAILED = "Failed"
+
+    @property
+    def is_final(self) -> bool:
+        """Whether the swap has ended."""
+        return self in (Phase.COMPLETED, Phase.REFUSED, Phase.ROLLED_BACK, Phase.FAILED)
+
+
+class Options(TypedDict, total=False):
+    """How a port carries out a swap. The cluster file keeps none of it."""
+
+    drainSeconds: float
+    force: bool
+    keepSeconds: int
+    readAll: bool
+    remove: bool
+
+
+class Spec(TypedDict, total=False):
+    """What is asked for. Parameters and settings are merged into the present ones when the swap starts, unless `replace` is set."""
+
+    port: str
+    name: str
+    backend: str
+    parameters: Mapping[str, Any]
+    settings: Mapping[str, Any]
+    replace: bool
+    dryRun: bool
+    timeoutSeconds: float
+    options: Options
+
+
+class Status(TypedDict, total=False):
+    """What the controller has observed, and all that it needs to go on after a restart."""
+
+    phase: str
+    position: int
+    source: Object
+    target: Object
+    reason: str
+    message: str
+    waitingFor: str
+    notes: list[str]
+    nodes: str
+    nodeStates: dict[str, str]
+    state: Object
+    startTime: str
+    deadline: str
+    completionTime: str
+
+
+def status_of(swap: Object) -> Status:
+    """Return a swap's status; it is empty until the controller has seen the swap."""
+    status: Status = swap.get("status") or {}
+    return status
+
+
+def phase_of(swap: Object) -> Phase:
+    """Return a swap's phase."""
+    return Phase(status_of(swap).get("phase", Phase.PENDING))
+
+
+def section_of(spec: Spec) -> Section:
+    """Return the section that a swap changes."""
+    return Section(spec["port"], spec.get("name", ""))
+
+
+def target_of(spec: Spec, source: Choice) -> Choice:
+    """Return what a swap leads to from the present choice. Another backend starts without parameters, unless the port shares them."""
+    if spec.get("options", {}).get("remove"):
+        return Choice()
+    backend = spec.get("backend") or source.backend
+    base = Choice() if spec.get("replace") else source
+    parameters = base.parameters if backend == source.backend or spec["port"] in SHARED else {}
+    return Choice(backend, _merged(parameters, spec.get("parameters", {})), _merged(base.settings, spec.get("settings", {})))
+
+
+def _merged(base: object, patch: Mapping[str, Any]) -> Object:
+    """Apply a JSON merge patch (RFC 7386)."""
+    result = dict(base) if isinstance(base, Mapping) else {}
+    for name, value in patch.items():
+        if value is None:
+            result.pop(name, None)
+        else:
+            result[name] = _merged(result.get(name), value) if isinstance(value, Mapping) else value
+    return result

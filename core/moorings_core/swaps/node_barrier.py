@@ -1,0 +1,80 @@
+"""Which nodes have done a stage, kept as Nodes change: a change costs the same in a cluster of any size. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection
+from heapq import nsmallest
+
+from moorings_core.component_helpers.node_conditions import is_ready
+from moorings_core.ports.objects import Object
+
+from .directives import Directive, Report, follows_directives, report_of
+
+MAX_NODE_STATES = 100
+"""Nodes that a status lists; those that hold up the swap come first"""
+MAX_NAMED = 5
+ABSENT = "not Ready"
+
+
+class NodeBarrier:
+    """Every node that takes part is in one of `done`, `errors`, `waiting` and `absent`."""
+
+    def __init__(
+        self, port: str, directive: Directive, takes_part: Callable[[Object], bool], earlier_release: Callable[[Object], Report | None]
+    ) -> None:
+        self.done: dict[str, Report] = {}
+        self.errors: dict[str, str] = {}
+        self.waiting: set[str] = set()
+        self.absent: set[str] = set()
+        self._port = port
+        self._directive = directive
+        self._takes_part = takes_part
+        self._earlier_release = earlier_release
+
+    def note(self, old: Object | None, new: Object | None) -> None:
+        """Take in a change of a Node."""
+        name = (new or old or {})["metadata"]["name"]
+        self.done.pop(name, None)
+        self.errors.pop(name, None)
+        self.waiting.discard(name)
+        self.absent.discard(name)
+        if new is None or not self._takes_part(new):
+            return
+        report = report_of(new, self._port)
+        if report is None or report.id != self._directive.id:
+            report = self._earlier_release(new) if is_ready(new) and not follows_directives(new) else None
+        if report is None:
+            (self.waiting if is_ready(new) else self.absent).add(name)
+        elif report.error:
+            self.errors[name] = report.error
+        else:
+            self.done[name] = report
+
+    @property
+    def is_silent(self) -> bool:
+        """Whether there are nodes, and none can confirm anything."""
+        return bool(self.absent) and not (self.done or self.errors or self.waiting)
+
+    @property
+    def count(self) -> str:
+        """For example "2/3"."""
+        return f"{len(self.done)}/{len(self.done) + len(self.errors) + len(self.waiting) + len(self.absent)}"
+
+    @property
+    def failures(self) -> str:
+        """The nodes' errors in one line."""
+        return some([f"{name}: {error}" for name, error in self.errors.items()], "; ")
+
+    def states(self) -> dict[str, str]:
+        """Return what the status says of each node."""
+        stage = self._directive.stage
+        states = {name: f"{stage}: failed: {self.errors[name]}" for name in nsmallest(MAX_NODE_STATES, self.errors)}
+        for names, state in ((self.waiting, f"{stage}: waiting"), (self.absent, ABSENT), (self.done.keys(), f"{stage}: done")):
+            states |= dict.fromkeys(nsmallest(MAX_NODE_STATES - len(states), names), state)
+        return states
+
+
+def some(names: Collection[str], separator: str = ", ") -> str:
+    """Return the first few names, and how many are left out."""
+    rest = len(names) - MAX_NAMED
+    return separator.join(nsmallest(MAX_NAMED, names)) + (f" and {rest} more" if rest > 0 else "")

@@ -1,0 +1,170 @@
+"""Leads one swap through its phases. A phase is stored before its step runs, so any server can go on from the status alone."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Coroutine
+from contextlib import suppress
+from typing import NamedTuple
+
+from moorings_core.api.config_passwords import write_passwords
+from moorings_core.client.cluster_passwords import read_passwords
+from moorings_core.client.events import EventRecorder
+from moorings_core.client.informer import Informer
+from moorings_core.client.resources import NODES
+from moorings_core.config import ConfigError
+from moorings_core.log import get_logger
+from moorings_core.ports.errors import ApiError, MooringsError, NotFound, first_cause, reason_of
+from moorings_core.ports.simulation import REAL_NODES
+
+from . import passwords, stored_file
+from .backend_swap import CANCELLED, STEP_FAILED, TIMED_OUT, Phase, Status, SwapFailed, section_of, target_of
+from .choice import Choice
+from .directives import annotation
+from .record import SwapRecord, time_in
+from .run import SwapRun
+from .steps import Steps
+from .validation import checked_target
+
+log = get_logger(__name__)
+CLEANUP_SECONDS = 120.0
+"""The least time for retiring or rolling back: a node that has just died counts as Ready for most of a minute"""
+RETRY_SECONDS = 0.2
+MAX_MESSAGE = 4000
+Step = Callable[[SwapRun], Coroutine[None, None, None]]
+
+
+class Transition(NamedTuple):
+    """A phase's step, and the phases that follow it."""
+
+    step: Step
+    success: Phase
+    failure: Phase
+
+
+class Failure(NamedTuple):
+    """Why a step has not succeeded."""
+
+    reason: str
+    message: str
+
+
+class SwapLeader:
+    """Runs a swap from its stored phase to its end. `cancelled` is set when the object is being deleted."""
+
+    def __init__(self, record: SwapRecord, steps: Steps, events: EventRecorder, cancelled: asyncio.Event) -> None:
+        self._record = record
+        self._client = record.client
+        self._steps = steps
+        self._events = events
+        self._cancelled = cancelled
+        self._section = section_of(record.spec)
+        self._timeout = record.spec.get("timeoutSeconds", steps.timeout)
+        self._transitions = {
+            Phase.CHECKING: Transition(steps.check, Phase.COMPLETED if record.spec.get("dryRun") else Phase.PREPARING, Phase.REFUSED),
+            Phase.PREPARING: Transition(steps.prepare, Phase.SWITCHING, Phase.ROLLING_BACK),
+            Phase.SWITCHING: Transition(steps.switch, Phase.VERIFYING, Phase.ROLLING_BACK),
+            Phase.VERIFYING: Transition(steps.verify, Phase.RETIRING, Phase.ROLLING_BACK),
+            Phase.RETIRING: Transition(steps.retire, Phase.COMPLETED, Phase.FAILED),
+            Phase.ROLLING_BACK: Transition(steps.roll_back, Phase.ROLLED_BACK, Phase.FAILED),
+        }
+
+    async def lead(self) -> None:
+        """Return when the swap has ended. Raises ApiError if its status can't be written."""
+        if self._record.phase is Phase.PENDING:
+            await self._begin()
+        if self._record.phase.is_final:
+            return
+        nodes = Informer(self._client, NODES, labels=REAL_NODES)
+        following = asyncio.create_task(nodes.run())
+        try:
+            await nodes.synced()
+            run = SwapRun(self._record, await self._choice("source"), await self._choice("target"), nodes, self._timeout)
+            while not self._record.phase.is_final:
+                await self._advance(run)
+        finally:
+            following.cancel()
+            await asyncio.gather(following, return_exceptions=True)
+
+    async def _begin(self) -> None:
+        """Fix source and target. That happens only now, so that a queued swap builds on those before it."""
+        name = self._record.name
+        section = self._section
+        secret = await read_passwords(self._client)
+        try:
+            text = await stored_file.read_file(self._client)
+            source = section.with_passwords(section.read(text), secret)
+            target = target_of(self._record.spec, section.split_passwords(source)[0])
+            target = section.with_passwords(target, section.split_passwords(source)[1] | passwords.of_side(name, "target", secret))
+            target = await asyncio.to_thread(checked_target, section, text, target)
+        except (SwapFailed, ConfigError, NotFound) as error:
+            await self._enter(Phase.REFUSED, {"reason": STEP_FAILED, "message": str(error)[:MAX_MESSAGE]})
+            return
+        source, of_source = section.split_passwords(source)
+        target, of_target = section.split_passwords(target)
+        if of_source or of_target:
+            await write_passwords(self._client, passwords.keyed(name, "source", of_source) | passwords.keyed(name, "target", of_target))
+        times: Status = {"startTime": time_in(0), "deadline": time_in(self._timeout)}
+        await self._enter(Phase.CHECKING, times | {"source": source.to_json(), "target": target.to_json()})
+
+    async def _choice(self, side: passwords.Side) -> Choice:
+        own = passwords.of_side(self._record.name, side, await read_passwords(self._client))
+        return self._section.with_passwords(Choice.from_json(self._record.status[side]), own)
+
+    async def _advance(self, run: SwapRun) -> None:
+        phase = self._record.phase
+        transition = self._transitions[phase]
+        is_committed = transition.failure is Phase.FAILED or self._steps.is_irreversible(run)
+        if is_committed:
+            await run.extend(max(self._timeout, CLEANUP_SECONDS))
+        failure = await self._attempt(transition.step, run, asyncio.Event() if is_committed else self._cancelled)
+        if failure is None:
+            await self._enter(transition.success, {})
+        elif is_committed:
+            context = f"{self._record.status['message']}; the rollback" if phase is Phase.ROLLING_BACK else "the new choice stays, but it"
+            await self._enter(Phase.FAILED, {"reason": failure.reason, "message": f"{context} did not finish: {failure.message}"})
+        elif not self._steps.is_irreversible(run):
+            await self._enter(transition.failure, {"reason": failure.reason, "message": failure.message})
+
+    async def _attempt(self, step: Step, run: SwapRun, cancelled: asyncio.Event) -> Failure | None:
+        """Run a step until it ends, the deadline passes or the swap is cancelled. The step may move the deadline."""
+        working = asyncio.create_task(_outcome(step, run))
+        cancelling = asyncio.create_task(cancelled.wait())
+        try:
+            while not working.done():
+                if cancelled.is_set():
+                    return Failure(CANCELLED, "the swap was cancelled")
+                if self._record.seconds_left <= 0:
+                    awaited = self._record.status.get("waitingFor") or f"the end of {self._record.phase}"
+                    return Failure(TIMED_OUT, f"timed out waiting for {awaited}")
+                await asyncio.wait((working, cancelling), timeout=self._record.seconds_left, return_when=asyncio.FIRST_COMPLETED)
+            return working.result()
+        finally:
+            working.cancel()
+            cancelling.cancel()
+            await asyncio.gather(working, cancelling, return_exceptions=True)
+
+    async def _enter(self, phase: Phase, changes: Status) -> None:
+        if phase.is_final:
+            with suppress(NotFound):
+                await stored_file.annotate(self._client, {annotation(self._section.port): None})
+            changes = changes | {"completionTime": time_in(0)}
+        await self._record.write(changes | {"phase": phase.value, "waitingFor": ""})
+        message = self._record.status.get("message", "")
+        log.info("swap", name=self._record.name, phase=phase.value, problem=message)
+        self._events.event(self._record.object, "Warning" if message else "Normal", phase.value, message or f"Swap of {self._section}")
+
+
+async def _outcome(step: Step, run: SwapRun) -> Failure | None:
+    while True:
+        try:
+            await step(run)
+            return None
+        except Exception as error:  # steps call backends of any package, and no error may leave a swap half done
+            cause = first_cause(error)
+            if not isinstance(cause, MooringsError):
+                log.exception("a step of a swap failed", name=run.name)
+            if not (isinstance(cause, ApiError) and (cause.code in (409, 429) or cause.code >= 500)):
+                return Failure(STEP_FAILED, reason_of(cause)[:MAX_MESSAGE])
+            log.warning("a step of a swap failed, retrying", name=run.name, error=str(cause))
+        await asyncio.sleep(RETRY_SECONDS)

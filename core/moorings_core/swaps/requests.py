@@ -1,0 +1,112 @@
+"""A client's side of swaps: create a BackendSwap and watch it. A client that goes away changes nothing."""
+
+from __future__ import annotations
+
+import asyncio
+import secrets
+import time
+from collections.abc import Callable
+from contextlib import suppress
+
+from moorings_core.client.informer import Informer
+from moorings_core.client.resources import BACKEND_SWAPS
+from moorings_core.ports.client import Client
+from moorings_core.ports.errors import ApiError, MooringsError, NotFound
+from moorings_core.ports.objects import Object
+
+from . import passwords, stored_file
+from .backend_swap import TIMED_OUT, Phase, Spec, Status, phase_of, section_of, status_of
+from .choice import Choice
+
+SILENCE_SECONDS = 120.0
+"""How long a client waits for an API server that does not answer, or for a controller to take up the swap"""
+OUTCOMES = {Phase.REFUSED: "; nothing was changed", Phase.ROLLED_BACK: "; the choice was taken back"}
+
+
+class SwapRefused(MooringsError):
+    """The swap is not possible; the message says whether it was refused, rolled back or left unfinished."""
+
+
+class SwapTimeout(MooringsError):
+    """The swap has not completed in time; the message says what became of it."""
+
+    exit_code = 3
+
+
+async def create_swap(client: Client, spec: Spec) -> Object:
+    """Create a swap, or return the port's last unfinished one if that asks for the same. Raises SwapRefused, ApiError."""
+    shown, own_passwords = section_of(spec).split_passwords(Choice(parameters=spec.get("parameters", {})))
+    try:
+        swaps = (await client.list(BACKEND_SWAPS)).items
+    except NotFound:
+        raise SwapRefused("the server has no BackendSwaps: upgrade it, or use the `moorings` command of its release") from None
+    queue = [swap for swap in swaps if section_of(swap["spec"]) == section_of(spec) and not phase_of(swap).is_final]
+    last = max(queue, key=lambda swap: status_of(swap).get("position", float("inf")), default=None)
+    if last is not None and last["spec"] == spec and "deletionTimestamp" not in last["metadata"]:
+        return last
+    name = f"{spec['port']}-{secrets.token_hex(4)}"
+    keys = passwords.keyed(name, "target", own_passwords)
+    if keys:
+        from moorings_core.api.config_passwords import write_passwords
+
+        await write_passwords(client, keys)
+        spec = spec | {"parameters": shown.parameters}
+    metadata = {"name": name, "generateName": f"{spec['port']}-"}
+    swap = {"apiVersion": BACKEND_SWAPS.api_version, "kind": BACKEND_SWAPS.kind, "metadata": metadata, "spec": spec}
+    try:
+        return await client.create(BACKEND_SWAPS, swap)
+    except ApiError as error:
+        if error.code < 500:  # otherwise the swap may exist
+            await stored_file.remove_passwords(client, keys)
+        raise
+
+
+async def watch_swap(
+    client: Client,
+    swap: Object,
+    progress: Callable[[Status], None] = lambda status: None,
+    until: Callable[[Status], bool] = lambda status: False,
+) -> Status:
+    """Return the status of a swap when it has completed or `until` holds, also across restarts of the server.
+
+    progress: gets every status. Raises SwapRefused, SwapTimeout.
+    """
+    name = swap["metadata"]["name"]
+    versions: asyncio.Queue[Object] = asyncio.Queue()
+    informer = Informer(client, BACKEND_SWAPS, fields=f"metadata.name={name}", probe=True)
+    informer.on_change(lambda old, new: versions.put_nowait(new) if new else None)
+    following = asyncio.create_task(informer.run())
+    uid = swap["metadata"]["uid"]
+    heard = time.monotonic()
+    try:
+        while not phase_of(swap).is_final and not until(status_of(swap)):
+            with suppress(TimeoutError):
+                async with asyncio.timeout(1):
+                    swap = await versions.get()
+                progress(status_of(swap))
+            is_gone = informer.has_synced and not informer.items and versions.empty() and not phase_of(swap).is_final
+            if is_gone or swap["metadata"]["uid"] != uid:
+                raise SwapRefused(f"the swap {name} was deleted before it completed")
+            if status_of(swap) and not informer.problem:
+                heard = time.monotonic()
+            elif time.monotonic() - heard > SILENCE_SECONDS:
+                cause = informer.problem or "no server runs the controllers"
+                raise SwapTimeout(f"the result of the swap is unknown: {cause}. Next: kubectl get backendswap {name}")
+    finally:
+        following.cancel()
+        await asyncio.gather(following, return_exceptions=True)
+    return _successful(swap)
+
+
+async def run_swap(client: Client, spec: Spec, progress: Callable[[Status], None] = lambda status: None) -> Status:
+    """Create a swap and watch it to its end. Raises SwapRefused, SwapTimeout, ApiError."""
+    return await watch_swap(client, await create_swap(client, spec), progress)
+
+
+def _successful(swap: Object) -> Status:
+    status = status_of(swap)
+    phase = phase_of(swap)
+    if phase is Phase.COMPLETED or not phase.is_final:
+        return status
+    error = SwapTimeout if status.get("reason") == TIMED_OUT else SwapRefused
+    raise error(status.get("message", "") + OUTCOMES.get(phase, ""))

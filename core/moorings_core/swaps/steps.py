@@ -1,0 +1,70 @@
+"""What a port supplies to the swap controller."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from functools import partial
+from typing import Any
+
+from moorings_core.ports.objects import Object
+
+from .directives import Report, Stage, has_agent
+from .run import SwapRun
+
+
+class Steps:
+    """The steps of a port; by default each has all nodes do one stage.
+
+    A step returns when it has observed its result, or raises SwapFailed. It is cancelled at the deadline, and it is called again from
+    its start after a restart of the server or a passing error of the API, so it has to be idempotent. Source and target may be equal:
+    then the swap confirms that the choice is in use.
+    """
+
+    timeout = 60.0
+    """Seconds from the check to the end of the verification, unless the swap says otherwise"""
+
+    async def check(self, run: SwapRun) -> None:
+        """Refuse a target that can't work. Changes nothing: no rollback follows, and a dry run ends here."""
+        await self.on_nodes(run, Stage.CHECK)
+
+    async def prepare(self, run: SwapRun) -> None:
+        """Start the target beside the source."""
+        await self.on_nodes(run, Stage.PREPARE)
+
+    async def switch(self, run: SwapRun) -> None:
+        """Make the target active, and write it into the cluster file."""
+        await self.on_nodes(run, Stage.SWITCH)
+
+    async def verify(self, run: SwapRun) -> None:
+        """Show that the target works."""
+        await self.on_nodes(run, Stage.VERIFY)
+
+    async def retire(self, run: SwapRun) -> None:
+        """Remove the source. No rollback follows a failure."""
+        await self.on_nodes(run, Stage.RETIRE)
+
+    async def roll_back(self, run: SwapRun) -> None:
+        """Return to the source from any point of prepare, switch or verify."""
+        if not run.state.get("reverted"):
+            await self.on_nodes(run, Stage.REVERT)
+            await run.remember(reverted=True)
+        await self.on_nodes(run, Stage.DISCARD)
+
+    def is_irreversible(self, run: SwapRun) -> bool:
+        """Whether a time-out or a cancellation comes too late, so that the swap has to go forward."""
+        return False
+
+    def takes_part(self, node: Object) -> bool:
+        """Whether the swap concerns a node."""
+        return has_agent(node)
+
+    def earlier_release(self, run: SwapRun, stage: Stage, node: Object) -> Report | None:
+        """Return the report of a node that follows only the cluster file; None while it is not done."""
+        if stage in (Stage.REVERT, Stage.DISCARD):
+            return Report()
+        return Report(error=f"its agent is of an earlier release, which can't swap {run.section}: upgrade it first")
+
+    async def on_nodes(self, run: SwapRun, stage: Stage, detail: Mapping[str, Any] | None = None) -> Mapping[str, Report]:
+        """Have this port's nodes do a stage. Raises SwapFailed."""
+        earlier_release = partial(self.earlier_release, run, stage)
+        return await run.on_nodes(stage, detail=detail, takes_part=self.takes_part, earlier_release=earlier_release)

@@ -1,0 +1,38 @@
+"""Writes to the cluster's ConfigMap and Secret. Each changes only its own part, on the version that it has read."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping
+from contextlib import suppress
+
+from moorings_core.client.resources import CONFIG_MAPS, SECRETS
+from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
+from moorings_core.ports.client import Client
+from moorings_core.ports.errors import Conflict
+
+
+async def read_file(client: Client) -> str:
+    """Return the stored cluster file. Raises ApiError."""
+    return str(((await client.get(CONFIG_MAPS, NAME, NAMESPACE)).get("data") or {}).get(FILE, ""))
+
+
+async def edit_file(client: Client, edit: Callable[[str], str], annotations: Mapping[str, str | None] | None = None) -> None:
+    """Change the file and annotations in one write; `edit` is called again if somebody else was faster. Raises ApiError."""
+    while True:
+        config_map = await client.get(CONFIG_MAPS, NAME, NAMESPACE)
+        metadata = {"resourceVersion": config_map["metadata"]["resourceVersion"], "annotations": dict(annotations or {})}
+        text = edit((config_map.get("data") or {}).get(FILE, ""))
+        with suppress(Conflict):
+            await client.patch(CONFIG_MAPS, NAME, NAMESPACE, {"metadata": metadata, "data": {FILE: text}})
+            return
+
+
+async def annotate(client: Client, annotations: Mapping[str, str | None]) -> None:
+    """Set annotations of the ConfigMap; None removes one. Raises ApiError."""
+    await client.patch(CONFIG_MAPS, NAME, NAMESPACE, {"metadata": {"annotations": dict(annotations)}})
+
+
+async def remove_passwords(client: Client, keys: Collection[str]) -> None:
+    """Remove keys from the Secret. Raises ApiError."""
+    if keys:
+        await client.patch(SECRETS, NAME, NAMESPACE, {"data": dict.fromkeys(keys)})

@@ -1,0 +1,33 @@
+"""The check that all ports share: the cluster file with the target has no error that it lacks today."""
+
+from __future__ import annotations
+
+import json
+
+from moorings_core.config import ConfigError
+from moorings_core.config.validation import validate
+from moorings_core.limits import MAX_SWAP_CHOICE_BYTES
+
+from .backend_swap import SwapFailed
+from .choice import SETTINGS, Choice, Section
+
+
+def checked_target(section: Section, text: str, target: Choice) -> Choice:
+    """Return the target as the cluster file will have it. Blocks. Raises SwapFailed, ConfigError."""
+    if len(json.dumps(target.to_json())) > MAX_SWAP_CHOICE_BYTES:
+        raise SwapFailed(f"parameters and settings of {section} may have at most {MAX_SWAP_CHOICE_BYTES} bytes")
+    allowed = SETTINGS.get(section.port, ())
+    if unknown := sorted(target.settings.keys() - set(allowed)):
+        raise SwapFailed(f"a swap can't change {section}.{unknown[0]}; its settings are: {', '.join(allowed) or 'none'}")
+    changed = section.write(text, target)
+    if errors := _errors(changed) - _errors(text):
+        raise SwapFailed("; ".join(sorted(errors)))
+    return section.read(changed)
+
+
+def _errors(text: str) -> set[str]:
+    try:
+        validate(text, "cluster.yaml")
+    except ConfigError as errors:
+        return {f"{error.path}: {error.expected}" for error in errors.all}
+    return set()
