@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import os
+from importlib import import_module
 from pathlib import Path
+from typing import Protocol, cast
 
 from moorings_core.ports.errors import MooringsError
 
@@ -17,6 +19,29 @@ class NoLabs(MooringsError):
     exit_code = 2
 
 
+class Labs(Protocol):
+    """The module of the entry point "lab"."""
+
+    def names(self) -> list[str]:
+        """Return the names of this machine's labs."""
+
+    def kubeconfig(self, lab: str | None) -> Path:
+        """Return the administrator's kubeconfig of a lab; None means the default one."""
+
+
+def labs(lab: str | None) -> Labs:
+    """Return what the labs provide. lab: for the error. Raises NoLabs."""
+    entry = installed("kubeconfig").get("lab")
+    if entry is None:
+        raise NoLabs(f"{f'{lab}: ' if lab else ''}labs are not installed here; use --kubeconfig")
+    return cast("Labs", import_module(entry.value.partition(":")[0]))
+
+
+def lab_names() -> list[str]:
+    """Return the names of this machine's labs; none if labs are not installed."""
+    return labs(None).names() if "lab" in installed("kubeconfig") else []
+
+
 def kubeconfig_of(lab: str | None, given: Path | None) -> Path:
     """Return the kubeconfig of a verb's cluster: the one given, a lab's, the user's own, or this server's. Raises MooringsError."""
     if given is not None:
@@ -24,11 +49,7 @@ def kubeconfig_of(lab: str | None, given: Path | None) -> Path:
     if lab is None:
         own = Path(os.environ.get("KUBECONFIG") or "~/.kube/config").expanduser()
         return own if os.environ.get("KUBECONFIG") or own.exists() else server_kubeconfig() or own
-    found = installed("kubeconfig").get("lab")
-    if found is None:
-        raise NoLabs(f"{lab}: labs are not installed here; use --kubeconfig")
-    path: Path = found.load()(lab)
-    return path
+    return labs(lab).kubeconfig(lab)
 
 
 def server_kubeconfig() -> Path | None:

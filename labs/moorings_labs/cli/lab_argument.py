@@ -11,22 +11,20 @@ from pathlib import Path
 from typing import Any
 
 import click
-from click.core import ParameterSource
 from click.shell_completion import CompletionItem
+
+from moorings_core.cli import cluster_options
+from moorings_core.cli.cluster_options import one_of as one_of
 
 Verb = Callable[..., Any]
 DEFAULT = "moorings"
 
 
-def _labs(context: click.Context, parameter: click.Parameter, incomplete: str) -> list[CompletionItem]:
-    """Complete the names of labs, as far as this user may read them."""
-    from moorings_core.ports.errors import MooringsError
+def names() -> list[str]:
+    """Return the names of this machine's labs."""
     from moorings_labs import layout
 
-    try:
-        return [CompletionItem(state.name) for state in layout.all_labs() if state.name.startswith(incomplete)]
-    except (MooringsError, OSError):
-        return []
+    return [state.name for state in layout.all_labs()]
 
 
 def _nodes(context: click.Context, parameter: click.Parameter, incomplete: str) -> list[CompletionItem]:
@@ -41,14 +39,8 @@ def _nodes(context: click.Context, parameter: click.Parameter, incomplete: str) 
         return []
 
 
-OPTION = click.option(
-    "--name",
-    envvar="MOORINGS_LAB_NAME",
-    metavar="LAB",
-    shell_complete=_labs,
-    help="the lab; default: the one created by `up` without a name",
-)
-ARGUMENT = click.argument("lab", required=False, metavar="[LAB]", shell_complete=_labs)
+OPTION = cluster_options.LAB_OPTION
+ARGUMENT = cluster_options.LAB_ARGUMENT
 NODE = click.argument("node_name", metavar="[LAB/]NODE", shell_complete=_nodes)
 
 
@@ -60,16 +52,6 @@ def with_lab_argument(verb: Verb) -> Verb:
         return verb(*words, name=one_of(lab, name), **options)
 
     return ARGUMENT(OPTION(called))
-
-
-def one_of(word: str | None, option: str | None) -> str | None:
-    """Return the lab that a word or --name names; a word goes before the environment. Raises UsageError where they differ."""
-    if word is None:
-        return option
-    given = click.get_current_context().get_parameter_source("name") is ParameterSource.COMMANDLINE
-    if given and option != word:
-        raise click.UsageError(f"two labs are named, {word!r} and {option!r}: leave one out")
-    return word
 
 
 def resolve(name: str | None) -> str:
@@ -85,7 +67,7 @@ def resolve(name: str | None) -> str:
     return labs[0] if labs else DEFAULT
 
 
-def kubeconfig(lab: str) -> Path:
+def kubeconfig(lab: str | None) -> Path:
     """Return the administrator's kubeconfig of a lab, for verbs of other packages. Raises LabError, BadName."""
     from moorings_labs.lab import find_lab, need_server
 
