@@ -20,8 +20,8 @@ from moorings_core.capacity.compaction import compact
 from moorings_core.capacity.manifests import Manifest
 from moorings_core.capacity.scenario import Scenario, answer
 from moorings_core.capacity.snapshot import Snapshot, without_collector
-from moorings_core.cli.admin_connection import with_client
 from moorings_core.client.resources import NODES, PODS, SERVICE_ACCOUNTS
+from moorings_core.operations.admin_client import with_client
 from moorings_core.ports.client import Create
 from moorings_core.scheduler.packing import PACKING
 from moorings_core.scheduler.profile import DEFAULT_PROFILE

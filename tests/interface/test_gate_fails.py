@@ -18,8 +18,8 @@ FLAG = "next(p for p in {}.params if p.name == '{}')".format
 
 # The expected report, a file, and the code that is appended to it.
 APPENDED = [
-    ("moorings_labs.audit:: can't be imported", "labs/moorings_labs/_released/audit.py", "from moorings_labs import absent"),
-    ("moorings_labs.pools:LAST: can't be imported", "labs/moorings_labs/load_balancer_pool.py", "del LAST"),
+    ("moorings_labs.engine:: can't be imported", "labs/moorings_labs/_released/engine.py", "from moorings_labs import absent"),
+    ("moorings_labs.pools:LAST: can't be imported", "labs/moorings_labs/networking/load_balancer_pool.py", "del LAST"),
     ("moorings_cni.backend:Backend.__call__: removed", "cni/moorings_cni/backend.py", "del Backend.__call__"),
     ("moorings_testing:pod: parameter was removed: name", BUILDERS, "def pod(): ..."),
     ("moorings_testing:node: kind was 'function', is 'value'", BUILDERS, "node = 1"),
@@ -56,7 +56,7 @@ REPLACED = [
     ("moorings.cloud none: can't be imported", '"moorings_cloud.none"', '"moorings_cloud.absent"'),
     ("extra aws: removed", "\naws = [", "\namazon = ["),
 ]
-REMOVED = "moorings_labs.images:: can't be imported"
+REMOVED = "moorings_labs.nodes:: can't be imported"
 
 
 @pytest.fixture(scope="module")
@@ -64,7 +64,7 @@ def report(tmp_path_factory):
     tree = tmp_path_factory.mktemp("tree")
     for package in snapshot.packages(snapshot.ROOT):
         shutil.copytree(package, tree / package.relative_to(snapshot.ROOT), ignore=shutil.ignore_patterns("*.pyc.*"))
-    (tree / "labs/moorings_labs/_released/images.py").unlink()
+    (tree / "labs/moorings_labs/_released/nodes.py").unlink()
     for _, file, code in APPENDED:
         with (tree / file).open("a") as source:
             source.write(f"\n{code}\n")

@@ -6,10 +6,10 @@ from functools import partial
 import pytest
 
 from moorings_core import problems, supervise
-from moorings_core.cli import cluster_findings
 from moorings_core.client import problem_reports
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import EVENTS, NODES
+from moorings_core.operations.status import cluster_findings
 from moorings_testing import node, until
 
 

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core.cli.cis import ROWS
+from moorings_core.operations.cis.rows import ROWS
 from moorings_core.scheme.custom_resources.value_validation import validate
 from moorings_core.store import backup
 

@@ -13,9 +13,10 @@ from typing import Any
 
 import click
 
+from moorings_core.cli.options import DRY_RUN
+
 FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 OUTPUT = click.option("-o", "--output", type=click.Choice(["table", "json"]), default="table", show_default=True)
-DRY_RUN = click.option("--dry-run", is_flag=True, help="say what would happen, and change nothing")
 Verb = Callable[..., Any]
 
 

@@ -2,25 +2,15 @@
 
 from __future__ import annotations
 
-import asyncio
 from pathlib import Path
 
 import click
 
-from moorings_core.config import installation, load_file
-from moorings_core.ports.errors import MooringsError
-from moorings_core.server.store_choice import read_store
-from moorings_core.store import backup
-from moorings_core.store.cluster_identity import cluster_id
-from moorings_core.store.verification import restored_in_memory, verified_archive
+from moorings_core.moved_modules import names_moved_to
+from moorings_core.operations.backups.save import save
 
-from .host_options import CONFIG, DATA, DRY_RUN
-
-
-class ForeignFile(MooringsError):
-    """The file that a backup would replace is not a backup of the same cluster."""
-
-    exit_code = 2
+from .host_options import CONFIG, DATA
+from .options import DRY_RUN
 
 
 @click.command()
@@ -34,20 +24,8 @@ def command(file: Path, data: Path, config_file: Path | None, force: bool = Fals
 
     Example: moorings backup /root/cluster.backup
     """
-    cluster, page = asyncio.run(read_store(load_file(config_file or installation.cluster_file(data)), data))
-    if file.exists() and not file.is_file():
-        raise ForeignFile(f"{file} is not a regular file")
-    if not force and file.exists() and file.stat().st_size and asyncio.run(_cluster_in(file)) != cluster:
-        raise ForeignFile(f"{file} exists and is not a backup of this cluster: choose another name, or give --force")
-    archive = asyncio.run(verified_archive(page, data / "pki"))
-    if not dry_run:
-        backup.save(archive, file)
+    page = save(file, data, config_file, force=force, dry_run=dry_run)
     click.echo(f"{'would put ' if dry_run else ''}{len(page.records)} objects at revision {page.revision} in {file}")
 
 
-async def _cluster_in(file: Path) -> str:
-    try:
-        with file.open("rb") as source:
-            return await cluster_id(await restored_in_memory(*backup.read(source)))
-    except MooringsError:
-        return ""
+__getattr__ = names_moved_to("moorings_core.server.store_choice")

@@ -72,7 +72,7 @@ class ChosenCluster(NamedTuple):
         """Return what `work` returns, given a client of the cluster."""
         import asyncio
 
-        from .admin_connection import connected
+        from moorings_core.operations.admin_client import connected
 
         return asyncio.run(connected(self.kubeconfig(), work))
 

@@ -6,18 +6,12 @@ from pathlib import Path
 
 import click
 
-from moorings_core.addresses import url_host
-from moorings_core.config import installation, load_file
-from moorings_core.pki.authority import Authority
-from moorings_core.pki.node_credentials import NodeCredentials
-from moorings_core.ports.errors import MooringsError
+from moorings_core.moved_modules import names_moved_to
+from moorings_core.operations.nodes.credentials import issue
 
-from .host_options import CONFIG, DATA, DRY_RUN
+from .host_options import CONFIG, DATA
 from .node_name import node_name
-
-
-class NoAuthority(MooringsError):
-    """The key of the cluster's CA is not on this machine."""
+from .options import DRY_RUN
 
 
 @click.command()
@@ -43,16 +37,8 @@ def command(
 
     Example: moorings credentials node-1 --address 192.0.2.11 --server 192.0.2.10 --out node-1
     """
-    if not (data / "pki" / "ca.key").exists():
-        raise NoAuthority(f"{data}/pki/ca.key does not exist: run this where `moorings server` has run, or give its --data")
-    files = NodeCredentials(out)
-    if not force and ((out / "ca.key").exists() or (files.exist() and files.node_name() != node)):
-        raise click.UsageError(f"--out {out} has credentials that are not those of {node}: choose another directory, or give --force")
-    config = load_file(config_file or installation.cluster_file(data))
-    if dry_run:
-        click.echo(f"would write the credentials of {node} to {out}")
-        return
-    authority = Authority.load_or_create(data / "pki", config.name)
-    files.issue(authority, config.name, f"https://{url_host(host)}:{config.server.port}", node, addresses)
-    files.read()
-    click.echo(str(out))
+    issue(node, addresses, host, out, data=data, config_file=config_file, force=force, dry_run=dry_run)
+    click.echo(f"would write the credentials of {node} to {out}" if dry_run else str(out))
+
+
+__getattr__ = names_moved_to("moorings_core.operations.nodes.credentials")

@@ -34,4 +34,3 @@ CONFIG = click.option(
     type=click.Path(exists=True, dir_okay=False, path_type=Path),
     help="the server's cluster file; default: the installed server's",
 )
-DRY_RUN = click.option("--dry-run", is_flag=True, help="run the checks and show what would be done")

@@ -12,11 +12,12 @@ from moorings_core.client.http import HttpClient
 from moorings_core.config import read
 from moorings_core.config.validation import validate
 from moorings_core.log import setup_logging
+from moorings_core.operations.admin_client import with_client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.simulated_nodes.simulator import simulate
 from moorings_core.supervise import until_stopped
 
-from .admin_connection import KUBECONFIG, with_client
+from .admin_connection import KUBECONFIG
 
 FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 

@@ -17,9 +17,9 @@ from moorings_core.capacity.served_kinds import require_served
 from moorings_core.client.http import HttpClient
 from moorings_core.config.kubeconfig_choice import kubeconfig_of
 from moorings_core.limits import MAX_PLANNED_PODS
+from moorings_core.operations.admin_client import with_client
 from moorings_core.scheduler.offline import OfflineScheduler
 
-from .admin_connection import with_client
 from .capacity_options import OUTPUT, SCHEDULER_CONFIG, SEED, SVG
 
 DOES_NOT_FIT = 5

@@ -6,8 +6,9 @@ import asyncio
 
 import click
 
+from moorings_core.cli.options import DRY_RUN
+
 from .lab_argument import with_lab_argument
-from .options import DRY_RUN
 
 
 @click.command()

@@ -8,8 +8,9 @@ from pathlib import Path
 
 import click
 
+from moorings_core.cli.options import DRY_RUN
+
 from .lab_argument import with_lab_argument
-from .options import DRY_RUN
 
 
 @click.group()

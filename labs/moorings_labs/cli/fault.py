@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING, TypeVar
 
 import click
 
+from moorings_core.cli.options import DRY_RUN, WAIT
+
 from .lab_argument import NODE, OPTION
-from .options import DRY_RUN, WAIT
 
 if TYPE_CHECKING:
     from moorings_labs.lab import Lab

@@ -27,7 +27,7 @@ def names() -> list[str]:
     return [state.name for state in layout.all_labs()]
 
 
-def _nodes(context: click.Context, parameter: click.Parameter, incomplete: str) -> list[CompletionItem]:
+def complete_nodes(context: click.Context, parameter: click.Parameter, incomplete: str) -> list[CompletionItem]:
     """Complete the names of a lab's nodes."""
     from moorings_core.ports.errors import MooringsError
     from moorings_labs import layout
@@ -41,7 +41,7 @@ def _nodes(context: click.Context, parameter: click.Parameter, incomplete: str) 
 
 OPTION = cluster_options.LAB_OPTION
 ARGUMENT = cluster_options.LAB_ARGUMENT
-NODE = click.argument("node_name", metavar="[LAB/]NODE", shell_complete=_nodes)
+NODE = click.argument("node_name", metavar="[LAB/]NODE", shell_complete=complete_nodes)
 
 
 def with_lab_argument(verb: Verb) -> Verb:

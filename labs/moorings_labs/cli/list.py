@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from .options import OUTPUT
+from moorings_core.cli.options import OUTPUT
 
 
 @click.command("list")

@@ -7,8 +7,9 @@ from typing import TYPE_CHECKING
 
 import click
 
+from moorings_core.cli.options import OUTPUT
+
 from .lab_argument import OPTION
-from .options import OUTPUT
 
 if TYPE_CHECKING:
     from moorings_core.terminal.output import Row
@@ -27,9 +28,9 @@ def load(images: tuple[str, ...], name: str | None, output: str) -> None:
     from moorings_labs.lab import find_lab
     from moorings_labs.lifecycle import image_loading
 
-    from . import lab_argument
+    from . import image_arguments, lab_argument
 
-    images, name = image_loading.words(images, name)
+    images, name = image_arguments.words(images, name)
     done = asyncio.run(image_loading.load(find_lab(lab_argument.resolve(name)), images))
     rows: list[Row] = [{"name": node, "state": "loaded" if loaded else "off"} for node, loaded in done.items()]
     show(output, {"archive": images[0], "images": list(images), "nodes": rows}, rows, ["name", "state"])

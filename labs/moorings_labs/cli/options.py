@@ -7,11 +7,9 @@ from typing import Any
 
 import click
 
+from moorings_core.moved_modules import names_moved_to
 from moorings_core.values.durations import seconds_of
 
-OUTPUT = click.option("-o", "--output", type=click.Choice(["json", "yaml", "wide", "name", "table"]), default="table", show_default=True)
-WAIT = click.option("--wait", default=60.0, show_default=True, help="timeout of each step, in seconds")
-DRY_RUN = click.option("--dry-run", is_flag=True, help="say what would happen, and change nothing")
 FORCE = click.option("--force", is_flag=True, help="also restart the containers of pods without an owner whose volumes move")
 TRUST_TRACKING = click.option(
     "--trust-tracking", is_flag=True, help="shorten the pause: do not compare the blocks that changed block tracking reports as unchanged"
@@ -37,3 +35,6 @@ KEEP = click.option(
 def given(**fields: Any) -> dict[str, Any]:
     """Return the options that the user has given."""
     return {name: value for name, value in fields.items() if value is not None and value is not False and value != []}
+
+
+__getattr__ = names_moved_to("moorings_core.cli.options")

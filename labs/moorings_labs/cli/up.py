@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING
 
 import click
 
+from moorings_core.cli.options import WAIT
 from moorings_core.terminal.signals import ended_by_signals
-from moorings_labs.bundled.bundled_files import ClusterFile
 
+from .cluster_file_argument import ClusterFile
 from .lab_argument import with_lab_argument
-from .options import WAIT
 
 if TYPE_CHECKING:
     from moorings_labs.lab import Lab

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from .options import OUTPUT
+from moorings_core.cli.options import OUTPUT
 
 if TYPE_CHECKING:
     from moorings_core.terminal.output import Row

@@ -6,14 +6,13 @@ The state is written to disk first, as by `up`: an `add` that was killed is fini
 from __future__ import annotations
 
 import asyncio
-import re
 import shutil
-from collections.abc import Sequence
 from dataclasses import replace
 
 from moorings_core.client import drain
 from moorings_core.client.http import HttpClient
 from moorings_core.operations.nodes import node_removal
+from moorings_core.operations.nodes.node_names import check_node, next_name
 from moorings_core.ports.cluster import LabNode
 from moorings_core.terminal.progress import say, step
 from moorings_labs.egress import control as egress
@@ -24,18 +23,12 @@ from moorings_labs.layout import FIRST_NODE, MAX_NODES, Layout, NoSubnet, State
 from moorings_labs.networking import network
 from moorings_labs.node import node_overrides, node_processes
 
-from . import certificates, lab_lifecycle, name_validation, removal
+from . import certificates, lab_lifecycle, removal
 from .locks import locked
 
 
 class NodeExists(LabError):
     """The lab has a node of that name already."""
-
-
-def next_name(taken: Sequence[str]) -> str:
-    """Return the name of the next node: one more than the last number in use."""
-    numbers = [int(found[1]) for name in taken if (found := re.fullmatch(r"node-(\d+)", name))]
-    return f"node-{max(numbers, default=0) + 1}"
 
 
 def with_address(state: State, name: str) -> State:
@@ -55,7 +48,7 @@ async def add(name: str, node: LabNode, timeout: float) -> None:
     with locked(name):
         lab = find_lab(name)
         need_server(lab)
-        node = replace(node, name=name_validation.check_node(node.name or next_name([n.name for n in lab.config.lab.nodes])))
+        node = replace(node, name=check_node(node.name or next_name([n.name for n in lab.config.lab.nodes])))
         if any(other.name == node.name for other in lab.config.lab.nodes):
             raise NodeExists(f"lab {name} has a node {node.name} already; `moorings node start {node.name}` gives it its power back")
         with_address(lab.state, node.name).save(lab.layout)

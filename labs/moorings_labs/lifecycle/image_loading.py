@@ -8,34 +8,15 @@ import tempfile
 from collections.abc import Sequence
 from pathlib import Path
 
-import click
-
-from moorings_labs import layout
-from moorings_labs.cli import lab_argument
+from moorings_core.moved_modules import names_moved_to
 from moorings_labs.host import snapshotter
 from moorings_labs.image import host_images, image_archive
-from moorings_labs.image.host_images import NoSuchImage
 from moorings_labs.lab import Lab, LabError, LabTimeout
 from moorings_labs.node import node_namespaces, node_processes
 from moorings_labs.node.node_files import NodePlan
 
-ARCHIVES = (".tar", ".tar.gz", ".tgz")
 IMPORT_SECONDS, IMPORT_BYTES_PER_SECOND = 120.0, 5e6
 """What importing an image may take at most on a busy machine with a slow disk"""
-
-
-def words(given: tuple[str, ...], name: str | None) -> tuple[tuple[str, ...], str | None]:
-    """Return the images and the lab. Raises UsageError where a file is named that is not there.
-
-    The last of several words is the lab where there is a lab of that name, and no such file or image.
-    """
-    for word in given:
-        if _is_path(word) and not Path(word).is_file():
-            raise click.UsageError(f"file {word!r} does not exist")
-    last = given[-1]
-    if len(given) > 1 and not Path(last).is_file() and layout.load(last) is not None and not _is_image(last):
-        return given[:-1], lab_argument.one_of(last, name)
-    return given, name
 
 
 async def load(lab: Lab, images: Sequence[str]) -> dict[str, bool]:
@@ -78,13 +59,4 @@ async def _import(plan: NodePlan, archive: Path) -> None:
         raise LabError(f"node {plan.node.name}: importing {archive.name} failed: {done.stderr.decode(errors='replace').strip()}")
 
 
-def _is_path(word: str) -> bool:
-    return word.startswith(("/", "./", "../", "~")) or word.endswith(ARCHIVES)
-
-
-def _is_image(word: str) -> bool:
-    try:
-        host_images.find(word, Path("image.tar"))
-    except NoSuchImage:
-        return False
-    return True
+__getattr__ = names_moved_to("moorings_labs.cli.image_arguments")

@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from moorings_core.client.http import HttpClient
 from moorings_core.client.paging import pages_of
 from moorings_core.client.resources import NODES, PODS
+from moorings_core.component_helpers.node_conditions import takes_pods
 from moorings_core.config import published_ports
 from moorings_core.ports.errors import ApiError, MooringsError
 from moorings_core.ports.objects import Object
@@ -113,6 +114,4 @@ async def _known(lab: Lab, count_pods: bool) -> tuple[dict[str, bool], Counter[s
 
 def is_ready(node: Object) -> bool:
     """Whether a Node is Ready and pods may be put on it."""
-    conditions = node.get("status", {}).get("conditions", ())
-    tainted = any(t["key"] == "node.kubernetes.io/not-ready" for t in node["spec"].get("taints", ()))
-    return not tainted and any(c["type"] == "Ready" and c["status"] == "True" for c in conditions)
+    return takes_pods(node)

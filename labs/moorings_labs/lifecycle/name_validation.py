@@ -8,16 +8,10 @@ from __future__ import annotations
 
 import re
 
-from moorings_core.ports.errors import MooringsError
+from moorings_core.moved_modules import names_moved_to
+from moorings_core.operations.nodes.node_names import BadName
 
 LAB = re.compile(r"[a-zA-Z0-9_][a-zA-Z0-9_.-]{0,127}")
-NODE = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
-
-
-class BadName(MooringsError):
-    """An invalid name of a lab or a node; the text says which names are valid."""
-
-    exit_code = 2
 
 
 def check_lab(name: str) -> str:
@@ -29,14 +23,10 @@ def check_lab(name: str) -> str:
     return name
 
 
-def check_node(name: str) -> str:
-    """Return the name of a node that is to be made. Raises BadName."""
-    if not NODE.fullmatch(name):
-        raise BadName(f"{name!r} is not a valid node name: expected lower-case letters, digits and '-', at most 63, no '-' at its ends")
-    return name
-
-
 def split_node(text: str) -> tuple[str | None, str]:
     """Return the lab and the node that LAB/NODE names; NODE alone names no lab."""
     lab, slash, node = text.rpartition("/")
     return (lab, node) if slash else (None, node)
+
+
+__getattr__ = names_moved_to("moorings_core.operations.nodes.node_names")

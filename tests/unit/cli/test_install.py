@@ -7,10 +7,11 @@ from click.testing import CliRunner
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.cli import install, systemd_units
-from moorings_core.cli.install_wait import node_problem
+from moorings_core.cli import install
 from moorings_core.config import installation
 from moorings_core.config.installation import Flags
+from moorings_core.operations.install import systemd_units
+from moorings_core.operations.install.install_wait import node_problem
 from moorings_core.pki.authority import Authority
 from moorings_core.pki.node_credentials import NodeCredentials
 from moorings_core.ports.errors import MooringsError

@@ -11,7 +11,7 @@ from tests.server_data import make_data
 
 from moorings_core.api.identity_lease import ADDRESS
 from moorings_core.cli import group
-from moorings_core.cli.rekey import SERVER_LEASES, RekeyTimeout
+from moorings_core.operations.keys.rekey import SERVER_LEASES, RekeyTimeout
 from moorings_core.ports.cluster import StoreConfig
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.store import PutRecord

@@ -3,7 +3,7 @@
 import json
 
 from moorings_core.api.identity_lease import ADDRESS, STATUS
-from moorings_core.cli import upgrade_findings as findings
+from moorings_core.operations.status import upgrade_findings as findings
 from moorings_core.ports import network
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.release import VERSION

@@ -9,10 +9,10 @@ from moorings_core import atomic_files
 from moorings_core.client import drain
 from moorings_core.client.drain import DrainRefused
 from moorings_core.client.resources import CONFIG_MAPS, NODES, PODS
+from moorings_core.operations.nodes import cloud_nodes
 from moorings_core.pki.authority import Authority
 from moorings_core.pki.kubeconfig import kubeconfig
 from moorings_core.ports.errors import AlreadyExists, NotFound
-from moorings_labs import cloud_nodes
 from moorings_labs.cli.node import node as verbs
 from moorings_testing import node, pod
 

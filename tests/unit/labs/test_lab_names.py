@@ -4,11 +4,12 @@ import json
 
 import pytest
 
+from moorings_core.operations.nodes.node_names import BadName, check_node
 from moorings_labs import layout
 from moorings_labs.cli import lab_argument
 from moorings_labs.layout import Layout, State
 from moorings_labs.lifecycle import removal
-from moorings_labs.lifecycle.name_validation import BadName, check_lab, check_node, split_node
+from moorings_labs.lifecycle.name_validation import check_lab, split_node
 
 
 @pytest.fixture(autouse=True)

@@ -4,8 +4,8 @@ import asyncio
 from datetime import UTC, datetime
 from unittest.mock import AsyncMock, Mock
 
-from moorings_core.cli.ca_rotation_driver import nodes_behind
 from moorings_core.client.resources import NODES, SECRETS
+from moorings_core.operations.keys.ca_rotation_driver import nodes_behind
 from moorings_core.pki import ca_rotation, file_set
 from moorings_core.pki.authority import Authority
 from moorings_core.pki.encryption_keys import Keyring

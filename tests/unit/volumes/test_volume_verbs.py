@@ -6,13 +6,13 @@ from itertools import count
 import pytest
 from click.testing import CliRunner
 
-from moorings_core.cli.volume_findings import stranded_volumes
 from moorings_core.client.resources import CONFIG_MAPS, NODES, PERSISTENT_VOLUMES, STORAGE_CLASSES, VOLUME_MOVES
 from moorings_core.component_helpers.volume_moves import is_former
 from moorings_core.config import load_text
 from moorings_core.config.storage_choice import kept_drivers
 from moorings_core.controllers.volumes.moves.preflight import Refused
 from moorings_core.controllers.volumes.stranded_volumes import StrandedVolumeController
+from moorings_core.operations.status.volume_findings import stranded_volumes
 from moorings_labs.cli.volume import volume as command
 from moorings_labs.storage import following, verbs
 from moorings_labs.storage.class_swap import StorageSwap

@@ -10,8 +10,6 @@ from click.shell_completion import get_completion_class
 @click.argument("shell", type=click.Choice(["bash", "zsh", "fish"]))
 def completion(shell: str) -> None:
     """Print the shell completion script for commands, labs and nodes. Example: source <(moorings completion bash)"""
-    from moorings_core.cli import group
-
-    found = get_completion_class(shell)
-    assert found is not None, "click has all three"
-    click.echo(found(group, {}, "moorings", "_MOORINGS_COMPLETE").source())
+    completer = get_completion_class(shell)
+    assert completer is not None, "click has all three"
+    click.echo(completer(click.get_current_context().find_root().command, {}, "moorings", "_MOORINGS_COMPLETE").source())

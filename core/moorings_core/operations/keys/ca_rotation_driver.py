@@ -14,8 +14,6 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import TypeVar
 
-import click
-
 from moorings_core import release
 from moorings_core.api.identity_lease import address_of, list_live_leases, status_of
 from moorings_core.client.http import HttpClient
@@ -23,6 +21,8 @@ from moorings_core.client.informer import Informer
 from moorings_core.client.paging import PAGE, pages_of
 from moorings_core.client.resources import CONFIG_MAPS, NODES, PODS, SECRETS
 from moorings_core.component_helpers.node_conditions import is_ready
+from moorings_core.operations.admin_client import connected
+from moorings_core.operations.status.cluster_findings import some, version_of
 from moorings_core.pki import ca_rotation
 from moorings_core.pki.ca_rotation import NAMESPACE, SECRET, Rotation
 from moorings_core.pki.encryption_keys import Keyring
@@ -33,9 +33,7 @@ from moorings_core.ports.errors import MooringsError, NotFound, ServerTimeout, S
 from moorings_core.ports.objects import Object, key_of
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.server.certificates import ADMIN, signing_authority
-
-from .admin_connection import connected
-from .cluster_findings import some, version_of
+from moorings_core.terminal.progress import say
 
 T = TypeVar("T")
 POLL_SECONDS = 0.25
@@ -136,7 +134,7 @@ class CaRotationDriver:
         data = TrustBundle(rotation.serial, rotation.phase, rotation.bundle(rotation.serving)).as_data()
         await self._ask(lambda client: client.patch(CONFIG_MAPS, "moorings", NAMESPACE, {"data": data}))
         self._require_none("nodes", await self._ask(lambda client: nodes_behind(client, rotation.serial, self._wait)))
-        click.echo(f"phase {rotation.phase}: reached by all servers and nodes that run", err=True)
+        say(f"phase {rotation.phase}: reached by all servers and nodes that run")
 
     async def _wait_for_servers(self, serial: int) -> list[str]:
         """Return those that are still behind when the time is over."""

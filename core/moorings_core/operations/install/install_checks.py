@@ -3,10 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from importlib import import_module
 from pathlib import Path
-
-import click
 
 from moorings_core.api.admission.node_restriction.plugin import is_reserved_label
 from moorings_core.config import installation, load_file
@@ -32,14 +29,8 @@ class InstallRefused(MooringsError):
         super().__init__(f"{problem}. Nothing was changed")
 
 
-def check_flags(role: str, flags: Flags) -> None:
-    """Raise InstallRefused for flags with which "server" or "agent" would not start, or the node would not register."""
-    command: click.Command = import_module(f"{__package__}.{role}").command
-    try:
-        command.make_context(role, flags.words(), help_option_names=[])
-    except click.UsageError as error:
-        advice = "--reset-flags drops the flags of earlier installations"
-        raise InstallRefused(f"moorings {role}: {error.format_message()} ({advice})") from None
+def check_labels(flags: Flags) -> None:
+    """Raise InstallRefused for labels with which the node would not register."""
     for label in flags.values.get("--label", ()):
         key, _, value = label.partition("=")
         if problem := names.label_key(key) or names.label_value(value):

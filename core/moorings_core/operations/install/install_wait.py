@@ -14,10 +14,10 @@ from moorings_core.api.identity_lease import NAMESPACE, status_of
 from moorings_core.client.http import HttpClient
 from moorings_core.client.kubeconfig import KubeconfigError
 from moorings_core.client.resources import LEASES, NODES
+from moorings_core.operations.admin_client import connected
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, MooringsError
 
-from .admin_connection import connected
 from .systemd_units import Restart
 
 POLL_SECONDS = 0.2

@@ -111,10 +111,11 @@ def cloud(backend: str, config_map: Object, server: str) -> Iterator[Finding]:
         yield Finding("cloud", error, SERVER_LOG.format(server))
 
 
-def backups(config: BackupsConfig, newest: float | None, server: str, now: datetime) -> Iterator[Finding]:
+def backups(config: BackupsConfig, newest: float | None, server: str, now: datetime, *, required: bool = True) -> Iterator[Finding]:
     """Yield the age of the newest backup. newest: its timestamp; 0 before the first backup, None if backups are not configured."""
     if newest is None:
-        yield Finding("backups", "none are made", "set server.backups.to in the cluster file, then: moorings install server --config FILE")
+        advice = "set server.backups.to in the cluster file, then: moorings install server --config FILE"
+        yield Finding("backups", "none are made", advice if required else "")
     elif not newest:
         yield Finding("backups", "none was made yet", "kubectl -n kube-system get events --field-selector reason=BackupFailed")
     else:

@@ -17,8 +17,8 @@ from urllib.parse import urlsplit
 from moorings_core.client import drain, kubeconfig
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import CONFIG_MAPS, NAMESPACES, NODES
+from moorings_core.component_helpers.node_conditions import takes_pods
 from moorings_core.config import backends, load_text
-from moorings_core.operations.nodes import node_removal
 from moorings_core.pki.authority import Authority
 from moorings_core.pki.node_credentials import NodeCredentials
 from moorings_core.ports.cloud import MachineRequest, Machines, MakesMachines
@@ -28,9 +28,8 @@ from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.terminal.progress import say, step
 
-from .lifecycle import name_validation
-from .lifecycle.add_remove_node import next_name
-from .lifecycle.lab_status import is_ready
+from . import node_removal
+from .node_names import check_node, next_name
 
 POLL_SECONDS = 0.5
 
@@ -67,8 +66,8 @@ async def add(data: Path, wanted: Wanted, timeout: float) -> str:
     """Make a machine, or take the one of that name, and return the node's name once it is Ready. Raises MooringsError."""
     async with _connected(data) as cluster:
         nodes = (await cluster.client.list(NODES, labels=REAL_NODES)).items
-        name = name_validation.check_node(wanted.name or next_name([node["metadata"]["name"] for node in nodes]))
-        if any(node["metadata"]["name"] == name and is_ready(node) for node in nodes):
+        name = check_node(wanted.name or next_name([node["metadata"]["name"] for node in nodes]))
+        if any(node["metadata"]["name"] == name and takes_pods(node) for node in nodes):
             raise CloudNodeError(f"there is a node {name} already")
         credentials = await asyncio.to_thread(_credentials, cluster, name)
         server = urlsplit(cluster.url).hostname or ""
@@ -98,7 +97,7 @@ async def remove(data: Path, name: str, timeout: float, *, force: bool, dry_run:
             return
         if node is not None:
             with step(f"moving the pods of {name}"):
-                losses = await drain.drain(cluster.client, name, timeout, running=is_ready(node), force=force, report=say)
+                losses = await drain.drain(cluster.client, name, timeout, running=takes_pods(node), force=force, report=say)
             for loss in losses:
                 say(f"  {loss}")
         with step(f"removing the machine of {name}"):  # first: its agent would register the Node again
@@ -147,7 +146,7 @@ async def _node(client: HttpClient, name: str) -> Object | None:
 async def _ready(client: HttpClient, name: str, timeout: float) -> None:
     try:
         async with asyncio.timeout(timeout):
-            while (node := await _node(client, name)) is None or not is_ready(node):
+            while (node := await _node(client, name)) is None or not takes_pods(node):
                 await asyncio.sleep(POLL_SECONDS)
     except TimeoutError:
         raise CloudNodeError(

@@ -1,0 +1,135 @@
+"""`moorings node`: adds and removes nodes. Labs provide their own by the entry point `lab` of the group moorings.nodes."""
+
+from __future__ import annotations
+
+import asyncio
+from pathlib import Path
+from typing import TYPE_CHECKING, Protocol
+
+import click
+from click.shell_completion import CompletionItem
+
+from moorings_core.entry_points import entry_points
+
+from .cluster_options import LAB_OPTION
+from .options import DRY_RUN, WAIT
+
+if TYPE_CHECKING:
+    from moorings_core.ports.cluster import LabNode
+
+CLOUD = click.option("--cloud", is_flag=True, help="a node of a cluster on hosts, on a machine of its cloud; run it on the server")
+DATA = click.option(
+    "--data",
+    type=click.Path(file_okay=False, path_type=Path),
+    default=Path("/var/lib/moorings/server"),
+    show_default=True,
+    help="with --cloud: the server's directory",
+)
+
+
+class LabNodes(Protocol):
+    """What labs provide. Their module also adds its own verbs to the group `node`. A node's name may be LAB/NODE."""
+
+    def add_node(self, lab: str | None, wanted: LabNode, wait: float) -> None:
+        """Add a node and wait until it is Ready."""
+
+    def remove_node(self, lab: str | None, node_name: str, wait: float, *, force: bool, dry_run: bool) -> None:
+        """Drain and remove a node."""
+
+    def complete(self, context: click.Context, parameter: click.Parameter, incomplete: str) -> list[CompletionItem]:
+        """Complete the name of a lab's node."""
+
+
+def _load_labs() -> LabNodes | None:
+    return next((entry.load() for entry in entry_points("moorings.nodes") if entry.name == "lab"), None)
+
+
+def _labs() -> LabNodes:
+    labs = _load_labs()
+    if labs is None:
+        raise click.UsageError("labs are not installed here: give --cloud, or install moorings again")
+    return labs
+
+
+def _complete(context: click.Context, parameter: click.Parameter, incomplete: str) -> list[CompletionItem]:
+    labs = _load_labs()
+    return labs.complete(context, parameter, incomplete) if labs else []
+
+
+class _NodeGroup(click.Group):
+    def list_commands(self, context: click.Context) -> list[str]:
+        _load_labs()
+        return super().list_commands(context)
+
+    def get_command(self, context: click.Context, name: str) -> click.Command | None:
+        if name not in self.commands:
+            _load_labs()
+        return super().get_command(context, name)
+
+
+@click.group(cls=_NodeGroup)
+def node() -> None:
+    """Add, remove, power off and start nodes. Example: moorings node add"""
+
+
+@node.command()
+@click.argument("node_name", metavar="[[LAB/]NODE]", default="")
+@LAB_OPTION
+@click.option("--cpu", type=click.FloatRange(0.05), help="CPU cores; default: all")
+@click.option("--memory", default="", help="memory, such as 1Gi; default: all")
+@click.option("--label", "labels", multiple=True, metavar="NAME=VALUE", help="label of the Node; may be repeated")
+@CLOUD
+@DATA
+@click.option("--zone", default="", help="with --cloud: where the machine is made, such as a hypervisor's name")
+@WAIT
+def add(
+    node_name: str,
+    name: str | None,
+    cpu: float | None,
+    memory: str,
+    labels: tuple[str, ...],
+    cloud: bool,
+    data: Path,
+    zone: str,
+    wait: float,
+) -> None:
+    """Add a node to a running lab, or with --cloud to a cluster on hosts. Example: moorings node add --cpu 2 --memory 1Gi"""
+    from moorings_core.ports.cluster import LabNode
+    from moorings_core.values.quantity import to_int
+
+    if wrong := next((label for label in labels if not label.partition("=")[1]), None):
+        raise click.UsageError(f"--label {wrong}: expected NAME=VALUE")
+    try:
+        most = to_int(memory) if memory else 0
+    except ValueError as error:
+        raise click.UsageError(f"--memory {memory}: expected an amount such as 512Mi or 1Gi") from error
+    pairs = {key: value for key, _, value in (label.partition("=") for label in labels)}
+    if cloud:
+        from moorings_core.operations.nodes import cloud_nodes
+
+        if cpu and cpu != int(cpu):
+            raise click.UsageError(f"--cpu {cpu:g}: a machine has whole CPUs")
+        click.echo(asyncio.run(cloud_nodes.add(data, cloud_nodes.Wanted(node_name, int(cpu or 0), most, zone, pairs), wait)))
+        return
+    _labs().add_node(name, LabNode(node_name, cpu=cpu or 0, memory=most, labels=pairs), wait)
+
+
+@node.command()
+@click.argument("node_name", metavar="[LAB/]NODE", shell_complete=_complete)
+@LAB_OPTION
+@click.option(
+    "--force", is_flag=True, help="remove the node even if that loses pods or data or violates a PodDisruptionBudget; prints what is lost"
+)
+@CLOUD
+@DATA
+@WAIT
+@DRY_RUN
+def remove(node_name: str, name: str | None, force: bool, cloud: bool, data: Path, wait: float, dry_run: bool = False) -> None:
+    """Drain a node, then remove it and its disk. Example: moorings node remove node-3"""
+
+    if cloud:
+        from moorings_core.operations.nodes import cloud_nodes
+
+        asyncio.run(cloud_nodes.remove(data, node_name, wait, force=force, dry_run=dry_run))
+        return
+    _labs().remove_node(name, node_name, wait, force=force, dry_run=dry_run)

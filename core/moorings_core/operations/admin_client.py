@@ -1,0 +1,45 @@
+"""An administrator's client for the length of one operation."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from pathlib import Path
+from typing import TypeVar
+
+from moorings_core.client.http import HttpClient
+from moorings_core.client.resources import CONFIG_MAPS
+from moorings_core.config.cluster_file import parse
+from moorings_core.config.yaml_reader import parse_document
+from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.errors import MooringsError
+
+T = TypeVar("T")
+
+
+class NoKubeconfig(MooringsError):
+    """The kubeconfig is not there."""
+
+    exit_code = 2
+
+
+def with_client(kubeconfig: Path, work: Callable[[HttpClient], Awaitable[T]]) -> T:
+    """Return what work returns. Raises NoKubeconfig, KubeconfigError, and what it raises."""
+    if not kubeconfig.exists():
+        raise NoKubeconfig(f"{kubeconfig} does not exist: run this on a server, or give --kubeconfig")
+    return asyncio.run(connected(kubeconfig, work))
+
+
+async def connected(kubeconfig: Path, work: Callable[[HttpClient], Awaitable[T]]) -> T:
+    """Return what work returns, with a client that is closed afterwards. Raises KubeconfigError, and what it raises."""
+    client = HttpClient.from_kubeconfig(kubeconfig)
+    try:
+        return await work(client)
+    finally:
+        await client.close()
+
+
+async def cluster_config(client: HttpClient) -> ClusterConfig:
+    """Return the cluster file as the API has it, without its passwords. Raises ApiError, ConfigError."""
+    found = await client.get(CONFIG_MAPS, "moorings", "kube-system")
+    return parse(parse_document(found["data"]["cluster.yaml"], "cluster.yaml"))

@@ -1,0 +1,1 @@
+"""Rotates the cluster's CA and its key for encryption at rest."""

@@ -1,0 +1,40 @@
+"""The arguments of `moorings load`: images, and perhaps a lab."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import click
+
+from moorings_labs import layout
+from moorings_labs.cli import lab_argument
+from moorings_labs.image import host_images
+from moorings_labs.image.host_images import NoSuchImage
+
+ARCHIVES = (".tar", ".tar.gz", ".tgz")
+
+
+def words(given: tuple[str, ...], name: str | None) -> tuple[tuple[str, ...], str | None]:
+    """Return the images and the lab. Raises UsageError where a file is named that is not there.
+
+    The last of several words is the lab where there is a lab of that name, and no such file or image.
+    """
+    for word in given:
+        if _is_path(word) and not Path(word).is_file():
+            raise click.UsageError(f"file {word!r} does not exist")
+    last = given[-1]
+    if len(given) > 1 and not Path(last).is_file() and layout.load(last) is not None and not _is_image(last):
+        return given[:-1], lab_argument.one_of(last, name)
+    return given, name
+
+
+def _is_path(word: str) -> bool:
+    return word.startswith(("/", "./", "../", "~")) or word.endswith(ARCHIVES)
+
+
+def _is_image(word: str) -> bool:
+    try:
+        host_images.find(word, Path("image.tar"))
+    except NoSuchImage:
+        return False
+    return True
