@@ -28,6 +28,9 @@ class Labs(Protocol):
     def kubeconfig(self, lab: str | None) -> Path:
         """Return the administrator's kubeconfig of a lab; None means the default one."""
 
+    def default_parameters(self, lab: str | None, port: str, backend: str) -> dict[str, object]:
+        """Return the parameters that a backend has in a lab unless they are given."""
+
 
 def labs(lab: str | None) -> Labs:
     """Return what the labs provide. lab: for the error. Raises NoLabs."""

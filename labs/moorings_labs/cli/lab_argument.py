@@ -76,6 +76,16 @@ def kubeconfig(lab: str | None) -> Path:
     return found.layout.kubeconfig
 
 
+def default_parameters(lab: str | None, port: str, backend: str) -> dict[str, object]:
+    """Return the parameters that a backend has in a lab unless they are given, for `moorings swap`. Raises LabError, BadName."""
+    from moorings_core.swaps.choice import Choice, Section
+    from moorings_labs import layout
+    from moorings_labs.networking.load_balancer_pool import with_pools
+
+    section = Section(port)
+    return dict(section.read(with_pools(section.write("", Choice(backend)), layout.find(resolve(lab)))).parameters)
+
+
 def node_of(text: str, name: str | None) -> tuple[str, str]:
     """Return the lab and the node that [LAB/]NODE and --name mean. Raises UsageError, BadName."""
     from moorings_labs.lifecycle import name_validation

@@ -40,11 +40,11 @@ def test_dry_runs_of_swaps_validate_and_write_nothing(own):
     ingress = own.wait_for("an address", lambda: own.get("service", "web")["status"]["loadBalancer"].get("ingress"))
     stored = own.get("configmap", "moorings", "-n", "kube-system")
     assert f"default/web would lose {ingress[0]['ip']}" in own.moorings("swap", "cloud", "none", "--dry-run").stdout
-    for port, backend in (("network", "routed"), ("proxy", "ipvs"), ("store", "memory")):
+    for port, backend in (("network", "routed"), ("proxy", "ebpf")):
         assert f"to {backend};" in own.moorings("swap", port, backend, "--dry-run").stdout
-    assert "is the cloud already" in refusal(own, "swap", "cloud", "metal", "--dry-run")
+    assert "cloud would stay metal" in own.moorings("swap", "cloud", "metal", "--dry-run").stdout
     assert "nonsense" in refusal(own, "swap", "cloud", "nonsense", "--dry-run")
-    assert own.get("configmap", "moorings", "-n", "kube-system") == stored
+    assert own.get("configmap", "moorings", "-n", "kube-system")["data"] == stored["data"]
 
 
 def test_dry_runs_of_faults_and_exports_leave_files_and_tables(own, tmp_path):

@@ -1,0 +1,166 @@
+"""`moorings swap`: creates a BackendSwap and watches it. The cluster leads the swap."""
+
+from __future__ import annotations
+
+import functools
+import time
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from moorings_core.terminal.progress import say
+from moorings_core.terminal.signals import ended_by_signals
+
+from .cluster_options import ChosenCluster, with_cluster
+from .options import DRY_RUN
+from .swap_options import PARAMETERS, WAIT, checked_seconds, parameter_patch, timeout_option
+
+if TYPE_CHECKING:
+    from moorings_core.ports.client import Client
+    from moorings_core.swaps.backend_swap import Spec
+    from moorings_core.swaps.choice import Choice
+
+RESULTS = {
+    "network": "network is {backend} on {nodes} after {seconds:.2f} s",
+    "services": "the proxy is {backend} on {nodes} after {seconds:.2f} s",
+    "dns": "DNS is {backend} on {nodes} after {seconds:.2f} s",
+    "gateway": "the gateway is {backend} on {nodes} after {seconds:.2f} s",
+    "cloud": "the cloud is {backend} after {seconds:.2f} s",
+    "store": "the store is {backend} after {seconds:.2f} s",
+}
+
+
+@click.group("swap")
+def command() -> None:
+    """Swap a backend of a running cluster, or its parameters. A swap goes on if this command is interrupted.
+
+    Example: moorings swap proxy ipvs
+    """
+
+
+def _swap_verb(name: str, default_timeout: float) -> Callable[[Callable[..., Spec]], click.Command]:
+    """Make a verb of a function that turns a port's own options into its part of the spec."""
+
+    def register(own_part: Callable[..., Spec]) -> click.Command:
+        @command.command(name)
+        @click.argument("backend")
+        @with_cluster
+        @PARAMETERS
+        @timeout_option(default_timeout)
+        @DRY_RUN
+        @WAIT
+        @functools.wraps(own_part)
+        def verb(
+            backend: str, cluster: ChosenCluster, given: tuple[str, ...], timeout: float, dry_run: bool, wait: bool, **own: Any
+        ) -> None:
+            if not backend:
+                raise click.UsageError("BACKEND is empty: `moorings backends` lists them")
+            spec = own_part(**own) | {"backend": backend, "parameters": parameter_patch(given), "timeoutSeconds": timeout}
+            with ended_by_signals():
+                cluster.run(lambda client: _swap(client, cluster, spec, dry_run=dry_run, wait=wait))
+
+        return verb
+
+    return register
+
+
+@_swap_verb("network", 60.0)
+@click.option("--mtu", metavar="BYTES|auto", help="the MTU of pods, also of running ones")
+def network(mtu: str | None) -> Spec:
+    """Swap the network backend without losing packets. Example: moorings swap network underlay -p outside=true"""
+    return {"port": "network", "settings": {} if mtu is None else parameter_patch([f"mtu={mtu}"])}
+
+
+@_swap_verb("proxy", 60.0)
+def proxy() -> Spec:
+    """Swap the service proxy without dropping connections. Example: moorings swap proxy ipvs"""
+    return {"port": "services"}
+
+
+@_swap_verb("dns", 60.0)
+@click.option("--upstream", multiple=True, metavar="ADDRESS", help="a server for names outside the cluster")
+@click.option("--resolv-conf", metavar="PATH", help="the file on each node that names such servers")
+@click.option("--allow-queries-from", multiple=True, metavar="CIDR", help="a range outside the cluster whose queries are answered")
+@click.option("--allow-metrics-from", multiple=True, metavar="CIDR", help="a range outside the cluster that may read the metrics")
+def dns(
+    upstream: tuple[str, ...], resolv_conf: str | None, allow_queries_from: tuple[str, ...], allow_metrics_from: tuple[str, ...]
+) -> Spec:
+    """Swap cluster DNS or its settings. A repeated option replaces the whole list, and "" restores the default.
+
+    Example: moorings swap dns builtin --upstream 192.0.2.53 --upstream 192.0.2.54
+    """
+    lists = {"upstreams": upstream, "allowQueriesFrom": allow_queries_from, "allowMetricsFrom": allow_metrics_from}
+    settings: dict[str, object] = {name: list(filter(None, values)) or None for name, values in lists.items() if values}
+    if resolv_conf is not None:
+        settings["resolvConf"] = resolv_conf or None
+    return {"port": "dns", "settings": settings}
+
+
+@_swap_verb("gateway", 120.0)
+def gateway() -> Spec:
+    """Swap what serves Ingresses and Gateways. Example: moorings swap gateway haproxy -p accessLog=false"""
+    return {"port": "gateway"}
+
+
+@_swap_verb("cloud", 900.0)
+@click.option(
+    "--drain",
+    default=30.0,
+    show_default=True,
+    callback=checked_seconds,
+    help="seconds for which a Service keeps its old address after the new one serves",
+)
+def cloud(drain: float) -> Spec:
+    """Move all load balancers to another cloud. Each Service has both addresses until the new one serves.
+
+    Example: moorings swap cloud gce -p project=my-project -p region=europe-west4 -p network=default
+    """
+    return {"port": "cloud", "options": {"drainSeconds": drain}}
+
+
+@_swap_verb("store", 120.0)
+def store() -> Spec:
+    """Move all objects to another store without losing a write or a watch.
+
+    Example: moorings swap store etcd -p endpoints=https://10.0.0.5:2379 -p ca=/pki/ca.crt -p cert=/pki/client.crt -p key=/pki/client.key
+    """
+    return {"port": "store"}
+
+
+command.add_command(proxy, "services")
+
+
+async def _swap(client: Client, cluster: ChosenCluster, spec: Spec, *, dry_run: bool, wait: bool) -> None:
+    from moorings_core.operations import swapping
+    from moorings_core.swaps.requests import create_swap
+
+    started = time.monotonic()
+    source = await swapping.present_choice(client, spec)
+    spec = spec | {"parameters": {**_lab_parameters(cluster, spec, source), **spec["parameters"]}}
+    if dry_run:
+        click.echo("\n".join(await swapping.preview(client, spec, say)))
+        return
+    if not wait:
+        click.echo(f"backendswap/{(await create_swap(client, spec))['metadata']['name']}")
+        return
+    status = await swapping.follow(client, spec, say)
+    absent = swapping.absent_nodes(status)
+    nodes = "all Ready nodes" if absent else "all nodes"
+    result = RESULTS[spec["port"]].format(backend=spec["backend"], nodes=nodes, seconds=time.monotonic() - started)
+    has_left_a_cloud = spec["port"] == "cloud" and status["source"]["backend"] != spec["backend"]
+    click.echo(f"{result}, and nothing is left in the one before" if has_left_a_cloud else result)
+    if absent:
+        say(f"not confirmed by {', '.join(absent)}: not Ready")
+
+
+def _lab_parameters(cluster: ChosenCluster, spec: Spec, source: Choice) -> dict[str, object]:
+    """Return a lab's defaults for a new backend. The present one repeats its own values, so a repeated command finds its swap."""
+    from moorings_core.config.kubeconfig_choice import labs
+
+    if cluster.hosts_kubeconfig():
+        return {}
+    defaults = labs(cluster.lab).default_parameters(cluster.lab, spec["port"], spec["backend"])
+    if source.backend != spec["backend"]:
+        return defaults
+    return {name: value for name, value in source.parameters.items() if name in defaults}
