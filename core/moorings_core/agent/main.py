@@ -25,6 +25,7 @@ from moorings_core.config.addons import on_nodes, run_addon
 from moorings_core.config.backends import BrokenBackend, create
 from moorings_core.config.parameters import declaration
 from moorings_core.config.passwords import insert_passwords
+from moorings_core.config.resolv_conf import read_resolv_conf, upstream_resolv_conf
 from moorings_core.csi_sidecars.driver_assignment import DriverAssignment
 from moorings_core.csi_sidecars.sidecars import Sidecars
 from moorings_core.kernel import malloc_trim
@@ -34,7 +35,7 @@ from moorings_core.kubelet.cgroups import NodeCgroup
 from moorings_core.kubelet.csi.csi_driver_lister import CsiDriverLister
 from moorings_core.kubelet.csi.driver_registration import PluginWatcher
 from moorings_core.kubelet.csi.node_stage_publish import CsiMounter
-from moorings_core.kubelet.dns_config import ClusterDns, read_resolv_conf, upstream_resolv_conf
+from moorings_core.kubelet.dns_config import ClusterDns
 from moorings_core.kubelet.image_manager import ImageManager
 from moorings_core.kubelet.image_pull_secrets import PullSecrets
 from moorings_core.kubelet.node_shutdown import NodeShutdown

@@ -9,6 +9,7 @@ from dataclasses import asdict, dataclass, replace
 
 from moorings_core.component_helpers.resource_lists import POD_LEVEL, ZERO, effective_pod_limits, format_resources, total_pod_resources
 from moorings_core.component_helpers.sidecars import sidecars
+from moorings_core.config.resolv_conf import Dns
 from moorings_core.ports.objects import Object
 from moorings_core.ports.runtime import (
     POD_UID,
@@ -24,7 +25,7 @@ from moorings_core.ports.runtime import (
 from moorings_core.values.quantity import to_int, to_milli
 
 from .containers import containers_of
-from .dns_config import Dns, kernel_hostname
+from .dns_config import kernel_hostname
 from .environment import MissingSource, expand
 from .oom_scores import oom_score
 from .runtime_pod_status import CONTAINER, NAME, NAMESPACE

@@ -4,18 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from pathlib import Path
 
+from moorings_core.config.resolv_conf import Dns
+from moorings_core.moved_modules import names_moved_to
 from moorings_core.ports.cluster import ServicesConfig
 from moorings_core.ports.dns import cluster_dns_ip
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.objects import Object
 
-Dns = tuple[tuple[str, ...], tuple[str, ...], tuple[str, ...]]
-"""(servers, searches, options)"""
-SYSTEMD_RESOLVED = Path("/run/systemd/resolve/resolv.conf")
-"""The servers behind systemd-resolved's stub. Source: systemd-resolved.service(8); kubeadm gives this file to the kubelet"""
-STUBS = frozenset(("127.0.0.53", "127.0.0.54"))
+__getattr__ = names_moved_to("moorings_core.config.resolv_conf")
 MAX_HOSTNAME = 64
 """Characters of a host name. Source: sethostname(2), HOST_NAME_MAX"""
 
@@ -50,29 +47,6 @@ def pod_dns(pod: Object, cluster: ClusterDns, node: Dns) -> Dns:
     given = {o["name"]: f"{o['name']}:{o['value']}" if o.get("value") else o["name"] for o in extra.get("options", ())}
     options = (*(o for o in found[2] if o.partition(":")[0] not in given), *given.values())
     return servers, searches, options
-
-
-def upstream_resolv_conf(path: Path, resolved: Path = SYSTEMD_RESOLVED) -> Path:
-    """Return the file that names servers which pods can reach: path, unless it names nothing but systemd-resolved's stub on loopback."""
-    servers = read_resolv_conf(path)[0]
-    return resolved if servers and STUBS.issuperset(servers) and resolved.exists() else path
-
-
-def read_resolv_conf(path: Path) -> Dns:
-    """Return the servers, search domains and options of a resolv.conf."""
-    servers: list[str] = []
-    searches: tuple[str, ...] = ()
-    options: dict[str, str] = {}
-    for line in path.read_text().splitlines() if path.exists() else ():
-        word, *values = line.split() or [""]
-        if word == "nameserver":
-            servers.extend(values[:1])
-        elif word == "search":
-            # systemd-resolved writes "search ." where there is no domain.
-            searches = tuple(value.removesuffix(".") for value in values if value != ".")
-        elif word == "options":
-            options |= {value.partition(":")[0]: value for value in values}
-    return tuple(servers), searches, tuple(options.values())
 
 
 class HostnameError(MooringsError):

@@ -9,12 +9,13 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, TypeVar
 
+from moorings_core.config.resolv_conf import Dns
 from moorings_core.ports.cluster import KubeletConfig, Timing
 from moorings_core.ports.objects import Object
 from moorings_core.ports.runtime import Features
 from moorings_core.supervise import until
 
-from .dns_config import ClusterDns, Dns
+from .dns_config import ClusterDns
 from .pod_actions import ProbeView, RestartHistory
 from .pod_logs import log_paths
 from .probes import ContainerProbes

@@ -9,7 +9,7 @@ import socket
 from collections.abc import Sequence
 from pathlib import Path
 
-from moorings_core.kubelet.dns_config import read_resolv_conf
+from moorings_core.config.resolv_conf import Upstream, parse_upstreams, read_resolv_conf
 from moorings_labs.layout import Layout
 from moorings_labs.networking import egress_layout
 from moorings_proxy.dns import wire
@@ -18,7 +18,6 @@ from moorings_proxy.dns.forward import Forwarder
 from moorings_proxy.dns.resolver import Resolver
 from moorings_proxy.dns.server import Server
 from moorings_proxy.dns.service_records import LookupResult
-from moorings_proxy.dns.upstreams import Upstream, parse_upstreams
 
 RESOLV_CONF = Path("/etc/resolv.conf")
 PORT = 53

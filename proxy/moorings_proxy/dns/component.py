@@ -17,6 +17,7 @@ from typing import Any
 
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SERVICES
+from moorings_core.config.resolv_conf import Upstream, parse_upstreams
 from moorings_core.log import get_logger
 from moorings_core.ports import dns
 from moorings_core.ports.dns import NAME, NAMESPACE, SERVICE_NAME, cluster_dns_ip, service
@@ -32,7 +33,7 @@ from .forward import Forwarder
 from .resolver import Resolver
 from .server import Server
 from .service_records import Zone
-from .upstreams import ResolvConf, Upstream, parse_upstreams
+from .upstreams import ResolvConf
 
 log = get_logger(__name__)
 CHECK_EVERY, RETRY = 30.0, 1.0

@@ -14,12 +14,12 @@ from collections import OrderedDict
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
+from moorings_core.config.resolv_conf import Upstream
 from moorings_core.log import get_logger
 
 from . import upstream_answers, wire
 from .upstream_answers import UpstreamAnswer
 from .upstream_health import UpstreamHealth
-from .upstreams import Upstream
 from .wire import Query, WireError
 
 log = get_logger(__name__)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 
-from .upstreams import Upstream
+from moorings_core.config.resolv_conf import Upstream
 
 MAX_FAILS = 2
 """Unanswered queries in a row after which a server is down, as in CoreDNS's `forward`"""

@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-import ipaddress
 from collections.abc import Collection, Sequence
 from pathlib import Path
 
-from moorings_core.kubelet.dns_config import SYSTEMD_RESOLVED, read_resolv_conf, upstream_resolv_conf
+from moorings_core.config.resolv_conf import SYSTEMD_RESOLVED, Upstream, parse_upstreams, read_resolv_conf, upstream_resolv_conf
 from moorings_core.log import get_logger
 
 log = get_logger(__name__)
-Upstream = tuple[str, int]
 
 
 class ResolvConf:
@@ -49,27 +47,3 @@ def _changed_at(path: Path) -> int:
         return path.stat().st_mtime_ns
     except OSError:
         return 0
-
-
-def parse_upstreams(texts: Sequence[str], own: Collection[str], *, loopback: bool = False) -> list[Upstream]:
-    """Return servers given as "address", "address:port" or "[address]:port", without `own` addresses at port 53.
-
-    loopback: whether servers there count at port 53, too.
-    """
-    found: list[Upstream] = []
-    for text in texts:
-        host, port = text, 53
-        if text.startswith("["):
-            host, _, rest = text[1:].partition("]")
-            port = int(rest[1:] or 53)
-        elif text.count(":") == 1:
-            host, _, rest = text.partition(":")
-            port = int(rest)
-        try:
-            address = ipaddress.ip_address(host.split("%")[0])
-        except ValueError:
-            log.warning("not an upstream address", text=text)
-            continue
-        if port != 53 or not (str(address) in own or (address.is_loopback and not loopback)):
-            found.append((host, port))
-    return found

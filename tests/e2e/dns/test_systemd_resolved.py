@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core.kubelet.dns_config import read_resolv_conf, upstream_resolv_conf
+from moorings_core.config.resolv_conf import read_resolv_conf, upstream_resolv_conf
 from moorings_proxy.dns.upstreams import ResolvConf
 
 HERE = Path(__file__).parents[3]

@@ -9,10 +9,10 @@ import dns.rcode
 import pytest
 
 from moorings_core.config.cluster_file import load_text
+from moorings_core.config.resolv_conf import parse_upstreams
 from moorings_core.ports.errors import MooringsError
 from moorings_proxy.dns import forward, upstream_health
 from moorings_proxy.dns.forward import Forwarder
-from moorings_proxy.dns.upstreams import parse_upstreams
 from moorings_testing import until
 
 from .test_answers_of_others import answer, resolve, upstream

@@ -2,7 +2,8 @@
 
 import pytest
 
-from moorings_core.kubelet.dns_config import ClusterDns, hostname, hosts_file, pod_dns, read_resolv_conf
+from moorings_core.config.resolv_conf import read_resolv_conf
+from moorings_core.kubelet.dns_config import ClusterDns, hostname, hosts_file, pod_dns
 
 from .builders import pod
 

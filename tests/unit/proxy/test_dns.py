@@ -12,11 +12,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from moorings_core.config.resolv_conf import parse_upstreams
 from moorings_core.ports.dns import endpoint_slice
 from moorings_proxy.dns import component, wire
 from moorings_proxy.dns.server import Resolver
 from moorings_proxy.dns.service_records import Zone
-from moorings_proxy.dns.upstreams import ResolvConf, parse_upstreams
+from moorings_proxy.dns.upstreams import ResolvConf
 
 DOMAIN = "cluster.local"
 
