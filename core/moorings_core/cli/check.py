@@ -1,0 +1,70 @@
+"""`moorings check`."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import asdict
+from typing import Any
+
+import click
+
+from moorings_core.operations.check.results import CHECKS, Result, Settings
+from moorings_core.terminal.output import show, table
+from moorings_core.terminal.progress import say
+from moorings_core.terminal.signals import ended_by_signals
+
+from .cluster_options import ChosenCluster, with_cluster
+
+MAX_NODES = 32
+SHOWN_FAILURES = 4
+SECONDS = click.IntRange(1, 3600)
+
+
+@click.command("check")
+@with_cluster
+@click.option("--image", default="", help="a busybox image; default: busybox:1.37, in a lab its own")
+@click.option("-n", "--namespace", default="", help="an existing namespace to work in; default: a temporary one")
+@click.option("--only", multiple=True, type=click.Choice(CHECKS), help="run only this check; repeatable")
+@click.option("--skip", multiple=True, type=click.Choice(CHECKS), help="leave out this check; repeatable")
+@click.option("--node", "nodes", multiple=True, help="probe this node, even if it is cordoned or tainted; repeatable")
+@click.option("--max-nodes", type=click.IntRange(1, MAX_NODES), default=6, show_default=True, help="size of the sample of nodes")
+@click.option("--storage-class", "storage_classes", multiple=True, help="check only this class; repeatable")
+@click.option("--from-here", is_flag=True, help="also reach the LoadBalancer and the Ingress from this machine")
+@click.option("--timeout", type=SECONDS, default=120, show_default=True, help="seconds to wait for a pod, volume or load balancer")
+@click.option("--settle", type=SECONDS, default=10, show_default=True, help="seconds to wait for traffic inside the cluster")
+@click.option("-o", "--output", type=click.Choice(["table", "json"]), default="table", help="the format")
+def command(cluster: ChosenCluster, only: tuple[str, ...], skip: tuple[str, ...], output: str, **options: Any) -> None:
+    """Test a cluster's network and storage with real pods.
+
+    Works on any Kubernetes cluster, and removes what it creates. In a cloud that includes billed load balancers and disks.
+
+    Example: moorings check --kubeconfig ~/.kube/config --skip loadbalancer
+    """
+    from moorings_core.operations.check.runner import run_checks
+
+    settings = Settings(checks=frozenset(only or CHECKS) - set(skip), **options)
+    if not settings.checks:
+        raise click.UsageError("--only and --skip leave no check")
+    if len(settings.nodes) > MAX_NODES:
+        raise click.UsageError(f"--node: at most {MAX_NODES} nodes in one run")
+    with ended_by_signals():
+        results = cluster.run(lambda client: run_checks(client, settings, say))
+    has_failed = any(result.failures for result in results)
+    has_observed = any(result.result == "ok" and result.name.partition("/")[0] in CHECKS for result in results)
+    if output == "json":
+        show(output, {"ok": has_observed and not has_failed, "checks": [asdict(result) for result in results]}, (), ())
+    else:
+        _print(results)
+    if not has_failed and not has_observed:
+        say("every check was skipped")
+    if has_failed or not has_observed:
+        raise SystemExit(1)
+
+
+def _print(results: Sequence[Result]) -> None:
+    table([("CHECK", "RESULT", "DETAIL"), *((result.name, result.result, result.detail) for result in results)])
+    for result in results:
+        for failure in result.failures[:SHOWN_FAILURES]:
+            click.echo(f"\n{result.name}: {failure.hop}\n  observed: {failure.observed}\n  likely cause: {failure.cause}")
+        if hidden := result.failures[SHOWN_FAILURES:]:
+            click.echo(f"\n{result.name}: {len(hidden)} more with -o json")

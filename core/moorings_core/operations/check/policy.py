@@ -1,0 +1,34 @@
+"""Checks that a NetworkPolicy is enforced."""
+
+from __future__ import annotations
+
+from moorings_core.client.resources import NETWORK_POLICIES
+
+from .context import Context
+from .probes import direct_hop
+from .results import Failed, Skipped
+from .waiting import attempts
+
+
+async def check_policy(context: Context) -> str:
+    """Two probes reach a pod; with a policy for one of them, only that one does."""
+    prober = context.prober
+    workspace = context.workspace
+    guarded = await prober.start("guarded", context.probes[-1].node)
+    allowed = direct_hop(context.probes[0], guarded)
+    denied = direct_hop(context.probes[1], guarded)
+    if await prober.broken([allowed, denied]):
+        raise Skipped(f"a pod on {guarded.node} is unreachable even without a policy")
+    rule = {"from": [{"podSelector": {"matchLabels": workspace.labels(allowed.source.role)}}]}
+    await workspace.create(NETWORK_POLICIES, "policy", {"podSelector": {"matchLabels": workspace.labels(guarded.role)}, "ingress": [rule]})
+    async for _ in attempts(context.settings.settle):
+        broken = await prober.broken([allowed, denied], 0)
+        if broken.keys() == {denied}:
+            return f"one pod admitted and one refused on {guarded.node}"
+    if allowed in broken:
+        cause = "the pod's source address is translated on the way, or the node's rules are stale"
+        raise Failed(allowed.failure(f"refused although a policy allows it: {broken[allowed]}", cause))
+    if not context.promises.policies:
+        raise Skipped(f"a NetworkPolicy had no effect in {context.settings.settle:g} s: this network does not seem to enforce them")
+    cause = f"another policy in the namespace allows it, or {guarded.node} can't enforce policies: see `moorings cluster status`"
+    raise Failed(denied.failure("answered although the policy does not allow it", cause))

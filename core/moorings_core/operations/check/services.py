@@ -1,0 +1,50 @@
+"""Checks cluster IPs and node ports."""
+
+from __future__ import annotations
+
+from moorings_core.client.resources import ENDPOINT_SLICES
+from moorings_core.component_helpers.probe_pods import url_of
+from moorings_core.ports.objects import Object
+
+from .context import SERVICE_PORT, Context
+from .probes import http_hop
+from .results import Failed, Failure
+from .waiting import attempts
+
+
+async def check_service(context: Context) -> str:
+    """Each probe reaches a Service's cluster IPs, also the one that is its endpoint."""
+    server = context.server
+    service = await context.service("service", ipFamilyPolicy="PreferDualStack" if server.addresses[1:] else "SingleStack")
+    await _until_endpoint(context, service)
+    causes = {}
+    for probe in context.probes:
+        hairpin = ", or the CNI plugin lacks hairpin mode" if probe is server else ""
+        for address in service["spec"]["clusterIPs"]:
+            hop = http_hop(probe, f"Service {address} -> pod on {server.node}", url_of(address, SERVICE_PORT), server)
+            causes[hop] = f"the service proxy on {probe.node} is not running or its rules are overridden{hairpin}"
+    await context.require(causes)
+    return f"{', '.join(service['spec']['clusterIPs'])} from {len(context.probes)} pods, its endpoint included"
+
+
+async def check_node_port(context: Context) -> str:
+    """Each node's port is reached from the probe before it."""
+    service = await context.service("nodeport", type="NodePort")
+    await _until_endpoint(context, service)
+    port = service["spec"]["ports"][0]["nodePort"]
+    causes = {}
+    for position, entry in enumerate(context.probes):
+        destination = f"port {port} of {entry.node} -> pod on {context.server.node}"
+        hop = http_hop(context.probes[position - 1], destination, url_of(entry.node_address, port), context.server)
+        causes[hop] = f"a firewall before the node ports of {entry.node}, its service proxy, or its route to the pod"
+    await context.require(causes)
+    return f"port {port} of each probed node"
+
+
+async def _until_endpoint(context: Context, service: Object) -> None:
+    selector = f"kubernetes.io/service-name={service['metadata']['name']}"
+    async for _ in attempts(context.settings.timeout):
+        slices = await context.client.list(ENDPOINT_SLICES, context.workspace.namespace, labels=selector)
+        if any(endpoint["conditions"].get("ready") for item in slices.items for endpoint in item.get("endpoints") or ()):
+            return
+    raise Failed(Failure("Service -> EndpointSlice", "no ready endpoint", "the EndpointSlice controller is not running"))

@@ -1,0 +1,1 @@
+"""`moorings check` on labs in which one thing at a time is broken."""
