@@ -20,7 +20,7 @@ CLUSTER = """
 apiVersion: moorings/v1
 kind: Cluster
 network: {podCIDRs: [10.201.0.0/16, "fd00:201::/56"]}
-services: {cidrs: [10.202.0.0/20, "fd00:202::/112"], dns: {domain: corp.test}}
+services: {CIDRs: [10.202.0.0/20, "fd00:202::/112"], dns: {domain: corp.test}}
 storage: [{name: local, backend: image, default: true}]
 gateway: {backend: haproxy}
 lab: {nodes: [{count: 3}]}
