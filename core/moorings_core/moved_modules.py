@@ -48,7 +48,7 @@ MOVED = {
     "moorings_core.metrics": "moorings_core.monitoring.metrics",
     "moorings_core.metrics_protobuf": "moorings_core.monitoring.metrics_protobuf",
     "moorings_core.native_histogram": "moorings_core.monitoring.native_histogram",
-    "moorings_core.store.swap_controller": "moorings_core.swaps.store.server",
+    "moorings_core.store.swap_controller": "moorings_core.swaps.store.steps",
     "moorings_core.websocket": "moorings_core.http.websocket",
     "moorings_labs.add_remove_node": "moorings_labs.lifecycle.add_remove_node",
     "moorings_labs.api_port": "moorings_labs.access.api_port",

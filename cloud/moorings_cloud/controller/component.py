@@ -61,6 +61,11 @@ class CloudController:
                     tasks.create_task(run())
                 await self._refresh(cloud, services, routes)
 
+    async def check_access(self) -> None:
+        """Read the cloud's facts once. Raises MooringsError."""
+        async with self.opened() as cloud:
+            await cloud.stacks.call(cloud.provider.read_facts)
+
     async def remove_all(self) -> None:
         """Delete everything that the cluster has in the cloud, and return when nothing is left."""
         async with self.opened() as cloud:

@@ -60,7 +60,7 @@ from moorings_core.ports.errors import ApiError
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.runtime import Features, Runtime, RuntimeContext, RuntimeFailure
 from moorings_core.supervise import Run, run_all, supervise, until
-from moorings_core.swaps.cloud.node import CloudSwap
+from moorings_core.swaps.cloud.node import NodeClouds
 from moorings_core.swaps.network.node import NetworkSwap
 from moorings_core.swaps.services.node import ProxySwap
 from moorings_core.swaps.storage.node import StorageSwap
@@ -264,7 +264,7 @@ class Agent:
         found["dns"] = create("dns", services.dns.backend, dns_context, {}).run
         found["storage"] = StorageSwap(context).run
         found["volume moves"] = self._movers.run
-        found["cloud"] = CloudSwap(context).run
+        found["cloud"] = NodeClouds(context).run
         return found | {addon.component: partial(run_addon, addon, context) for addon in on_nodes(self._config)}
 
     async def _register(self) -> None:

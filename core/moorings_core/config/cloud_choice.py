@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from copy import deepcopy
 from dataclasses import dataclass
 from functools import lru_cache
@@ -65,11 +65,9 @@ def written(cloud: CloudConfig) -> dict[str, Any]:
     return tree["cloud"]
 
 
-def with_passwords(cloud: CloudConfig, passwords: Mapping[str, str]) -> CloudConfig:
-    """Return a cloud of the annotations as its backend needs it. passwords: of the cluster file, by name."""
-    tree = _tree(cloud)
-    put_passwords(tree, passwords)
-    return CloudConfig(**tree["cloud"])
+def written_list(clouds: Sequence[CloudConfig]) -> str | None:
+    """Return the value of the annotation LEAVING."""
+    return json.dumps([written(cloud) for cloud in clouds]) if clouds else None
 
 
 def _tree(cloud: CloudConfig) -> dict[str, dict[str, Any]]:

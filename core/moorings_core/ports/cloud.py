@@ -37,6 +37,14 @@ class OwnsResources(Protocol):
         """Delete everything that the cluster has there, and return when nothing is left. Called in place of `run`."""
 
 
+@runtime_checkable
+class ChecksAccess(Protocol):
+    """A cloud's component beside the API server that can tell before a swap whether its parameters and credentials work."""
+
+    async def check_access(self) -> None:
+        """Read from the cloud, and change nothing. Raises MooringsError with the cloud's answer."""
+
+
 @dataclass(frozen=True, slots=True)
 class MachineRequest:
     """A machine for a node. name: the Node's; credentials: the files of `pki.node_credentials` by name; server: the API's address.

@@ -50,9 +50,10 @@ from moorings_core.ports.store import Store, StoreContext
 from moorings_core.store.encryption import EncryptedStore
 from moorings_core.store.swap import SwappableStore
 from moorings_core.supervise import Run, run_all
-from moorings_core.swaps.cloud.server import CloudSwap
+from moorings_core.swaps.cloud.server import ServerClouds
 from moorings_core.swaps.controller import SwapController
-from moorings_core.swaps.store.server import StoreSwapController
+from moorings_core.swaps.store.steps import StoreSteps
+from moorings_core.swaps.cloud.steps import CloudSteps
 from moorings_core.text_files import read_text
 
 from . import store_choice as server_store
@@ -154,8 +155,11 @@ async def serve(config: ClusterConfig, text: str, paths: Paths, advertise: str, 
     url = f"https://{url_host(bind or '127.0.0.1')}:{port}"
     own = Credentials(url, Pem(str(paths.pki / "ca.crt")), server_name=advertise)
     election = ComponentElection(exchangeable, candidate_of(identity), config.timing.election)
-    keeper = StoreSwapController(server.client("system:apiserver"), exchangeable, paths.data, choice, open_store, identity)
+    steps = port_steps()
+    steps["store"] = StoreSteps(exchangeable, paths.data, choice, open_store, identity)
+    steps["cloud"] = CloudSteps(ServerContext(server.client("system:cloud-controller-manager"), config))
     events = EventRecorder(server.client("system:apiserver"), "kube-apiserver")
+    swaps = SwapController(server.client("system:apiserver"), steps, events)
     rotation = CaRotationFollower(paths.pki, keyring, certificates, server, own_lease)
     controllers = partial(rotation.with_present_keys, partial(controller_manager, server, config, paths.pki, certificates, signer))
     background: dict[str, Run] = {
@@ -165,15 +169,12 @@ async def serve(config: ClusterConfig, text: str, paths: Paths, advertise: str, 
         "certificates": partial(certificates.run, events, own_lease.reference),
         "encryption": partial(reencrypt_on_key_change, store, keyring, own_lease),
         "identity": partial(reconcile_endpoints, server.client("system:apiserver"), own_lease, lambda: exchangeable.shared),
-        "store": keeper.run,
+        "swaps": election.of(server.client("system:apiserver"), "moorings-swap-controller", swaps.run),
         "passwords": partial(keep_passwords, server.client("system:apiserver")),
         **components(server, config, controllers, election),
         **simulated_nodes(server, config, election, partial(stage_token.client, own)),
         **addon_components(server, config, election, partial(addon_tokens.client, server=own)),
     }
-    if "controllers" in config.server.run:
-        swaps = server.client("system:apiserver")
-        background["swaps"] = election.of(swaps, "moorings-swap-controller", SwapController(swaps, port_steps(), events).run)
     if config.server.backups.to:
         schedule = BackupSchedule(config.server.backups, text, paths.data)
         server.register_metrics(schedule)
@@ -335,7 +336,7 @@ def addon_components(
     if "controllers" not in config.server.run:
         return {}
     trusted = server.client("system:cloud-controller-manager")
-    found: dict[str, Run] = {"cloud": CloudSwap(ServerContext(trusted, config), partial(turn.of, trusted)).run}
+    found: dict[str, Run] = {"cloud": ServerClouds(ServerContext(trusted, config), partial(turn.of, trusted)).run}
     for addon in with_own_user(config):
         elect = partial(turn.of, server.client(user_of(addon.name)), f"moorings-addon-{addon.name}")
         found[addon.component] = partial(run_addon, addon, ServerContext(client_of(addon.name), config), elect)

@@ -19,7 +19,7 @@ from moorings_core.config.cluster_map import NAME, NAMESPACE
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict, NotFound
 from moorings_core.ports.objects import Object
-from moorings_core.supervise import ChangingComponents, Run
+from moorings_core.supervise import ChangingComponents, Run, run_all
 
 from . import passwords, stored_file
 from .backend_swap import Phase, phase_of, status_of
@@ -27,7 +27,8 @@ from .choice import PATHS
 from .directives import annotation, directive_of
 from .phases import SwapLeader
 from .record import SwapRecord
-from .steps import Steps
+from .steps import ServerSteps, Steps
+from .file_edits import FileEdits
 
 FINALIZER = "moorings.dev/backend-swap"
 HISTORY = 50
@@ -48,7 +49,10 @@ class SwapController:
         changed = asyncio.Event()
         informer = Informer(self._client, BACKEND_SWAPS)
         informer.on_change(lambda old, new: changed.set() if _queue_facts(old) != _queue_facts(new) else None)
-        following = asyncio.create_task(informer.run())
+        edits: dict[str, Run] = {
+            port: FileEdits(self._client, port, steps, informer).run for port, steps in self._steps.items() if isinstance(steps, ServerSteps)
+        }
+        following = asyncio.create_task(run_all({"swaps": informer.run, **edits}))
         leaders = ChangingComponents("swaps")
         try:
             await informer.synced()

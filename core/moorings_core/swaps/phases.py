@@ -11,7 +11,8 @@ from moorings_core.api.config_passwords import write_passwords
 from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
-from moorings_core.client.resources import NODES
+from moorings_core.client.resources import CONFIG_MAPS, NODES
+from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.config import ConfigError
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound, first_cause, reason_of
@@ -23,7 +24,7 @@ from .choice import Choice
 from .directives import annotation
 from .record import SwapRecord, time_in
 from .run import SwapRun
-from .steps import Steps
+from .steps import ServerSteps, Steps
 from .validation import checked_target
 
 log = get_logger(__name__)
@@ -92,11 +93,14 @@ class SwapLeader:
         section = self._section
         secret = await read_passwords(self._client)
         try:
-            text = await stored_file.read_file(self._client)
-            source = section.with_passwords(section.read(text), secret)
+            config_map = await self._client.get(CONFIG_MAPS, NAME, NAMESPACE)
+            text = (config_map.get("data") or {}).get(FILE, "")
+            stored = section.read(text)
+            in_use = self._steps.in_use(config_map) if isinstance(self._steps, ServerSteps) else stored
+            source = section.with_passwords(in_use, secret)
             target = target_of(self._record.spec, section.split_passwords(source)[0])
             target = section.with_passwords(target, section.split_passwords(source)[1] | passwords.of_side(name, "target", secret))
-            target = await asyncio.to_thread(checked_target, section, text, target)
+            target = await asyncio.to_thread(checked_target, section, section.write(text, source), target)
         except (SwapFailed, ConfigError, NotFound) as error:
             await self._enter(Phase.REFUSED, {"reason": STEP_FAILED, "message": str(error)[:MAX_MESSAGE]})
             return
@@ -104,8 +108,10 @@ class SwapLeader:
         target, of_target = section.split_passwords(target)
         if of_source or of_target:
             await write_passwords(self._client, passwords.keyed(name, "source", of_source) | passwords.keyed(name, "target", of_target))
-        times: Status = {"startTime": time_in(0), "deadline": time_in(self._timeout)}
-        await self._enter(Phase.CHECKING, times | {"source": source.to_json(), "target": target.to_json()})
+        status = Status(startTime=time_in(0), deadline=time_in(self._timeout), source=source.to_json(), target=target.to_json())
+        if stored != in_use:
+            status["state"] = {"stored": section.split_passwords(stored)[0].to_json()}
+        await self._enter(Phase.CHECKING, status)
 
     async def _choice(self, side: passwords.Side) -> Choice:
         own = passwords.of_side(self._record.name, side, await read_passwords(self._client))
@@ -120,7 +126,7 @@ class SwapLeader:
         failure = await self._attempt(transition.step, run, asyncio.Event() if is_committed else self._cancelled)
         if failure is None:
             await self._enter(transition.success, {})
-        elif is_committed:
+        elif transition.failure is Phase.FAILED or (is_committed and self._steps.is_irreversible(run)):
             context = f"{self._record.status['message']}; the rollback" if phase is Phase.ROLLING_BACK else "the new choice stays, but it"
             await self._enter(Phase.FAILED, {"reason": failure.reason, "message": f"{context} did not finish: {failure.message}"})
         elif not self._steps.is_irreversible(run):

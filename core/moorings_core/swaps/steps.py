@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from collections.abc import Mapping
 from functools import partial
 from typing import Any
 
 from moorings_core.ports.objects import Object
 
+from .choice import Choice
 from .directives import Report, Stage, has_agent
 from .run import SwapRun
 
@@ -68,3 +70,19 @@ class Steps:
         """Have this port's nodes do a stage. Raises SwapFailed."""
         earlier_release = partial(self.earlier_release, run, stage)
         return await run.on_nodes(stage, detail=detail, takes_part=self.takes_part, earlier_release=earlier_release)
+
+
+class ServerSteps(Steps, ABC):
+    """The steps of a port whose backend does not follow the stored file by itself, so that the two can differ; see `file_edits`."""
+
+    @abstractmethod
+    def in_use(self, config_map: Object) -> Choice:
+        """Return what runs now, which is the source of the next swap."""
+
+    @abstractmethod
+    def annotations(self, wanted: Choice, error: str) -> Mapping[str, str | None]:
+        """Return the ConfigMap's annotations that tell whoever has edited the file why its choice is not in use."""
+
+    def is_asked_for(self, config_map: Object, wanted: Choice) -> bool:
+        """Whether the file's choice is to replace the one in use."""
+        return True

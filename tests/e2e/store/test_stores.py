@@ -96,7 +96,7 @@ def test_a_failed_store_swap_reports_the_reason_and_the_server_continues(server,
     refused = moorings(*swap, "etcd", "-p", f"endpoints={etcd.endpoint}", check=False)
     etcd.start()
     assert (refused.returncode, "etcd: " in refused.stderr) == (1, True)
-    assert "the choice was taken back" in refused.stderr
+    assert "nothing was changed" in refused.stderr
     assert moorings(*swap, "etcd", "-p", "endpoint=x", check=False).stderr.startswith("moorings: server.store.parameters.endpoint: ")
     assert moorings(*swap, "oracle", check=False).returncode == 2
     assert "forgets everything when the server ends" in moorings(*swap, "memory", check=False).stderr

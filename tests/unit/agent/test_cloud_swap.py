@@ -12,7 +12,7 @@ from moorings_core.api.config_passwords import secret_of
 from moorings_core.config.cloud_choice import IN_USE
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.node import NodeContext
-from moorings_core.swaps.cloud.node import CloudSwap
+from moorings_core.swaps.cloud.node import NodeClouds
 from moorings_testing import config_map, in_memory_api, until
 
 PACKAGE = """
@@ -33,14 +33,14 @@ def create(context, parameters):
 async def test_a_cloud_that_was_swapped_in_has_its_passwords_which_the_configmap_has_not(tmp_path):
     install(tmp_path, "fences", PACKAGE, "[moorings.cloud]\nfence = fences\n")
     chosen = {"backend": "fence", "parameters": {"peers": [{"address": "192.0.2.1"}]}}
-    config = config_map("moorings", "kube-system", data={"cluster.yaml": "cloud: {backend: fence}"})
+    config = config_map("moorings", "kube-system", data={"cluster.yaml": json.dumps({"cloud": chosen})})
     config["metadata"]["annotations"] = {IN_USE: json.dumps(chosen)}
     async with in_memory_api() as api:
         await api.create(config, secret_of({"cloud.parameters.peers.192.0.2.1.password": "tide"}))
         with importable(tmp_path):
             import fences
 
-            running = asyncio.create_task(CloudSwap(NodeContext("n1", (), api.client, ClusterConfig(), tmp_path, tmp_path)).run())
+            running = asyncio.create_task(NodeClouds(NodeContext("n1", (), api.client, ClusterConfig(), tmp_path, tmp_path)).run())
             found = await until(lambda: [each for each in fences.SEEN if each], "the component of the node is made")
             running.cancel()
             with suppress(asyncio.CancelledError):

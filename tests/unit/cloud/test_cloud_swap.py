@@ -18,7 +18,13 @@ from moorings_core.config import load_text, with_cloud
 from moorings_core.config.cloud_choice import DRAIN, ERROR, IN_USE, LEAVING
 from moorings_core.ports.server import ServerContext
 from moorings_core.swaps.cloud import server as cloud_swap
-from moorings_core.swaps.cloud.server import CloudSwap
+from moorings_core.swaps.cloud.server import ServerClouds
+from moorings_core.swaps.cloud.steps import CloudSteps
+from moorings_core.swaps.controller import SwapController
+from moorings_core.swaps.requests import SwapRefused, create_swap, run_swap, watch_swap
+from moorings_core.client.events import EventRecorder
+from moorings_core.client.resources import BACKEND_SWAPS
+from moorings_core.api.apiextensions import backend_swap_crd
 from moorings_testing import config_map, until
 
 from .controlled import addresses, balanced, found, given
@@ -46,7 +52,8 @@ north, south = Backend("north"), Backend("south")
 
 
 @pytest.fixture
-def clouds(tmp_path):
+async def clouds(api, tmp_path):
+    await api.create(*(crd for _, crd in backend_swap_crd.objects()))
     install(tmp_path, "skies", PACKAGE, "[moorings.cloud]\nnorth = skies:north\nsouth = skies:south\n")
     with importable(tmp_path):
         import skies
@@ -58,8 +65,9 @@ def clouds(tmp_path):
 @asynccontextmanager
 async def served(api, text):
     """Run what a server runs for the cloud of a cluster file."""
-    swap = CloudSwap(ServerContext(api.client, load_text(text)), lambda lease, run: run)
-    task = asyncio.create_task(swap.run())
+    context = ServerContext(api.client, load_text(text))
+    controller = SwapController(api.client, {"cloud": CloudSteps(context)}, EventRecorder(api.client, "test"))
+    task = asyncio.gather(ServerClouds(context, lambda lease, run: run).run(), controller.run(), return_exceptions=True)
     try:
         yield
         assert not task.done(), task.result()
@@ -70,6 +78,7 @@ async def served(api, text):
 
 
 async def choose(api, backend, parameters=None, drain=0.3):
+    """Swap as the commands of earlier releases do."""
     text = (await read(api))["data"]["cluster.yaml"]
     change = {"metadata": {"annotations": {DRAIN: str(drain)}}, "data": {"cluster.yaml": with_cloud(text, backend, parameters or {})}}
     await api.client.patch(CONFIG_MAPS, "moorings", "kube-system", change)
@@ -134,15 +143,17 @@ async def test_a_swap_that_is_taken_back_leaves_everything_as_it_was(api, clouds
     text = "cloud: {backend: north}"
     await api.create(config_map("moorings", "kube-system", data={"cluster.yaml": text}), balanced(), balanced("two"))
     async with served(api, text):
-        await given(api)
+        first = await given(api)
         old = await given(api, "two")
-        await choose(api, "south", drain=60)
-        await until(lambda: clouds["south"].count("balancer") == 1)
-        await choose(api, "north", drain=0)
-        await uses(api, "north")
+        swap = await create_swap(api.client, {"port": "cloud", "backend": "south", "options": {"drainSeconds": 0}})
+        await watch_swap(api.client, swap, until=lambda status: "to serve default/two (" in status.get("waitingFor", ""))
+    async with served(api, text):  # another server rolls it back
+        await api.client.delete(BACKEND_SWAPS, swap["metadata"]["name"])
+        with pytest.raises(SwapRefused, match="taken back"):
+            await watch_swap(api.client, swap)
         assert clouds["south"].resources == {}
         assert await addresses(api, "two") == old
-        assert len(await addresses(api)) == 1
+        assert await addresses(api) == first
         assert clouds["north"].count("balancer") == 2
 
 
@@ -234,10 +245,10 @@ async def test_a_service_that_has_moved_is_left_alone_while_others_are_still_mov
     full = [True]
 
     def fail(verb, name, when):
-        if full and verb == "create" and name.startswith("two"):
+        if full and verb == "delete" and when == "before" and name.startswith("two"):
             raise QuotaExceeded("1 of 1 balancers")
 
-    clouds["south"].fail = fail
+    clouds["north"].fail = fail
     text = "cloud: {backend: north}"
     await api.create(config_map("moorings", "kube-system", data={"cluster.yaml": text}), balanced(), balanced("two"))
     async with served(api, text):
@@ -260,3 +271,25 @@ async def test_a_service_that_has_moved_is_left_alone_while_others_are_still_mov
         await api.client.patch(SERVICES, "two", "default", {"metadata": {"annotations": {"touched": "x"}}})
         await uses(api, "south")
         assert clouds["north"].resources == {}
+
+
+async def test_a_cloud_that_denies_access_is_refused_before_anything_changes(api, clouds, monkeypatch):
+    def deny():
+        raise QuotaExceeded("no reads left")
+
+    monkeypatch.setattr(clouds["south"], "read_facts", deny)
+    text = "cloud: {backend: north}"
+    await api.create(config_map("moorings", "kube-system", data={"cluster.yaml": text}))
+    async with served(api, text):
+        with pytest.raises(SwapRefused, match="no reads left; nothing was changed"):
+            await run_swap(api.client, {"port": "cloud", "backend": "south"})
+        assert IN_USE not in await annotations(api)
+
+
+async def test_other_parameters_take_effect_and_start_from_the_servers_own_file(api, clouds):
+    await api.create(config_map("moorings", "kube-system", data={"cluster.yaml": "cloud: {backend: none}"}), balanced())
+    async with served(api, with_cloud("", "metal", {"pools": ["192.0.2.10/32"]})):
+        await given(api)
+        await api.create(balanced("two"))
+        await run_swap(api.client, {"port": "cloud", "parameters": {"pools": ["192.0.2.10/31"]}})
+        assert (await given(api), await given(api, "two")) == (["192.0.2.10"], ["192.0.2.11"])

@@ -1,65 +1,50 @@
-"""The cloud's component on a node, and while the cluster moves to another cloud also that of the one that it leaves."""
+"""Runs on a node the cloud in use, and those that the cluster is leaving, as the annotations of `config/cloud_choice.py` say."""
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Hashable
-from dataclasses import replace
 from functools import partial
 
-from moorings_core.client.cloud_view import CloudView
-from moorings_core.client.cluster_file_informer import cluster_file_informer
-from moorings_core.client.cluster_passwords import read_passwords
-from moorings_core.config.addons import Addon, run_addon
-from moorings_core.config.cloud_choice import FILE, NAME, NAMESPACE, read_choice, with_passwords
-from moorings_core.config.passwords import extract_passwords
-from moorings_core.ports.cluster import CloudConfig
+from moorings_core.config.cloud_choice import CloudChoice, read_choice
+from moorings_core.ports.errors import reason_of
 from moorings_core.ports.node import NodeContext
-from moorings_core.ports.objects import Object
 from moorings_core.supervise import ChangingComponents, Run
+from moorings_core.swaps.directives import Stage
+from moorings_core.swaps.follower import Assignment, SwapFollower
+
+from .components import cloud_of, component_of, identity, run_cloud, with_passwords
 
 
-class CloudSwap:
-    """Runs on a node what its clouds have there, as the servers decide: see `cli.cloud_swap`."""
+class NodeClouds:
+    """The clouds' components on one node."""
 
     def __init__(self, context: NodeContext) -> None:
         self._context = context
-        self._configs = cluster_file_informer(context.client)
-        self._changed = asyncio.Event()
-        self._configs.on_change(lambda old, new: self._changed.set())
 
     async def run(self) -> None:
         """Serve until cancelled."""
-        components, following = ChangingComponents("cloud"), asyncio.create_task(self._configs.run())
+        components = ChangingComponents("cloud")
         try:
-            while True:
-                found = self._configs.get(NAME, NAMESPACE)
-                choice = read_choice(found)
-                wanted: dict[Hashable, Run] = {
-                    cloud.backend: partial(self._run_chosen, cloud, found, leaving=True) for cloud in choice.leaving
-                }
-                if choice.in_use is None:  # without the API the file of the start says what to do
-                    own = self._context.config.cloud
-                    wanted[own.backend] = partial(self._run, own, leaving=False)
-                else:
-                    wanted[choice.in_use.backend] = partial(self._run_chosen, choice.in_use, found, leaving=False)
-                await components.keep(wanted)
-                await self._changed.wait()
-                self._changed.clear()
+            async with SwapFollower(self._context.client, "cloud", self._context.name) as follower:
+                while True:
+                    assignment = await follower.assignment()
+                    if not follower.changed.is_set():  # otherwise the annotations are newer than the assignment
+                        await components.keep(self._wanted(read_choice(follower.config_map), assignment))
+                        await follower.report(assignment, await self._refusal(assignment))
+                    await follower.changed.wait()
         finally:
-            following.cancel()
             await components.keep({})
-            await asyncio.gather(following, return_exceptions=True)
 
-    async def _run_chosen(self, cloud: CloudConfig, found: Object | None, *, leaving: bool) -> None:
-        """Run a cloud of the annotations in `found`, whose passwords are in the Secret, or still in the cluster file beside them."""
-        _, own = extract_passwords(((found or {}).get("data") or {}).get(FILE, ""))
-        await self._run(with_passwords(cloud, await read_passwords(self._context.client) | own), leaving=leaving)
+    def _wanted(self, choice: CloudChoice, assignment: Assignment) -> dict[Hashable, Run]:
+        """A component keeps running when its cloud begins to be left, so that its addresses stay announced."""
+        in_use = with_passwords(choice.in_use, assignment) if choice.in_use else self._context.config.cloud
+        clouds = [*(with_passwords(cloud, assignment) for cloud in choice.leaving), in_use]
+        return {identity(cloud): partial(run_cloud, self._context, cloud, leaving=cloud is not in_use) for cloud in clouds}
 
-    async def _run(self, cloud: CloudConfig, *, leaving: bool) -> None:
-        context = replace(
-            self._context,
-            client=CloudView(self._context.client, cloud.backend, leaving=leaving),
-            config=replace(self._context.config, cloud=cloud),
-        )
-        await run_addon(Addon("cloud", "", cloud.backend, cloud.parameters), context)
+    async def _refusal(self, assignment: Assignment) -> str:
+        if assignment.directive and assignment.stage is Stage.CHECK:
+            try:
+                await component_of(self._context, cloud_of(assignment.directive.target))
+            except Exception as error:  # a backend of any package
+                return reason_of(error)
+        return ""

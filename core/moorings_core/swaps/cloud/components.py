@@ -1,0 +1,50 @@
+"""The component of a cloud on a server or a node, which sees only its own addresses in Services."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from collections.abc import Callable
+from dataclasses import replace
+
+from moorings_core.client.cloud_view import CloudView
+from moorings_core.config.backends import create, load
+from moorings_core.ports.backend import Component
+from moorings_core.ports.cluster import CloudConfig
+from moorings_core.ports.node import NodeContext
+from moorings_core.ports.server import ServerContext
+from moorings_core.supervise import Run
+from moorings_core.swaps.choice import Choice
+from moorings_core.swaps.follower import Assignment
+
+
+async def component_of(context: NodeContext | ServerContext, cloud: CloudConfig, *, leaving: bool = False) -> Component | None:
+    """Return a new component, which touches nothing before it runs. Raises what the backend raises."""
+    await asyncio.to_thread(load, "cloud", cloud.backend)  # an import may take long
+    client = CloudView(context.client, cloud.backend, leaving=leaving)
+    return create("cloud", cloud.backend, replace(context, client=client, config=replace(context.config, cloud=cloud)), cloud.parameters)
+
+
+async def run_cloud(
+    context: NodeContext | ServerContext, cloud: CloudConfig, elect: Callable[[Run], Run] = lambda run: run, *, leaving: bool = False
+) -> None:
+    """Run a cloud's component until cancelled; where it has none, do nothing until then."""
+    component = await component_of(context, cloud, leaving=leaving)
+    await (asyncio.Event().wait() if component is None else elect(component.run)())
+
+
+def cloud_of(choice: Choice) -> CloudConfig:
+    """Return a choice as backends get it."""
+    return CloudConfig(choice.backend, choice.parameters)
+
+
+def with_passwords(cloud: CloudConfig, assignment: Assignment) -> CloudConfig:
+    """Return a cloud of the annotations, which have no passwords, as the assignment has it."""
+    directive = assignment.directive
+    choices = (assignment.active, *((directive.target, directive.source) if directive else ()))
+    return next((cloud_of(choice) for choice in choices if cloud_of(assignment.section.split_passwords(choice)[0]) == cloud), cloud)
+
+
+def identity(cloud: CloudConfig) -> str:
+    """Return a key that changes when the component has to start again."""
+    return json.dumps([cloud.backend, dict(cloud.parameters)], sort_keys=True, default=str)
