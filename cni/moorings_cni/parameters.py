@@ -83,5 +83,6 @@ ROUTED = Declaration(
 UNDERLAY = Declaration(
     (*COMMON, Parameter("outside", parameter_types.TRUE_OR_FALSE, "the network itself routes to the pods", "false", parameter_types.flag)),
     meaning="pods in the nodes' own network",
+    routed_outside_if="outside",
     filters_pods=True,
 )

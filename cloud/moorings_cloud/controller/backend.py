@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import Any, Protocol
 
 from moorings_cloud.engine.provider import Provider
+from moorings_core.config.parameters import is_routed_outside
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.node import NodeContext
@@ -56,7 +57,7 @@ def check(parameters: Mapping[str, Any], declared: Declaration) -> None:
 
 def needs_routes(config: ClusterConfig, parameters: Mapping[str, Any]) -> bool:
     """Whether the cloud's network has to know the nodes' pod ranges: as `routes` says, else where it carries the pods' own addresses."""
-    asked, network = parameters.get("routes", "auto"), config.network
+    asked = parameters.get("routes", "auto")
     if asked == "auto":
-        return network.backend == "underlay" and bool(network.parameters.get("outside"))
+        return is_routed_outside(config.network)
     return asked not in (None, False, "none")

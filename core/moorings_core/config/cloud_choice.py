@@ -6,15 +6,12 @@ import json
 from collections.abc import Mapping, Sequence
 from copy import deepcopy
 from dataclasses import dataclass
-from functools import lru_cache
 from typing import Any
 
 from moorings_core.ports.cluster import CloudConfig
-from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.objects import Object
 
-from .cluster_file import load_text
-from .passwords import put_passwords, take_passwords
+from .passwords import take_passwords
 
 NAMESPACE, NAME, FILE = "kube-system", "moorings", "cluster.yaml"
 IN_USE = "moorings.dev/cloud"
@@ -30,13 +27,11 @@ DRAIN_SECONDS = 30.0
 
 @dataclass(frozen=True, slots=True)
 class CloudChoice:
-    """chosen: by the cluster file, None where that can't be read; in_use: None in a cluster whose cloud was never swapped. All are without
-    passwords.
+    """in_use: None in a cluster whose cloud was never swapped. All are without passwords.
 
     is_asked: somebody has asked for a swap, even if that was while no server ran.
     """
 
-    chosen: CloudConfig | None = None
     in_use: CloudConfig | None = None
     leaving: tuple[CloudConfig, ...] = ()
     drain: float = DRAIN_SECONDS
@@ -50,7 +45,6 @@ def read_choice(found: Object | None) -> CloudChoice:
     annotations = found["metadata"].get("annotations") or {}
     in_use, leaving = (_read(annotations.get(name)) for name in (IN_USE, LEAVING))
     return CloudChoice(
-        _chosen((found.get("data") or {}).get(FILE, "")),
         _cloud(in_use),
         tuple(filter(None, map(_cloud, leaving if isinstance(leaving, list) else ()))),
         _seconds(annotations.get(DRAIN)),
@@ -72,14 +66,6 @@ def written_list(clouds: Sequence[CloudConfig]) -> str | None:
 
 def _tree(cloud: CloudConfig) -> dict[str, dict[str, Any]]:
     return {"cloud": {"backend": cloud.backend, "parameters": deepcopy(dict(cloud.parameters))}}
-
-
-@lru_cache(maxsize=4)
-def _chosen(text: str) -> CloudConfig | None:
-    try:
-        return CloudConfig(**written(load_text(text).cloud))
-    except MooringsError:
-        return None
 
 
 def _cloud(value: Any) -> CloudConfig | None:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.cluster import ClusterConfig, NetworkConfig
 from moorings_core.ports.parameters import Declaration, Parameter
 from moorings_core.suggestions import nearest
 
@@ -59,6 +59,12 @@ def declaration(port: str, backend: str) -> Declaration | None:
     """Return what a backend declares, None where it declares nothing. Raises BrokenBackend."""
     group = f"{port}.parameters"
     return registered(group, backend) if backend in installed(group) else None
+
+
+def is_routed_outside(network: NetworkConfig) -> bool:
+    """Whether a pod network needs the cloud's routes to the nodes' pod ranges. Raises BrokenBackend."""
+    declared = declaration("network", network.backend)
+    return declared is not None and bool(network.parameters.get(declared.routed_outside_if))
 
 
 def declarations(port: str) -> Mapping[str, Declaration | None]:

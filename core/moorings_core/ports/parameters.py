@@ -46,6 +46,7 @@ class Declaration:
     initializes_nodes: a cloud that tells Nodes their machine and zone. They register with a taint that keeps pods away until then.
     filters_pods: a network that enforces NetworkPolicies, and keeps pods from the metadata service without the parameter cloudMetadata.
     lab_defaults: of a gateway: the parameters that it has in a lab unless the cluster file says otherwise.
+    routed_outside_if: of a network: the parameter with which it needs the cloud's routes to the nodes' pod ranges.
     """
 
     parameters: Sequence[Parameter] = ()
@@ -56,3 +57,4 @@ class Declaration:
     initializes_nodes: bool = False
     filters_pods: bool = False
     lab_defaults: Object = field(default_factory=dict)
+    routed_outside_if: str = ""

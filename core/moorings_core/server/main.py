@@ -51,9 +51,9 @@ from moorings_core.store.encryption import EncryptedStore
 from moorings_core.store.swap import SwappableStore
 from moorings_core.supervise import Run, run_all
 from moorings_core.swaps.cloud.server import ServerClouds
+from moorings_core.swaps.cloud.steps import CloudSteps
 from moorings_core.swaps.controller import SwapController
 from moorings_core.swaps.store.steps import StoreSteps
-from moorings_core.swaps.cloud.steps import CloudSteps
 from moorings_core.text_files import read_text
 
 from . import store_choice as server_store

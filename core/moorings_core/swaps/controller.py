@@ -25,10 +25,10 @@ from . import passwords, stored_file
 from .backend_swap import Phase, phase_of, status_of
 from .choice import PATHS
 from .directives import annotation, directive_of
+from .file_edits import FileEdits
 from .phases import SwapLeader
 from .record import SwapRecord
 from .steps import ServerSteps, Steps
-from .file_edits import FileEdits
 
 FINALIZER = "moorings.dev/backend-swap"
 HISTORY = 50
@@ -50,7 +50,9 @@ class SwapController:
         informer = Informer(self._client, BACKEND_SWAPS)
         informer.on_change(lambda old, new: changed.set() if _queue_facts(old) != _queue_facts(new) else None)
         edits: dict[str, Run] = {
-            port: FileEdits(self._client, port, steps, informer).run for port, steps in self._steps.items() if isinstance(steps, ServerSteps)
+            port: FileEdits(self._client, port, steps, informer).run
+            for port, steps in self._steps.items()
+            if isinstance(steps, ServerSteps)
         }
         following = asyncio.create_task(run_all({"swaps": informer.run, **edits}))
         leaders = ChangingComponents("swaps")

@@ -12,8 +12,8 @@ from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import CONFIG_MAPS, NODES
-from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.config import ConfigError
+from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound, first_cause, reason_of
 from moorings_core.ports.simulation import REAL_NODES

@@ -12,8 +12,10 @@ from tests.packages import importable, install
 
 from moorings_cloud.controller.services import FINALIZER
 from moorings_cloud.engine.errors import QuotaExceeded
+from moorings_core.api.apiextensions import backend_swap_crd
 from moorings_core.client.cloud_view import ADDRESSES, addresses_by_cloud, seen_by
-from moorings_core.client.resources import CONFIG_MAPS, SERVICES
+from moorings_core.client.events import EventRecorder
+from moorings_core.client.resources import BACKEND_SWAPS, CONFIG_MAPS, SERVICES
 from moorings_core.config import load_text, with_cloud
 from moorings_core.config.cloud_choice import DRAIN, ERROR, IN_USE, LEAVING
 from moorings_core.ports.server import ServerContext
@@ -22,9 +24,6 @@ from moorings_core.swaps.cloud.server import ServerClouds
 from moorings_core.swaps.cloud.steps import CloudSteps
 from moorings_core.swaps.controller import SwapController
 from moorings_core.swaps.requests import SwapRefused, create_swap, run_swap, watch_swap
-from moorings_core.client.events import EventRecorder
-from moorings_core.client.resources import BACKEND_SWAPS
-from moorings_core.api.apiextensions import backend_swap_crd
 from moorings_testing import config_map, until
 
 from .controlled import addresses, balanced, found, given
