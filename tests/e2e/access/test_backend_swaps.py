@@ -10,6 +10,9 @@ MANIFESTS = {tree["kind"]: tree for tree in map(yaml.safe_load, re.findall(r"```
 
 
 def test_a_swap_takes_the_documented_rights(own_server, tmp_path):
+    def grant(role):
+        own_server.kubectl("apply", "-f", "-", stdin=yaml.safe_dump(role))
+
     own_server.start()
     own_server.kubectl("create", "clusterrolebinding", "ann", "--clusterrole=backend-swapper", "--user=ann")
     ann = own_server.with_certificate("ann")
@@ -17,9 +20,9 @@ def test_a_swap_takes_the_documented_rights(own_server, tmp_path):
     swap = tmp_path / "swap.yaml"
     swap.write_text(yaml.safe_dump(MANIFESTS["BackendSwap"]))
     for missing in ("clusterroles", "configmaps"):
-        own_server.apply(role | {"rules": [rule for rule in role["rules"] if missing not in rule["resources"]]})
+        grant(role | {"rules": [rule for rule in role["rules"] if missing not in rule["resources"]]})
         assert "a swap requires the verb escalate" in own_server.kubectl("apply", "-f", swap, config=ann, check=False).stderr
-    own_server.apply(role)
+    grant(role)
     own_server.kubectl("apply", "-f", swap, config=ann)
     own_server.kubectl("wait", "-f", swap, "--for=jsonpath={.status.phase}=Completed", config=ann)
     assert "unchanged" in own_server.kubectl("apply", "-f", swap, config=ann).stdout
@@ -27,7 +30,7 @@ def test_a_swap_takes_the_documented_rights(own_server, tmp_path):
     assert header.split() == ["NAME", "PORT", "FROM", "TO", "PHASE", "NODES", "AGE"]
     assert row.split()[1:5] == ["network", "vxlan", "routed", "Completed"]
 
-    own_server.apply(role | {"rules": [{"apiGroups": ["moorings.dev", "apiextensions.k8s.io"], "resources": ["*"], "verbs": ["*"]}]})
+    grant(role | {"rules": [{"apiGroups": ["moorings.dev", "apiextensions.k8s.io"], "resources": ["*"], "verbs": ["*"]}]})
     restart = ("patch", "-f", swap, "--subresource=status", "--type=merge", "-p", '{"status": {"phase": "Checking"}}')
     for words in (restart, ("delete", "-f", swap), ("delete", "backendswaps", "--all"), ("delete", "crd", "backendswaps.moorings.dev")):
         assert "a swap requires the verb escalate" in own_server.kubectl(*words, config=ann, check=False).stderr

@@ -5,6 +5,7 @@ from itertools import count
 
 import pytest
 from click.testing import CliRunner
+from moorings_labs.swap import SwapTimeout
 
 from moorings_core.client.resources import CONFIG_MAPS, NODES, PERSISTENT_VOLUMES, STORAGE_CLASSES, VOLUME_MOVES
 from moorings_core.component_helpers.volume_moves import is_former
@@ -17,7 +18,6 @@ from moorings_labs.cli.volume import volume as command
 from moorings_labs.storage import following, verbs
 from moorings_labs.storage.class_swap import StorageSwap
 from moorings_labs.storage.cluster_view import read_view
-from moorings_labs.swap import SwapTimeout
 
 from .move_scenes import DATA, Scene, on_node
 from .move_world import storage_class

@@ -13,7 +13,7 @@ from moorings_core.client.resources import API_SERVER_LEASES, CONFIG_MAPS, EVENT
 from moorings_core.operations.admin_client import cluster_config
 from moorings_core.ports.errors import MooringsError, ServerTimeout, ServiceUnavailable
 from moorings_core.ports.simulation import REAL_NODES
-from moorings_core.swaps.store.server import IN_USE
+from moorings_core.swaps.store.steps import IN_USE
 
 from . import cluster_findings as findings
 from .cluster_findings import SERVER_LOG, Finding

@@ -10,7 +10,6 @@ from moorings_core.client.cloud_view import addresses_by_cloud
 from moorings_core.client.resources import CONFIG_MAPS, SERVICES
 from moorings_core.config.cloud_choice import DRAIN, ERROR, IN_USE, LEAVING, CloudChoice, read_choice, written, written_list
 from moorings_core.config.cluster_map import NAME, NAMESPACE
-from moorings_core.ports.backend import Component
 from moorings_core.ports.cloud import ChecksAccess
 from moorings_core.ports.cluster import CloudConfig
 from moorings_core.ports.objects import Object, key_of
@@ -116,5 +115,5 @@ class CloudSteps(ServerSteps):
     async def _choice(self) -> CloudChoice:
         return read_choice(await self._client.get(CONFIG_MAPS, NAME, NAMESPACE))
 
-    async def _component(self, cloud: CloudConfig) -> Component | None:
+    async def _component(self, cloud: CloudConfig) -> object:
         return await component_of(self._context, cloud)
