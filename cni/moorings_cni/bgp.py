@@ -8,15 +8,23 @@ Source: BIRD 2 user guide, Kernel (learn, graceful restart).
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import replace
 from ipaddress import ip_network
 from typing import Any
 
 from moorings_core.addresses import Network
 from moorings_core.bird import daemon, sessions
 from moorings_core.bird.sessions import BgpConfig, Part
+from moorings_core.kernel import rtnetlink
+from moorings_core.kernel.rtnetlink import Route
+from moorings_core.ports.network import NetworkError
+
+from . import routes
 
 METRICS = {4: 512, 6: 2048}
 """Of bird's routes: above those of ours, which have the kernel's default (0, and 1024 for IPv6)."""
+STANDBY = "function standby() { preference = 90; return true; }"
+"""Ranks a route below those of other BGP sessions, which have 100"""
 FIELD = "network.parameters.bgp"
 
 
@@ -32,13 +40,25 @@ def check(parameters: Mapping[str, Any]) -> None:
         daemon.check_installed(FIELD)
 
 
-def part(speaker: BgpConfig, own: Sequence[str], cluster: Sequence[str], on_link: Callable[[str], bool]) -> Part:
-    """Return what bird does for the pods. Pure. own: the node's pod ranges; cluster: all pods' ranges; on_link: of a router."""
+def part(
+    speaker: BgpConfig, own: Sequence[str], cluster: Sequence[str], on_link: Callable[[str], bool], standby: BgpConfig | None = None
+) -> Part:
+    """Return what bird does for the pods. Pure. own: the node's pod ranges; cluster: all pods' ranges; on_link: of a router.
+
+    standby: further routers, whose routes are used only where the speaker's have none.
+    """
     versions = {version: [cidr for cidr in cluster if ip_network(cidr).version == version] for version in (4, 6)}
     imports = {str(version): _foreign(version, own, inside) for version, inside in versions.items() if inside}
-    made = sessions.sessions(speaker, on_link, imports, dict.fromkeys(imports, 'proto ~ "pods*"'))
+    exports = dict.fromkeys(imports, 'proto ~ "pods*"')
+    made = sessions.sessions(speaker, on_link, imports, exports)
+    lines = []
+    if standby:
+        known = {router.address for router in speaker.routers}
+        further = replace(standby, routers=tuple(router for router in standby.routers if router.address not in known))
+        made += sessions.sessions(further, on_link, {version: f"{taken} && standby()" for version, taken in imports.items()}, exports)
+        lines.append(STANDBY)
     remote = not all(session.direct for session in made)
-    lines = ["protocol direct { ipv4; ipv6; }"] if remote else []
+    lines += ["protocol direct { ipv4; ipv6; }"] if remote else []
     for version, inside in versions.items():
         mine = [cidr for cidr in own if ip_network(cidr).version == version]
         if mine:
@@ -53,6 +73,17 @@ def part(speaker: BgpConfig, own: Sequence[str], cluster: Sequence[str], on_link
 def has_route(bird: daemon.Bird, pods: Network) -> bool:
     """Whether bird has given the kernel a route to a range. The kernel itself shows one behind ours only in a dump of all. Blocks."""
     return bird.has_exported(str(pods), f"kernel{pods.version}")
+
+
+def advertised(bird: daemon.Bird, speaker: BgpConfig, ranges: Iterable[Network]) -> list[Route]:
+    """Return a route to each range that one of the speaker's routers advertises. Blocks. Raises NetworkError without any session."""
+    routers = [router.address for router in speaker.routers if bird.is_established(router.address)]
+    if not routers:
+        raise NetworkError(f"no BGP session with {' or '.join(router.address for router in speaker.routers)}")
+    with rtnetlink.connect() as connection:
+        links = {link.name: link.index for link in connection.links()}
+    hops = {cidr: hop for cidr in map(str, ranges) for router in routers if (hop := bird.next_hop(cidr, router))}
+    return [routes.to_range(cidr, links[link], gateway, "", onlink=False) for cidr, (gateway, link) in hops.items() if link in links]
 
 
 def _foreign(version: int, own: Sequence[str], inside: Iterable[str]) -> str:

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from moorings_core.kernel import nftables, rtnetlink
 from moorings_core.kernel.rtnetlink import Request
-from moorings_core.ports.network import NetworkError
+from moorings_core.ports.network import TRIAL_PROTOCOL, NetworkError
 
 from . import forward_chain, install, nat_rules, routes, tunnel_device, veth
 from .network_policy import static_rules
@@ -73,6 +73,7 @@ def _requests() -> list[Request]:
         return [
             *(rtnetlink.delete_proxy(link.index, address) for link in links for address in pod_proxies(node, link.index, own_ranges)),
             *routes.plan(routes.State(), routes.actual(node)),
+            *(rtnetlink.delete_route(route) for family in (2, 10) for route in node.routes(family, TRIAL_PROTOCOL)),
             *(rtnetlink.delete_link(link.index, link.name) for link in links if tunnel_device.is_ours(link)),
             *map(rtnetlink.delete_route, own_routes),
         ]

@@ -1,7 +1,7 @@
 """The network component of a node, the same for every transport: serves CNI, keeps nftables rules, installs the plugin.
 
 Data: the node's own Node object (pod ranges), all Nodes (addresses that are inside) and CNI calls in; links, addresses, routes
-and nftables elements out. Which transport carries traffic to other nodes is decided by `agent.exchange`.
+and nftables elements out. Which transport carries traffic to other nodes is decided by `swaps.network`.
 """
 
 from __future__ import annotations
@@ -26,10 +26,10 @@ from moorings_core.kernel.namespaces import identity, own
 from moorings_core.kernel.rtnetlink import Monitor, RtnetlinkError
 from moorings_core.kernel.rtnetlink.monitor import is_of_peer
 from moorings_core.log import get_logger
-from moorings_core.pod_network.announcements import view_of
 from moorings_core.pod_network.peers import facts, read, spec_ranges
+from moorings_core.ports.cluster import NetworkConfig
 from moorings_core.ports.errors import ApiError, MooringsError
-from moorings_core.ports.network import ACCEPTS, Attachment, NetworkBackend, NetworkError, NotReady, Transport
+from moorings_core.ports.network import Attachment, NetworkBackend, NetworkError, NotReady, Transport
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object, key_of
 from moorings_core.ports.simulation import REAL_NODES
@@ -42,18 +42,19 @@ from .nat_rules import METADATA, TABLE, Zones, zones_of
 from .network_policy.nftables_enforcer import PolicyEnforcer
 from .peer_addresses import PeerAddresses
 from .pod_cidr_blocks import BlockPool, NodeBlocks, needs_block
+from .pod_mtu import IPV6_MINIMUM, PodMtu
 from .pod_network import PodNetwork
 from .server import Server
 
 log = get_logger(__name__)
 PERIOD, CALM = 2.0, 0.25
-MIN_MTU = 1280
+FIXED_PARAMETERS = ("confDir", "binDir", "blockSize")
 ROUTING_TRANSPORTS = frozenset({"vxlan", "routed", "underlay"})
 """Known to give each peer a route. A transport of another package may rely on the default route"""
 
 
 class CniComponent:
-    """Serves CNI on one node.
+    """Serves CNI on one node. A `ReconfigurableNetwork`.
 
     Parameters confDir and binDir: the runtime's CNI directories, where it does not report them; default: below the agent's directory;
     stickyAddresses: a pod gets the address that a pod of the same name had on this node before, as StatefulSets have use for;
@@ -63,6 +64,13 @@ class CniComponent:
 
     def __init__(self, context: NodeContext, parameters: Mapping[str, Any]) -> None:
         self._context, self._parameters = context, parameters
+        self._configs = [replace(context.config.network, parameters=parameters)]
+        """The active configuration, then those on standby"""
+        self._is_configured = False
+        self._turn = asyncio.Lock()
+        self._recovered = asyncio.Event()
+        self._addresses = context.addresses
+        self._sampled_peers: Sequence[str] = ()
         self._conf, self._bin = context.cni or (
             Path(parameters.get("confDir") or context.root / "cni/conf.d"),
             Path(parameters.get("binDir") or context.root / "cni/bin"),
@@ -104,6 +112,7 @@ class CniComponent:
                 tasks.create_task(self._listen_to_rules(rules))
                 with suppress(TimeoutError):  # what the kernel has is right until more is known
                     await self._namespaces.synced(PERIOD)
+                self._recovered.set()
                 await self._until_ready(network, blocks)
                 install.executables(self._bin, self._socket, self._spool)
                 await server.start()
@@ -116,6 +125,34 @@ class CniComponent:
             monitor.close()
             rules.close()
             self._masquerade.close()
+
+    def check_change(self, source: NetworkConfig, target: NetworkConfig) -> None:
+        """Raise NetworkError if running pods can't follow a change."""
+        for name in FIXED_PARAMETERS:
+            if (source.parameters.get(name) or None) != (target.parameters.get(name) or None):
+                raise NetworkError(f"network.parameters.{name} can't be changed under running pods")
+        mtu = self.pod_mtu(target)
+        if mtu < IPV6_MINIMUM and any(":" in cidr for cidr in target.pod_cidrs):
+            raise NetworkError(f"pods would get an MTU of {mtu}, and IPv6 needs at least {IPV6_MINIMUM}")
+
+    async def configure(self, active: NetworkConfig, standby: Sequence[NetworkConfig]) -> None:
+        """Apply parameters and MTU to the node and its running pods. Raises NetworkError, RtnetlinkError, OSError."""
+        async with self._turn:
+            self._configs = [active, *standby]
+            self._parameters = active.parameters
+            self._is_configured = True
+        await self._recovered.wait()
+        assert self.network is not None
+        self.network.ipam.sticky = bool(active.parameters.get("stickyAddresses"))
+        await self._reconcile(self.network, None)
+
+    def pod_mtu(self, config: NetworkConfig) -> int:
+        """Return the configured MTU, else the largest that the backend and those of `swapTo` can carry."""
+        if config.mtu:
+            return config.mtu
+        transports = [self._transport(name, config.parameters) for name in sorted({config.backend, *config.swap_to})]
+        overhead = max((transport.overhead(self._addresses) for transport in transports if transport), default=0)
+        return uplink.smallest_mtu(uplink.links_to(uplink.find(self._addresses), self._sampled_peers)) - overhead
 
     def _blocks(self) -> NodeBlocks | None:
         size = self._parameters.get("blockSize")
@@ -207,20 +244,23 @@ class CniComponent:
     async def _reconcile(self, network: PodNetwork, blocks: NodeBlocks | None) -> None:
         mine = self._nodes.get(self._context.name)
         await self._take_ranges(mine, network, blocks)
-        cidrs = network.ipam.cidrs
-        if cidrs:
-            addresses = read(mine, self._context.addresses).peer.addresses if mine else self._context.addresses
-            await self._peers.update()
-            zones = self._zones(cidrs, addresses, await self._sources())
-            peers = list(islice(self._peers.of_nodes, uplink.SAMPLED_PEERS))
-            network.mtu = await asyncio.to_thread(self._prepare_node, network, zones, addresses, peers)
-            network.cluster_ranges = self._cluster_ranges(mine, cidrs) if mine else ()
-        await network.repair()
+        async with self._turn:
+            if cidrs := network.ipam.cidrs:
+                self._addresses = read(mine, self._context.addresses).peer.addresses if mine else self._context.addresses
+                await self._peers.update()
+                zones = self._zones(cidrs, self._addresses, await self._sources())
+                self._sampled_peers = list(islice(self._peers.of_nodes, uplink.SAMPLED_PEERS))
+                mtu = await asyncio.to_thread(self._prepare_node, network, zones)
+                if self._is_configured:
+                    await network.resize(mtu)
+                    network.cluster_ranges = self._cluster_ranges(cidrs) if mine else ()
+                else:  # a swap may be under way, so running pods stay as they are
+                    network.mtu = mtu.link
+            await network.repair()
 
-    def _cluster_ranges(self, mine: Object, cidrs: Sequence[str]) -> list[str]:
+    def _cluster_ranges(self, cidrs: Sequence[str]) -> list[str]:
         """Return the pod CIDRs in which the default route leads to nothing."""
-        transports = view_of(mine).accepts or {self._context.config.network.backend}
-        if self._parameters.get("outside") or not transports <= ROUTING_TRANSPORTS:
+        if any(config.parameters.get("outside") or config.backend not in ROUTING_TRANSPORTS for config in self._configs):
             return []
         return self._peers.of_nodes.ranges_of_pods_only(cidrs, [*self._context.addresses, *self._parameters.get("noMasquerade", ())])
 
@@ -229,14 +269,15 @@ class CniComponent:
         inside = [*self._context.addresses, *addresses, *self._parameters.get("noMasquerade", ())]
         return zones_of(cidrs, self._context.config.network.pod_cidrs, inside, sources, barred=barred)
 
-    def _prepare_node(self, network: PodNetwork, zones: Zones, addresses: tuple[str, ...], peers: Sequence[str]) -> int:
+    def _prepare_node(self, network: PodNetwork, zones: Zones) -> PodMtu:
         """Enable forwarding and write the rules; return the MTU for pods. Raises NetworkError, OSError."""
         uplink.enable_forwarding({ip_network(cidr).version for cidr in zones.own})
-        mine = self._nodes.get(self._context.name)
-        accepts = view_of(mine).accepts if mine and ACCEPTS in read(mine).peer.annotations else {self._context.config.network.backend}
-        tunnel = tunnel_device.to_guard(self._parameters, is_expected="vxlan" in accepts)
-        self._masquerade.ensure(replace(zones, tunnel=tunnel), network.ipam.attachments.values())
-        return self._mtu(addresses, peers)
+        tunnels = tunnel_device.to_guard(config.parameters for config in self._configs if config.backend == "vxlan")
+        self._masquerade.ensure(replace(zones, tunnels=tunnels), network.ipam.attachments.values())
+        sizes = {self.pod_mtu(config) for config in self._configs}
+        if min(sizes) < IPV6_MINIMUM and max(sizes) != network.mtu:
+            log.warning("MTU for pods is below 1280 bytes, the minimum of IPv6", mtu=min(sizes))
+        return PodMtu(max(sizes), min(sizes) if len(sizes) > 1 else 0)
 
     async def _sources(self) -> egress_addresses.Sources:
         asking = [namespace for namespace in self._namespaces.items.values() if egress_addresses.requested(namespace)]
@@ -250,27 +291,13 @@ class CniComponent:
         if any(egress_addresses.requested(namespace) for namespace in (old, new) if namespace):
             self._wake.set()
 
-    def _mtu(self, addresses: tuple[str, ...], peers: Sequence[str]) -> int:
-        """Return the MTU for pods: the largest that every transport the cluster may swap to can carry."""
-        configured = self._context.config.network.mtu
-        if configured:
-            return configured
-        found = uplink.smallest_mtu(uplink.links_to(uplink.find(addresses), peers)) - self._overhead(addresses)
-        if found < MIN_MTU:
-            log.warning("MTU for pods is below 1280 bytes, the minimum of IPv6", mtu=found)
-        return found
-
-    def _overhead(self, addresses: tuple[str, ...]) -> int:
-        network = self._context.config.network
-        transports = [self._transport(name) for name in sorted({network.backend, *network.swap_to})]
-        return max((t.overhead(addresses) for t in transports if t), default=0)
-
-    def _transport(self, name: str) -> Transport | None:
+    def _transport(self, name: str, parameters: Mapping[str, Any] | None = None) -> Transport | None:
         try:
             backend = backends.load("network", name)
         except MooringsError:
             return None
-        return backend.transport(self._context, self._parameters) if isinstance(backend, NetworkBackend) else None
+        parameters = self._parameters if parameters is None else parameters
+        return backend.transport(self._context, parameters) if isinstance(backend, NetworkBackend) else None
 
 
 def _trimmed(namespace: Object) -> Object:

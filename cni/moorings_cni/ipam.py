@@ -62,8 +62,8 @@ class Ipam:
                 self._names = dict(entry.get("names", {})) if self.sticky else {}
             elif "add" in entry and not self.fresh:
                 attachment = attachment_of(entry)
+                self._next = self._next if attachment.foreign or attachment.key in self._known else attachment.slot + 1
                 self._known[attachment.key] = attachment
-                self._next = self._next if attachment.foreign else attachment.slot + 1
             elif "delete" in entry:
                 gone = self._known.pop(AttachmentKey(*entry["delete"]), None)
                 if self.sticky and gone and gone.pod and not gone.foreign:
@@ -242,7 +242,7 @@ class Ipam:
         return tuple(address(cidr, slot - base) for cidr in self._blocks[base])
 
     def record(self, attachment: Attachment) -> int:
-        """Record an attachment before its interface is created; return the position to pass to `sync`."""
+        """Record an attachment before its interface is created, or a change of it; return the position to pass to `sync`."""
         with self._lock:
             position = self._journal.append(entry_of(attachment))
             self._known[attachment.key] = attachment

@@ -126,7 +126,7 @@ table inet TABLE {
     .replace("POD_LINKS", str(POD_LINKS))
     .replace("FORWARD_MARK", str(FORWARD_MARK))
 )
-TUNNEL_RULES = """
+TUNNEL_CHAINS = """
 table inet TABLE {
     chain from_node {
         ip saddr @nodes4 accept
@@ -138,6 +138,10 @@ table inet TABLE {
         ip6 daddr @inside6 ip6 daddr != @nodes6 accept
         drop
     }
+}
+""".replace("TABLE", TABLE)
+TUNNEL_RULES = """
+table inet TABLE {
     chain tunnel_input {
         type filter hook input priority filter - 10; policy accept;
         TUNNEL goto from_node
@@ -166,9 +170,9 @@ Source: Amazon EC2 user guide, Retrieve instance metadata. The last address is C
 """
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, order=True)
 class Tunnel:
-    """The UDP port and network identifier of the node's VXLAN device."""
+    """The UDP port and network identifier of a VXLAN device."""
 
     port: int
     vni: int
@@ -190,7 +194,7 @@ class Zones:
     inside: tuple[str, ...] = ()
     sources: tuple[tuple[str, tuple[str, ...]], ...] = ()
     barred: tuple[str, ...] = ()
-    tunnel: Tunnel | None = None
+    tunnels: frozenset[Tunnel] = frozenset()
 
 
 Element = tuple[SetSpec, bytes, bytes]
@@ -207,10 +211,11 @@ Contents = Mapping[str, frozenset[str]]
 """Set or map -> its elements as nft writes them."""
 
 
-def text(now: Contents, tunnel: Tunnel | None = None) -> str:
+def text(now: Contents, tunnels: Collection[Tunnel] = ()) -> str:
     """Return the table with all that it holds as nft text: safe to run over itself, one transaction. Pure."""
     emptied = "".join(f"flush {'map' if FIELDS.get(name[:-1], ('', ''))[1] else 'set'} inet {TABLE} {name}\n" for name in NAMES)
-    return RULES + (tunnel.rules() if tunnel else "") + emptied + changes({}, now)
+    guards = TUNNEL_CHAINS + "".join(tunnel.rules() for tunnel in sorted(tunnels)) if tunnels else ""
+    return RULES + guards + emptied + changes({}, now)
 
 
 def changes(before: Contents, now: Contents) -> str:

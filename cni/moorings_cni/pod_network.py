@@ -14,9 +14,10 @@ from moorings_core.kernel.rtnetlink import RtnetlinkError
 from moorings_core.log import get_logger
 from moorings_core.ports.network import Attachment, AttachmentKey, NetworkError, NotReady, PodRequest
 
-from . import stale_flows, veth
+from . import pod_mtu, stale_flows, veth
 from .ipam import Ipam
 from .masquerade import Masquerade
+from .pod_mtu import PodMtu
 from .pod_neighbours import PodNeighbours
 from .veth import key_text
 
@@ -42,6 +43,8 @@ class PodNetwork:
         self.on_reserve: Callable[[], None] = lambda: None
         """Called after each allocation of an address, successful or not."""
         self.mtu = 0
+        self._limit = 0
+        self._sized: dict[AttachmentKey, PodMtu] = {}
         self.cluster_ranges: Sequence[str] = ()
         """Ranges in which an address without a route of its own is unreachable."""
         self.neighbours = PodNeighbours(lambda: ipam.attachments.values())
@@ -127,6 +130,22 @@ class PodNetwork:
         if done:
             log.warning("pod interfaces were changed by another program, repaired", count=len(done), first=done[0])
 
+    async def resize(self, wanted: PodMtu) -> None:
+        """Give running and future pods an MTU. Raises RtnetlinkError, OSError."""
+        self.mtu, self._limit = wanted
+        for key in {*self._wiring, *self.ipam.attachments}:
+            if self._sized.get(key) != wanted:
+                async with self._lock(key):
+                    await asyncio.to_thread(self._resize, key, wanted)
+
+    def _resize(self, key: AttachmentKey, wanted: PodMtu) -> None:
+        attachment = self.ipam.get(key)
+        if attachment is None:
+            return
+        if attachment.host_link and is_netns(attachment.netns) and pod_mtu.apply(attachment, wanted) and attachment.mtu != wanted.link:
+            self.ipam.record(replace(attachment, mtu=wanted.link))
+        self._sized[key] = wanted
+
     def _lock(self, key: AttachmentKey) -> asyncio.Lock:
         return self._locks.setdefault(key.container_id, asyncio.Lock())
 
@@ -162,8 +181,12 @@ class PodNetwork:
 
     def _attach(self, attachment: Attachment) -> None:
         position = self.ipam.record(attachment)
+        size = PodMtu(attachment.mtu, self._limit)
         if attachment.host_link:
             veth.wire(attachment)
+            if size.limit:
+                pod_mtu.apply(attachment, size)
+        self._sized[attachment.key] = size
         self.masquerade.open_ports(attachment)
         self.ipam.sync(position)
 
@@ -186,6 +209,7 @@ class PodNetwork:
         if attachment.host_link:
             veth.unwire(attachment)
         self.neighbours.forget(attachment)
+        self._sized.pop(attachment.key, None)
         # Another IPAM plugin may have given the address out again before a spooled DEL arrives.
         in_use = {address for other in self.ipam.attachments.values() if other.key != attachment.key for address in other.addresses}
         stale_flows.delete_of_addresses(set(attachment.addresses) - in_use)

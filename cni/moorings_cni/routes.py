@@ -6,14 +6,14 @@ Only routes with our own protocol number are ever touched.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from ipaddress import ip_address, ip_network
 
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.rtnetlink import Forwarding, Neighbour, Request, Route, Rule
-from moorings_core.kernel.rtnetlink.objects import MAIN
+from moorings_core.kernel.rtnetlink.objects import MAIN, UNICAST
 from moorings_core.log import get_logger
-from moorings_core.ports.network import Peer
+from moorings_core.ports.network import TRIAL_PROTOCOL, NetworkError, Peer
 
 log = get_logger(__name__)
 PROTOCOL = 77
@@ -80,6 +80,20 @@ def change(before: State, after: State) -> None:
         with rtnetlink.connect() as connection:
             connection.apply(requests)
         log.info("routes to peers changed", requests=len(requests))
+
+
+def put_trials(addresses: Iterable[str], candidates: Sequence[Route]) -> None:
+    """Give each address a host route, copied from the best candidate. Blocks. Raises NetworkError if none leads there."""
+    requests = []
+    for address in map(ip_address, addresses):
+        matching = [route for route in candidates if route.table == MAIN and route.type == UNICAST and address in route.destination]
+        if not matching:
+            raise NetworkError(f"no route to the pod address {address}")
+        best = min(matching, key=lambda route: (-route.destination.prefixlen, route.metric))
+        if best.link:  # a multipath route has none, and is probed only after the switch
+            requests.append(rtnetlink.put_route(replace(best, destination=ip_network(address), protocol=TRIAL_PROTOCOL, metric=1)))
+    with rtnetlink.connect() as connection:
+        connection.apply(requests)
 
 
 def to_range(cidr: str, link: int, gateway: str, source: str, *, onlink: bool) -> Route:

@@ -27,6 +27,8 @@ from moorings_core.ports.network import Peer, PeerChange
 from moorings_core.ports.node import NodeContext
 
 log = get_logger(__name__)
+BGP_SETTLING_SECONDS = 30.0
+"""For sessions to come up and routers to pass the ranges on"""
 
 
 class Routed:
@@ -38,6 +40,8 @@ class Routed:
     def __init__(self, parameters: Mapping[str, Any], directory: Path, cluster: Sequence[str]) -> None:
         """directory: where bird's files are; cluster: the ranges of all pods."""
         self._parameters, self._cluster, self._bird = parameters, cluster, Bird(directory)
+        self._standby: Mapping[str, Any] = {}
+        self.settling_seconds = BGP_SETTLING_SECONDS if parameters.get("bgp") else 0.0
         self._under: Uplink | None = None
         self._problems = Problems()
         self._unadvertised: dict[Network, Route | None] = {}
@@ -46,6 +50,14 @@ class Routed:
     def overhead(self, addresses: Sequence[str]) -> int:
         """Nothing is added to a packet."""
         return 0
+
+    def accept_also(self, parameters: Mapping[str, Any]) -> None:
+        """Keep sessions with the routers of other parameters, too."""
+        self._standby = parameters
+
+    async def route_probes(self, own: Peer, targets: Mapping[str, Peer]) -> None:
+        """Route single addresses to their nodes, or as the routers of these parameters advertise."""
+        await asyncio.to_thread(self._route_probes, own, targets)
 
     async def accept(self, own: Peer, peers: Sequence[Peer]) -> None:
         """Check that all peers are on the link, and take packets in whose answers may still leave by another device."""
@@ -68,6 +80,15 @@ class Routed:
     async def withdraw(self) -> None:
         """End BGP; routes of ours are taken over by the next transport, and there is no device."""
         await asyncio.to_thread(self._bird.withdraw, PODS)
+
+    def _route_probes(self, own: Peer, targets: Mapping[str, Peer]) -> None:
+        peers = list(targets.values())
+        state, problems = desired_state(uplink.find(own.addresses), peers)
+        speaker = bgp.parse_config(self._parameters)
+        if speaker is None:
+            Problems(problems).check()
+        advertised = bgp.advertised(self._bird, speaker, _unrouted(peers, state)) if speaker else []
+        routes.put_trials(targets, [*state.routes, *advertised])
 
     def _change_with_bgp(self, under: Uplink, change: PeerChange, carries: bool) -> None:
         """BGP is trusted with a new range until the next comparison, but a route of ours goes only once bird has one behind it."""
@@ -100,10 +121,12 @@ class Routed:
     def _speak(self, own: Peer, under: Uplink) -> bool:
         """Run BGP, if it is configured; return whether."""
         speaker = bgp.parse_config(self._parameters)
-        if speaker is None:
-            return False
-        self._bird.ensure(PODS, bgp.part(speaker, own.pod_cidrs, self._cluster, under.on_link), own.addresses)
-        return True
+        standby = bgp.parse_config(self._standby)
+        if first := speaker or standby:
+            self._bird.ensure(PODS, bgp.part(first, own.pod_cidrs, self._cluster, under.on_link, standby), own.addresses)
+        else:
+            self._bird.withdraw(PODS)
+        return speaker is not None
 
     def _carry(self, own: Peer, peers: Sequence[Peer]) -> None:
         self._under = under = uplink.find(own.addresses)
@@ -156,7 +179,7 @@ def desired_state(under: Uplink, peers: Sequence[Peer], by_routers: Collection[N
         if hop and under.on_link(hop):
             found.append(routes.to_range(cidr, under.link.index, hop, routes.same_family(under.local, cidr), onlink=False))
         elif by_routers is not None:
-            if ip_network(cidr) not in by_routers:
+            if peer.live and ip_network(cidr) not in by_routers:
                 problems.append(f"no router advertises a route to the pods of node {peer.name} ({cidr}) yet")
         elif not hop:
             problems.append(f"node {peer.name} has no address of the family of its pod range {cidr}")

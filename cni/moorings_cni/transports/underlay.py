@@ -25,14 +25,16 @@ from moorings_cni.transports.unreachable import Problems
 from moorings_cni.uplink import Uplink
 from moorings_core.addresses import Address, Network
 from moorings_core.kernel import rtnetlink, sysctl
-from moorings_core.kernel.rtnetlink import Connection, Link, Request
-from moorings_core.kernel.rtnetlink.objects import SCOPE_LINK
+from moorings_core.kernel.rtnetlink import Connection, Link, Request, Route
+from moorings_core.kernel.rtnetlink.objects import BIRD, SCOPE_LINK
 from moorings_core.log import get_logger
-from moorings_core.ports.network import NetworkError, Peer, PeerChange, Unreachable
+from moorings_core.ports.network import TRIAL_PROTOCOL, NetworkError, Peer, PeerChange, Unreachable
 from moorings_core.ports.node import NodeContext
 
 log = get_logger(__name__)
 ETH_P_ARP = 0x0806
+OUTSIDE_SETTLING_SECONDS = 45.0
+"""For a cloud to create the routes to all nodes"""
 MAX_RANGE = 4096
 """Addresses of a range that are answered for one by one."""
 
@@ -47,6 +49,8 @@ class Underlay:
         """cluster: the ranges of all pods."""
         self._pod_ranges = {ip_network(cidr, strict=False) for cidr in cluster}
         self._outside = bool(parameters.get("outside"))
+        self._answers_arp = not self._outside
+        self.settling_seconds = OUTSIDE_SETTLING_SECONDS if self._outside else 0.0
         self._under: Uplink | None = None
         self._problems = Problems()
         self._announced: tuple[str, frozenset[IPv4Address]] = "", frozenset()
@@ -55,6 +59,14 @@ class Underlay:
     def overhead(self, addresses: Sequence[str]) -> int:
         """Nothing is added to a packet."""
         return 0
+
+    def accept_also(self, parameters: Mapping[str, Any]) -> None:
+        """Peers without `outside` need answers to ARP."""
+        self._answers_arp |= not parameters.get("outside")
+
+    async def route_probes(self, own: Peer, targets: Mapping[str, Peer]) -> None:
+        """Send to single addresses on the link itself, or by the routes that the host has without ours."""
+        await asyncio.to_thread(lambda: routes.put_trials(targets, self._routes_to(own, list(targets.values()))))
 
     async def accept(self, own: Peer, peers: Sequence[Peer]) -> None:
         """Answer for the own range, and take packets in whose answers may still leave by another device."""
@@ -66,7 +78,7 @@ class Underlay:
 
     async def change_peers(self, change: PeerChange, *, carries: bool) -> bool:
         """Change the routes of some peers. Raises Unreachable while any peer is off the segment."""
-        if self._under is None:
+        if self._outside or self._under is None:
             return self._outside
         await asyncio.to_thread(routed.change_on_link, partial(desired_state, self._under), self._problems, change, carries)
         return True
@@ -75,6 +87,15 @@ class Underlay:
         """Stop answering ARP for pods."""
         await asyncio.to_thread(self._withdraw)
 
+    def _routes_to(self, own: Peer, peers: Sequence[Peer]) -> Sequence[Route]:
+        if self._outside:
+            temporary = routes.PROTOCOL, TRIAL_PROTOCOL, BIRD
+            with rtnetlink.connect() as connection:
+                return [route for family in (2, 10) for route in connection.routes(family) if route.protocol not in temporary]
+        state, problems = desired_state(uplink.find(own.addresses), peers)
+        Problems(problems).check()
+        return state.routes
+
     def _accept(self, own: Peer, peers: Sequence[Peer]) -> None:
         under = uplink.find(own.addresses)
         uplink.loosen_reverse_path_filter(under.link.name)
@@ -82,6 +103,10 @@ class Underlay:
             with rtnetlink.connect() as connection:
                 if not any(not r.destination.prefixlen and r.link for family in (2, 10) for r in connection.routes(family)):
                     raise NetworkError("underlay with outside: true needs a default route: it is what leads to other nodes' pods")
+        if not self._answers_arp:
+            with rtnetlink.connect() as connection:
+                stale = pod_proxies(connection, under.link.index, [ip_network(cidr) for cidr in own.pod_cidrs])
+                connection.apply([rtnetlink.delete_proxy(under.link.index, address) for address in stale])
             return
         # Requests for a pod's address are answered at once: the kernel's delay is for segments with several proxies.
         sysctl.ensure(f"net/ipv4/neigh/{under.link.name}/proxy_delay", 0)
@@ -95,7 +120,7 @@ class Underlay:
         if now != self._announced:
             send_gratuitous_arp(under.link, now[1])
             self._announced = now
-        self._problems = Problems(desired_state(under, peers)[1])
+        self._problems = Problems(() if self._outside else desired_state(under, peers)[1])
         self._problems.check()
 
     def _answers(self, connection: Connection, under: Uplink, own: Peer) -> list[Request]:
@@ -165,7 +190,7 @@ def _hosts(cidr: str) -> set[IPv4Address]:
     assert isinstance(network, IPv4Network)
     if network.num_addresses > MAX_RANGE:
         raise NetworkError(f"{cidr} is too large for proxy ARP: underlay takes at most {MAX_RANGE} addresses per node")
-    return set(network.hosts())
+    return {*network.hosts(), network.broadcast_address}  # the last one is for the probes of swaps
 
 
 def _transport(context: NodeContext, parameters: Mapping[str, Any]) -> Underlay:

@@ -9,6 +9,7 @@ VMware's do: pings work, TCP does not); then packets leave the pods' nodes one b
 from __future__ import annotations
 
 import asyncio
+import errno
 import hashlib
 import struct
 from collections.abc import Collection, Mapping, Sequence
@@ -20,7 +21,7 @@ from typing import Any
 from moorings_cni import routes, uplink
 from moorings_cni.backend import Backend
 from moorings_cni.routes import State
-from moorings_cni.tunnel_device import ALIAS, DEVICE, PORT, VNI, is_ours
+from moorings_cni.tunnel_device import ALIAS, DEVICE, SPARE_DEVICES, configured, is_ours, tunnel_of
 from moorings_core.addresses import Address, parse_network
 from moorings_core.kernel import ethtool, rtnetlink
 from moorings_core.kernel.namespaces import call_in_new
@@ -40,13 +41,14 @@ class Vxlan:
 
     name = "vxlan"
     own_annotations = (VTEP_MAC,)
+    settling_seconds = 0.0
 
     def __init__(self, parameters: Mapping[str, Any], cluster: Sequence[str] = (), node: str = "") -> None:
         """cluster: the ranges of all pods; node: the name of this node."""
         self._node = node
         self._cluster = [network for text in cluster if (network := parse_network(text))]
-        self._vni = int(parameters.get("vni", VNI))
-        self._port = int(parameters.get("port", PORT))
+        self._tunnel = configured(parameters)
+        self._standby: Vxlan | None = None
         self._device = str(parameters.get("device", DEVICE))
         self._offload = bool(parameters.get("checksumOffload", True))
         self._carried: _Carried | None = None
@@ -62,10 +64,21 @@ class Vxlan:
         ends = (_end(peer, ":" in own.addresses[0]) for peer in peers if not peer.foreign)
         return frozenset(filter(None, ends)) if own.addresses else frozenset()
 
+    def accept_also(self, parameters: Mapping[str, Any]) -> None:
+        """Another port or VNI takes a second device: neither can be changed on an existing one."""
+        if configured(parameters) != self._tunnel:
+            self._standby = Vxlan(parameters, node=self._node)
+
+    async def route_probes(self, own: Peer, targets: Mapping[str, Peer]) -> None:
+        """Route single addresses into the device."""
+        await asyncio.to_thread(self._route_probes, own, targets)
+
     async def accept(self, own: Peer, peers: Sequence[Peer]) -> None:
         """Create the device. It accepts frames from any sender: `nat_rules` lets only those of Nodes reach it."""
         self._asked = own.annotations.get(VTEP_MAC, "")
         await asyncio.to_thread(lambda: self._accept(*_split(own, peers)))
+        if self._standby:
+            await self._standby.accept(own, peers)
 
     async def carry(self, own: Peer, peers: Sequence[Peer]) -> None:
         """Route the peers' ranges into the device."""
@@ -79,14 +92,24 @@ class Vxlan:
 
     def probe(self) -> None:
         """Make the device with a loopback address, in the calling thread's namespace. Raises what the kernel refuses."""
-        local = ip_address("127.0.0.1")
-        request = rtnetlink.add_vxlan(self._device, vni=self._vni, local=local, port=self._port, mac=_derived("probe"), mtu=PROBE_MTU)
         with rtnetlink.connect() as connection:
-            connection.apply([request])
+            connection.apply([self._creation(self._device, "127.0.0.1", _derived("probe"), PROBE_MTU)])
 
     async def withdraw(self) -> None:
-        """Delete the rules and the device; its routes and entries go with it."""
+        """Delete the rules and the devices; their routes and entries go with them."""
         await asyncio.to_thread(self._withdraw)
+
+    def _creation(self, name: str, local: str, mac: str, mtu: int) -> Request:
+        return rtnetlink.add_vxlan(name, vni=self._tunnel.vni, local=ip_address(local), port=self._tunnel.port, mac=mac, mtu=mtu)
+
+    def _route_probes(self, own: Peer, targets: Mapping[str, Peer]) -> None:
+        with rtnetlink.connect() as connection:
+            link = self._own_device(connection)
+            if link is None:
+                raise NetworkError(f"no VXLAN device for port {self._tunnel.port} and VNI {self._tunnel.vni}")
+            state = desired_state(link.index, uplink.find(own.addresses).local, _split(own, list(targets.values()))[1])
+            connection.apply(routes.plan(replace(state, routes=()), State()))
+        routes.put_trials(targets, state.routes)
 
     def _accept(self, own: Peer, peers: Sequence[Peer]) -> Link:
         under = uplink.find(own.addresses)
@@ -96,38 +119,50 @@ class Vxlan:
         with rtnetlink.connect() as connection:
             link = self._device_for(connection, vtep_mac(own), local)
             if link is None:
-                make = rtnetlink.add_vxlan(
-                    self._device, vni=self._vni, local=ip_address(local), port=self._port, mac=vtep_mac(own), mtu=mtu
-                )
-                connection.apply([make])
-                log.info("vxlan device created", device=self._device, vni=self._vni, local=local, port=self._port)
-                link = connection.link(self._device)
+                name = self._free_name(connection)
+                connection.apply([self._creation(name, local, vtep_mac(own), mtu)])
+                log.info("vxlan device created", device=name, vni=self._tunnel.vni, local=local, port=self._tunnel.port)
+                link = connection.link(name)
                 if link is None:
-                    raise NetworkError(f"{self._device} vanished while it was being made")
-            if ethtool.transmit_checksum(self._device) != self._offload:
-                ethtool.set_transmit_checksum(self._device, self._offload)
+                    raise NetworkError(f"{name} vanished while it was being made")
+            if ethtool.transmit_checksum(link.name) != self._offload:
+                ethtool.set_transmit_checksum(link.name, self._offload)
             if not link.up or link.mtu != mtu or link.alias != ALIAS:
                 connection.apply([rtnetlink.set_link(link.index, up=True, mtu=mtu, alias=ALIAS)])
             connection.apply(_addresses(connection, link, own))
-        uplink.loosen_reverse_path_filter(self._device)
+        uplink.loosen_reverse_path_filter(link.name)
         for carrier in carriers:
             uplink.loosen_reverse_path_filter(carrier.name)
         return link
 
     def _device_for(self, connection: Connection, mac: str, local: str) -> Link | None:
         """Return the device if it is as it has to be; a wrong one is deleted, since most of it cannot be changed."""
-        link = connection.link(self._device)
-        if link is None:
-            return None
-        is_now = (link.kind, link.mac, *(link.vxlan.get(k) for k in ("vni", "local", "port", "learning")))
-        if is_now == ("vxlan", mac, self._vni, ip_address(local), self._port, False):
+        link = self._own_device(connection)
+        if link is None or (link.mac, link.vxlan.get("local"), link.vxlan.get("learning")) == (mac, ip_address(local), False):
             return link
-        if link.kind != "vxlan":
-            raise NetworkError(f"interface {self._device} is there already and is a {link.kind or 'device'}")
-        if not is_ours(link, (mac, _derived(self._node))):
-            raise NetworkError(f"interface {self._device} belongs to another program: choose another network.parameters.device")
         connection.apply([rtnetlink.delete_link(link.index)])
         return None
+
+    def _free_name(self, connection: Connection) -> str:
+        for name in (self._device, *SPARE_DEVICES):
+            link = connection.link(name)
+            if link is None:
+                return name
+            if link.kind != "vxlan":
+                raise NetworkError(f"interface {name} is there already and is a {link.kind or 'device'}")
+            if not self._is_ours(link):
+                raise NetworkError(f"interface {name} belongs to another program: choose another network.parameters.device")
+        raise NetworkError(f"the interfaces {self._device}, {', '.join(SPARE_DEVICES)} are all in use: delete the last one")
+
+    def _retire_others(self, connection: Connection, link: Link) -> None:
+        """Delete the devices of earlier parameters, and give this one the configured name.
+
+        Before Linux 6.2 a link that is up can't be renamed, so it keeps its name. Source: net/core/dev.c, dev_change_name.
+        """
+        wanted = {self._tunnel, (self._standby or self)._tunnel}
+        connection.apply([rtnetlink.delete_link(other.index) for other in self._own_devices(connection) if tunnel_of(other) not in wanted])
+        if link.name != self._device and connection.link(self._device) is None:
+            connection.apply([replace(rtnetlink.set_link(link.index, name=self._device), done=frozenset({errno.EBUSY}))])
 
     def _carry(self, own: Peer, peers: Sequence[Peer]) -> None:
         under, named = uplink.find(own.addresses), (own, peers)
@@ -138,6 +173,7 @@ class Vxlan:
             desired = replace(desired_state(link.index, under.local, peers), rules=self._rules(own, outside))
             requests = routes.plan(desired, routes.actual(connection, link.index))
             connection.apply(requests)
+            self._retire_others(connection, link)
         self._carried = _Carried(link.index, under.local, *named)
         if requests:
             log.info("vxlan peers changed", peers=len(peers), requests=len(requests))
@@ -155,12 +191,17 @@ class Vxlan:
     def _withdraw(self) -> None:
         with rtnetlink.connect() as connection:
             rules = [rule for family in (2, 10) for rule in connection.rules(family, routes.PROTOCOL)]
-            link = self._own_device(connection)
-            connection.apply([*map(rtnetlink.delete_rule, rules), *([rtnetlink.delete_link(link.index)] if link else [])])
+            links = self._own_devices(connection)
+            connection.apply([*map(rtnetlink.delete_rule, rules), *(rtnetlink.delete_link(link.index) for link in links)])
+
+    def _is_ours(self, link: Link) -> bool:
+        return is_ours(link, (self._asked, _derived(self._node)) if link.name == self._device else ())
+
+    def _own_devices(self, connection: Connection) -> list[Link]:
+        return list(filter(self._is_ours, connection.links()))
 
     def _own_device(self, connection: Connection) -> Link | None:
-        link = connection.link(self._device)
-        return link if link and is_ours(link, (self._asked, _derived(self._node))) else None
+        return next((link for link in self._own_devices(connection) if tunnel_of(link) == self._tunnel), None)
 
 
 class _Carried:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import fcntl
 import json
+import re
 import subprocess
 import time
 from collections.abc import Iterator, Sequence
@@ -71,6 +72,19 @@ class Bird:
         """
         lines = (self._ask(f"show route {cidr} exported {protocol}") or "").splitlines()
         return any(line.split()[1:2] == ["unicast"] for line in lines)
+
+    def is_established(self, router: str) -> bool:
+        """Whether the session with the router of an address is up."""
+        return "Established" in self._ask_about(router, "show protocols")
+
+    def next_hop(self, cidr: str, router: str) -> tuple[str, str] | None:
+        """Return gateway and interface of the route to exactly this range that a router advertises."""
+        match = re.search(r"via (\S+) on (\S+)", self._ask_about(router, f"show route {cidr} protocol"))
+        return (match[1], match[2]) if match else None
+
+    def _ask_about(self, router: str, command: str) -> str:
+        name = self._read()["names"].get(router)
+        return (name and self._ask(f"{command} {name}")) or ""
 
     @contextmanager
     def _locked(self) -> Iterator[None]:

@@ -21,6 +21,8 @@ from .peer_claims import address_block, range_block
 from .range_holders import RangeClaim, RangeHolders
 
 UNICAST_MAC = re.compile(r"[0-9a-f][02468ace](:[0-9a-f]{2}){5}")
+SWAP_REPORTS = "moorings.dev/swap-"
+"""The prefix of annotations that only the swap controller reads"""
 NO_MAC = "00:00:00:00:00:00"
 BROADCAST = 0xFFFFFFFF
 
@@ -74,7 +76,8 @@ def facts(node: Object | None) -> tuple[object, ...]:
         return ()
     metadata, view = node["metadata"], view_of(node)
     addresses = (node.get("status") or {}).get("addresses")
-    return _of_spec(node), addresses, metadata.get("annotations"), metadata.get("creationTimestamp"), view.live
+    annotations = {key: value for key, value in (metadata.get("annotations") or {}).items() if not key.startswith(SWAP_REPORTS)}
+    return _of_spec(node), addresses, annotations, metadata.get("creationTimestamp"), view.live
 
 
 def spec_ranges(node: Object | None) -> tuple[str, ...]:
@@ -110,8 +113,9 @@ def resolve_part(own: Object, nodes: Sequence[Object], addresses: Sequence[str],
         name, peer = node["metadata"]["name"], readings[node["metadata"]["name"]].peer
         hosts = ledger.addresses(peer, wrong[name]) if name != mine.peer.name else ()
         is_foreign = ACCEPTS not in peer.annotations
-        if hosts and cidrs[name] and (view_of(node).live or not is_foreign):
-            found.append(replace(peer, addresses=hosts, pod_cidrs=cidrs[name], annotations=macs[name], foreign=is_foreign))
+        is_live = view_of(node).live
+        if hosts and cidrs[name] and (is_live or not is_foreign):
+            found.append(replace(peer, addresses=hosts, pod_cidrs=cidrs[name], annotations=macs[name], foreign=is_foreign, live=is_live))
     own_peer = replace(mine.peer, annotations=macs[mine.peer.name])
     return PeerView(own_peer, tuple(found), {name: tuple(words) for name, words in wrong.items() if words})
 

@@ -1,7 +1,7 @@
 """The network port: how pods get their interface (`Network`), and how other nodes' pods are reached (`Transport`).
 
 The wiring of a pod (veth, address, host route) is the same whatever the transport, and a transport only decides where packets
-for *other nodes'* pod ranges go. That is what makes transports exchangeable under running pods: see `agent.network_swap`.
+for *other nodes'* pod ranges go. That is what makes transports exchangeable under running pods: see `swaps.network`.
 Contract suite: moorings_testing.contracts.network.
 """
 
@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple, Protocol, runtime_checkable
 
 from .backend import Component
+from .cluster import NetworkConfig
 from .errors import MooringsError
 from .node import NodeContext
 
@@ -30,6 +31,8 @@ RANGES = "moorings.dev/pod-ranges"
 """Node annotation: the pod ranges of a node without spec.podCIDRs: of one block joined by commas, blocks separated by spaces."""
 CLAIMS = "moorings-pod-blocks"
 """The ConfigMap in kube-system that says which blocks of the pod CIDRs belong to which node, where nodes claim them as they need them."""
+TRIAL_PROTOCOL = 79
+"""rtm_protocol of the routes that `StandbyTransport.route_probes` creates. The agent deletes them."""
 
 
 class NetworkError(MooringsError):
@@ -159,6 +162,8 @@ class Peer:
     annotations: Mapping[str, str] = field(default_factory=dict)
     foreign: bool = False
     """It has never announced a transport, so it may have no tunnel end"""
+    live: bool = True
+    """Its agent renews its lease"""
 
 
 class PeerChange(NamedTuple):
@@ -229,6 +234,47 @@ class TunnelTransport(Transport, Protocol):
 
         peers: all, or one side of a `PeerChange`.
         """
+
+
+@runtime_checkable
+class StandbyTransport(Transport, Protocol):
+    """A transport that can run with two sets of parameters, and can be probed before it carries pod traffic.
+
+    Any other gets new parameters in one step, at the switch, and is probed only after that.
+    """
+
+    @property
+    def settling_seconds(self) -> float:
+        """How long routers or a cloud may need after `accept` until packets pass; 0 if it depends on neither."""
+
+    def accept_also(self, parameters: Mapping[str, Any]) -> None:
+        """Make `accept` cover peers that send with other parameters. Called before any other method; touches nothing.
+
+        Without this call, `carry` removes whatever only other parameters need.
+        """
+
+    async def route_probes(self, own: Peer, targets: Mapping[str, Peer]) -> None:
+        """Route single addresses of peers' pod ranges as `carry` would, with TRIAL_PROTOCOL. Raises NetworkError.
+
+        Another instance may have done the `accept`.
+        """
+
+
+@runtime_checkable
+class ReconfigurableNetwork(Protocol):
+    """A component that wires pods and takes a new configuration while it runs.
+
+    It gives no pod the last address of a range, which the probes of a swap use. Any other component is not probed.
+    """
+
+    def check_change(self, source: NetworkConfig, target: NetworkConfig) -> None:
+        """Raise NetworkError if running pods can't follow a change. Blocks."""
+
+    async def configure(self, active: NetworkConfig, standby: Sequence[NetworkConfig]) -> None:
+        """Return once pods send packets that fit all configurations, and receive those of any. Raises NetworkError."""
+
+    def pod_mtu(self, config: NetworkConfig) -> int:
+        """Return the MTU that pods have with a configuration. Blocks. Raises NetworkError."""
 
 
 @runtime_checkable

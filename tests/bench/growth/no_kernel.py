@@ -54,7 +54,7 @@ class Rtnetlink:
     def _nothing(self, *_: object) -> list:
         return []
 
-    addresses = routes = rules = neighbours = forwarding = _nothing
+    links = addresses = routes = rules = neighbours = forwarding = _nothing
 
     def proxies(self, *_: object) -> set:
         return set()

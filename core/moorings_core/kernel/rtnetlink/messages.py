@@ -99,9 +99,13 @@ def delete_address(index: int, address: IPv4Interface | IPv6Interface) -> Reques
     return Request(f"delete address {address}", wire.DELADDR, 0, _address(index, address, 0), ABSENT)
 
 
-def put_route(route: Route) -> Request:
-    """Make a route, or replace the one with the same destination, table and metric in one step: there is no gap."""
-    return Request(f"put route {route}", wire.NEWROUTE, wire.F_CREATE | wire.F_REPLACE, _route(route))
+def put_route(route: Route, mtu: int = 0) -> Request:
+    """Make a route, or replace the one with the same destination, table and metric in one step: there is no gap.
+
+    mtu: limits what is sent by it (RTA_METRICS, RTAX_MTU); 0: the link's MTU does.
+    """
+    body = _route(route) + (nested(8, u32(2, mtu)) if mtu else b"")
+    return Request(f"put route {route}", wire.NEWROUTE, wire.F_CREATE | wire.F_REPLACE, body)
 
 
 def delete_route(route: Route) -> Request:
