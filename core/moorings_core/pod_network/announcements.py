@@ -1,4 +1,7 @@
-"""Live swap of the network transport, decentralized and make-before-break: the pure decisions of each node.
+"""What keeps nodes reachable while they use different transports: the pure decisions of each node.
+
+The swap controller orders the stages of a swap. These rules cover the nodes that it does not lead: agents of earlier releases, nodes
+that join or return, the standalone CNI, and all nodes after an edit of the cluster file.
 
 Every node announces in its Node object what it accepts (`network-accepts`) and what it may be sending by (`network-sends`). Two rules
 keep them together, whatever the order of events and however old each node's view of the others is:
@@ -8,7 +11,7 @@ keep them together, whatever the order of events and however old each node's vie
   sends by it. The API orders all writes and a view is a prefix of that order, so of two conflicting steps one sees the other.
 - accept before announcing acceptance.
 
-Both functions are pure, the goal on a given view and the one step that is safe now; swaps/network/node.py carries out the steps.
+Both functions are pure, the goal on a given view and the one step that is safe now; `transport_keeper` carries out the steps.
 """
 
 from __future__ import annotations
@@ -108,26 +111,25 @@ def swap_target(desired: str, nodes: Sequence[NodeView], self_name: str, now: st
     sends by nothing yet takes any that all participants accept, preferably one that is in use.
     """
     accept = frozenset({desired}).union(*(node.sends for node in nodes))
-    common = _accepted_by_all(nodes)
+    common = _accepted_by_all(_participants(nodes, self_name))
     if desired in common:
         return SwapTarget(accept, desired)
     if now:
         return SwapTarget(accept, now)
     mine = next((node.sends for node in nodes if node.name == self_name), frozenset())
-    common = _accepted_by_all(_participants(nodes, self_name))
     in_use = frozenset[str]().union(*(node.sends for node in nodes))
     choices = sorted(mine & common) or sorted(in_use & common) or sorted(accept & common)
     return SwapTarget(accept, choices[0] if choices else "")
 
 
-def next_step(desired: str, nodes: Sequence[NodeView], self_name: str, actual: TransportState) -> SwapStep:
+def next_step(desired: str, nodes: Sequence[NodeView], self_name: str, actual: TransportState, standby: Iterable[str] = ()) -> SwapStep:
     """Return what is safe to do on this view, which must contain everything that this node has announced. Pure."""
     mine = next((node for node in nodes if node.name == self_name), NodeView(self_name))
     goal = swap_target(desired, nodes, self_name, actual.sends)
+    goal = replace(goal, accept=goal.accept.union(standby))
     unwanted = frozenset(actual.accepts) - goal.accept
     sends = frozenset(filter(None, (actual.sends, goal.send)))
-    awaited = nodes if actual.sends else _participants(nodes, self_name)
-    send = goal.send if goal.send in mine.sends and goal.send in _accepted_by_all(awaited) else ""
+    send = goal.send if goal.send in mine.sends and goal.send in _accepted_by_all(_participants(nodes, self_name)) else ""
     if send or goal.send == actual.sends:
         sends = frozenset(filter(None, (goal.send,)))
     elif not actual.sends:
@@ -142,7 +144,7 @@ def next_step(desired: str, nodes: Sequence[NodeView], self_name: str, actual: T
 
 
 def _participants(nodes: Sequence[NodeView], self_name: str) -> list[NodeView]:
-    """Return the nodes that a first transport waits for. One that accepts nothing may never run moorings, and has no traffic to lose."""
+    """Return the nodes that are waited for. One that accepts nothing may never run moorings, and has no traffic to lose."""
     return [node for node in nodes if node.accepts or node.name == self_name]
 
 
@@ -155,7 +157,7 @@ def view_of(node: Object) -> NodeView:
     """Return what a Node object announces. Pure.
 
     A node counts as live unless its Ready condition is Unknown (its lease ran out). One that is not ready and has announced
-    nothing has no pods that could be reached; one that is ready without announcing is waited for in a swap.
+    nothing has no pods that could be reached.
     """
     metadata = node["metadata"]
     annotations = metadata.get("annotations") or {}

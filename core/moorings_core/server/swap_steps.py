@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from moorings_core.swaps.network.steps import NetworkSteps
 from moorings_core.swaps.steps import Steps
 
 
 def port_steps() -> dict[str, Steps]:
     """Return the steps by port."""
     return {
-        "network": Steps(),
+        "network": NetworkSteps(),
         "services": Steps(),
         "dns": Steps(),
         "storage": Steps(),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import ExitStack, asynccontextmanager
+from dataclasses import replace
 from functools import partial
 from ipaddress import ip_interface, ip_network
 from pathlib import Path
@@ -17,11 +18,11 @@ from moorings_cni.transports import routed, underlay, vxlan
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NETWORK_POLICIES, NODES, PODS
 from moorings_core.kernel import nftables, rtnetlink
+from moorings_core.pod_network import transport_keeper
 from moorings_core.ports.cluster import ClusterConfig, NetworkConfig
 from moorings_core.ports.network import ACCEPTS, ERROR, SENDS, VTEP_MAC, NetworkError
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object
-from moorings_core.swaps.network import node as network_swap
 
 from . import changes, cluster, no_kernel
 from .agents import Measure, measure_rows
@@ -93,14 +94,15 @@ async def _measure_writes(measure: Measure, chosen: dict[str, changes.Change], w
 async def _following(context: NodeContext, under: uplink.Uplink, failing: str = "") -> AsyncIterator[no_kernel.Rtnetlink]:
     kernel, nodes = no_kernel.Rtnetlink(), partial(Informer, transform=partial(_as_peer, context.config.network.backend))
     with ExitStack() as stack:
-        stack.enter_context(patch.multiple(network_swap, SharedInformer=nodes, Monitor=no_kernel.Silent, PERIOD=NEVER, RETRY=NEVER))
+        stack.enter_context(patch.multiple(transport_keeper, SharedInformer=nodes, Monitor=no_kernel.Silent, PERIOD=NEVER, RETRY=NEVER))
         stack.enter_context(patch.multiple(uplink, find=lambda _: under, loosen_reverse_path_filter=no_kernel.Silent))
         stack.enter_context(patch.multiple(underlay, sysctl=SimpleNamespace(ensure=no_kernel.Silent), send_gratuitous_arp=no_kernel.Silent))
         stack.enter_context(patch.multiple(vxlan.Vxlan, _accept=lambda *_: LINK, _withdraw=no_kernel.Silent))
-        stack.enter_context(patch.object(network_swap.NetworkSwap, "_leftovers", lambda *_: frozenset()))
+        stack.enter_context(patch.object(transport_keeper.TransportKeeper, "_leftovers", lambda *_: frozenset()))
         stack.enter_context(patch.object(rtnetlink, "connect", kernel))
-        swap = network_swap.NetworkSwap(context)
-        async with running(swap._follow()):
+        swap = transport_keeper.TransportKeeper(context)
+        swap.choose(replace(context.config.network, backend=failing or context.config.network.backend))
+        async with running(swap.run()):
             await rest(lambda: swap._actual.sends)
             yield kernel
             assert "".join(swap._errors) == failing, swap._errors
@@ -121,9 +123,8 @@ async def _unreachable(api: FakeApi, measure: Measure) -> None:
 
 async def _refused_swap(api: FakeApi, measure: Measure) -> None:
     api.change(NODES, "n1", {"far": True})
-    with patch.object(network_swap.NetworkSwap, "desired", "routed"):
-        async with _following(_context(api, "vxlan"), UPLINK, failing="routed") as kernel:
-            await _measure_writes(measure, OF_NODES, lambda: kernel.writes)
+    async with _following(_context(api, "vxlan"), UPLINK, failing="routed") as kernel:
+        await _measure_writes(measure, OF_NODES, lambda: kernel.writes)
 
 
 async def _failing(api: FakeApi, measure: Measure) -> None:

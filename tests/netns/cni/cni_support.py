@@ -243,7 +243,7 @@ class Node:
         return self.root / "cni/conf.d/10-moorings.conflist"
 
     async def _main(self, started: threading.Event) -> None:
-        self.exchange = NetworkSwap(self.context())
+        self.exchange = NetworkSwap(self.context(), self.fabric.config.network.parameters)
         self.task = asyncio.current_task()
         started.set()
         await self.exchange.run()

@@ -180,7 +180,6 @@ def test_a_dead_node_does_not_hold_up_a_swap_and_catches_up(fabric):
     one, _, three = net.nodes
     a, c = one.pod().add(), three.pod().add()
     three.stop()
-    three.register("True")  # a new object of that name that has announced nothing: it is ready, so it is waited for
     net.swap("routed")
     until(lambda: "routed" in one.annotations()["moorings.dev/network-accepts"], what="accepted")
     assert one.annotations()["moorings.dev/network-sends"] == "vxlan"

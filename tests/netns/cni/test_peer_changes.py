@@ -19,9 +19,9 @@ from moorings_core.client.resources import NODES
 from moorings_core.config import backends
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.namespaces import enter
+from moorings_core.pod_network import transport_keeper
 from moorings_core.pod_network.peer_cache import PeerCache
 from moorings_core.ports.network import ACCEPTS, VTEP_MAC, Peer, PeerChange, Unreachable
-from moorings_core.swaps.network import node as network_swap
 
 pytestmark = pytest.mark.netns
 TRANSPORTS = ["vxlan", "routed", "underlay"]
@@ -211,13 +211,13 @@ class OfTheFirstRelease:
 
 @pytest.mark.parametrize(("backend", "old"), [*((name, False) for name in TRANSPORTS), ("routed", True)])
 def test_an_agent_compares_all_routes_at_a_change_only_for_a_transport_that_needs_it(fabric, monkeypatch, backend, old):
-    compared, actual, make = [], routes.actual, network_swap.NetworkSwap._transport
-    monkeypatch.setattr(network_swap, "PERIOD", 600)
-    monkeypatch.setattr(network_swap, "CALM", 0)
+    compared, actual, make = [], routes.actual, transport_keeper.TransportKeeper._transport
+    monkeypatch.setattr(transport_keeper, "PERIOD", 600)
+    monkeypatch.setattr(transport_keeper, "CALM", 0)
     monkeypatch.setattr(routes, "actual", lambda *arguments: compared.append(1) or actual(*arguments))
     if old:
         monkeypatch.setattr(
-            network_swap.NetworkSwap, "_transport", lambda self, name: self._transports.get(name) or wrapped(self, name, make)
+            transport_keeper.TransportKeeper, "_transport", lambda self, name: self._transports.get(name) or wrapped(self, name, make)
         )
     net = fabric(nodes=1, backend=backend, start=False)
     node = net.nodes[0]
@@ -241,7 +241,7 @@ def test_an_agent_compares_all_routes_at_a_change_only_for_a_transport_that_need
 
 
 def test_a_peer_that_came_while_the_transport_failed_gets_its_route_at_the_retry(fabric, monkeypatch):
-    monkeypatch.setattr(network_swap, "PERIOD", 600)
+    monkeypatch.setattr(transport_keeper, "PERIOD", 600)
     net = fabric(nodes=1, backend="routed")
     net.settled("routed")
     with mock.patch.object(routes, "plan", side_effect=OSError("refused")) as plan:

@@ -1,318 +1,162 @@
-"""The node's network component: runs the network backend, which wires pods, and carries out live swaps of the transport.
-
-Data: Nodes and the ConfigMap kube-system/moorings in; annotations of the own Node out; transports found by entry point act on
-the kernel. See pod_network/announcements.py for the rules.
-"""
+"""The node's network component: runs the backend that wires pods and its transports, and does the node's part of each stage of a swap."""
 
 from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Awaitable, Callable, Mapping, Sequence
-from contextlib import suppress
-from functools import lru_cache
+from collections.abc import Mapping
+from dataclasses import asdict, replace
 from typing import Any
 
-import yaml
-
-from moorings_core import problems
 from moorings_core.client.cluster_file_informer import cluster_file_informer
-from moorings_core.client.events import EventRecorder
-from moorings_core.client.resources import NODES
-from moorings_core.client.shared_informer import SharedInformer
 from moorings_core.config import backends
-from moorings_core.config.cloud_choice import FILE, NAME, NAMESPACE
-from moorings_core.kernel.rtnetlink.monitor import Monitor, is_of_pod
-from moorings_core.log import get_logger
-from moorings_core.pod_network.announcements import (
-    Announcements,
-    FirstLiveNode,
-    SwapStep,
-    TransportState,
-    joined,
-    listed,
-    next_step,
-    view_of,
-)
-from moorings_core.pod_network.peer_cache import PeerCache
-from moorings_core.ports.errors import ApiError, reason_of
-from moorings_core.ports.network import (
-    ACCEPTS,
-    ERROR,
-    SENDS,
-    IncrementalTransport,
-    NetworkBackend,
-    NetworkError,
-    Peer,
-    PeerChange,
-    Transport,
-    Unreachable,
-)
+from moorings_core.pod_network.transport_keeper import TransportKeeper, create_transport
+from moorings_core.ports.backend import Preflight
+from moorings_core.ports.cluster import NetworkConfig
+from moorings_core.ports.errors import reason_of
+from moorings_core.ports.network import NetworkBackend, NetworkError, ReconfigurableNetwork, StandbyTransport
 from moorings_core.ports.node import NodeComponent, NodeContext
-from moorings_core.ports.objects import Object
-from moorings_core.ports.simulation import REAL_NODES
+from moorings_core.swaps.choice import Choice
+from moorings_core.swaps.directives import Directive, Report, Stage
+from moorings_core.swaps.follower import Assignment, SwapFollower
 
-log = get_logger(__name__)
-PERIOD, RETRY, CALM = 10.0, 2.0, 1.0
-"""Seconds: what the kernel tells of is put back at once, the rest (settings of links) now and then; what failed is tried again soon."""
+from .probe_results import ROUND, UNPROBED
+from .probes import Probes
 
 
 class NetworkSwap:
     """The network of one node, as a `NodeComponent`: what the agent runs for `network:` of the cluster file."""
 
     def __init__(self, context: NodeContext, parameters: Mapping[str, Any] | None = None) -> None:
-        self._context = context
-        self._parameters = context.config.network.parameters if parameters is None else parameters
-        self._nodes = SharedInformer(context.client, NODES, labels=REAL_NODES)
-        self._configs = cluster_file_informer(context.client)
-        self._wake = asyncio.Event()
-        self._transports: dict[str, Transport] = {}
-        self._actual = TransportState()
-        self._announced_at = 0
-        self._due = 0.0
-        """When everything is to be compared with the kernel next, by the monotonic clock"""
-        self._errors: dict[str, str] = {}
-        self._retry_at = 0.0
-        self._broken: set[str] = set()
-        """Transports whose last call has failed for more than single peers"""
-        self._refused: set[str] = set()
-        """Transports for which a step of a swap has failed since the last comparison"""
-        self._started = self._swept = False
-        self._events = EventRecorder(context.client, "moorings-network", context.name)
-        self._agreed = PeerCache(context.name, context.addresses)
-        self._announcements, self._reporter = Announcements(), FirstLiveNode(context.name)
+        """parameters: of a standalone CNI server, which takes only the backend and the pod CIDRs from a cluster file."""
         self.component: NodeComponent | None = None
-        self._nodes.on_change(self._announcements.note)
-        self._nodes.on_change(self._reporter.note)
-        self._nodes.on_change(lambda old, new: self._wake.set() if self._agreed.notes(old, new) else None)
-        self._configs.on_change(lambda old, new: self._wake.set())
+        self._context = context
+        self._is_standalone = parameters is not None
+        self._initial = context.config.network if parameters is None else replace(context.config.network, parameters=parameters)
+        self._is_chosen = asyncio.Event()
+        self._configs: dict[str, NetworkConfig] = {}
+        self._text = ""
+        self._stage_started = 0.0
 
     async def run(self) -> None:
         """Wire pods and follow the configuration until cancelled. Raises UnknownBackend, and what the component raises."""
-        backend = backends.load("network", self._context.config.network.backend)
-        self.component = component = backend.create(self._context, self._parameters)
-        async with asyncio.TaskGroup() as tasks:
+        backend = backends.load("network", self._initial.backend)
+        self.component = component = backend.create(self._context, self._initial.parameters)
+        self._pods = component if isinstance(component, ReconfigurableNetwork) else None
+        self._keeper = TransportKeeper(self._context, self._pods)
+        self._keeper.choose(self._initial)
+        self._probes = Probes(self._context, self._keeper)
+        self._is_chosen.clear()
+        async with SwapFollower(self._context.client, "network", self._context.name) as follower, asyncio.TaskGroup() as tasks:
             tasks.create_task(component.run())
             if isinstance(backend, NetworkBackend):
-                tasks.create_task(self._follow())
+                tasks.create_task(self._keep_transports())
+                tasks.create_task(self._follow(follower))
+            else:
+                tasks.create_task(self._refuse_swaps(follower))
 
-    async def _follow(self) -> None:
-        monitor = Monitor(ignore=is_of_pod)
-        try:
-            async with asyncio.TaskGroup() as tasks:
-                tasks.create_task(self._nodes.run())
-                tasks.create_task(self._configs.run())
-                tasks.create_task(self._listen(monitor))
-                tasks.create_task(self._events.run())
-                await self._nodes.synced()
-                await self._configs.synced()
-                while True:
-                    await self._cycle(monitor)
-                    await self._next()
-        finally:
-            monitor.close()
-            problems.clear("network", "transport")
+    async def _keep_transports(self) -> None:
+        """Start only with the present choice, or the standby of a running swap would be removed. Upstream's API server has none."""
+        files = cluster_file_informer(self._context.client)
+        async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(files.run())
+            await files.synced()
+            if files.items:
+                await self._is_chosen.wait()
+            await self._keeper.run()
 
-    async def _listen(self, monitor: Monitor) -> None:
+    async def _refuse_swaps(self, follower: SwapFollower) -> None:
         while True:
-            await monitor.changed()
-            self._due = 0.0
-            self._wake.set()
-            await asyncio.sleep(CALM)
+            await follower.report(await follower.assignment(), f"{self._initial.backend} has no transport, so it can't be swapped")
+            await follower.changed.wait()
 
-    async def _next(self) -> None:
-        with suppress(TimeoutError):
-            async with asyncio.timeout(self._until_comparison()):
-                await self._wake.wait()
-        self._wake.clear()
-
-    def _until_comparison(self) -> float:
-        return (min(self._due, self._retry_at) if self._errors else self._due) - time.monotonic()
-
-    @property
-    def desired(self) -> str:
-        """The transport that the cluster's configuration names now."""
-        return str(self._configured.get("backend") or "") or self._context.config.network.backend
-
-    @property
-    def _configured(self) -> Mapping[str, Any]:
-        config = self._configs.get(NAME, NAMESPACE)
-        return network_of(((config or {}).get("data") or {}).get(FILE, ""))
-
-    async def _cycle(self, monitor: Monitor) -> None:
-        """Keep what is done already, then do the next safe step if the view has all that was announced."""
-        mine = self._nodes.get(self._context.name)
-        if mine is None:
-            self._due = 0.0
-            await self._wake.wait()
-            return
-        change = await self._update_peers(mine)
-        if not self._started:
-            self._actual.accepts = set(view_of(mine).accepts & backends.installed("network").keys())
-            self._started = True
-        if change is None or not await self._change(change, monitor):
-            await self._keep()
-        if int(mine["metadata"]["resourceVersion"]) < self._announced_at:
-            return
-        views = self._announcements.views(self._nodes.get(self._context.name))
-        step = next_step(self.desired, views, self._context.name, self._actual)
-        await self._announce(mine, await self._do(step))
-
-    async def _update_peers(self, mine: Object) -> PeerChange | None:
-        added = self._configured.get("podCIDRs")  # the cluster's ranges may have grown since this agent was started
-        cluster = (*self._context.config.network.pod_cidrs, *(map(str, added) if isinstance(added, list) else ()))
-        change = await self._agreed.update(mine, self._nodes.items.values(), cluster, self._transports.values())
-        self._report(self._agreed.newly_wrong)
-        return change
-
-    def _peers(self) -> tuple[Peer, Sequence[Peer]]:
-        found = self._agreed.view()
-        return found.own, found.peers
-
-    def _report(self, news: Mapping[str, Sequence[str]]) -> None:
-        """Log what is left out of Nodes; one agent, the first that is live, says it on the Node as well."""
-        for name, words in news.items():
-            log.warning("invalid part of a Node ignored by the pod network", node=name, problem="; ".join(words))
-            if self._reporter.is_own() and (node := self._nodes.get(name)):
-                about = {"kind": "Node", "apiVersion": "v1", "metadata": node["metadata"]}
-                self._events.event(about, "Warning", "InvalidNodeNetwork", f"left out of the pod network: {'; '.join(words)}")
-
-    async def _change(self, change: PeerChange, monitor: Monitor) -> bool:
-        """Apply a change of peers alone; return whether that was enough."""
-        if self._until_comparison() <= 0:
-            return False
-        with monitor.muted() as disturbed:
-            return not disturbed and all([await self._change_one(name, change) for name in sorted(self._actual.accepts)])
-
-    async def _change_one(self, name: str, change: PeerChange) -> bool:
-        transport = self._transports.get(name)
-        if not isinstance(transport, IncrementalTransport):
-            return False
-        if name in self._broken:
-            return True  # what it has in the kernel is unknown, so the change waits for the retry
+    async def _follow(self, follower: SwapFollower) -> None:
+        self._keeper.on_progress = follower.changed.set
+        entered: Assignment | None = None
+        report: Report | None = None
         try:
-            done = await transport.change_peers(change, carries=name == self._actual.sends)
-        except Unreachable as error:
-            self._note_error(name, error)
-            return True
-        except Exception as error:  # as in `_try`, which comes next and reports what lasts
-            log.info("changing peers failed, comparing all", transport=name, error=reason_of(error))
-            return False
-        if done and name not in self._refused:
-            self._errors.pop(name, None)
-        return done
+            while True:
+                assignment = await follower.assignment()
+                if assignment != entered:
+                    await self._enter(assignment)
+                    entered = assignment
+                    report = None
+                if assignment.directive and self._keeper.has_started and (report is None or report.error):
+                    report = await self._outcome(assignment, assignment.directive)
+                    if report:
+                        await follower.report(assignment, report.error, report.detail)
+                await follower.changed.wait()
+        finally:
+            self._probes.close()
 
-    def _note_error(self, name: str, error: Exception) -> None:
-        """Only the first error sets the time of the retry: a stream of changes must not put it off."""
-        reason = reason_of(error)
-        if self._errors.get(name) != reason:
-            log.warning("transport failed, retrying", transport=name, error=reason)
-        if not self._errors:
-            self._retry_at = time.monotonic() + RETRY
-        self._errors[name] = reason
+    async def _enter(self, assignment: Assignment) -> None:
+        self._stage_started = time.monotonic()
+        if assignment.stage is not Stage.PREPARE:
+            await self._probes.end_trial()
+        if assignment.stage in (None, Stage.RETIRE, Stage.DISCARD):
+            self._probes.close()
+        if assignment.stage in (None, Stage.CHECK):
+            self._probes.forget_baseline()
+        if assignment.stage is not Stage.PREPARE or not self._keeper.has_started:  # else the baseline comes first
+            self._choose(assignment)
 
-    async def _keep(self) -> None:
-        """Level-triggered: apply the current state again, so that foreign changes are reverted."""
-        self._due = time.monotonic() + PERIOD * self._context.config.timing.polling
-        self._retry_at, self._refused = time.monotonic() + RETRY, set()
-        own, peers = self._peers()
-        for name in sorted(self._actual.accepts):
-            await self._try(name, lambda transport: transport.accept(own, peers))
-        if self._actual.sends:
-            await self._try(self._actual.sends, lambda transport: transport.carry(own, peers))
+    def _choose(self, assignment: Assignment) -> None:
+        standby = self._config(assignment, assignment.standby) if assignment.standby else None
+        self._keeper.choose(self._config(assignment, assignment.active), standby)
+        self._is_chosen.set()
 
-    async def _do(self, step: SwapStep) -> SwapStep:
-        """Do a step; return it with what failed taken out of what is announced."""
-        failed = set()
-        for name in sorted(step.accept):
-            if await self._try_step(name, lambda transport: transport.accept(*self._peers())):
-                self._actual.accepts.add(name)
-                log.info("transport accepted", transport=name)
-            else:
-                failed.add(name)
-        sends = step.announce_sends
-        if step.send:
-            if await self._try_step(step.send, lambda transport: transport.carry(*self._peers())):
-                log.info("transport switched", transport=step.send, before=self._actual.sends)
-                self._actual.sends = step.send
-            else:
-                sends |= frozenset(filter(None, (self._actual.sends,)))
-        for name in sorted(step.withdraw | self._leftovers(step)):
-            if await self._try(name, lambda transport: transport.withdraw()):
-                log.info("transport withdrawn", transport=name)
-                self._actual.accepts.discard(name)
-        self._errors = {name: words for name, words in self._errors.items() if name in step.announce_accepts}
-        self._refused &= self._errors.keys()
-        return SwapStep(announce_accepts=step.announce_accepts - failed, announce_sends=sends)
+    def _config(self, assignment: Assignment, choice: Choice) -> NetworkConfig:
+        if assignment.text != self._text or assignment.directive is None:
+            self._text = assignment.text
+            self._configs.clear()
+        if repr(choice) not in self._configs:
+            self._configs[repr(choice)] = assignment.config(choice).network
+        config = self._configs[repr(choice)]
+        return replace(self._initial, backend=config.backend, pod_cidrs=config.pod_cidrs) if self._is_standalone else config
 
-    def _leftovers(self, step: SwapStep) -> frozenset[str]:
-        """Transports left by an earlier process of this agent and not needed any more: looked up once."""
-        if not self._actual.sends or self._swept:
-            return frozenset()
-        self._swept = True
-        mine = view_of(self._nodes.get(self._context.name) or {"metadata": {"name": ""}})
-        names = frozenset(self._context.config.network.swap_to) & frozenset(backends.installed("network"))
-        return names - step.announce_accepts - mine.accepts - frozenset(self._actual.accepts)
-
-    async def _try_step(self, name: str, work: Callable[[Transport], Awaitable[None]]) -> bool:
-        """As `_try`, but a step that has failed waits for the retry: it takes all peers, and in a swap every Node changes."""
-        if name not in self._refused and not await self._try(name, work):
-            self._refused.add(name)
-        return name not in self._refused
-
-    async def _try(self, name: str, work: Callable[[Transport], Awaitable[None]]) -> bool:
-        """Do something with a transport; return whether it went well. A failure, or that it is not installed, is noted.
-
-        A node that has no other way to its peers takes one that leads to some of them: a single wrong Node must not keep new nodes out.
-        """
+    async def _outcome(self, assignment: Assignment, directive: Directive) -> Report | None:
+        """Work on a stage; return None while it is not done."""
         try:
-            await work(self._transport(name))
-        except Exception as error:  # a transport of any package: whatever it raises must not end the node's network
-            self._note_error(name, error)
-            self._retry_at = time.monotonic() + RETRY
-            (self._broken.discard if isinstance(error, Unreachable) else self._broken.add)(name)
-            announced = view_of(self._nodes.get(self._context.name) or {"metadata": {"name": ""}}).sends
-            return isinstance(error, Unreachable) and not self._actual.sends and announced <= {name}
-        self._errors.pop(name, None)
-        self._broken.discard(name)
-        return True
+            return await self._do(assignment, directive)
+        except Exception as error:  # a backend of any package: whatever it raises fails the swap, not the node's network
+            return Report(error=reason_of(error))
 
-    def _transport(self, name: str) -> Transport:
-        if name not in self._transports:
-            backend = backends.load("network", name)
-            if not isinstance(backend, NetworkBackend):
-                raise NetworkError(f"{name} is not a transport that a running cluster can be swapped to")
-            self._transports[name] = backend.transport(self._context, self._parameters)
-        return self._transports[name]
+    async def _do(self, assignment: Assignment, directive: Directive) -> Report | None:
+        source = self._config(assignment, directive.source)
+        target = self._config(assignment, directive.target)
+        pods = None if directive.detail.get(UNPROBED) else self._pods
+        if directive.stage is Stage.CHECK:
+            await asyncio.to_thread(self._check, source, target)
+            if pods:
+                await self._probes.open()
+            return Report()
+        if directive.stage is Stage.PREPARE:
+            if pods:
+                await self._probes.take_baseline(directive.swap, lambda: pods.pod_mtu(source))
+            self._choose(assignment)
+        if not self._has_settled(source if directive.stage in (Stage.REVERT, Stage.DISCARD) else target):
+            return None
+        if not pods or ROUND not in directive.detail:
+            return Report()
+        mtu = await asyncio.to_thread(pods.pod_mtu, target)
+        if directive.stage is Stage.PREPARE:
+            return Report(detail=asdict(await self._probes.trial(directive.swap, mtu, create_transport(self._context, target))))
+        return Report(detail=asdict(await self._probes.verify(directive.swap, mtu)))
 
-    async def _announce(self, mine: Object, step: SwapStep) -> None:
-        error = "; ".join(f"{name}: {words}" for name, words in sorted(self._errors.items()))
-        is_stuck = not step.announce_sends and view_of(mine).accepts == step.announce_accepts
-        waiting = f"no routes to other nodes: the Nodes' annotations {ACCEPTS} have no transport in common" if is_stuck else ""
-        problems.report("network", error or waiting, "transport")
-        wanted = {ACCEPTS: joined(step.announce_accepts), SENDS: joined(step.announce_sends), ERROR: error or None}
-        have = mine["metadata"].get("annotations") or {}
-        if all(_same(name, value, have.get(name)) for name, value in wanted.items()):
-            return
-        try:
-            patch = {"metadata": {"annotations": wanted}}
-            node = await self._context.client.patch(NODES, self._context.name, "", patch)
-            self._announced_at = int(node["metadata"]["resourceVersion"])
-        except (ApiError, OSError) as failure:
-            log.warning("announcing network state failed", error=failure)
+    def _check(self, source: NetworkConfig, target: NetworkConfig) -> None:
+        create_transport(self._context, target)
+        backend = backends.load("network", target.backend)
+        if isinstance(backend, Preflight):
+            backend.check(target.parameters)
+        if self._pods:
+            self._pods.check_change(source, target)
+        elif replace(source, backend=target.backend) != target:
+            raise NetworkError(f"{self._initial.backend} can't change parameters or the MTU under running pods")
 
-
-def _same(name: str, wanted: str | None, have: str | None) -> bool:
-    return wanted == have if name == ERROR else have is not None and listed(wanted) == listed(have)
-
-
-@lru_cache(maxsize=2)
-def network_of(text: str) -> Mapping[str, Any]:
-    """Return `network` of a cluster file's text; nothing when it does not say or cannot be read. Pure."""
-    try:
-        tree = yaml.safe_load(text)
-    except yaml.YAMLError as error:
-        log.warning("cluster configuration cannot be read", error=str(error).replace("\n", " "))
-        return {}
-    network = tree.get("network") if isinstance(tree, dict) else None
-    return network if isinstance(network, dict) else {}
+    def _has_settled(self, config: NetworkConfig) -> bool:
+        """Raises NetworkError with what prevents it, once routers have had their time."""
+        if obstacle := self._keeper.obstacle(config.backend):
+            transport = create_transport(self._context, config)
+            if not isinstance(transport, StandbyTransport) or time.monotonic() - self._stage_started >= transport.settling_seconds:
+                raise NetworkError(obstacle)
+        return self._keeper.has_settled(config.backend)

@@ -1,0 +1,135 @@
+"""A network namespace that is wired like a pod and pings those of other nodes.
+
+Its packets are forwarded like a pod's, and the kernel answers for it. Only its sockets keep the namespace alive, so a killed agent
+leaves nothing of it behind. Source: RFC 792 and RFC 4443 (echo); raw(7); ip(7), IP_PMTUDISC_PROBE.
+"""
+
+from __future__ import annotations
+
+import os
+import selectors
+import socket
+import struct
+import time
+from collections.abc import Collection, Sequence
+from contextlib import suppress
+from ipaddress import ip_address, ip_interface, ip_network
+from typing import NamedTuple
+
+from moorings_core.kernel import namespaces, rtnetlink, sysctl
+from moorings_core.kernel.rtnetlink import Connection, Neighbour, Route
+from moorings_core.kernel.rtnetlink.messages import VethEnd
+from moorings_core.kernel.rtnetlink.monitor import POD_LINKS
+from moorings_core.kernel.rtnetlink.objects import SCOPE_LINK
+from moorings_core.ports.network import Peer
+
+MAX_MTU = 65535
+NEAR = VethEnd("moorings.probe", "ee:ee:ee:ee:ee:01", POD_LINKS, MAX_MTU)
+"""The index makes it a pod's link to all rules; pods have the indexes above it"""
+FAR = VethEnd("eth0", "ee:ee:ee:ee:ee:02", POD_LINKS + 1, MAX_MTU)
+PMTUDISC_PROBE = 3
+TOKEN_BYTES = 16
+
+
+class _Family(NamedTuple):
+    domain: int
+    protocol: int
+    mtu_discover: tuple[int, int]
+    header_bytes: int
+    request: int
+    reply: int
+    gateway: str
+    default: str
+
+
+FAMILIES = {
+    4: _Family(socket.AF_INET, socket.IPPROTO_ICMP, (socket.IPPROTO_IP, 10), 20, 8, 0, "169.254.1.1", "0.0.0.0/0"),
+    6: _Family(socket.AF_INET6, socket.IPPROTO_ICMPV6, (socket.IPPROTO_IPV6, 23), 40, 128, 129, "fe80::1", "::/0"),
+}
+
+
+class Ping(NamedTuple):
+    """size: of the IP packet, which may not be fragmented."""
+
+    address: str
+    size: int
+
+
+def probe_addresses(node: Peer) -> tuple[str, ...]:
+    """Return the last address of a node's first pod range of each family."""
+    return tuple(sorted({network.version: str(network[-1]) for network in map(ip_network, reversed(node.pod_cidrs))}.values()))
+
+
+class ProbePod:
+    """All methods block."""
+
+    def __init__(self, addresses: Sequence[str]) -> None:
+        """Raises RtnetlinkError, OSError."""
+        self.addresses = addresses
+        self._sockets: dict[int, socket.socket] = {}
+        try:
+            with rtnetlink.connect() as node:
+                if (earlier := node.link(NEAR.name)) and earlier.mac == NEAR.mac:  # the kernel frees namespaces with a delay
+                    node.apply([rtnetlink.delete_link(earlier.index)])
+                namespaces.call_in_new(lambda: self._wire(node))
+        except BaseException:
+            self.close()
+            raise
+
+    def close(self) -> None:
+        """Let the kernel remove the namespace, the link and its routes."""
+        for sock in self._sockets.values():
+            sock.close()
+
+    def answered(self, pings: Collection[Ping], seconds: float) -> set[Ping]:
+        """Send each ping once, and return those that are answered in time."""
+        waiting = {os.urandom(TOKEN_BYTES): ping for ping in pings}
+        with selectors.DefaultSelector() as selector:
+            for version, sock in self._sockets.items():
+                selector.register(sock, selectors.EVENT_READ, version)
+                self._replies(version)  # other nodes' requests may have filled the buffer
+            for token, ping in waiting.items():
+                version = ip_address(ping.address).version
+                with suppress(OSError):  # counts as unanswered
+                    self._sockets[version].sendto(_request(FAMILIES[version], ping.size, token), (ping.address, 0))
+            deadline = time.monotonic() + seconds
+            while waiting and (remaining := deadline - time.monotonic()) > 0:
+                for token in (token for key, _ in selector.select(remaining) for token in self._replies(key.data)):
+                    waiting.pop(token, None)
+        return set(pings) - set(waiting.values())
+
+    def _replies(self, version: int) -> list[bytes]:
+        tokens = []
+        with suppress(BlockingIOError):
+            while True:
+                packet = self._sockets[version].recv(MAX_MTU)
+                if packet.startswith(bytes([FAMILIES[version].reply]), (packet[0] & 15) * 4 if version == 4 else 0):
+                    tokens.append(packet[-TOKEN_BYTES:])
+        return tokens
+
+    def _wire(self, node: Connection) -> None:
+        """Runs inside the new namespace."""
+        with open(namespaces.own(), "rb") as netns:
+            node.apply([rtnetlink.add_veth(NEAR, FAR, netns.fileno()), rtnetlink.set_link(NEAR.index, up=True)])
+        with rtnetlink.connect() as pod:
+            pod.apply([rtnetlink.set_link(1, up=True), rtnetlink.set_link(FAR.index, up=True)])
+            for address in map(ip_address, self.addresses):
+                family = FAMILIES[address.version]
+                gateway = ip_address(family.gateway)
+                if address.version == 6:
+                    sysctl.ensure(f"net/ipv6/conf/{FAR.name}/disable_ipv6", 0)
+                way_out = Route(ip_network(family.default), FAR.index, gateway, onlink=address.version == 4)
+                way_in = Route(ip_network(address), NEAR.index, scope=SCOPE_LINK)
+                pod.apply([rtnetlink.add_address(FAR.index, ip_interface(address))])
+                pod.apply([rtnetlink.put_neighbour(Neighbour(FAR.index, gateway, NEAR.mac)), rtnetlink.put_route(way_out)])
+                node.apply([rtnetlink.put_neighbour(Neighbour(NEAR.index, address, FAR.mac)), rtnetlink.put_route(way_in)])
+                sock = self._sockets[address.version] = socket.socket(family.domain, socket.SOCK_RAW, family.protocol)
+                sock.setblocking(False)
+                sock.setsockopt(*family.mtu_discover, PMTUDISC_PROBE)
+
+
+def _request(family: _Family, size: int, token: bytes) -> bytes:
+    """Return an echo request with a random identifier, so that it meets no conntrack entry. The kernel corrects ICMPv6's checksum."""
+    body = token[:4] + token.rjust(size - family.header_bytes - 8, b"\0")
+    total = (family.request << 8) + int.from_bytes(body + bytes(len(body) % 2))
+    return struct.pack(">BBH", family.request, 0, -total % 0xFFFF) + body

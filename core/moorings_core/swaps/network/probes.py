@@ -1,0 +1,158 @@
+"""A node's probes during a network swap: whatever passes over the source (the baseline) has to pass over the target.
+
+The trial sends only the probes over the target, before pod traffic moves. The verification uses the routes that pods use.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import replace
+from ipaddress import ip_address
+from typing import NamedTuple
+
+from moorings_core.kernel import rtnetlink
+from moorings_core.pod_network.probe_pod import Ping, ProbePod, probe_addresses
+from moorings_core.pod_network.transport_keeper import TransportKeeper
+from moorings_core.ports.network import TRIAL_PROTOCOL, NetworkError, Peer, StandbyTransport, Transport
+from moorings_core.ports.node import NodeContext
+from moorings_core.swaps.directives import follows_directives
+
+from .probe_results import ProbeResult
+
+MAX_PEERS = 8
+SMALL_BYTES = 100
+WAITS = (0.05, 0.15, 0.3, 0.6)
+"""Seconds for the answer to each attempt"""
+
+
+class Probe(NamedTuple):
+    """A kind of packet to a peer."""
+
+    peer: str
+    version: int
+    is_full_size: bool
+
+
+def partners(own: str, others: Collection[str]) -> set[str]:
+    """Return the peers that a node probes: its neighbours in the ring of names, and some far ones. They probe it in turn. Pure."""
+    if len(others) <= MAX_PEERS:
+        return set(others)
+    ring = sorted([own, *others])
+    place = ring.index(own)
+    distances = (1 + step * len(ring) // MAX_PEERS for step in range(MAX_PEERS // 2))
+    return {ring[(place + side * distance) % len(ring)] for distance in distances for side in (1, -1)}
+
+
+class Probes:
+    """Methods are called one at a time. They raise RtnetlinkError and OSError."""
+
+    def __init__(self, context: NodeContext, keeper: TransportKeeper) -> None:
+        self._keeper = keeper
+        self._baseline_file = context.run / "network-baseline.json"
+        self._pod: ProbePod | None = None
+        self._may_have_routes = True
+
+    async def open(self) -> ProbePod:
+        """Answer other nodes' probes from now on."""
+        addresses = probe_addresses((await self._keeper.peers())[0])
+        if self._pod is None or self._pod.addresses != addresses:
+            self.close()
+            self._pod = await asyncio.to_thread(ProbePod, addresses)
+        return self._pod
+
+    def close(self) -> None:
+        """Undo `open`."""
+        if self._pod:
+            self._pod.close()
+            self._pod = None
+
+    async def take_baseline(self, swap: str, mtu: Callable[[], int]) -> None:
+        """Record which probes pass now, once per swap. It is a file because a restarted agent could not measure it again."""
+        if self._baseline(swap) is None:
+            own, peers = await self._keeper.peers()
+            names = partners(own.name, [peer.name for peer in peers if peer.live and not peer.foreign])
+            pings = self._pings(own, [peer for peer in peers if peer.name in names], await asyncio.to_thread(mtu))
+            lost = await self._lost(pings)
+            self._baseline_file.write_text(json.dumps({swap: [(probe, probe not in lost) for probe in pings]}))
+
+    def forget_baseline(self) -> None:
+        """A later swap may have the same name."""
+        self._baseline_file.unlink(missing_ok=True)
+
+    async def trial(self, swap: str, mtu: int, transport: Transport) -> ProbeResult:
+        """Probe over a transport that stands by. Agents of earlier releases do not accept it yet, so they are left out."""
+        if not isinstance(transport, StandbyTransport):
+            return ProbeResult()
+        await self.open()
+        own, peers = await self._keeper.peers()
+        pings = {probe: ping for probe, ping in (await self._expected(swap, mtu)).items() if self._has_probe_pod(probe.peer)}
+        by_name = {peer.name: peer for peer in peers}
+        targets = {ping.address: by_name[probe.peer] for probe, ping in pings.items() if probe.peer in by_name}
+        self._may_have_routes = True
+        try:
+            await transport.route_probes(own, targets)
+        except NetworkError as error:
+            await asyncio.sleep(sum(WAITS))  # as long as any failing round
+            return ProbeResult(failed={probe.peer: str(error) for probe in pings}, settling=transport.settling_seconds)
+        return replace(await self._result(pings), settling=transport.settling_seconds)
+
+    async def end_trial(self) -> None:
+        """Delete the routes of a trial, including those of a killed agent."""
+        if self._may_have_routes:
+            await asyncio.to_thread(_delete_trial_routes)
+            self._may_have_routes = False
+
+    async def verify(self, swap: str, mtu: int) -> ProbeResult:
+        """Probe over the active transport."""
+        excused = {probe.peer for probe, has_passed in (self._baseline(swap) or {}).items() if not has_passed}
+        return replace(await self._result(await self._expected(swap, mtu)), excused=tuple(sorted(excused)))
+
+    def _baseline(self, swap: str) -> dict[Probe, bool] | None:
+        try:
+            return {Probe(*probe): has_passed for probe, has_passed in json.loads(self._baseline_file.read_text())[swap]}
+        except (FileNotFoundError, KeyError, ValueError):
+            return None
+
+    async def _expected(self, swap: str, mtu: int) -> dict[Probe, Ping]:
+        baseline = self._baseline(swap) or {}
+        names = {probe.peer for probe in baseline}
+        own, peers = await self._keeper.peers()
+        pings = self._pings(own, [peer for peer in peers if peer.live and peer.name in names], mtu)
+        return {probe: ping for probe, ping in pings.items() if baseline.get(probe)}
+
+    def _has_probe_pod(self, name: str) -> bool:
+        return follows_directives(self._keeper.nodes.get(name) or {})
+
+    def _pings(self, own: Peer, peers: Sequence[Peer], mtu: int) -> dict[Probe, Ping]:
+        """A node without a probe pod answers at its own address, which still takes a pod address across in both directions."""
+        versions = {ip_address(address).version for address in probe_addresses(own)}
+        return {
+            Probe(peer.name, version, is_full_size): Ping(address, mtu if is_full_size else SMALL_BYTES)
+            for peer in peers
+            for address in (probe_addresses(peer) if self._has_probe_pod(peer.name) else peer.addresses[:1])
+            if (version := ip_address(address).version) in versions
+            for is_full_size in (False, True)
+        }
+
+    async def _lost(self, pings: Mapping[Probe, Ping]) -> list[Probe]:
+        pod = await self.open()
+        waiting = set(pings.values())
+        for seconds in WAITS:
+            if waiting:
+                waiting -= await asyncio.to_thread(pod.answered, waiting, seconds)
+        return [probe for probe, ping in pings.items() if ping in waiting]
+
+    async def _result(self, pings: Mapping[Probe, Ping]) -> ProbeResult:
+        failed: dict[str, str] = {}
+        for probe in await self._lost(pings):
+            address, size = pings[probe]
+            loss = f"{address} answers small packets but not {size} bytes" if probe.is_full_size else f"no answer from {address}"
+            failed.setdefault(probe.peer, loss)
+        return ProbeResult(len({probe.peer for probe in pings} - failed.keys()), failed)
+
+
+def _delete_trial_routes() -> None:
+    with rtnetlink.connect() as connection:
+        connection.apply([rtnetlink.delete_route(route) for family in (2, 10) for route in connection.routes(family, TRIAL_PROTOCOL)])

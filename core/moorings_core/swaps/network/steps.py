@@ -1,0 +1,96 @@
+"""The steps of a network swap. Nodes probe each other over the target before pod traffic moves, and again afterwards."""
+
+from __future__ import annotations
+
+import secrets
+import time
+from collections import Counter
+from collections.abc import Mapping
+from dataclasses import replace
+
+from moorings_core.component_helpers.node_conditions import is_ready
+from moorings_core.pod_network.announcements import view_of
+from moorings_core.ports.network import ERROR
+from moorings_core.ports.objects import Object
+from moorings_core.swaps.backend_swap import SwapFailed
+from moorings_core.swaps.directives import MAX_ERROR, Report, Stage, follows_directives, has_agent
+from moorings_core.swaps.node_barrier import some
+from moorings_core.swaps.run import SwapRun
+from moorings_core.swaps.steps import Steps
+
+from .probe_results import ROUND, UNPROBED, ProbeResult
+
+FAILING_ROUNDS = 3
+"""A restarting agent leaves probes unanswered in two rounds at most: the second one waits for its report"""
+ADVICE = "Check the firewalls, source address checks and MTU between these nodes"
+
+
+class NetworkSteps(Steps):
+    """Swaps the transport, its parameters and the pods' MTU."""
+
+    timeout = 120.0
+    """Allows for a node that dies during the swap, or for a cloud's routes"""
+
+    async def check(self, run: SwapRun) -> None:
+        """Refuse what a node can't do."""
+        ready = {key.name: node for key, node in run.nodes.items.items() if is_ready(node)}
+        foreign = [name for name, node in ready.items() if not self.takes_part(node)]
+        earlier = [name for name, node in ready.items() if has_agent(node) and not follows_directives(node)]
+        if foreign and earlier and run.source != run.target:
+            raise SwapFailed(f"upgrade the agents of {some(earlier)} first: they would wait for {some(foreign)}, where none runs")
+        await self.on_nodes(run, Stage.CHECK, {UNPROBED: bool(run.options.get("force"))})
+
+    async def prepare(self, run: SwapRun) -> None:
+        """Have nodes accept the target, and try it with probes alone."""
+        await self.on_nodes(run, Stage.PREPARE, {UNPROBED: bool(run.options.get("force"))})
+        if not run.options.get("force"):
+            await self._probe(run, Stage.PREPARE)
+
+    async def verify(self, run: SwapRun) -> None:
+        """Probe by the routes that pods use now."""
+        if run.options.get("force"):
+            await run.note("not verified by traffic: the swap was forced")
+            return
+        results = await self._probe(run, Stage.VERIFY)
+        if excused := [f"{node} -> {peer}" for node, result in results.items() for peer in result.excused if peer in results]:
+            await run.note(f"not verified, because probes were lost before the swap, too: {some(excused)}")
+        if passed := sum(result.passed for result in results.values()):
+            await run.note(f"probes passed on {passed} paths between nodes")
+        elif len(results) > 1:
+            await run.note("not verified by traffic: no node could probe another")
+
+    def takes_part(self, node: Object) -> bool:
+        """Whether a node runs an agent or the standalone CNI."""
+        return has_agent(node) or bool(view_of(node).accepts)
+
+    def earlier_release(self, run: SwapRun, stage: Stage, node: Object) -> Report | None:
+        """Judge a node by the transports that it announces. It learns of the swap only when the file changes."""
+        if stage is Stage.CHECK and replace(run.source, backend=run.target.backend) != run.target:
+            return Report(error="it runs an earlier release or the standalone CNI, which can swap only the backend, not parameters or MTU")
+        if stage in (Stage.CHECK, Stage.PREPARE):
+            return Report()
+        choice = run.source if stage in (Stage.REVERT, Stage.DISCARD) else run.target
+        view = view_of(node)
+        if view.sends != {choice.backend}:
+            error = (node["metadata"].get("annotations") or {}).get(ERROR, "")
+            # With BGP, a node reports missing routes until its sessions are up.
+            is_refused = f"; {choice.backend}: " in f"; {error}" and "no router advertises" not in error
+            return Report(error=error[:MAX_ERROR]) if is_refused else None
+        leftovers = view.accepts - view.sends if stage in (Stage.RETIRE, Stage.DISCARD) else ()
+        is_needed = (any(name in view_of(other).sends for other in run.nodes.items.values()) for name in leftovers)
+        return Report() if all(is_needed) else None
+
+    async def _probe(self, run: SwapRun, stage: Stage) -> Mapping[str, ProbeResult]:
+        """Repeat rounds until one has no loss. A peer that has not reported the round itself is down, and does not count."""
+        started = time.monotonic()
+        streaks = Counter[str]()
+        while True:
+            reports = await self.on_nodes(run, stage, {ROUND: secrets.token_hex(4)})
+            results = {node: ProbeResult.from_detail(report.detail) for node, report in reports.items()}
+            losses = {f"{node} -> {peer}": loss for node in results for peer, loss in results[node].failed.items() if peer in results}
+            if not losses:
+                return results
+            streaks = Counter({pair: streaks[pair] + 1 for pair in losses})
+            lasting = [f"{pair} ({loss})" for pair, loss in losses.items() if streaks[pair] >= FAILING_ROUNDS]
+            if lasting and time.monotonic() - started >= min(run.timeout / 2, max(result.settling for result in results.values())):
+                raise SwapFailed(f"pod traffic does not pass over {run.target.backend}: {some(lasting)}. {ADVICE}")

@@ -1,0 +1,80 @@
+"""A lab with an echo server in a pod on each node, for network swaps under traffic."""
+
+import asyncio
+import subprocess
+from contextlib import ExitStack, contextmanager
+
+from moorings_core.client.http import HttpClient
+from moorings_core.swaps.requests import run_swap
+from tests.e2e.lab import places
+from tests.e2e.lab.loads import load
+
+RATE = 40
+NODE_PORT = 30777
+SERVICE = f"""
+apiVersion: v1
+kind: Service
+metadata: {{name: echo}}
+spec: {{type: NodePort, selector: {{name: pod-1}}, ports: [{{port: 80, targetPort: 7777, nodePort: {NODE_PORT}}}]}}
+"""
+
+
+class NetworkLab:
+    def __init__(self, lab, count):
+        self.lab = lab
+        self.nodes = [f"node-{number}" for number in range(1, count + 1)]
+        names = {node.replace("node", "pod"): node for node in self.nodes}
+        lab.apply(places.web("echo", **names) + SERVICE)
+        self.pods = places.pods(lab, "default", *names)
+
+    def swap(self, backend="", progress=lambda status: None, **spec):
+        """Return the status of a completed swap. Raises SwapRefused."""
+
+        async def request():
+            client = HttpClient.from_kubeconfig(self.lab.kubeconfig)
+            try:
+                return await run_swap(client, {"port": "network", **({"backend": backend} if backend else {}), **spec}, progress)
+            finally:
+                await client.close()
+
+        return asyncio.run(request())
+
+    @contextmanager
+    def lossless(self):
+        """Load the first two pods from each other, and one through the other's NodePort; fail if anything is lost."""
+        one, two = self.pods[:2]
+        node_port = f"{places.node(self.lab, 'node-2').address}:{NODE_PORT}"
+        clients = [
+            (one, [f"{kind}://{two.address}:7777" for kind in ("new", "keep", "echo", "udp")]),
+            (two, [f"{kind}://{one.address}:7777" for kind in ("new", "echo", "udp")]),
+            (places.node(self.lab, "server"), [f"{kind}://{node_port}" for kind in ("new", "keep", "echo")]),
+        ]
+        with places.echoing([one, two]), ExitStack() as stack:
+            reports = [stack.enter_context(load(place, RATE, *urls)) for place, urls in clients]
+            yield
+        for report in reports:
+            assert not report["failures"] and not report["broken"] and report["answered"], report
+            assert all(stream["echoed"] and not stream["error"] for stream in report["streams"].values()), reports
+            assert all(counts["asked"] == counts["answered"] for counts in report["datagrams"].values()), report
+
+    @contextmanager
+    def dropping(self, *matches):
+        """Have the lab's switch drop packets."""
+        nft = ["ip", "netns", "exec", places.layout(self.lab).switch, "nft"]
+        rules = "".join(f"{match} drop; " for match in matches)
+        subprocess.run([*nft, f"table bridge drops {{ chain forward {{ type filter hook forward priority 0; {rules}}}; }}"], check=True)
+        try:
+            yield
+        finally:
+            subprocess.run([*nft, "delete table bridge drops"], check=True)
+
+    def route(self, node="node-1"):
+        """Return how a node reaches the second pod."""
+        return self.lab.node(node, "ip", "route", "get", self.pods[1].address)
+
+    def tunnels(self, node):
+        return self.lab.node(node, "ip", "-d", "-o", "link", "show", "type", "vxlan").splitlines()
+
+
+def inside(place, *command):
+    return subprocess.run(["nsenter", f"--net={place.netns}", *command], check=True, capture_output=True, text=True).stdout

@@ -1,0 +1,207 @@
+"""Swaps of the network's backend, parameters and MTU in a dual-stack lab under traffic."""
+
+import json
+import os
+import signal
+import socket
+import threading
+from contextlib import ExitStack, contextmanager
+
+import pytest
+
+from moorings_core.kernel.namespaces import call_in
+from moorings_core.swaps.requests import SwapRefused
+from tests.e2e.lab import places
+from tests.e2e.own_lab import own_lab
+from tests.traffic import ask_tcp
+
+from .network_lab import NetworkLab, inside
+
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
+CLUSTER = """
+network: {podCIDRs: [10.201.0.0/16, "fd20:1::/48"], nodePrefix: 25}
+storage: []
+lab:
+  profile: fast
+  nodes: [{name: server, roles: [server]}, {count: 3}]
+"""
+POD_SOURCES = "ip saddr 10.201.0.0/16"
+ALL_PASSED = ["probes passed on 6 paths between nodes"]
+
+
+@pytest.fixture(scope="module")
+def running(tmp_path_factory):
+    for lab in own_lab("network", CLUSTER, tmp_path_factory):
+        yield NetworkLab(lab, 3)
+
+
+@pytest.fixture
+def net(running):
+    yield running
+    running.swap("vxlan", replace=True)
+    for node in running.nodes:
+        assert len(running.tunnels(node)) == 1
+        assert "proto 79" not in running.lab.node(node, "ip", "route", "show", "table", "all")
+    running.lab.wait_for("no probe pod", lambda: "moorings.probe" not in running.lab.node("node-1", "ip", "link"))
+
+
+def test_every_pair_of_backends_is_probed_and_loses_nothing(net):
+    with net.lossless():
+        for backend in ("routed", "underlay", "vxlan", "underlay", "routed", "vxlan"):
+            assert net.swap(backend)["notes"] == ALL_PASSED
+            assert ("moorings.vx" in net.route()) == bool(net.tunnels("node-2")) == (backend == "vxlan")
+
+
+@pytest.mark.parametrize(
+    ("dropped", "spec", "loss"),
+    [
+        (POD_SOURCES, {"backend": "routed"}, "no answer from 10.201."),
+        ("ip6 saddr fd20:1::/48", {"backend": "underlay"}, "no answer from fd20:1:"),
+        (f"{POD_SOURCES} ip length > 1499", {"backend": "routed", "settings": {"mtu": 1500}}, ".* small packets but not 1500 bytes"),
+        ("udp dport 4789", {"parameters": {"port": 4789}}, "no answer"),
+    ],
+    ids=["sources", "ipv6", "mtu", "port"],
+)
+def test_a_doomed_swap_names_the_pair_and_costs_no_request(net, dropped, spec, loss):
+    with net.dropping(dropped), net.lossless(), pytest.raises(SwapRefused, match=rf"node-1 -> node-2 \({loss}"):
+        net.swap(**spec)
+    (tunnel,) = net.tunnels("node-1")
+    assert "dstport 8472" in tunnel and "moorings.vx" in net.route()
+    assert "mtu 1450" in inside(net.pods[0], "ip", "link", "show", "eth0")
+
+
+def test_a_forced_swap_is_not_probed_and_a_broken_network_can_be_left(net):
+    with net.dropping(POD_SOURCES), places.echoing(net.pods):
+        assert net.swap("routed", options={"force": True})["notes"] == ["not verified by traffic: the swap was forced"]
+        net.swap("vxlan")
+        assert ask_tcp(net.pods[0].netns, net.pods[1].address)
+
+
+def test_a_pair_that_was_broken_before_does_not_prevent_a_swap(net):
+    one, three = (net.lab.node(node, "ip", "-br", "link", "show", "eth0").split()[2] for node in ("node-1", "node-3"))
+    with net.dropping(f"ether saddr {one} ether daddr {three}"):
+        excused, passed = net.swap("routed")["notes"]
+    assert excused.endswith(": node-1 -> node-3, node-3 -> node-1") and "4 paths" in passed
+
+
+def test_port_vni_and_device_are_swapped(net):
+    changes = [({"port": 4789}, "dstport 4789"), ({"vni": 70000}, "id 70000"), ({"device": "pods0", "vni": 7}, "pods0:")]
+    with net.lossless():
+        for parameters, shown in changes:
+            assert net.swap(parameters=parameters)["notes"] == ALL_PASSED
+            (tunnel,) = net.tunnels("node-2")
+            assert shown in tunnel
+    net.lab.wait_for("one guard", lambda: net.lab.node("node-2", "nft", "list table inet moorings_net").count("goto from_node") == 1)
+
+
+def test_no_masquerade_applies_to_running_pods(net):
+    net.swap(parameters={"noMasquerade": ["198.51.100.0/24"]})
+    assert "198.51.100.0/24" in net.lab.node("node-3", "nft", "list set inet moorings_net inside4")
+
+
+@pytest.mark.parametrize(
+    ("spec", "reason"), [({"settings": {"mtu": 1200}}, "IPv6 needs at least 1280"), ({"parameters": {"binDir": "/opt/x"}}, "binDir can't")]
+)
+def test_what_running_pods_cannot_follow_is_refused(net, spec, reason):
+    with pytest.raises(SwapRefused, match=reason):
+        net.swap(**spec)
+
+
+@contextmanager
+def large_datagrams(sender, receiver):
+    """Send datagrams that fill an MTU of 1500, each once: unlike TCP, they show a single dropped packet."""
+    out, into = (call_in(place.netns, lambda: socket.socket(type=socket.SOCK_DGRAM)) for place in (sender, receiver))
+    ended = threading.Event()
+    arrivals = []
+
+    def send():
+        while not ended.wait(0.005):
+            try:
+                out.sendto(bytes(1472), (receiver.address, 7778))
+                arrivals.append(len(into.recv(2000)))
+            except OSError as error:
+                arrivals.append(repr(error))
+
+    with out, into:
+        into.bind(("", 7778))
+        into.settimeout(2)
+        thread = threading.Thread(target=send)
+        thread.start()
+        try:
+            yield
+        finally:
+            ended.set()
+            thread.join()
+    assert set(arrivals) == {1472}
+
+
+def test_running_pods_get_the_mtu_of_each_choice(net):
+    changes = [("routed", {"swapTo": []}, 1500), ("vxlan", {}, 1450), ("vxlan", {"mtu": 1300}, 1300), ("routed", {"mtu": None}, 1500)]
+    with net.lossless(), large_datagrams(*net.pods[:2]):
+        for backend, settings, mtu in changes:
+            assert net.swap(backend, settings=settings)["notes"] == ALL_PASSED
+            for pod in net.pods:
+                assert f"mtu {mtu}" in inside(pod, "ip", "link", "show", "eth0")
+                assert "mtu" not in inside(pod, "ip", "route") + inside(pod, "ip", "-6", "route")
+
+
+def test_a_foreign_node_is_not_waited_for(net):
+    status = {"conditions": [{"type": "Ready", "status": "True"}]}
+    net.lab.apply(json.dumps({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "windows"}, "status": status}))
+    try:
+        assert net.swap("routed")["nodes"] == "3/3"
+    finally:
+        net.lab.kubectl("delete", "node", "windows")
+
+
+def in_each_stage(action):
+    """Return a progress callback that acts when the status first shows a stage, and the stages so far."""
+    stages = []
+
+    def progress(status):
+        stage = status.get("nodeStates", {}).get("node-1", "").partition(":")[0]
+        if stage and stage not in stages:
+            stages.append(stage)
+            action(stage)
+
+    return progress, stages
+
+
+def kill_agent(net):
+    os.kill(net.lab.wait_for("the agent", lambda: places.agent_pid(net.lab, "node-2")), signal.SIGKILL)
+
+
+@pytest.mark.parametrize("spec", [{"backend": "routed"}, {"parameters": {"port": 4789}}], ids=["backend", "port"])
+def test_an_agent_is_killed_in_each_stage(net, spec):
+    progress, stages = in_each_stage(lambda stage: kill_agent(net))
+    with net.lossless():
+        net.swap(progress=progress, settings={"mtu": 1400}, **spec)
+        net.lab.wait_for("the agent", lambda: net.swap()["nodes"] == "3/3", 60)
+    assert {"prepare", "switch", "verify", "retire"} <= set(stages)
+    assert "8472" not in "".join(net.tunnels("node-2"))
+    assert "mtu 1400" in inside(net.pods[1], "ip", "link", "show", "eth0")
+
+
+def test_an_agent_is_killed_in_each_stage_of_a_rollback(net):
+    progress, stages = in_each_stage(lambda stage: kill_agent(net))
+    with net.dropping(POD_SOURCES), net.lossless(), pytest.raises(SwapRefused, match="does not pass over routed"):
+        net.swap("routed", progress)
+    assert "discard" in stages
+
+
+def test_a_node_that_loses_power_during_a_swap_catches_up(net):
+    """The last test: the third pod gets another namespace."""
+    with ExitStack() as outage, net.lossless():
+        outage.callback(net.lab.moorings, "node", "start", "node-3")
+        agent = places.agent_pid(net.lab, "node-3")
+
+        def power_off(stage):
+            if stage == "switch":
+                os.kill(agent, signal.SIGSTOP)  # the swap would end before the command has started
+                net.lab.moorings("node", "poweroff", "node-3")
+
+        assert net.swap(progress=in_each_stage(power_off)[0], parameters={"vni": 9})["nodes"] == "2/3"
+        assert net.swap("routed", settings={"mtu": 1400})["nodes"] == "2/3"
+    net.lab.wait_for("no tunnel", lambda: not any(map(net.tunnels, net.nodes)), 90)
+    net.lab.wait_for("traffic", lambda: net.lab.exec("pod-3", "wget", "-qO-", f"http://{net.pods[0].address}:8080/name").stdout, 90)
+    assert "mtu 1400" in net.lab.exec("pod-3", "ip", "link", "show", "eth0").stdout
