@@ -6,6 +6,7 @@ import asyncio
 import time
 from collections.abc import Callable, Collection
 from dataclasses import replace
+from functools import partial
 from typing import Protocol
 
 from moorings_core import problems
@@ -82,8 +83,11 @@ class ProxyComponent:
         self._observer = observer or NullObserver()
         self.serving = asyncio.Event()
         """Set once the kernel serves everything that the API knew of at the start."""
+        self.withdrawn = asyncio.Event()
+        """Set once a backend that leaves serves only its established connections."""
         self._leaving = asyncio.Event()
-        self._services = Informer(context.client, SERVICES, transform=trim_service, page=PAGE, packed=True)
+        trim = partial(trim_service, backend=context.config.services.backend if health_port else "")
+        self._services = Informer(context.client, SERVICES, transform=trim, page=PAGE, packed=True)
         self._slices = Informer(
             context.client, ENDPOINT_SLICES, transform=lambda piece: trim_slice(piece, context.name), page=PAGE, packed=True
         )
@@ -135,6 +139,14 @@ class ProxyComponent:
             group.create_task(self._events.run())
             group.create_task(self._follow(proxy))
             group.create_task(self._heal(proxy))
+            group.create_task(self._take_health_ports())
+
+    async def _take_health_ports(self) -> None:
+        """After a swap from kube-proxy, its ports become free only when it is stopped."""
+        while self._node_health.has_unbound or self._health.has_unbound:
+            await asyncio.sleep(RETRY)
+            await self._node_health.start()
+            await self._health.serve({})
 
     async def _hand_over(self, proxy: Proxy) -> None:
         await self._stop_health()
@@ -142,6 +154,7 @@ class ProxyComponent:
             try:
                 if await proxy.handover():
                     return
+                self.withdrawn.set()
             except (ProxyError, OSError) as error:
                 log.warning("removing the previous proxy backend failed, retrying", error=str(error), retry=LEAVE_EVERY)
             await asyncio.sleep(LEAVE_EVERY)

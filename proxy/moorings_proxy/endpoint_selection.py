@@ -12,12 +12,11 @@ from typing import Any, NamedTuple
 
 from moorings_core.addresses import parse_address
 from moorings_core.ports.objects import Object
-from moorings_core.ports.proxy import Endpoint, ServiceEntry, ServicePort
+from moorings_core.ports.proxy import PROBE_PROXY, PROXY_NAME, SKIPPED_BY, Endpoint, ServiceEntry, ServicePort
 
 from .source_ranges import requested_ranges, source_ranges
 
 SERVICE_NAME = "kubernetes.io/service-name"
-PROXY_NAME = "service.kubernetes.io/service-proxy-name"
 HEADLESS = "service.kubernetes.io/headless"
 """Label of slices that are for DNS alone, whatever Service they belong to. Source: upstream cmd/kube-proxy/app/server.go"""
 ZONE = "topology.kubernetes.io/zone"
@@ -63,8 +62,8 @@ class Candidate(NamedTuple):
     state: EndpointState
 
 
-def trim_service(service: Object) -> Object:
-    """Return what a proxy keeps of a Service: what `service_entry` reads."""
+def trim_service(service: Object, backend: str = "") -> Object:
+    """Return what a proxy keeps of a Service: what `service_entry` reads. backend: the proxy's name, if an agent runs it."""
     metadata, spec = service["metadata"], {k: v for k, v in service["spec"].items() if k in SPEC and v and DEFAULTS.get(k) != v}
     if spec.get("ports"):
         spec["ports"] = _lean(spec["ports"])
@@ -77,10 +76,18 @@ def trim_service(service: Object) -> Object:
         kept["metadata"]["uid"] = metadata.get("uid", "")  # `kubectl describe` finds Events by it
     if "externalIPs" in spec:
         kept["metadata"]["creationTimestamp"] = metadata.get("creationTimestamp", "")
-    if PROXY_NAME in (metadata.get("labels") or {}):
-        kept["metadata"]["labels"] = {PROXY_NAME: metadata["labels"][PROXY_NAME]}
+    if _is_ignored(metadata, backend):
+        kept["metadata"]["labels"] = {PROXY_NAME: metadata["labels"].get(PROXY_NAME, PROBE_PROXY)}
     ingress = ((service.get("status") or {}).get("loadBalancer") or {}).get("ingress")
     return kept | ({"status": {"loadBalancer": {"ingress": ingress}}} if ingress else {})
+
+
+def _is_ignored(metadata: Object, backend: str) -> bool:
+    """Whether a Service is another proxy's. The labels of a swap's probe count only in kube-system, where tenants can't write."""
+    labels = metadata.get("labels") or {}
+    if not backend or metadata.get("namespace") != "kube-system":
+        return PROXY_NAME in labels
+    return bool(labels.get(SKIPPED_BY) == backend or labels.get(PROXY_NAME, PROBE_PROXY) != PROBE_PROXY)
 
 
 def trim_slice(piece: Object, node: str) -> Object:

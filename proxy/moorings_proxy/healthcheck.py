@@ -55,6 +55,13 @@ class HealthServers:
         self._servers: dict[tuple[Key, int], asyncio.Server] = {}
         self._told: dict[Key, tuple[int, int]] = {}
         """Service -> its health port and the number of its local endpoints."""
+        self._unbound: set[tuple[Key, int]] = set()
+        self._turn = asyncio.Lock()
+
+    @property
+    def has_unbound(self) -> bool:
+        """Whether `serve` has something to try again."""
+        return bool(self._unbound)
 
     async def serve(self, delta: Delta) -> None:
         """Listen for the services that have a health port. One that can't be bound is logged and tried with the next change."""
@@ -63,6 +70,10 @@ class HealthServers:
                 self._told[name] = entry.health_port, entry.local_ready
             else:
                 self._told.pop(name, None)
+        async with self._turn:
+            await self._bind()
+
+    async def _bind(self) -> None:
         wanted = {(name, port) for name, (port, _) in self._told.items()}
         for gone in self._servers.keys() - wanted:
             self._servers.pop(gone).close()
@@ -70,7 +81,9 @@ class HealthServers:
             try:
                 self._servers[name, port] = await asyncio.start_server(partial(self._answer, name), self._addresses, port, reuse_port=True)
             except OSError as error:
-                log.warning("listening on a healthCheckNodePort failed", service=name, port=port, error=str(error))
+                if (name, port) not in self._unbound:
+                    log.warning("listening on a healthCheckNodePort failed", service=name, port=port, error=str(error))
+        self._unbound = wanted - self._servers.keys()
 
     async def close(self) -> None:
         """Stop listening."""

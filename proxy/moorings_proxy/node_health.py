@@ -58,24 +58,34 @@ class NodeHealthServers:
         if mode:
             status: dict[str, Page] = {"/proxyMode": lambda: (200, PLAIN, mode.encode()), "/healthz": lambda: (200, PLAIN, b"ok")}
             self._places |= {(LOOPBACK, port): pages, (LOOPBACK, STATUS_PORT): status}
-        self._servers: list[asyncio.Server] = []
+        self._servers: dict[tuple[str, int], asyncio.Server] = {}
+        self._unbound: set[tuple[str, int]] = set()
+
+    @property
+    def has_unbound(self) -> bool:
+        """Whether `start` has something to try again."""
+        return bool(self._unbound - self._servers.keys())
 
     async def start(self) -> None:
         """Listen. An address that can't be bound is logged: another program may serve there."""
         for (address, port), pages in self._places.items():
+            if (address, port) in self._servers:
+                continue
             family = socket.AF_INET6 if ":" in address else socket.AF_INET
             try:
                 bound = socket.create_server((address, port), family=family, reuse_port=True)
             except OSError as error:
-                log.warning("listening for health checks of the node failed", address=address, port=port, error=str(error))
+                if (address, port) not in self._unbound:
+                    self._unbound.add((address, port))
+                    log.warning("listening for health checks of the node failed", address=address, port=port, error=str(error))
                 continue
-            self._servers.append(await listen(pages, sock=bound))
+            self._servers[address, port] = await listen(pages, sock=bound)
 
     async def close(self) -> None:
         """Stop listening."""
-        for server in self._servers:
+        for server in self._servers.values():
             server.close()
-        self._servers = []
+        self._servers = {}
 
 
 def _page(answer: Health, live: bool) -> tuple[int, str, bytes]:

@@ -88,6 +88,7 @@ SUITES = (
     Suite("upstream", "scheduler", "upstream/scheduler e2e/cli/test_what_if.py", setup="go", programs=CONTROL_PLANE),
     _upstream("simulated-nodes", "simulated_nodes", f"{CONTROL_PLANE} kwok"),
     _upstream("coredns", "coredns", f"{API_SERVER} coredns"),
+    _upstream("external", "external", "kube-proxy coredns"),
     _upstream("devices", "devices", "device-allocator"),
     _differential("requests", ""),
     *(_differential(cases.replace(" ", "-"), f"'{cases}:'") for cases in DIFFERENTIAL_CASES),

@@ -7,7 +7,7 @@ import gc
 import os
 from asyncio import sslproto
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
@@ -61,6 +61,7 @@ from moorings_core.ports.node import NodeContext
 from moorings_core.ports.runtime import Features, Runtime, RuntimeContext, RuntimeFailure
 from moorings_core.supervise import Run, run_all, supervise, until
 from moorings_core.swaps.cloud.node import NodeClouds
+from moorings_core.swaps.dns.node import DnsSwap
 from moorings_core.swaps.network.node import NetworkSwap
 from moorings_core.swaps.services.node import ProxySwap
 from moorings_core.swaps.storage.node import StorageSwap
@@ -194,13 +195,13 @@ class Agent:
         self._facts = NodeFacts(
             options.node_name, options.addresses, options.labels, options.root, *limits, PORT, awaits_cloud, config.kubelet
         )
-        resolv_conf = Path(config.services.dns.resolv_conf or options.resolv_conf)
+        self._dns = DnsSwap(context, options.resolv_conf)
         settings = PodSettings(
             options.node_name,
             options.addresses,
             options.pods_root,
             ClusterDns.of(config.services),
-            lambda: read_resolv_conf(upstream_resolv_conf(resolv_conf)),
+            lambda: read_resolv_conf(upstream_resolv_conf(self._dns.resolv_conf)),
             config.timing,
             self._facts.allocatable(),
             options.cgroup,
@@ -257,11 +258,9 @@ class Agent:
             "devices": self._pods.devices.run,
             "volumes": sidecars.run,
         }
-        services, context = self._config.services, self._context
+        context = self._context
         found["proxy"] = ProxySwap(context).run
-        dns = replace(services.dns, resolv_conf=services.dns.resolv_conf or str(self._options.resolv_conf))
-        dns_context = replace(context, config=replace(context.config, services=replace(services, dns=dns)))
-        found["dns"] = create("dns", services.dns.backend, dns_context, {}).run
+        found["dns"] = self._dns.run
         found["storage"] = StorageSwap(context).run
         found["volume moves"] = self._movers.run
         found["cloud"] = NodeClouds(context).run

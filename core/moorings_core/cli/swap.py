@@ -73,9 +73,10 @@ def network(mtu: str | None) -> Spec:
 
 
 @_swap_verb("proxy", 60.0)
-def proxy() -> Spec:
+@click.option("--force", is_flag=True, help="don't probe the new proxy")
+def proxy(force: bool) -> Spec:
     """Swap the service proxy without dropping connections. Example: moorings swap proxy ipvs"""
-    return {"port": "services"}
+    return {"port": "services", "options": {"force": force}}
 
 
 @_swap_verb("dns", 60.0)
@@ -83,8 +84,13 @@ def proxy() -> Spec:
 @click.option("--resolv-conf", metavar="PATH", help="the file on each node that names such servers")
 @click.option("--allow-queries-from", multiple=True, metavar="CIDR", help="a range outside the cluster whose queries are answered")
 @click.option("--allow-metrics-from", multiple=True, metavar="CIDR", help="a range outside the cluster that may read the metrics")
+@click.option("--force", is_flag=True, help="don't query the new DNS server or its upstreams")
 def dns(
-    upstream: tuple[str, ...], resolv_conf: str | None, allow_queries_from: tuple[str, ...], allow_metrics_from: tuple[str, ...]
+    upstream: tuple[str, ...],
+    resolv_conf: str | None,
+    allow_queries_from: tuple[str, ...],
+    allow_metrics_from: tuple[str, ...],
+    force: bool,
 ) -> Spec:
     """Swap cluster DNS or its settings. A repeated option replaces the whole list, and "" restores the default.
 
@@ -94,7 +100,7 @@ def dns(
     settings: dict[str, object] = {name: list(filter(None, values)) or None for name, values in lists.items() if values}
     if resolv_conf is not None:
         settings["resolvConf"] = resolv_conf or None
-    return {"port": "dns", "settings": settings}
+    return {"port": "dns", "settings": settings, "options": {"force": force}}
 
 
 @_swap_verb("gateway", 120.0)

@@ -23,6 +23,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Protocol, TypeVar, runtime_checkable
 
+EXTERNAL_NAMES = ("external", "none")
+"""The names of the backend that leaves a port to a foreign program"""
 ContextT = TypeVar("ContextT", contravariant=True)
 MadeT = TypeVar("MadeT", covariant=True)
 

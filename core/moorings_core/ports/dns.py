@@ -27,7 +27,10 @@ Contract suite: moorings_testing.contracts.dns.
 from __future__ import annotations
 
 import ipaddress
+from enum import Enum
+from typing import Protocol, runtime_checkable
 
+from .node import NodeContext
 from .objects import Object
 
 NAMESPACE, NAME = "kube-system", "kube-dns"
@@ -37,6 +40,11 @@ PORTS = (("dns", "UDP"), ("dns-tcp", "TCP"))
 """Names and protocols of its ports. The ports of an EndpointSlice have the same names: that is how a proxy matches them"""
 SERVICE_NAME = "kubernetes.io/service-name"
 """The label by which an EndpointSlice names its Service"""
+MANAGED_BY = "endpointslice.kubernetes.io/managed-by"
+SLICE_MANAGER = "dns.moorings"
+"""The value of MANAGED_BY on the nodes' slices"""
+SLICE_CONTROLLER = "endpointslice-controller.k8s.io"
+"""Its value on the slices that list the pods which a Service selects"""
 SOCKETS = "dns"
 """FileDescriptorName= of the sockets that a supervisor keeps"""
 SCHEMA_VERSION = "1.1.0"
@@ -45,6 +53,28 @@ MAX_TTL = 30
 """Seconds. Source: kubeadm's Corefile"""
 POSITION = 10
 """Where in the first range of Services the ClusterIP is. Source: kubeadm"""
+
+
+class EndpointRole(Enum):
+    """Which queries proxies send to a server: all, those of existing flows (and all if no other server is ready), or none."""
+
+    READY = "ready"
+    DRAINING = "draining"
+    WITHDRAWN = "withdrawn"
+
+    @property
+    def conditions(self) -> dict[str, bool]:
+        """The conditions of its endpoint."""
+        is_ready = self is EndpointRole.READY
+        return {"ready": is_ready, "serving": self is not EndpointRole.WITHDRAWN, "terminating": not is_ready}
+
+
+@runtime_checkable
+class ReconfigurableDns(Protocol):
+    """A DNS component that follows a swap without a restart."""
+
+    def configure(self, context: NodeContext, role: EndpointRole, /) -> None:
+        """Use the upstreams and allowed clients of this context, and publish the role. May be called before `run`."""
 
 
 def cluster_dns_ip(cidr: str) -> str:
@@ -67,21 +97,20 @@ def slice_name(node: str) -> str:
     return f"{NAME}-{node}"
 
 
-def endpoint_slice(node: Object, address: str, port: int) -> Object:
+def endpoint_slice(node: Object, address: str, port: int, role: EndpointRole = EndpointRole.READY) -> Object:
     """Return a node's EndpointSlice, which goes with the Node. address: one of the node's, of the family of the ClusterIP."""
     name = node["metadata"]["name"]
     metadata = {
         "name": slice_name(name),
         "namespace": NAMESPACE,
-        "labels": {SERVICE_NAME: NAME, "endpointslice.kubernetes.io/managed-by": "dns.moorings"},
+        "labels": {SERVICE_NAME: NAME, MANAGED_BY: SLICE_MANAGER},
         "ownerReferences": [{"apiVersion": "v1", "kind": "Node", "name": name, "uid": node["metadata"]["uid"]}],
     }
-    conditions = {"ready": True, "serving": True, "terminating": False}
     return {
         "apiVersion": "discovery.k8s.io/v1",
         "kind": "EndpointSlice",
         "metadata": metadata,
         "addressType": "IPv6" if ":" in address else "IPv4",
-        "endpoints": [{"addresses": [address], "conditions": conditions, "nodeName": name}],
+        "endpoints": [{"addresses": [address], "conditions": role.conditions, "nodeName": name}],
         "ports": [{"name": name, "port": port, "protocol": protocol} for name, protocol in PORTS],
     }

@@ -17,6 +17,12 @@ from .objects import Key
 
 BACKEND, ERROR = "moorings.dev/proxy", "moorings.dev/proxy-error"
 """Annotations of a Node: which backend serves Services there, and why another one could not."""
+PROXY_NAME = "service.kubernetes.io/service-proxy-name"
+"""Label of a Service that default proxies ignore. A backend serves it only if the value is PROBE_PROXY"""
+PROBE_PROXY = "moorings-swap-probe"
+"""Hides the probe Service of a swap from an external proxy"""
+SKIPPED_BY = "moorings.dev/skipped-by-proxy"
+"""Label that hides the probe Service of a swap from the backend that it names"""
 
 
 class ProxyError(MooringsError):
@@ -106,6 +112,15 @@ class ProxyComponent(Protocol):
 
     def leave(self) -> None:
         """Take no new connections and end when the established ones have: another backend serves now."""
+
+
+@runtime_checkable
+class DrainingProxy(Protocol):
+    """A `ProxyComponent` that says when `leave` has taken effect; a swap waits for that."""
+
+    @property
+    def withdrawn(self) -> asyncio.Event:
+        """Set once it takes no new connections, if `run` goes on for established ones."""
 
 
 class Proxy(Protocol):

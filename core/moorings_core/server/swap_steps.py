@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from moorings_core.swaps.dns.steps import DnsSteps
 from moorings_core.swaps.network.steps import NetworkSteps
+from moorings_core.swaps.services.steps import ServicesSteps
 from moorings_core.swaps.steps import Steps
 
 
@@ -10,8 +12,8 @@ def port_steps() -> dict[str, Steps]:
     """Return the steps by port."""
     return {
         "network": NetworkSteps(),
-        "services": Steps(),
-        "dns": Steps(),
+        "services": ServicesSteps(),
+        "dns": DnsSteps(),
         "storage": Steps(),
         "gateway": Steps(),
     }

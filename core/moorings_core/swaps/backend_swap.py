@@ -107,7 +107,7 @@ def target_of(spec: Spec, source: Choice) -> Choice:
         return Choice()
     backend = spec.get("backend") or source.backend
     base = Choice() if spec.get("replace") else source
-    parameters = base.parameters if backend == source.backend or spec["port"] in SHARED else {}
+    parameters = base.parameters if backend == source.backend or spec["port"] in (*SHARED, "services") else {}
     return Choice(backend, _merged(parameters, spec.get("parameters", {})), _merged(base.settings, spec.get("settings", {})))
 
 

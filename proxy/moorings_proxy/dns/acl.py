@@ -30,6 +30,7 @@ class ClientAcl:
         """what: the service's name for the log; setting: the field of the cluster file that allows more."""
         self._what, self.setting = what, setting
         self._ranges = {ipaddress.ip_network(cidr, strict=False) for cidr in ranges}
+        self._configured: set[ipaddress.IPv4Network | ipaddress.IPv6Network] = set()
         self._is_node, self._open_socket = is_node, open_socket
         self._logged = -LOG_EVERY
         self.known: dict[str, bool] = {}
@@ -37,6 +38,11 @@ class ClientAcl:
     def add(self, ranges: Iterable[str]) -> None:
         """Allow further ranges."""
         self._ranges |= {ipaddress.ip_network(cidr, strict=False) for cidr in ranges}
+        self.forget()
+
+    def configure(self, ranges: Iterable[str]) -> None:
+        """Replace the ranges that the setting allows."""
+        self._configured = {ipaddress.ip_network(cidr, strict=False) for cidr in ranges}
         self.forget()
 
     def forget(self) -> None:
@@ -58,7 +64,7 @@ class ClientAcl:
         address = ipaddress.ip_address(text.partition("%")[0])
         return (
             address.is_loopback
-            or any(address in network for network in self._ranges)
+            or any(address in network for network in (*self._ranges, *self._configured))
             or self._is_node(str(address))
             or _is_own(str(address), self._open_socket)
         )

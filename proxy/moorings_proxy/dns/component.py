@@ -10,7 +10,6 @@ import asyncio
 import contextlib
 import ipaddress
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from functools import partial
 from pathlib import Path
 from socket import AF_INET, AF_INET6, SO_REUSEADDR, SOCK_STREAM, SOL_SOCKET, socket
 from typing import Any
@@ -20,7 +19,8 @@ from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SERVICES
 from moorings_core.config.resolv_conf import Upstream, parse_upstreams
 from moorings_core.log import get_logger
 from moorings_core.ports import dns
-from moorings_core.ports.dns import NAME, NAMESPACE, SERVICE_NAME, cluster_dns_ip, service
+from moorings_core.ports.cluster import DnsConfig
+from moorings_core.ports.dns import NAME, NAMESPACE, SERVICE_NAME, EndpointRole, cluster_dns_ip, service
 from moorings_core.ports.dns import PORTS as PORTS  # for importers of the release before
 from moorings_core.ports.errors import AlreadyExists, ApiError, NotFound
 from moorings_core.ports.node import NodeContext
@@ -75,7 +75,10 @@ class DnsComponent:
     """Serves DNS on one node. Each run reads the API anew: by what an earlier one knew it would deny Services that came meanwhile."""
 
     def __init__(self, context: NodeContext, upstreams: Callable[[], Sequence[Upstream]], *, open_socket: OpenSocket = socket) -> None:
-        self._start = partial(_Run, context, upstreams, open_socket)
+        self._context = context
+        self._upstreams = upstreams
+        self._open_socket = open_socket
+        self._role = EndpointRole.READY
         self._running: _Run | None = None
 
     @property
@@ -83,9 +86,21 @@ class DnsComponent:
         """Where it listens; 0 before it does."""
         return self._running.port if self._running else 0
 
+    def configure(self, context: NodeContext, role: EndpointRole) -> None:
+        """See `ports.dns.ReconfigurableDns`."""
+        old = self._context.config.services.dns
+        new = context.config.services.dns
+        if (old.upstreams, old.resolv_conf) != (new.upstreams, new.resolv_conf):
+            self._upstreams = _upstreams_of(context)
+        self._context = context
+        self._role = role
+        if self._running:
+            self._running.configure(new, self._upstreams, role)
+
     async def run(self) -> None:
         """Serve until cancelled. Raises OSError when no port can be had."""
-        self._running = self._start()
+        self._running = _Run(self._context, self._upstreams, self._open_socket)
+        self.configure(self._context, self._role)
         await self._running.run()
 
 
@@ -102,15 +117,24 @@ class _Run:
         networks = [ipaddress.ip_network(c, strict=False) for c in (*config.services.cidrs, *config.network.pod_cidrs)]
         zone = Zone(config.services.dns.domain.rstrip(".").lower(), InformerCluster(self._services, self._slices), networks)
         self._resolver = Resolver(zone, Forwarder(upstreams))
-        dns, cluster = config.services.dns, (*config.services.cidrs, *config.network.pod_cidrs)
-        self._clients = ClientAcl("DNS", "services.dns.allowQueriesFrom", (*cluster, *dns.allow_queries_from), self._is_node, open_socket)
-        self._readers = ClientAcl(
-            "metrics", "services.dns.allowMetricsFrom", (*cluster, *dns.allow_metrics_from), self._is_node, open_socket
-        )
+        cluster = (*config.services.cidrs, *config.network.pod_cidrs)
+        self._clients = ClientAcl("DNS", "services.dns.allowQueriesFrom", cluster, self._is_node, open_socket)
+        self._readers = ClientAcl("metrics", "services.dns.allowMetricsFrom", cluster, self._is_node, open_socket)
+        self._role = EndpointRole.READY
         self._server = Server(self._resolver, self._clients)
         self._pages: asyncio.Server | None = None
         self.port = 0
         self._woken = asyncio.Event()
+
+    def configure(self, config: DnsConfig, upstreams: Callable[[], Sequence[Upstream]], role: EndpointRole) -> None:
+        """Change the settings while the sockets stay open. Other upstreams start with an empty cache."""
+        self._clients.configure(config.allow_queries_from)
+        self._readers.configure(config.allow_metrics_from)
+        if upstreams is not self._upstreams:
+            self._upstreams = upstreams
+            self._resolver.use_forwarder(Forwarder(upstreams))
+        self._role = role
+        self._woken.set()
 
     async def run(self) -> None:
         """See `DnsComponent.run`."""
@@ -213,7 +237,7 @@ class _Run:
     async def _ensure_slice(self, port: int) -> None:
         node = await self._node()
         six = ":" in self._context.config.services.cidrs[0]
-        wanted = dns.endpoint_slice(node, min(self._context.addresses, key=lambda address: (":" in address) != six), port)
+        wanted = dns.endpoint_slice(node, min(self._context.addresses, key=lambda address: (":" in address) != six), port, self._role)
         have = self._slices.get(self._slice_name, NAMESPACE)
         if have is None:
             with contextlib.suppress(AlreadyExists):
@@ -256,9 +280,13 @@ def create(context: NodeContext, parameters: Mapping[str, Any]) -> DnsComponent:
 
     Parameters: `resolvConf`, a file that names upstream servers, before the one in the cluster file.
     """
+    return DnsComponent(context, _upstreams_of(context, parameters.get("resolvConf") or ""))
+
+
+def _upstreams_of(context: NodeContext, resolv_conf: str = "") -> Callable[[], Sequence[Upstream]]:
     config = context.config.services
     own = [*context.addresses, cluster_dns_ip(config.cidrs[0])]
     if config.dns.upstreams:
         fixed = parse_upstreams(config.dns.upstreams, own, loopback=True)
-        return DnsComponent(context, lambda: fixed)
-    return DnsComponent(context, ResolvConf(Path(parameters.get("resolvConf") or config.dns.resolv_conf or "/etc/resolv.conf"), own))
+        return lambda: fixed
+    return ResolvConf(Path(resolv_conf or config.dns.resolv_conf or "/etc/resolv.conf"), own)

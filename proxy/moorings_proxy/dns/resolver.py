@@ -44,6 +44,10 @@ class Resolver:
         self._bytes = 0
         self.counts = dict.fromkeys(("requests", "hits", "forwarded", "failed", "refused"), 0)
 
+    def use_forwarder(self, forwarder: Forwarder) -> None:
+        """Send new queries to other upstreams; those on their way end with the old ones."""
+        self._forwarder = forwarder
+
     def changed(self) -> None:
         """Clear cached answers: the zone has changed."""
         self._ready.clear()

@@ -13,4 +13,6 @@ class TestNftables(ProxyWithTables):
 
 
 def test_every_installed_proxy_is_under_contract():
-    assert set(installed("proxy")) == {"nftables", "ipvs", "ebpf"}, "the contract runs in a file for each, so that they run side by side"
+    assert set(installed("proxy")) - {"external", "none"} == {"nftables", "ipvs", "ebpf"}, (
+        "the contract runs in a file for each, so that they run side by side"
+    )

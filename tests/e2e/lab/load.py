@@ -7,7 +7,9 @@ keep://ADDRESS:PORT       a line and its echo, over connections that stay  echo:
 pages://ADDRESS:PORT/PATH a page, over HTTP/1.1 connections that stay until the server ends them
 bulk://ADDRESS:PORT       a long transfer, there and back, with a checksum
 udp://ADDRESS:PORT        datagrams of one socket                          dns://ADDRESS/NAME   questions of one socket
-The rate is that of http, pages, new and keep together. A stream counts the numbers that came back in order, so that one lost or changed
+lookup://ADDRESS/NAME     a question from a socket of its own, as resolvers ask, but sent only once
+The rate is that of http, pages, new, keep and lookup together.
+A stream counts the numbers that came back in order, so that one lost or changed
 byte is seen. Prints "ready" once every target has answered. The rate is kept whether answers come or not: a request that is late is
 not made up for by waiting.
 """
@@ -16,6 +18,7 @@ import asyncio
 import hashlib
 import json
 import os
+import socket
 import sys
 import time
 from datetime import datetime, timedelta
@@ -28,7 +31,7 @@ STREAM_PAUSE = 0.005
 KEPT = 16
 """Connections to each server that requests are sent over."""
 BLOCK, AHEAD = 1 << 16, 1 << 20
-REQUESTS, STREAMS = ("http://", "pages://", "new://", "keep://"), ("echo://", "bulk://")
+REQUESTS, STREAMS = ("http://", "pages://", "new://", "keep://", "lookup://"), ("echo://", "bulk://")
 BROKEN = (OSError, TimeoutError, ValueError, asyncio.IncompleteReadError)
 
 
@@ -52,7 +55,8 @@ class Report:
         started = time.monotonic()
         try:
             async with asyncio.timeout(TIMEOUT):
-                await {"keep": self.ask_kept, "pages": self.get_kept, "new": greet, "http": get}[url.partition(":")[0]](url)
+                kinds = {"keep": self.ask_kept, "pages": self.get_kept, "new": greet, "http": get, "lookup": look_up}
+                await kinds[url.partition(":")[0]](url)
             self.answered += 1
         except BROKEN as error:
             begun = datetime.now() - timedelta(seconds=time.monotonic() - started)
@@ -140,6 +144,15 @@ async def ask(url, counts):
                 await asyncio.sleep(STREAM_PAUSE)
     finally:
         transport.close()
+
+
+async def look_up(url):
+    parts = urlsplit(url)
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK) as sock:
+        sock.connect((parts.hostname, 53))
+        sock.send(os.urandom(2) + question(parts.path[1:]))
+        if (await asyncio.get_running_loop().sock_recv(sock, 512))[6:8] == bytes(2):
+            raise ValueError("the answer has no address")
 
 
 def question(name):

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import tempfile
 import threading
 from dataclasses import replace
 from pathlib import Path
@@ -9,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from moorings_core.client.resources import CONFIG_MAPS, ENDPOINT_SLICES, NODES, SERVICES
+from moorings_core.config import cluster_file
 from moorings_core.kernel import bpf
 from moorings_core.kernel.ipvs import MISSING, is_there
 from moorings_core.kernel.nftables import wire
@@ -77,6 +79,13 @@ MADE |= {"late": LateProxy, "broken": BrokenProxy, "endless": EndlessProxy}
 REASONS = {"refusing": "this kernel lacks everything", "late": "there is no compiler", "broken": "KeyError: 'a fault'"}
 
 
+@pytest.fixture(autouse=True)
+def installed_names(monkeypatch) -> None:
+    """A cluster file may name only installed backends."""
+    installed = cluster_file.installed
+    monkeypatch.setattr(cluster_file, "installed", lambda port: MADE if port == "proxy" else installed(port))
+
+
 def config_map(backend: str) -> dict:
     return {"metadata": {"name": "moorings", "namespace": "kube-system"}, "data": {"cluster.yaml": f"services: {{backend: {backend}}}"}}
 
@@ -95,7 +104,8 @@ async def populate(client, *addresses: str) -> None:
 
 @contextlib.asynccontextmanager
 async def exchanging(client, lab, cgroup: str = ""):
-    context = NodeContext("n1", ("172.30.0.2",), client, CONFIG, Path("/nowhere"), Path("/nowhere"), cgroup)
+    root = tempfile.TemporaryDirectory()
+    context = NodeContext("n1", ("172.30.0.2",), client, CONFIG, Path(root.name), Path("/nowhere"), cgroup)
 
     def make(name: str) -> ProxyComponent:
         return ProxyComponent(context, lambda settings: MADE[name](replace(settings, netns=lab.node)))
@@ -106,6 +116,7 @@ async def exchanging(client, lab, cgroup: str = ""):
     finally:
         task.cancel()
         await asyncio.gather(task, return_exceptions=True)
+        root.cleanup()
 
 
 async def says(client, name: str, wanted: str | None) -> None:

@@ -1,206 +1,162 @@
-"""The node's service proxy component, and live swaps of its backend: the next one serves before the old one is removed.
+"""The node's service proxies: the active one, and during a swap a second one.
 
-Data: the ConfigMap kube-system/moorings in; annotations of the own Node out. Both backends serve the same table meanwhile, so which of
-them a connection meets does not matter; established ones stay with the one that they began with (see ports/proxy: handover).
+Both serve the same table, so it does not matter which of them a connection meets; established connections stay with the one that they
+began with (see ports/proxy: handover). A file for each backend that may have state in the kernel lets a restarted agent remove it.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
-from functools import lru_cache
+from dataclasses import dataclass, replace
 
-import yaml
-
-from moorings_core.backoff import Backoff
-from moorings_core.client.cluster_file_informer import cluster_file_informer
 from moorings_core.client.resources import NODES
 from moorings_core.config import backends
-from moorings_core.config.cloud_choice import FILE, NAME, NAMESPACE
 from moorings_core.log import get_logger
-from moorings_core.ports.errors import ApiError, MooringsError, reason_of
+from moorings_core.ports.backend import EXTERNAL_NAMES
+from moorings_core.ports.errors import ApiError, first_cause, reason_of
 from moorings_core.ports.node import NodeContext
-from moorings_core.ports.proxy import BACKEND, ERROR, ProxyComponent, ProxyError
+from moorings_core.ports.proxy import BACKEND, ERROR, DrainingProxy, ProxyComponent, ProxyError
+from moorings_core.swaps.choice import Choice
+from moorings_core.swaps.directives import Stage
+from moorings_core.swaps.follower import Assignment, SwapFollower
+from moorings_core.swaps.node_loop import cancel_tasks, follow_assignments
+
+from .probe import probe_addresses
 
 log = get_logger(__name__)
-RETRY, RETRY_MOST, CHECK = 0.5, 10.0, 5.0
+RETRY_SECONDS = 0.5
 Make = Callable[[str], ProxyComponent]
 
 
+@dataclass(frozen=True, slots=True)
+class _Proxy:
+    choice: Choice
+    component: ProxyComponent
+    task: asyncio.Task[None]
+
+    async def wait(self, event: asyncio.Event) -> None:
+        """Wait for an event, or for the end of the backend."""
+        waiting = asyncio.create_task(event.wait())
+        try:
+            await asyncio.wait((waiting, self.task), return_when=asyncio.FIRST_COMPLETED)
+        finally:
+            waiting.cancel()
+
+
 class ProxySwap:
-    """The proxy of one node, as a `NodeComponent`: what the agent runs for `services:` of the cluster file."""
+    """What the agent runs for `services:` of the cluster file."""
 
     def __init__(self, context: NodeContext, make: Make | None = None) -> None:
         """make returns the component of a backend by its name; default: by entry point."""
         self._context = context
-        self._make = make or self._by_entry_point
-        self._configs = cluster_file_informer(context.client)
-        self._wake = asyncio.Event()
-        self._leaving: dict[asyncio.Task[None], str] = {}
-        """Backends that another one has replaced, until the kernel holds nothing of them"""
-        self._current: tuple[str, ProxyComponent, asyncio.Task[None]] | None = None
-        self._refused = ""
-        """A backend that could not start here: not tried again before another one is chosen."""
-        self._configs.on_change(lambda old, new: self._wake.set())
+        self._make = make
+        self._markers = context.root / "proxies"
+        self._running: dict[str, _Proxy] = {}
+        self._leaving: dict[str, _Proxy] = {}
 
     async def run(self) -> None:
-        """Serve and follow the choice until cancelled. Raises what ends a backend that served."""
-        following = asyncio.create_task(self._configs.run())
+        """Serve and follow swaps until cancelled."""
+        context = self._context
+        if not self._markers.exists():  # an agent of an earlier release has only the annotation
+            node = await context.client.get(NODES, context.name)
+            self._markers.mkdir(parents=True)
+            if (previous := (node["metadata"].get("annotations") or {}).get(BACKEND)) in backends.installed("proxy"):
+                (self._markers / str(previous)).touch()
         try:
-            await self._begin()
-            while True:
-                await self._step()
-                await self._next()
+            await follow_assignments(SwapFollower(context.client, "services", context.name), self, "proxy")
         finally:
-            tasks = [following, *self._leaving, *([self._current[2]] if self._current else [])]
-            for task in tasks:
-                task.cancel()
-            await asyncio.gather(*tasks, return_exceptions=True)
+            await cancel_tasks([proxy.task for proxy in (*self._running.values(), *self._leaving.values())])
 
-    @property
-    def desired(self) -> str:
-        """The backend that the cluster's configuration names now."""
-        config = self._configs.get(NAME, NAMESPACE)
-        return chosen(((config or {}).get("data") or {}).get(FILE, "")) or self._context.config.services.backend
+    def tasks(self) -> Collection[asyncio.Task[None]]:
+        """Return the backends that have to keep running."""
+        return [proxy.task for proxy in self._running.values()]
 
-    async def _begin(self) -> None:
-        """Start what is chosen; at the very start there is nothing to go on with when it refuses, so that is tried again and again."""
-        with suppress(TimeoutError):
-            await self._configs.synced(timeout=CHECK)  # without the API the file of the start says what to do
-        delay = RETRY
-        while (started := await self._start(self.desired)) is None:
-            with suppress(TimeoutError):  # another choice is tried at once
-                async with asyncio.timeout(delay):
-                    await self._wake.wait()
-            self._wake.clear()
-            delay = Backoff(RETRY, RETRY_MOST).after(delay)
-            self._refused = ""
-        self._current = started
-        await self._announce()
+    async def apply(self, assignment: Assignment) -> Mapping[str, object]:
+        """Run an assignment's backends and do its stage. Raises MooringsError."""
+        directive = assignment.directive
+        # Two sets of parameters of one backend share its state in the kernel, so only the active one runs.
+        wanted = {choice.backend: choice for choice in (assignment.standby, assignment.active) if choice}
+        failures = {name: reason for name, choice in reversed(wanted.items()) if (reason := await self._serve(choice))}
+        if assignment.active.backend not in failures:
+            await self._remove({marker.name for marker in self._markers.iterdir()} - wanted.keys())
+        elif any(not task.done() for task in self.tasks()):
+            await self._remove(failures)
+        error = "; ".join(f"{name}: {reason}" for name, reason in failures.items())
+        await self._announce(None if assignment.active.backend in failures else assignment.active.backend, error)
+        # A source that fails must not hold up the swap that replaces it.
+        is_forward = assignment.stage not in (Stage.REVERT, Stage.DISCARD)
+        needed = directive.target if directive and is_forward else assignment.active
+        if needed.backend in failures and (needed == wanted[needed.backend]):
+            raise ProxyError(error)
+        if directive and directive.stage is Stage.CHECK:
+            await asyncio.to_thread(backends.check, "proxy", needed.backend, needed.parameters)
+        if directive and directive.stage is Stage.VERIFY:
+            return {"probed": await probe_addresses(directive.detail["addresses"], needed.backend in EXTERNAL_NAMES)}
+        return {}
 
-    async def _step(self) -> None:
-        assert self._current
-        name, component, task = self._current
-        if task.done():
-            task.result()
-            raise RuntimeError(f"the proxy {name} ended by itself")
-        wanted = self.desired
-        if wanted == name:
-            if self._refused:
-                self._refused = ""
-                await self._announce()
-            return
-        if wanted == self._refused or (started := await self._start(wanted)) is None:
-            return
-        self._current = started
-        self._dismiss(name, component, task)
-        log.info("proxy swapped", backend=wanted, before=name)
-        await self._announce()
-
-    async def _start(self, name: str) -> tuple[str, ProxyComponent, asyncio.Task[None]] | None:
-        """Start a backend and return it when it serves everything.
-
-        None when it can't work here, which is announced, or when it is not to be waited for: another one is chosen, or the present one
-        has ended.
-        """
-        await self._end_leaving(name)
-        task = None
+    async def _serve(self, choice: Choice) -> str:
+        """Return "" when a backend serves all Services, or why it can't."""
+        name = choice.backend
+        proxy = self._running.get(name)
         try:
-            component = self._make(name)
-            task = asyncio.create_task(component.run(), name=f"proxy {name}")
-            if await self._serves(name, component, task):
-                return name, component, task
-            self._dismiss(name, component, task)
-        except Exception as error:  # a backend of any package: whatever it raises must not end the one that serves
-            log.warning("proxy failed to start", backend=name, error=reason_of(error))
-            self._refused = name
-            if self._current is not None and task is not None:
-                self._leave_to(name, asyncio.create_task(self._clean(name), name=f"removing proxy {name}"))
-            await self._announce(f"{name}: {reason_of(error)}")
-        except asyncio.CancelledError:
-            if task is not None:
-                task.cancel()
-                await asyncio.gather(task, return_exceptions=True)
-            raise
-        return None
+            if proxy is None or proxy.choice != choice or proxy.task.done() or proxy.task.cancelling():
+                component = self._create(choice)
+                await cancel_tasks([other.task for other in (proxy, self._leaving.get(name)) if other])
+                self._leaving.pop(name, None)
+                (self._markers / name).touch()
+                proxy = self._running[name] = _Proxy(choice, component, asyncio.create_task(component.run(), name=f"proxy {name}"))
+            await proxy.wait(proxy.component.serving)
+            if not proxy.task.done():
+                return ""
+            del self._running[name]
+            proxy.task.result()
+            return "it ended by itself"
+        except Exception as error:  # a backend of any package
+            return reason_of(first_cause(error))
 
-    async def _serves(self, name: str, component: ProxyComponent, task: asyncio.Task[None]) -> bool:
-        """Wait until a backend serves; return False when it is not to be waited for. Raises what ends it."""
-        serving = asyncio.create_task(component.serving.wait())
-        present = {self._current[2]} if self._current else set()
-        try:
-            while True:
-                woken = asyncio.create_task(self._wake.wait())
-                await asyncio.wait({task, serving, woken, *present}, return_when=asyncio.FIRST_COMPLETED)
-                woken.cancel()
-                if task.done():
-                    task.result()
-                    raise ProxyError("it ended by itself")
-                if serving.done():
-                    return True
-                if self.desired != name or any(other.done() for other in present):
-                    return False  # with _wake as it is: the next step is due at once
-                self._wake.clear()
-        finally:
-            serving.cancel()
+    async def _remove(self, names: Collection[str]) -> None:
+        """Return when backends take no new connections; they leave the kernel when their established ones have ended."""
+        for name in names:
+            try:
+                proxy = self._leaving.get(name) or self._dismiss(name)
+                if isinstance(proxy.component, DrainingProxy):
+                    await proxy.wait(proxy.component.withdrawn)
+                if not proxy.task.done():
+                    continue
+                del self._leaving[name]
+                if proxy.task.cancelled():
+                    await self._remove([name])
+                    continue
+                proxy.task.result()
+            except Exception as error:  # it may be unable to start on this node; its marker stays for another try
+                log.warning("removing a proxy backend failed", backend=name, error=reason_of(error))
+            else:
+                (self._markers / name).unlink(missing_ok=True)
 
-    def _dismiss(self, name: str, component: ProxyComponent, task: asyncio.Task[None]) -> None:
-        """Let a backend remove itself from the kernel: another one serves."""
-        component.leave()
-        self._leave_to(name, task)
+    def _dismiss(self, name: str) -> _Proxy:
+        proxy = self._running.pop(name, None)
+        if proxy is None or proxy.task.done():
+            component = self._create(Choice(name))
+            proxy = _Proxy(Choice(name), component, asyncio.create_task(component.run(), name=f"removing proxy {name}"))
+        proxy.component.leave()
+        self._leaving[name] = proxy
+        return proxy
 
-    def _leave_to(self, name: str, task: asyncio.Task[None]) -> None:
-        self._leaving[task] = name
-        task.add_done_callback(self._left)
+    def _create(self, choice: Choice) -> ProxyComponent:
+        if self._make is not None:
+            return self._make(choice.backend)
+        config = self._context.config
+        services = replace(config.services, backend=choice.backend, parameters=choice.parameters)
+        context = replace(self._context, config=replace(config, services=services))
+        return backends.create("proxy", choice.backend, context, choice.parameters)
 
-    async def _clean(self, name: str) -> None:
-        """Remove what a backend that failed to start has left in the kernel."""
-        component = self._make(name)
-        component.leave()
-        try:
-            await component.run()
-        except (MooringsError, OSError) as error:  # it can't even begin here, so it has made nothing
-            log.debug("proxy removal failed", backend=name, error=str(error))
-
-    async def _end_leaving(self, name: str) -> None:
-        """End what is still removing a backend that is chosen again: it would remove what the next one makes."""
-        tasks = [task for task, backend in self._leaving.items() if backend == name]
-        for task in tasks:
-            task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
-
-    def _by_entry_point(self, name: str) -> ProxyComponent:
-        return backends.create("proxy", name, self._context, self._context.config.services.parameters)
-
-    def _left(self, task: asyncio.Task[None]) -> None:
-        self._leaving.pop(task, None)
-        if not task.cancelled() and (error := task.exception()) is not None:
-            log.warning("proxy shutdown failed", error=reason_of(error))
-
-    async def _next(self) -> None:
-        """Wait for another choice, for the end of the backend, or for a while."""
-        assert self._current
-        woken = asyncio.create_task(self._wake.wait())
-        await asyncio.wait({woken, self._current[2]}, timeout=CHECK, return_when=asyncio.FIRST_COMPLETED)
-        woken.cancel()
-        self._wake.clear()
-
-    async def _announce(self, error: str = "") -> None:
-        wanted = {ERROR: error or None} | ({BACKEND: self._current[0]} if self._current else {})
-        try:
-            await self._context.client.patch(NODES, self._context.name, "", {"metadata": {"annotations": wanted}})
-        except (ApiError, OSError) as failure:
-            log.warning("announcing proxy state failed", error=failure)
-
-
-@lru_cache(maxsize=2)
-def chosen(text: str) -> str:
-    """Return services.backend of a cluster file's text; "" when it does not say or cannot be read. Pure."""
-    try:
-        tree = yaml.safe_load(text)
-    except yaml.YAMLError as error:
-        log.warning("cluster configuration cannot be read", error=str(error).replace("\n", " "))
-        return ""
-    services = tree.get("services") if isinstance(tree, dict) else None
-    return str(services.get("backend") or "") if isinstance(services, dict) else ""
+    async def _announce(self, backend: str | None, error: str) -> None:
+        """Write the annotations that `cluster status` and the commands of earlier releases read."""
+        annotations = {ERROR: error or None} | ({BACKEND: backend} if backend else {})
+        while True:
+            with suppress(ApiError, OSError):
+                await self._context.client.patch(NODES, self._context.name, "", {"metadata": {"annotations": annotations}})
+                return
+            await asyncio.sleep(RETRY_SECONDS)

@@ -1,0 +1,159 @@
+"""The node's DNS server, as swaps change it.
+
+A node has one port 53 and one EndpointSlice, so it runs one server at a time. A `ports.dns.ReconfigurableDns` takes other settings while
+it serves; any other is restarted. While an external DNS is active and the node's server stands by, its endpoint is terminating.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Collection, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from moorings_core.client.resources import ENDPOINT_SLICES
+from moorings_core.config import backends
+from moorings_core.config.resolv_conf import Upstream
+from moorings_core.ports import dns
+from moorings_core.ports.backend import EXTERNAL_NAMES, Component
+from moorings_core.ports.dns import EndpointRole, ReconfigurableDns
+from moorings_core.ports.errors import ApiError, NotFound
+from moorings_core.ports.node import NodeContext
+from moorings_core.swaps.backend_swap import SwapFailed
+from moorings_core.swaps.choice import Choice
+from moorings_core.swaps.directives import Directive, Stage
+from moorings_core.swaps.follower import Assignment, SwapFollower
+from moorings_core.swaps.node_loop import cancel_tasks, follow_assignments
+from moorings_core.swaps.probing import has_route
+
+from .probe import configured_upstreams, probe_server, probe_upstreams
+
+POLL_SECONDS = 0.1
+LINGER_SECONDS = 2.0
+"""How long a server answers after its endpoint is withdrawn. kube-proxy confirms nothing, and syncs at most once a second"""
+
+
+@dataclass(slots=True)
+class _Server:
+    context: NodeContext
+    component: Component
+    task: asyncio.Task[None]
+    role: EndpointRole = EndpointRole.READY
+
+    @property
+    def backend(self) -> str:
+        return self.context.config.services.dns.backend
+
+    @property
+    def is_running(self) -> bool:
+        return not self.task.done() and not self.task.cancelling()
+
+    def configure(self, context: NodeContext, role: EndpointRole) -> bool:
+        """Return whether the server now has these settings."""
+        if isinstance(self.component, ReconfigurableDns):
+            self.component.configure(context, role)
+            self.context = context
+            self.role = role
+        return self.context.config.services.dns == context.config.services.dns
+
+
+class DnsSwap:
+    """What the agent runs for `services.dns` of the cluster file. `resolv_conf` is the file that new pods inherit from."""
+
+    def __init__(self, context: NodeContext, default_resolv_conf: Path) -> None:
+        self.resolv_conf = Path(context.config.services.dns.resolv_conf or default_resolv_conf)
+        self._context = context
+        self._default_resolv_conf = default_resolv_conf
+        self._cluster_ip = dns.cluster_dns_ip(context.config.services.cidrs[0])
+        self._server: _Server | None = None
+
+    async def run(self) -> None:
+        """Serve and follow swaps until cancelled."""
+        try:
+            await follow_assignments(SwapFollower(self._context.client, "dns", self._context.name), self, "dns")
+        finally:
+            await cancel_tasks(self.tasks())
+
+    def tasks(self) -> Collection[asyncio.Task[None]]:
+        """Return the backends that have to keep running."""
+        return [self._server.task] if self._server else []
+
+    async def apply(self, assignment: Assignment) -> Mapping[str, object]:
+        """Run an assignment's server and do its stage. Raises MooringsError."""
+        self.resolv_conf = Path(assignment.active.settings.get("resolvConf") or self._default_resolv_conf)
+        choice = next((side for side in (assignment.active, assignment.standby) if side and side.backend not in EXTERNAL_NAMES), None)
+        directive = assignment.directive
+        servers: list[Upstream] = [(address, port) for address, port in directive.detail.get("servers", ())] if directive else []
+        if choice is None:
+            await self._withdraw()
+        else:
+            role = EndpointRole.READY if choice is assignment.active else EndpointRole.DRAINING
+            server = await self._serve(self._context_of(assignment, choice), role)
+            if directive and directive.stage is not Stage.CHECK:
+                servers.append(await self._published(server))
+        if directive is None:
+            return {}
+        if directive.stage is Stage.CHECK:
+            await self._check(assignment, directive)
+        if directive.stage is Stage.VERIFY and has_route(self._cluster_ip):
+            servers.append((self._cluster_ip, dns.PORT))
+        if directive.detail.get("probe"):
+            for address in servers:
+                await probe_server(address, self._context.config.services)
+        return {}
+
+    async def _check(self, assignment: Assignment, directive: Directive) -> None:
+        target = directive.target
+        await asyncio.to_thread(backends.check, "dns", target.backend, target.parameters)
+        if any(directive.source.settings.get(name) != target.settings.get(name) for name in ("upstreams", "resolvConf")):
+            own = [*self._context.addresses, self._cluster_ip]
+            upstreams = await asyncio.to_thread(configured_upstreams, assignment.config(target).services.dns, own)
+            if upstreams and directive.detail.get("probe") and target.backend not in EXTERNAL_NAMES:
+                await probe_upstreams(upstreams)
+
+    async def _serve(self, context: NodeContext, role: EndpointRole) -> _Server:
+        backend = context.config.services.dns.backend
+        server = self._server
+        if server is None or not (server.is_running and server.backend == backend and server.configure(context, role)):
+            component = backends.create("dns", backend, context, {})
+            await cancel_tasks(self.tasks())
+            server = self._server = _Server(context, component, asyncio.create_task(component.run(), name=f"dns {backend}"))
+            server.configure(context, role)
+        return server
+
+    async def _withdraw(self) -> None:
+        """Stop the server and delete the node's slice, also one that an earlier process has left."""
+        server = self._server
+        if server is not None and server.is_running:
+            server.configure(server.context, EndpointRole.WITHDRAWN)
+            await self._published(server)
+            await asyncio.sleep(LINGER_SECONDS)
+        await cancel_tasks(self.tasks())
+        self._server = None
+        while True:
+            with suppress(ApiError, OSError):
+                with suppress(NotFound):
+                    await self._context.client.delete(ENDPOINT_SLICES, dns.slice_name(self._context.name), dns.NAMESPACE)
+                return
+            await asyncio.sleep(LINGER_SECONDS)
+
+    async def _published(self, server: _Server) -> Upstream:
+        """Wait until the node's slice shows the server's role, and return its address. Raises what ends the server."""
+        fields = f"metadata.name={dns.slice_name(self._context.name)}"
+        while not server.task.done():
+            with suppress(ApiError, OSError):
+                for piece in (await self._context.client.list(ENDPOINT_SLICES, dns.NAMESPACE, fields=fields)).items:
+                    for endpoint in piece.get("endpoints") or ():
+                        if endpoint.get("conditions") == server.role.conditions:
+                            return endpoint["addresses"][0], piece["ports"][0]["port"]
+            await asyncio.wait([server.task], timeout=POLL_SECONDS)
+        server.task.result()
+        raise SwapFailed(f"the DNS backend {server.backend} ended by itself")
+
+    def _context_of(self, assignment: Assignment, choice: Choice) -> NodeContext:
+        config = self._context.config
+        settings = assignment.config(choice).services.dns
+        resolv_conf = settings.resolv_conf or str(self._default_resolv_conf)
+        settings = replace(settings, domain=config.services.dns.domain, resolv_conf=resolv_conf)
+        return replace(self._context, config=replace(config, services=replace(config.services, dns=settings)))

@@ -1,0 +1,93 @@
+"""The steps of a swap of cluster DNS."""
+
+from __future__ import annotations
+
+import asyncio
+
+from moorings_core.ports import dns
+from moorings_core.ports.backend import EXTERNAL_NAMES
+from moorings_core.swaps.backend_swap import SwapFailed
+from moorings_core.swaps.choice import Choice
+from moorings_core.swaps.directives import Stage
+from moorings_core.swaps.run import SwapRun
+from moorings_core.swaps.steps import Steps
+
+from .kube_dns import KubeDns
+
+DRAIN_SECONDS = 5.0
+"""How long the old servers keep their flows: as long as a pod's resolver waits for an answer. Source: resolv.conf(5)"""
+
+
+class DnsSteps(Steps):
+    """Settings change on the nodes alone. A handover to or from an external DNS also changes the Service kube-dns."""
+
+    async def check(self, run: SwapRun) -> None:
+        """Refuse settings that a node can't use, and an external DNS that does not answer every node."""
+        if _is_handover(run):
+            spec = await KubeDns(run.client).spec()
+            ports = {(port.get("name"), port["protocol"]) for port in spec["ports"] if port["port"] == dns.PORT}
+            if not _is_external(run.target) and ports != set(dns.PORTS):
+                raise SwapFailed(f"name the ports 53 of the Service {dns.NAMESPACE}/{dns.NAME} `dns` (UDP) and `dns-tcp` (TCP) first")
+            await run.remember(hadSelector=bool(spec.get("selector")))
+        await self._probe(run, Stage.CHECK)
+
+    async def prepare(self, run: SwapRun) -> None:
+        """Give the Service endpoints of both servers."""
+        if _is_external(run.target):
+            await run.waiting_for("a ready endpoint of the external DNS")
+            await KubeDns(run.client).select_pods()
+        await self.on_nodes(run, Stage.PREPARE, {"probe": _is_external(run.source) and not run.options.get("force")})
+
+    async def switch(self, run: SwapRun) -> None:
+        """Send new queries to the target."""
+        await self._activate(run, Stage.SWITCH, run.target)
+
+    async def verify(self, run: SwapRun) -> None:
+        """Have each node resolve a Service at the target's own addresses and at the ClusterIP."""
+        await self._probe(run, Stage.VERIFY)
+
+    async def retire(self, run: SwapRun) -> None:
+        """Drain and remove the source."""
+        await self._keep_only(run, Stage.RETIRE, run.target)
+
+    async def roll_back(self, run: SwapRun) -> None:
+        """Send new queries to the source, then drain and remove the target."""
+        if not run.state.get("reverted"):
+            await self._activate(run, Stage.REVERT, run.source)
+            await run.remember(reverted=True)
+        await self._keep_only(run, Stage.DISCARD, run.source)
+
+    async def _probe(self, run: SwapRun, stage: Stage) -> None:
+        servers = await KubeDns(run.client).pod_servers() if _is_external(run.target) else []
+        await self.on_nodes(run, stage, {"probe": not run.options.get("force"), "servers": servers})
+
+    async def _activate(self, run: SwapRun, stage: Stage, choice: Choice) -> None:
+        service = KubeDns(run.client)
+        reports = await self.on_nodes(run, stage)
+        if _is_external(choice):
+            await service.delete_node_slices(keep=reports)  # with the policy Cluster, all pods would query a node that is off
+            await service.patch({"internalTrafficPolicy": "Cluster"})
+        elif _is_handover(run):
+            await service.patch({"internalTrafficPolicy": "Local"})
+
+    async def _keep_only(self, run: SwapRun, stage: Stage, choice: Choice) -> None:
+        service = KubeDns(run.client)
+        if _is_handover(run):
+            seconds = run.options.get("drainSeconds", DRAIN_SECONDS)
+            await run.extend(seconds + run.timeout)
+            await run.waiting_for("the last queries to the other DNS server")
+            if _is_external(choice):
+                await asyncio.sleep(seconds)
+            elif stage is Stage.RETIRE or not run.state["hadSelector"]:
+                await service.deselect_pods(seconds)
+        await self.on_nodes(run, stage)
+        if _is_external(choice):
+            await service.delete_node_slices()
+
+
+def _is_external(choice: Choice) -> bool:
+    return choice.backend in EXTERNAL_NAMES
+
+
+def _is_handover(run: SwapRun) -> bool:
+    return _is_external(run.source) != _is_external(run.target)

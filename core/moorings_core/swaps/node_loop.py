@@ -1,0 +1,80 @@
+"""The loop of a node's port whose backends are tasks of the agent: do each assignment, report it, and do it again after a failure."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Collection, Mapping
+from typing import NoReturn, Protocol
+
+from moorings_core import problems
+from moorings_core.backoff import Backoff
+from moorings_core.log import get_logger
+from moorings_core.ports.errors import first_cause, reason_of
+
+from .follower import Assignment, SwapFollower
+
+log = get_logger(__name__)
+RETRY_FIRST = 0.2
+RETRY_MOST = 10.0
+
+
+class NodeBackends(Protocol):
+    """The backends of one port on a node."""
+
+    async def apply(self, assignment: Assignment) -> Mapping[str, object]:
+        """Run an assignment's backends, do its stage, and return the detail of the report. May be cancelled at any point."""
+
+    def tasks(self) -> Collection[asyncio.Task[None]]:
+        """Return the backends that have to keep running."""
+
+
+async def follow_assignments(follower: SwapFollower, port: NodeBackends, component: str) -> NoReturn:
+    """Follow until cancelled. component: the name in logs and in the Node's problems."""
+    async with follower:
+        assignment = await follower.assignment()
+        while True:
+            working = asyncio.create_task(_keep(follower, port, component, assignment))
+            try:
+                assignment = await _next_assignment(follower, assignment)
+            finally:
+                await cancel_tasks([working])
+                problems.clear(component, "backend")
+
+
+async def cancel_tasks(tasks: Collection[asyncio.Task[None]]) -> None:
+    """Cancel tasks and wait for their end. If the caller is cancelled meanwhile, their clean-up goes on undisturbed."""
+    for task in tasks:
+        if not task.cancelling():
+            task.cancel()
+    await asyncio.shield(asyncio.gather(*tasks, return_exceptions=True))
+
+
+async def _next_assignment(follower: SwapFollower, present: Assignment) -> Assignment:
+    """Wait for a change of this port; the swaps of other ports write the same ConfigMap."""
+    while True:
+        await follower.changed.wait()
+        assignment = await follower.assignment()
+        if (assignment.active, assignment.directive) != (present.active, present.directive):
+            return assignment
+
+
+async def _keep(follower: SwapFollower, port: NodeBackends, component: str, assignment: Assignment) -> None:
+    delay = RETRY_FIRST
+    while True:
+        try:
+            await follower.report(assignment, detail=await port.apply(assignment))
+            problems.clear(component, "backend")
+            if not port.tasks():
+                return
+            if not (await asyncio.wait(port.tasks(), timeout=RETRY_MOST, return_when=asyncio.FIRST_COMPLETED))[0]:
+                delay = RETRY_FIRST
+            ended, _ = await asyncio.wait(port.tasks(), return_when=asyncio.FIRST_COMPLETED)
+            ended.pop().result()
+            reason = "it ended by itself"
+        except Exception as error:  # a backend of any package: whatever it raises must not end the one that serves
+            reason = reason_of(first_cause(error))
+        log.warning("backend failed, retrying", component=component, error=reason, retry=delay)
+        problems.report(component, reason, "backend")
+        await follower.report(assignment, reason)
+        await asyncio.sleep(delay)
+        delay = Backoff(RETRY_FIRST, RETRY_MOST).after(delay)

@@ -1,0 +1,44 @@
+"""What the probes of Services and DNS share."""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+from collections.abc import Awaitable, Callable
+
+from moorings_core.backoff import Backoff
+from moorings_core.ports.errors import MooringsError
+
+PROBE_SECONDS = 15.0
+"""How long a probe may fail: proxies and DNS servers learn of a change by watches of their own"""
+ATTEMPT_SECONDS = 0.25
+
+
+async def probe_failure(attempt: Callable[[], Awaitable[None]], seconds: float = PROBE_SECONDS) -> str:
+    """Repeat a probe until it passes; return "", or why it still fails after some seconds."""
+    clock = asyncio.get_running_loop().time
+    deadline = clock() + seconds
+    patience = ATTEMPT_SECONDS
+    while True:
+        try:
+            async with asyncio.timeout(patience):
+                await attempt()
+            return ""
+        except TimeoutError:
+            failure = "no answer"
+            patience = Backoff(ATTEMPT_SECONDS, seconds / 3).after(patience)
+        except (OSError, EOFError, MooringsError) as error:
+            failure = str(error)
+            await asyncio.sleep(ATTEMPT_SECONDS)
+        if clock() >= deadline:
+            return failure
+
+
+def has_route(address: str) -> bool:
+    """Whether the node can probe a ClusterIP: the kernel routes a local packet before it translates it. Sends nothing."""
+    try:
+        with socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, socket.SOCK_DGRAM) as sock:
+            sock.connect((address, 1))
+    except OSError:
+        return False
+    return True

@@ -1,0 +1,100 @@
+"""A lab with ranges and a domain of its own, and traffic through its Services and DNS."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import os
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from moorings_core.client.http import HttpClient
+from moorings_core.swaps.backend_swap import Status
+from moorings_core.swaps.requests import run_swap
+from moorings_labs import pytest_plugin
+from moorings_labs.cluster import Cluster
+from tests.e2e.lab import places
+from tests.e2e.lab.loads import load
+
+NODES = ("node-1", "node-2")
+PODS = "10.200.0.0/16"
+DOMAIN = "shop.internal"
+DNS_IP = "10.201.0.10"
+WEB_IP = "10.201.0.80"
+WEB_NAME = f"web.default.svc.{DOMAIN}"
+NODE_PORT = 30007
+WEB = f"""
+apiVersion: v1
+kind: Service
+metadata: {{name: web}}
+spec: {{type: NodePort, clusterIP: {WEB_IP}, selector: {{app: web}}, ports: [{{port: 7, targetPort: 7777, nodePort: {NODE_PORT}}}]}}
+"""
+
+
+def cluster_file(proxy: str = "nftables", dns: str = "builtin") -> str:
+    """The default timers: an agent's restart is not the loss of its node."""
+    services = {"backend": proxy, "CIDRs": ["10.201.0.0/20"], "dns": {"backend": dns, "domain": DOMAIN, "upstreams": ["127.0.0.1:5300"]}}
+    lab = {"profile": "default", "nodes": [{"name": "server", "roles": ["server"]}, {"count": 2}]}
+    return json.dumps({"network": {"podCIDRs": [PODS]}, "services": services, "lab": lab})
+
+
+@contextmanager
+def services_lab(directory: Path, text: str) -> Iterator[Cluster]:
+    lab = Cluster(f"services{os.getpid()}")
+    (directory / "cluster.yaml").write_text(text)
+    watchdog = pytest_plugin.make(lab.name, directory / "cluster.yaml")
+    try:
+        yield lab
+    finally:
+        pytest_plugin.finish(lab.name, watchdog)
+
+
+def workload(lab: Cluster) -> list[places.Place]:
+    """Return a client and the two pods of the Service `web`."""
+    lab.apply(places.web("client", client="node-1") + places.web("web", one="node-1", two="node-2") + WEB)
+    return places.pods(lab, "default", "client", "one", "two")
+
+
+@contextmanager
+def lossless_traffic(lab: Cluster) -> Iterator[None]:
+    """1,000 requests a second over new and lasting connections, streams, and DNS queries that are sent only once."""
+    client, *servers = workload(lab)
+    node_port = f"{places.node(lab, 'node-2').address}:{NODE_PORT}"
+    urls = [f"{kind}://{target}" for kind in ("new", "keep", "keep", "keep", "echo") for target in (f"{WEB_IP}:7", node_port)]
+    with places.echoing(servers), load(client, 1000, *urls, f"lookup://{DNS_IP}/{WEB_NAME}") as report:
+        yield
+    print(f"{report['answered']} of {report['requests']} requests, the slowest in {report['slowest']:.2f} s")
+    assert report["failures"][:5] == []
+    assert [stream["error"] for stream in report["streams"].values()] == ["", ""]
+
+
+def proxy_tables(lab: Cluster, node: str) -> set[str]:
+    return set(lab.node(node, "nft", "list", "tables").split()) & {"moorings_proxy", "moorings_ebpf", "kube-proxy"}
+
+
+def refusal(lab: Cluster, *words: str) -> str:
+    """Return what a swap that has to fail prints."""
+    result = lab.moorings("swap", *words, check=False)
+    assert result.returncode != 0, result.stdout
+    return result.stderr
+
+
+def swap_with_kills(lab: Cluster, port: str, backend: str) -> None:
+    """Complete a swap, with kill -9 of the agent of node-2 whenever it enters a phase."""
+    phases = set()
+
+    def kill(status: Status) -> None:
+        if status.get("phase") in {"Checking", "Preparing", "Switching", "Verifying", "Retiring"} - phases:
+            phases.add(status["phase"])
+            places.kill_agent(lab, "node-2")
+
+    async def swap() -> None:
+        client = HttpClient.from_kubeconfig(lab.kubeconfig)
+        try:
+            await run_swap(client, {"port": port, "backend": backend, "timeoutSeconds": 180}, kill)
+        finally:
+            await client.close()
+
+    asyncio.run(swap())
+    assert "Retiring" in phases

@@ -1,0 +1,1 @@
+"""Labs whose Services and DNS are served by upstream's kube-proxy and CoreDNS."""
