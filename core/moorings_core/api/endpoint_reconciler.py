@@ -13,7 +13,7 @@ from collections.abc import Callable, Collection, Sequence
 from moorings_core.client.resources import API_SERVER_LEASES, ENDPOINT_SLICES, ENDPOINTS, LEASES, SERVICES
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import ApiError
+from moorings_core.ports.errors import ApiError, Conflict
 from moorings_core.ports.objects import Object
 
 from .identity_lease import NAMESPACE, IdentityLease, address_of, status_of
@@ -68,6 +68,14 @@ def _addresses(piece: Object) -> list[str]:
     return [endpoint["addresses"][0] for endpoint in piece.get("endpoints") or ()]
 
 
+async def _delete_own(client: Client, metadata: Object) -> None:
+    """Delete the EndpointSlice as it was read. Raises Conflict if it has changed, or is not the servers' own."""
+    labels = metadata.get("labels") or {}
+    if labels.get("kubernetes.io/service-name") != SERVICE or "endpointslice.kubernetes.io/managed-by" in labels:
+        raise Conflict(f"the EndpointSlice {SERVICE_NAMESPACE}/{SERVICE} belongs to another Service or controller: check its labels")
+    await client.delete(ENDPOINT_SLICES, SERVICE, SERVICE_NAMESPACE, uid=metadata["uid"], version=metadata["resourceVersion"])
+
+
 async def _lead_to(client: Client, piece: Object, addresses: Sequence[str]) -> None:
     """Set the endpoints of the Service to these servers, as far as they are of its address family."""
     service = await client.get(SERVICES, SERVICE, SERVICE_NAMESPACE)
@@ -76,7 +84,7 @@ async def _lead_to(client: Client, piece: Object, addresses: Sequence[str]) -> N
     if not wanted:
         return
     if piece["addressType"] != family:  # which can't be changed: a server was started with an address of the wrong family
-        await client.delete(ENDPOINT_SLICES, SERVICE, SERVICE_NAMESPACE)
+        await _delete_own(client, piece["metadata"])
         metadata = {part: piece["metadata"][part] for part in ("name", "namespace", "labels")}
         piece = await client.create(ENDPOINT_SLICES, {**piece, "metadata": metadata, "addressType": family, "endpoints": []})
     if _addresses(piece) == wanted:

@@ -18,7 +18,7 @@ import orjson
 from moorings_core.api import status_errors
 from moorings_core.api.codec import now
 from moorings_core.api.collection import Change
-from moorings_core.api.context import Context, User
+from moorings_core.api.context import Context, User, WriteOptions
 from moorings_core.api.json_body import deep_copy
 from moorings_core.api.node_relay import Endpoint, NodeRelay
 from moorings_core.api.proxy_rewrite import encoded_path, path_bytes
@@ -30,7 +30,7 @@ from moorings_core.client.transport import Endpoint as Place
 from moorings_core.http.message import Request, Response
 from moorings_core.limits import MAX_AGGREGATED_RESPONSE_BYTES
 from moorings_core.log import get_logger
-from moorings_core.ports.errors import AlreadyExists, ApiError, NotFound, ServiceUnavailable
+from moorings_core.ports.errors import AlreadyExists, ApiError, Conflict, NotFound, ServiceUnavailable
 from moorings_core.ports.objects import Key, Object
 from moorings_core.scheme.kinds import Kind, Scheme
 from moorings_core.scheme.openapi_aggregation import OpenApiPart, group_version_part
@@ -164,10 +164,14 @@ class Aggregator:
         assert kind is not None
         await asyncio.gather(*(self._announce(kind, name, wanted[name]) for name in wanted if name not in found))
         for name, obj in found.items():
-            if (obj["metadata"].get("labels") or {}).get(MANAGED) == "true" and name not in wanted:
+            metadata = obj["metadata"]
+            # `kubectl apply` over a managed APIService keeps the label.
+            is_managed = (metadata.get("labels") or {}).get(MANAGED) == "true" and not obj["spec"].get("service")
+            if is_managed and name not in wanted:
+                options = WriteOptions(uid=metadata["uid"], version=metadata["resourceVersion"])
                 try:
-                    await self._writer.delete(kind, Key("", name), Context())
-                except NotFound:
+                    await self._writer.delete(kind, Key("", name), Context(options=options))
+                except (NotFound, Conflict):
                     continue
 
     async def _announce(self, kind: Kind, name: str, version: Version) -> None:

@@ -12,7 +12,7 @@ from functools import partial
 
 from moorings_core.api.codec import now
 from moorings_core.api.collection import Change
-from moorings_core.api.context import SYSTEM, Context
+from moorings_core.api.context import SYSTEM, Context, WriteOptions
 from moorings_core.api.json_body import deep_copy
 from moorings_core.api.watch_cache import WatchCache
 from moorings_core.api.writes import Writer
@@ -141,8 +141,13 @@ class CrdController:
             await self._write(crd, change, "status")
 
     async def _write(self, crd: Object, change: Callable[[Object], Object], subresource: str = "") -> None:
+        def change_same(stored: Object) -> Object:
+            if stored["metadata"]["uid"] != crd["metadata"]["uid"]:
+                raise NotFound("the definition was replaced")
+            return change(stored)
+
         try:
-            await self._writer.mutate(self._kind(), key_of(crd), change, Context(), subresource)
+            await self._writer.mutate(self._kind(), key_of(crd), change_same, Context(), subresource)
         except NotFound:
             return
 
@@ -152,21 +157,26 @@ class CrdController:
         return found
 
     def _start_emptying(self, crd: Object) -> None:
-        name = crd["metadata"]["name"]
-        running = self._emptying.get(name)
+        uid = crd["metadata"]["uid"]
+        running = self._emptying.get(uid)
         if CLEANUP in (crd["metadata"].get("finalizers") or ()) and (running is None or running.done()):
-            task = self._emptying[name] = asyncio.create_task(self._empty(name))
-            task.add_done_callback(partial(self._emptied, name))
+            task = self._emptying[uid] = asyncio.create_task(self._empty(crd["metadata"]["name"], uid))
+            task.add_done_callback(partial(self._emptied, uid))
 
-    def _emptied(self, name: str, task: asyncio.Task[None]) -> None:
-        if self._emptying.get(name) is task:
-            del self._emptying[name]
+    def _emptied(self, uid: str, task: asyncio.Task[None]) -> None:
+        if self._emptying.get(uid) is task:
+            del self._emptying[uid]
 
-    async def _empty(self, name: str) -> None:
+    def _same_crd(self, name: str, uid: str) -> Object | None:
+        """A user can remove the finalizer and create the definition again; the instances then belong to the new one."""
+        crd = self._crd(name)
+        return crd if crd is not None and crd["metadata"]["uid"] == uid else None
+
+    async def _empty(self, name: str, uid: str) -> None:
         """Delete the instances of a definition, wait until they are gone, and remove its finalizer."""
         while True:
             try:
-                await self._empty_once(name)
+                await self._empty_once(name, uid)
                 return
             except ApiError as error:
                 log.warning("deleting the instances of a CustomResourceDefinition failed", definition=name, error=str(error))
@@ -174,8 +184,8 @@ class CrdController:
                 log.exception("deleting the instances of a CustomResourceDefinition failed", definition=name)
             await asyncio.sleep(RETRY_SECONDS)
 
-    async def _empty_once(self, name: str) -> None:
-        crd = self._crd(name)
+    async def _empty_once(self, name: str, uid: str) -> None:
+        crd = self._same_crd(name, uid)
         if crd is None:
             return
         collection = self._cache.collection(crd["spec"]["group"], crd["spec"]["names"]["plural"])
@@ -189,8 +199,10 @@ class CrdController:
                 while items := list(collection.select()):
                     gone.clear()
                     for item in items:
+                        if self._same_crd(name, uid) is None:
+                            return
                         if "deletionTimestamp" not in item.object["metadata"]:
-                            await self._delete(kind, key_of(item.object))
+                            await self._delete(kind, item.object)
                     if list(collection.select()):
                         await gone.wait()
             finally:
@@ -198,9 +210,9 @@ class CrdController:
             await self._write(crd, _terminating(False, "InstanceDeletionCompleted", "removed all instances"), "status")
         await self._write(crd, _without_cleanup)
 
-    async def _delete(self, kind: Kind, key: Key) -> None:
+    async def _delete(self, kind: Kind, instance: Object) -> None:
         try:
-            await self._writer.delete(kind, key, Context())
+            await self._writer.delete(kind, key_of(instance), Context(options=WriteOptions(uid=instance["metadata"]["uid"])))
         except NotFound:
             return
 
