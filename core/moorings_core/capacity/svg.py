@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import html
 import math
+import re
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
@@ -11,6 +12,9 @@ WIDTH, LEFT, RIGHT, PLOT_HEIGHT = 900, 64, 28, 130
 BLUE, ORANGE, GREEN, RED, GREY = "#0072b2", "#e69f00", "#009e73", "#d55e00", "#8c8c8c"
 """Told apart with any colour vision"""
 LABEL_WIDTH, CHARACTER_WIDTH = 330, 7
+OPENING = '<svg xmlns="http://www.w3.org/2000/svg" {size} role="img" font-family="sans-serif" font-size="12" fill="#222222">'
+DRAWN_HERE = re.compile(OPENING.format(size=f'width="{WIDTH}" [^>]+').encode())
+"""Matches the start of a picture's file"""
 
 
 class Line(NamedTuple):
@@ -69,7 +73,7 @@ class Picture:
     def __str__(self) -> str:
         """Return the file."""
         size = f'width="{WIDTH}" height="{self._y + 20:.0f}" viewBox="0 0 {WIDTH} {self._y + 20:.0f}"'
-        head = f'<svg xmlns="http://www.w3.org/2000/svg" {size} role="img" font-family="sans-serif" font-size="12" fill="#222222">'
+        head = OPENING.format(size=size)
         return "\n".join(
             (head, f"<title>{_escaped(self._title)}</title>", _box(0, 0, WIDTH, self._y + 20, "white"), *self._parts, "</svg>\n")
         )

@@ -152,3 +152,20 @@ def test_dates_of_spreadsheets_are_pointed_to_iso_8601():
     assert simulate("0,machine,m,1,2,8Gi\n46085.5,job,a,1,1,1Gi,10\n")["notes"] == []
     with pytest.raises(BadInput, match="ISO 8601"):
         rows(f"{HEADER}3/4/2026 08:00,machine,m,1,2,8Gi\n".encode())
+
+
+def test_a_picture_replaces_only_an_earlier_picture(tmp_path):
+    trace = tmp_path / "trace.csv"
+    trace.write_text(f"{HEADER}0,machine,m,1,1,1Gi\n0,job,j,1,1,1Gi\n")
+    logo = tmp_path / "logo.svg"
+    logo.write_text('<svg xmlns="http://www.w3.org/2000/svg" width="10" height="10"></svg>')
+    for file in (trace, logo):
+        content = file.read_bytes()
+        result = CliRunner().invoke(command, [str(trace), "--svg", str(file)])
+        assert (result.exit_code, file.read_bytes()) == (2, content)
+        assert "not a picture that moorings drew" in result.output
+    picture = tmp_path / "picture.svg"
+    picture.touch()
+    for profile in ("default-scheduler", "packing"):
+        assert CliRunner().invoke(command, [str(trace), "--profile", profile, "--svg", str(picture)]).exit_code == 0
+        assert f"profile {profile}" in picture.read_text()
