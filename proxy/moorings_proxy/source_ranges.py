@@ -1,27 +1,17 @@
-"""Which clients may use a Service's load balancer addresses. Ranges that can't be enforced close them.
-
-Source: k8s.io/cloud-provider, service/helpers, GetLoadBalancerSourceRanges (the annotation counts where the field is empty).
-"""
+"""Which clients may use a Service's load balancer addresses. Ranges that can't be enforced close them."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from ipaddress import ip_address, ip_network
 
-from moorings_core.addresses import parse_network
+from moorings_core.component_helpers.source_ranges import requested_ranges, source_networks
 from moorings_core.ports.objects import Object
 
-ANNOTATION = "service.beta.kubernetes.io/load-balancer-source-ranges"
 MAX_ELEMENTS = 1000
 """Ranges times ports of one Service: the kernel needs quadratic time to delete them, while all other Services wait"""
 NOBODY = {4: "0.0.0.0/32", 6: "::/128"}
 """By IP version, a range that no client is in"""
-
-
-def requested_ranges(service: Object) -> list[str]:
-    """Return the ranges as the Service writes them."""
-    annotation = (service["metadata"].get("annotations") or {}).get(ANNOTATION, "").strip()
-    return service["spec"].get("loadBalancerSourceRanges") or (annotation.split(",") if annotation else [])
 
 
 def source_ranges(service: Object, balanced: Sequence[str], node_addresses: Sequence[str]) -> tuple[str, ...]:
@@ -31,7 +21,7 @@ def source_ranges(service: Object, balanced: Sequence[str], node_addresses: Sequ
     """
     if ranges_problem(service):
         return tuple(NOBODY.values())
-    ranges = [network for text in _effective_ranges(service) if (network := parse_network(text.strip()))]
+    ranges = source_networks(service) if service["spec"].get("type") == "LoadBalancer" else []
     open_versions = {network.version for network in ranges if network.prefixlen == 0}
     limits = [network for network in ranges if network.version not in open_versions]
     if not limits:
@@ -44,14 +34,16 @@ def source_ranges(service: Object, balanced: Sequence[str], node_addresses: Sequ
     return (*map(str, limits), *(NOBODY[version] for version in closed_versions))
 
 
-def _effective_ranges(service: Object) -> list[str]:
-    return requested_ranges(service) if service["spec"].get("type") == "LoadBalancer" else []
-
-
 def ranges_problem(service: Object) -> str:
     """Return why a Service's ranges can't be enforced, or an empty string."""
-    texts = _effective_ranges(service)
+    if service["spec"].get("type") != "LoadBalancer":
+        return ""
+    texts = requested_ranges(service)
     ports = len(service["spec"].get("ports") or ())
     if len(texts) * ports > MAX_ELEMENTS:
         return f"{len(texts)} ranges times {ports} ports exceed the limit of {MAX_ELEMENTS}"
-    return next((f"{text[:60]!r} is not a CIDR range" for text in texts if parse_network(text.strip()) is None), "")
+    try:
+        source_networks(service)
+    except ValueError as error:
+        return str(error)
+    return ""

@@ -14,6 +14,7 @@ from typing import Literal, NamedTuple
 from moorings_cloud.engine.model import Reference, Resource
 from moorings_cloud.engine.names import name_of
 from moorings_cloud.engine.provider import ClusterView
+from moorings_core.component_helpers.source_ranges import requested_ranges
 from moorings_core.ports.objects import Object
 
 from .annotations import AWS, Annotations
@@ -50,9 +51,9 @@ def shared_group(view: ClusterView, group: Group) -> str:
 
 def is_open(service: Object, notes: Annotations) -> bool:
     """Return whether everyone may be a client, as far as the Service says."""
-    limited = ("load-balancer-source-ranges", f"{AWS}security-groups", f"{AWS}security-group-prefix-lists")
+    limited = (f"{AWS}security-groups", f"{AWS}security-group-prefix-lists")
     icmp = notes.text(f"{AWS}enable-icmp-for-path-mtu-discovery") != "off"
-    return icmp and not service["spec"].get("loadBalancerSourceRanges") and not any(notes.words(each) for each in limited)
+    return icmp and not requested_ranges(service) and not any(notes.words(each) for each in limited)
 
 
 def needs(service: Object, node_ports: Span) -> frozenset[Need]:

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Collection
 from ipaddress import collapse_addresses, ip_network
 
+from moorings_core.component_helpers.source_ranges import source_networks
 from moorings_core.ports.objects import Object
 
 from .errors import InvalidConfiguration
 
-SOURCE_RANGES = "service.beta.kubernetes.io/load-balancer-source-ranges"
 INTERNAL_ANNOTATIONS = (
     "networking.gke.io/load-balancer-type",
     "cloud.google.com/load-balancer-type",
@@ -22,15 +22,10 @@ PUBLIC_VALUES = ("", "false", "external", "internet-facing")
 
 def source_ranges(service: Object) -> list[str]:
     """Return the ranges of the spec, or else of the annotation; an empty list admits everyone. Raises InvalidConfiguration."""
-    annotation = (service["metadata"].get("annotations") or {}).get(SOURCE_RANGES, "").strip()
-    entries = service["spec"].get("loadBalancerSourceRanges") or (annotation.removesuffix(",").split(",") if annotation else ())
-    ranges = [entry.strip() for entry in entries]
-    for text in ranges:
-        try:
-            ip_network(text, strict=False)
-        except ValueError:
-            raise InvalidConfiguration(f"loadBalancerSourceRanges: {text!r} is no range such as 10.0.0.0/8") from None
-    return ranges
+    try:
+        return list(map(str, source_networks(service)))
+    except ValueError as error:
+        raise InvalidConfiguration(f"loadBalancerSourceRanges: {error} such as 10.0.0.0/8") from None
 
 
 def is_restrictive(ranges: Collection[str]) -> bool:

@@ -9,8 +9,8 @@ import hashlib
 from collections.abc import Iterator, Sequence
 from functools import partial
 
-from moorings_core.addresses import parse_network
 from moorings_core.client.resources import ENDPOINT_SLICES, SECRETS, SERVICES
+from moorings_core.component_helpers.source_ranges import requested_ranges, source_networks
 from moorings_core.ports.dns import SERVICE_NAME
 from moorings_core.ports.gateway import NAMESPACE
 from moorings_core.ports.objects import Key, Object, Resource, key_of
@@ -24,7 +24,6 @@ from .view import Outcome, View
 MAX_NAME = 63
 DISCARD_PORT = 9
 """The target of a Service that only keeps its address; no node serves it"""
-SOURCE_RANGES = "service.beta.kubernetes.io/load-balancer-source-ranges"
 MANAGED_BY = "endpointslice.kubernetes.io/managed-by", "gateway.moorings.dev"
 
 
@@ -58,13 +57,14 @@ def parked_service(view: View, gateway: Object) -> Iterator[tuple[Resource, Obje
 def restrict_sources(view: View, key: Key, frontends: Sequence[Frontend]) -> None:
     """Give frontends the source ranges of their Service, because clients can also reach them at the nodes' own addresses."""
     present = view.get(SERVICES, key)
-    if present is None:
+    if present is None or not requested_ranges(present):
         return
-    annotation = present["metadata"]["annotations"].get(SOURCE_RANGES, "").strip()
-    if texts := present["spec"].get("loadBalancerSourceRanges") or (annotation.split(",") if annotation else []):
-        networks = [parse_network(text.strip()) for text in texts]
-        for frontend in frontends:
-            frontend["sourceRanges"] = [] if None in networks else list(map(str, networks))
+    try:
+        networks = source_networks(present)
+    except ValueError:
+        networks = []  # admits nobody
+    for frontend in frontends:
+        frontend["sourceRanges"] = list(map(str, networks))
 
 
 def service(key: Key, frontends: Sequence[Frontend], address: str = "") -> Object:

@@ -190,7 +190,7 @@ def test_the_scheme_is_the_one_that_the_manifest_has_with_upstreams_controllers(
         (service(annotations={"aws-load-balancer-healthcheck-port": "web"}), "got 'web'"),
         (service(annotations={"aws-load-balancer-scheme": "public"}), "expected internal or internet-facing"),
         (service(port(53, "UDP"), annotations={"aws-load-balancer-ip-address-type": "dualstack"}), "take no UDP"),
-        (service(loadBalancerSourceRanges=["10.0.0.0/40"]), "'10.0.0.0/40' is no range"),
+        (service(loadBalancerSourceRanges=["10.0.0.0/40"]), "'10.0.0.0/40' is not a CIDR range"),
     ],
 )
 def test_what_aws_cannot_make_is_named(given, text):

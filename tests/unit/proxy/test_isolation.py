@@ -8,6 +8,7 @@ import pytest
 
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import ENDPOINT_SLICES, EVENTS, SERVICES
+from moorings_core.component_helpers.source_ranges import ANNOTATION
 from moorings_core.kernel.nftables import wire
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.node import NodeContext
@@ -17,7 +18,7 @@ from moorings_proxy.component import ProxyComponent
 from moorings_proxy.endpoint_selection import SERVICE_NAME, NodeTopology, service_entry, trim_service, trim_slice
 from moorings_proxy.nftables.ruleset import Ruleset
 from moorings_proxy.nftables.service_elements import render
-from moorings_proxy.source_ranges import ANNOTATION, MAX_ELEMENTS
+from moorings_proxy.source_ranges import MAX_ELEMENTS
 from moorings_testing import until
 
 NODE = "192.0.2.10"

@@ -9,6 +9,7 @@ from collections.abc import Sequence
 
 from moorings_core.addresses import is_ip
 from moorings_core.apis.core.service.address_validation import check_addresses, check_families_update, check_update, is_headless
+from moorings_core.component_helpers import source_ranges
 from moorings_core.ports.objects import Object
 from moorings_core.scheme.field_errors import FieldError, Path, duplicate, forbidden, invalid, not_supported, required
 from moorings_core.scheme.validation import legacy_ips
@@ -28,7 +29,6 @@ INGRESS = Path("status.loadBalancer.ingress")
 MODES = ("Proxy", "VIP")
 IP_WORDS = "must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)"
 ONLY_BALANCED = "may only be used when `type` is 'LoadBalancer'"
-RANGES_ANNOTATION = "service.beta.kubernetes.io/load-balancer-source-ranges"
 
 
 def validate(obj: Object) -> list[FieldError]:
@@ -214,16 +214,16 @@ def _shown(port: Object) -> Object:
 
 def _balancing(obj: Object, spec: Object) -> list[FieldError]:
     balanced, found = spec.get("type") == "LoadBalancer", []
-    annotation = (obj.get("metadata", {}).get("annotations") or {}).get(RANGES_ANNOTATION)
+    annotation = (obj.get("metadata", {}).get("annotations") or {}).get(source_ranges.ANNOTATION)
     ranges: Sequence[str] = spec.get("loadBalancerSourceRanges") or ()
     path: Path = SPEC / "LoadBalancerSourceRanges"
     if ranges:
         found += [] if balanced else [forbidden(path, ONLY_BALANCED)]
         found += _cidrs([(path.at(i), text) for i, text in enumerate(ranges)])
     elif annotation is not None:
-        path = (Path("metadata") / "annotations").at(RANGES_ANNOTATION)
+        path = (Path("metadata") / "annotations").at(source_ranges.ANNOTATION)
         found += [] if balanced else [forbidden(path, ONLY_BALANCED)]
-        found += _cidrs([(path, text) for text in annotation.split(",")] if annotation.strip() else [])
+        found += _cidrs([(path, text) for text in source_ranges.requested_ranges(obj)])
     if spec.get("allocateLoadBalancerNodePorts") is not None and not balanced:
         found.append(forbidden(SPEC / "allocateLoadBalancerNodePorts", ONLY_BALANCED))
     kind = spec.get("loadBalancerClass")
