@@ -56,7 +56,7 @@ class MetalController:
         self._told: dict[Key, dict[str, str]] = {}
         self._metallb: MetalLbReports | None = None
         if metallb:
-            objects = MetalLbObjects(client, pools, config or ClusterConfig())
+            objects = MetalLbObjects(client, pools, config or ClusterConfig(), on_node=False)
             objects.on_change = self._reload_pools
             self._metallb = MetalLbReports(client, objects, self._events, self._allocator.use_of)
 

@@ -16,7 +16,7 @@ from moorings_cloud.metal.metallb import definitions as metallb
 from moorings_cloud.metal.pools import parse_pools
 from moorings_cni.bgp import parse_config, part
 from moorings_core.bird.daemon import BALANCERS, PODS, Bird
-from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SERVICES
+from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SECRETS, SERVICES
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.programs import SEARCH
 from moorings_testing import until
@@ -190,4 +190,17 @@ async def test_metallbs_objects_choose_peers_nodes_and_communities(segment, rout
         await until(lambda: all(text in segment.run("client", *command) for text in ("(64512,7)", "(1, 2, 3)")), "the communities arrive")
         assert "" not in await spread(segment, 4)
         await client.patch(metallb.BGP_ADVERTISEMENTS, "edge", metallb.NAMESPACE, {"spec": {"peers": ["another"]}})
+        await routed(segment)
+
+
+async def test_a_peers_password_may_be_in_a_secret(segment, router, api) -> None:
+    client = api.client
+    async with cluster(segment, client, (), routers=Routers({}, router.directory), metallb=True):
+        await configure(client, metallb.POOLS, "public", addresses=[f"{ADDRESS}/32"])
+        await configure(client, metallb.BGP_ADVERTISEMENTS, "plain")
+        await configure(client, metallb.PEERS, "tor", myASN=64512, peerASN=64513, peerAddress="172.31.0.1", passwordSecret={"name": "tor"})
+        metadata = {"name": "tor", "namespace": metallb.NAMESPACE}
+        await client.create(SECRETS, {"metadata": metadata, "type": "kubernetes.io/basic-auth", "stringData": {"password": "tide"}})
+        await routed(segment, "n1", "n2")
+        await client.delete(SECRETS, "tor", metallb.NAMESPACE)
         await routed(segment)

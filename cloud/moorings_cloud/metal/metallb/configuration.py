@@ -23,7 +23,7 @@ from .definitions import BFD_PROFILES, BGP_ADVERTISEMENTS, COMMUNITIES, L2_ADVER
 from .peers import Selectors, bfd_interval, parse_peer
 
 T = TypeVar("T")
-UNSUPPORTED = frozenset({"vrf", "interface", "dynamicASN", "localASN", "passwordSecret", "minimumTtl"})
+UNSUPPORTED = frozenset({"vrf", "interface", "dynamicASN", "localASN", "minimumTtl"})
 """Fields without which a session would reach another router, or be less protected"""
 IGNORED = frozenset(
     {"preferredNodeSelectors", "routerID", "keepaliveTime", "connectTime", "detectMultiplier", "echoMode", "echoInterval", "passiveMode"}
@@ -57,8 +57,14 @@ class Permits:
 class Configuration:
     """All pools, advertisements and peers. warnings: what is wrong with an object, by its resource and name."""
 
-    def __init__(self, objects: Mapping[Resource, Sequence[Object]], fixed: Sequence[Pool], reserved: Mapping[str, Range]) -> None:
-        """objects: of MetalLB's kinds and of moorings' IPAddressPool; fixed: the pools of the cluster file."""
+    def __init__(
+        self,
+        objects: Mapping[Resource, Sequence[Object]],
+        fixed: Sequence[Pool],
+        reserved: Mapping[str, Range],
+        passwords: Mapping[str, str] | None = None,
+    ) -> None:
+        """objects: of MetalLB's kinds and of moorings' IPAddressPool; fixed: the pools of the cluster file; passwords: by Secret."""
         self._objects = objects
         self.warnings: dict[tuple[Resource, str], str] = {}
         own, self.own_problems = choose_pools(fixed, objects.get(pool_definition.POOLS, ()), reserved)
@@ -71,7 +77,7 @@ class Configuration:
         self._governed = self._metallb_pools.union(*((obj.get("spec") or {}).get("ipAddressPools") or () for obj in advertisements))
         aliases = (alias for spec in self._read(COMMUNITIES, dict).values() for alias in spec.get("communities") or ())
         self._aliases = {alias.get("name"): alias.get("value", "") for alias in aliases}
-        self.peers = self._read(PEERS, partial(parse_peer, bfd_intervals=self._read(BFD_PROFILES, bfd_interval)))
+        self.peers = self._read(PEERS, partial(parse_peer, bfd_intervals=self._read(BFD_PROFILES, bfd_interval), passwords=passwords or {}))
         self._layer2 = self._read(L2_ADVERTISEMENTS, self._advertisement)
         self._bgp = self._read(BGP_ADVERTISEMENTS, self._advertisement)
         self._drop_conflicts()

@@ -42,11 +42,12 @@ class Selectors:
 
 @dataclass(frozen=True, slots=True)
 class Peer:
-    """A BGPPeer. source: the node address that the session has to come from, "" for any."""
+    """A BGPPeer. source: the node address that the session has to come from, "" for any. secret: the name in `passwordSecret`."""
 
     neighbor: Neighbor
     nodes: Selectors
     source: str
+    secret: str
 
     def is_for(self, node: Object, addresses: Sequence[str]) -> bool:
         """Whether a node with these InternalIPs has the session. It comes from the first one of the router's family."""
@@ -55,8 +56,8 @@ class Peer:
         return bool(local) and self.source in ("", local) and self.nodes.match(node)
 
 
-def parse_peer(spec: Object, bfd_intervals: Mapping[str, int]) -> Peer:
-    """Read a BGPPeer; bfd_intervals: of the usable profiles. Raises ValueError, NetworkError."""
+def parse_peer(spec: Object, bfd_intervals: Mapping[str, int], passwords: Mapping[str, str]) -> Peer:
+    """Read a BGPPeer; bfd_intervals: of the usable profiles; passwords: by Secret. Raises ValueError, NetworkError."""
     for field in ("myASN", "peerASN", "peerAddress"):
         if not spec.get(field):
             raise ValueError(f"spec.{field} is required")
@@ -65,14 +66,12 @@ def parse_peer(spec: Object, bfd_intervals: Mapping[str, int]) -> Peer:
     profile = spec.get("bfdProfile", "")
     if profile and profile not in bfd_intervals:
         raise ValueError(f"spec.bfdProfile: there is no usable BFDProfile {profile}")
-    password = spec.get("password", "")
-    if len(password.encode()) > MAX_PASSWORD_BYTES or not password.isprintable():
-        raise ValueError(f"spec.password: expected at most {MAX_PASSWORD_BYTES} bytes of printable text")
+    secret = (spec.get("passwordSecret") or {}).get("name", "")
     address = _address(spec, "peerAddress")
     router = {
         "address": address,
         "asn": spec["peerASN"],
-        "password": password,
+        "password": _password(spec, secret, passwords),
         "hold": int(parse_duration(spec.get("holdTime") or "0")) or HOLD_SECONDS,
         "bfd": bfd_intervals.get(profile, False),
     }
@@ -81,12 +80,28 @@ def parse_peer(spec: Object, bfd_intervals: Mapping[str, int]) -> Peer:
     config = parse_config("spec", {"asn": spec["myASN"], "peers": [router]})
     assert config is not None
     versions = ("4", "6") if spec.get("dualStackAddressFamily") else ("6" if ":" in address else "4",)
-    return Peer(Neighbor(config, versions), Selectors.parse(spec, "nodeSelectors"), _address(spec, "sourceAddress"))
+    return Peer(Neighbor(config, versions), Selectors.parse(spec, "nodeSelectors"), _address(spec, "sourceAddress"), secret)
 
 
 def bfd_interval(spec: Object) -> int:
     """Return the milliseconds between the packets of a BFDProfile: sessions have one interval for both directions."""
     return int(max(spec.get("receiveInterval", BFD_MILLISECONDS), spec.get("transmitInterval", BFD_MILLISECONDS)))
+
+
+def _password(spec: Object, secret: str, passwords: Mapping[str, str]) -> str:
+    field = "password"
+    password: str = spec.get(field, "")
+    if any((spec.get("passwordSecret") or {}).values()):
+        if password:
+            raise ValueError("spec.password can't be combined with spec.passwordSecret")
+        field = "passwordSecret"
+        if not (password := passwords.get(secret, "")):
+            raise ValueError(
+                f"spec.{field}: the peer's namespace has no Secret {secret!r} of type kubernetes.io/basic-auth with a password"
+            )
+    if not password.isprintable() or len(password.encode()) > MAX_PASSWORD_BYTES:
+        raise ValueError(f"spec.{field}: expected at most {MAX_PASSWORD_BYTES} bytes of printable text")
+    return password
 
 
 def _address(spec: Object, field: str) -> str:

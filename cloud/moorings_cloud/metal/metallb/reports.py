@@ -1,4 +1,4 @@
-"""The controller's part for MetalLB's objects: installs their kinds, and writes their statuses and Events."""
+"""The controller's part for MetalLB's objects: installs their kinds, and writes their statuses, Events and passwords."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from moorings_core.ports.client import Client
 
 from .definitions import GROUP, NAMESPACE, POOLS, install
 from .objects import MetalLbObjects
+from .passwords import PasswordCopier
 
 
 class MetalLbReports:
@@ -21,6 +22,7 @@ class MetalLbReports:
         self._client = client
         self._events = events
         self._reported: dict[str, str] = {}
+        self._copier = PasswordCopier(client)
         self.objects = objects
         self.statuses = PoolStatusWriter(client, objects.informers[POOLS], use_of, NAMESPACE)
 
@@ -30,11 +32,15 @@ class MetalLbReports:
         async with asyncio.TaskGroup() as group:
             for informer in self.objects.informers.values():
                 group.create_task(informer.run())
+            group.create_task(self._copier.informer.run())
+            group.create_task(self._copier.run())
             if owns_pools:
                 group.create_task(self.statuses.run())
 
     def report(self) -> None:
-        """Create an Event for each new warning, and queue the pools' statuses."""
+        """Create an Event for each new warning, and queue the pools' statuses and the peers' passwords."""
+        peers = self.objects.configuration.peers.values()
+        self._copier.publish({peer.secret: peer.neighbor.config.routers[0].password for peer in peers if peer.secret})
         warnings = self.objects.configuration.warnings
         self.statuses.problems = {name: text for (resource, name), text in warnings.items() if resource == POOLS}
         self.statuses.changed(key.name for key in self.objects.informers[POOLS].items)

@@ -70,6 +70,7 @@ MOORINGS_ROLES: Object = {
             "rules": [
                 "get,list,watch||configmaps|moorings",  # the cluster file
                 "get||secrets|moorings",  # its passwords
+                "list,watch||secrets|moorings-bgp-passwords",  # the speaker: passwords of MetalLB's BGPPeers
                 f"get,update||configmaps|{CLAIMS}",  # which node has which block of the pod CIDRs
                 "create||services",  # kube-dns, created by whichever node is first
                 "create,update,delete|discovery.k8s.io|endpointslices",  # its endpoints, one slice a node
