@@ -87,8 +87,16 @@ def apply(kubeconfig: Path, config: Path | None, output: str, dry_run: bool = Fa
 @OUTPUT
 @click.option("--delete-disks", is_flag=True, help="with --cluster and --delete: also delete its disks and snapshots, with their data")
 @DRY_RUN
+@click.option("--force", is_flag=True, help="with --cluster: also if the kubeconfig's cluster can't be asked whether it is that one")
 def sweep(
-    kubeconfig: Path, config: Path | None, delete: bool, cluster: str, output: str, delete_disks: bool = False, dry_run: bool = False
+    kubeconfig: Path,
+    config: Path | None,
+    delete: bool,
+    cluster: str,
+    output: str,
+    delete_disks: bool = False,
+    dry_run: bool = False,
+    force: bool = False,
 ) -> None:
     """List resources that have the cluster's owner tag and no Service any more, with their age.
 
@@ -97,14 +105,16 @@ def sweep(
     import asyncio
 
     from . import output as show
-    from . import session, verbs
+    from . import running_cluster, verbs
 
+    if not cluster and click.get_current_context().get_parameter_source("cluster") is click.core.ParameterSource.COMMANDLINE:
+        raise click.UsageError("--cluster is empty: give the UID of the former cluster's namespace kube-system")
     if cluster and config is None:
         raise click.UsageError("--cluster needs --config: a cluster that is gone can't say which cloud it was in")
     if delete_disks and not (cluster and delete):
         raise click.UsageError("--delete-disks needs --cluster and --delete")
-    if cluster and delete and asyncio.run(session.is_running(kubeconfig, cluster)):
-        raise click.UsageError(f"--cluster {cluster} is the running cluster of {kubeconfig}: stop its servers first, or omit --cluster")
+    if cluster and delete:
+        asyncio.run(running_cluster.refuse_running(kubeconfig, cluster, force=force))
     delete = delete and not dry_run
     if cluster and config:
         found = asyncio.run(verbs.sweep_cluster(config, cluster, delete=delete, delete_disks=delete_disks))

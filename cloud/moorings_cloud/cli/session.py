@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager
 from pathlib import Path
 
 from moorings_cloud.controller.component import CloudController
 from moorings_core.client.http import HttpClient
 from moorings_core.client.kubeconfig import Credentials
-from moorings_core.client.resources import CONFIG_MAPS, NAMESPACES
+from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.config import load_file, load_text
 from moorings_core.config.backends import create
 from moorings_core.ports.client import Client
@@ -39,17 +39,6 @@ async def controller_of(kubeconfig: Path, file: Path | None) -> AsyncIterator[Cl
 def controller_without_cluster(file: Path) -> CloudController:
     """Return the controllers of a cloud whose cluster is gone: nothing can be asked of that. Raises MooringsError."""
     return _made(HttpClient(Credentials("https://cluster.invalid")), load_file(file))
-
-
-async def is_running(kubeconfig: Path, cluster: str) -> bool:
-    """Whether a kubeconfig leads to a cluster that answers and has this UID."""
-    with suppress(MooringsError, OSError):
-        client = HttpClient.from_kubeconfig(kubeconfig, timeout=5)
-        try:
-            return bool((await client.get(NAMESPACES, "kube-system"))["metadata"]["uid"] == cluster)
-        finally:
-            await client.close()
-    return False
 
 
 async def _cluster_file(client: Client) -> ClusterConfig:

@@ -1,0 +1,46 @@
+"""The guard of `sweep --cluster`: whether the cluster that is said to be gone still runs."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+
+import click
+import yaml
+
+from moorings_core.client.http import HttpClient
+from moorings_core.client.resources import NAMESPACES
+from moorings_core.ports.errors import MooringsError, reason_of
+from moorings_core.text_files import read_text
+
+TIMEOUT = 5
+
+
+async def refuse_running(kubeconfig: Path, cluster: str, *, force: bool) -> None:
+    """Raise UsageError if a kubeconfig, or a list as in KUBECONFIG, leads to the cluster of this UID. force: not if that is unknown."""
+    files = [kubeconfig] if os.path.exists(kubeconfig) else [Path(part) for part in str(kubeconfig).split(os.pathsep) if part]
+    for file in files:
+        try:
+            uid = await _running_uid(file)
+        except Exception as error:  # whatever went wrong, it does not show that the cluster is gone
+            if force:
+                continue
+            advice = "If that cluster is gone, add --force"
+            raise click.UsageError(f"can't tell whether {file} leads to the cluster {cluster}: {reason_of(error)}. {advice}") from error
+        if uid == cluster:
+            raise click.UsageError(f"--cluster {cluster} is the running cluster of {file}: stop its servers first, or omit --cluster")
+
+
+async def _running_uid(kubeconfig: Path) -> str | None:
+    """Return the UID of a kubeconfig's cluster; None if it names no cluster, or nothing listens at the server's address."""
+    if not kubeconfig.exists() or not (yaml.safe_load(read_text(kubeconfig)) or {}).get("clusters"):
+        return None
+    client = HttpClient.from_kubeconfig(kubeconfig, timeout=TIMEOUT)
+    try:
+        return str((await client.get(NAMESPACES, "kube-system"))["metadata"]["uid"])
+    except MooringsError as error:
+        if isinstance(error.__cause__, ConnectionRefusedError):
+            return None
+        raise
+    finally:
+        await client.close()
