@@ -19,7 +19,7 @@ from moorings_gateway.parameters import selects
 
 from .backends import policy_targets
 from .classes import IS_DEFAULT
-from .ingress_hosts import host_settings, hosts_of
+from .ingress_hosts import domains_of, host_settings, hosts_of
 from .listeners import parent_of
 from .load_balancer import MANAGED_BY
 from .node_access import NODE_USER
@@ -38,7 +38,7 @@ INDEXES: Mapping[Resource, Mapping[str, Callable[[Object], Iterable[str]]]] = {
     own.REFERENCE_GRANTS: {"namespace": lambda obj: [obj["metadata"]["namespace"]]},
     own.LISTENER_SETS: {"parent": lambda obj: [str(parent_of(obj))]},
     own.BACKEND_TLS_POLICIES: {"target": lambda obj: set(policy_targets(obj))},
-    own.INGRESSES: {"host": hosts_of, "setting": lambda obj: set(host_settings(obj))},
+    own.INGRESSES: {"host": hosts_of, "domain": domains_of, "setting": lambda obj: set(host_settings(obj))},
     own.INGRESS_CLASSES: {"default": lambda obj: [obj["metadata"]["annotations"].get(IS_DEFAULT, "")]},
     NODES: {"selected": lambda obj: ["true"] * obj["selected"]},
 }

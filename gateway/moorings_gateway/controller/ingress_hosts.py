@@ -1,6 +1,7 @@
 """What the Ingresses of one host mean for each other: which paths are taken, and the settings that hold for the whole host.
 
 A host's namespaces are ranked by how long they have had it. An Ingress is affected only by its own namespace and by earlier ones.
+The same goes for the hosts below a wildcard, taken together.
 """
 
 from __future__ import annotations
@@ -8,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Container, Iterator
 from dataclasses import dataclass
 
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of
 from moorings_gateway.matching import host_patterns, path_key
 from moorings_gateway.model import MAX_PATH
 from moorings_gateway.patterns import literal_prefix
@@ -47,6 +48,16 @@ def tls_hosts(ingress: Object) -> set[str]:
     hosts = hosts_of(ingress)
     listed = {name for tls in ingress["spec"].get("tls") or () for name in tls.get("hosts") or hosts}
     return {host for host in hosts if covers(listed, host)}
+
+
+def domains_of(ingress: Object) -> set[str]:
+    """Return "NAMESPACE/WILDCARD" for each wildcard that would cover one of an Ingress' hosts."""
+    return {str(Key(key_of(ingress).namespace, wildcard_of(host))) for host in hosts_of(ingress) if host}
+
+
+def excludes_others(ingress: Object) -> bool:
+    """Whether an Ingress keeps some namespaces from its hosts altogether."""
+    return _is_exclusive(ingress) and not _shares_with(ingress, "*")
 
 
 def host_settings(ingress: Object) -> Iterator[str]:
@@ -99,8 +110,14 @@ class Neighbours:
                 return other
         return None
 
+    def is_first(self, host: str) -> bool:
+        """Whether no other namespace has an earlier right to a host."""
+        return not (self._seniors(host) or self._wildcard_owner(host, self._namespace))
+
     def path_conflict(self, host: str, claim: Claim | None) -> str:
         """Return why a path of a host can't be used, "" if it can. claim: None for a fallback, which takes from no path."""
+        if owner := self._wildcard_owner(host, self._namespace):
+            return self._conflict(owner)
         for other in self._unshared(host):
             if _is_exclusive(other) or (claim and any(map(claim.takes_from, _claims(other, host)))):
                 return self._conflict(other)
@@ -119,6 +136,8 @@ class Neighbours:
 
     def certificate_conflict(self, host: str, *, has_rule: bool) -> str:
         """Return why no certificate can be set for a host, "" if one can."""
+        if owner := self._wildcard_owner(host, self._namespace):
+            return self._conflict(owner)
         for pattern in (host,) if has_rule else filter(None, host_patterns(host, one_label=True)):
             for other in self._unshared(pattern):
                 if _is_exclusive(other) or other["spec"].get("tls"):
@@ -129,20 +148,46 @@ class Neighbours:
         return f"it belongs to Ingress {key_of(other)}, which can allow this with the annotation {PREFIX}{SHARED_WITH}: {self._namespace}"
 
     def _unshared(self, host: str) -> Iterator[Object]:
-        for other in self._seniors(host):
-            allowed = {name.strip() for name in other["metadata"]["annotations"].get(PREFIX + SHARED_WITH, "").split(",")}
-            if allowed.isdisjoint(("*", self._namespace)):
-                yield other
+        return (other for other in self._seniors(host) if not _shares_with(other, self._namespace))
+
+    def _wildcard_owner(self, host: str, namespace: str) -> Object | None:
+        """Return an Ingress whose wildcard keeps a namespace from a host: any rule for the host would outrank the wildcard's."""
+        view = self._view
+        wildcard = wildcard_of(host)
+        if host in ("", wildcard):
+            return None
+        served = [other for other in view.select(INGRESSES, "host", wildcard) if serves_ingress(view, other)]
+        first = min(served, key=lambda other: view.host_ages.order(other, wildcard), default=None)
+        if first is None or key_of(first).namespace == namespace:
+            return None
+        owners = [other for other in served if key_of(other).namespace == key_of(first).namespace and not _shares_with(other, namespace)]
+        if not owners:
+            return None
+        first_use = view.derived(_first_use, Key(namespace, wildcard))
+        return None if first_use and first_use < view.host_ages.order(first, wildcard) else owners[0]
 
     def _seniors(self, host: str) -> list[Object]:
         """Return a host's Ingresses in the namespaces that had it before this one."""
         if host not in self._earlier:
             served = [other for other in self._view.shared(INGRESSES, "host", host, self._namespace) if serves_ingress(self._view, other)]
+            served = [other for other in served if not self._wildcard_owner(host, key_of(other).namespace)]
             served.sort(key=lambda other: self._view.host_ages.order(other, host))
             ranking = [*(key_of(other).namespace for other in served), self._namespace]
             earlier = set(ranking[: ranking.index(self._namespace)])
             self._earlier[host] = [other for other in served if key_of(other).namespace in earlier]
         return self._earlier[host]
+
+
+def _first_use(view: View, domain: Key) -> list[int | str] | None:
+    """Return the order of a namespace's oldest host below a wildcard. domain: the namespace and the wildcard."""
+    served = (ingress for ingress in view.select(INGRESSES, "domain", str(domain)) if serves_ingress(view, ingress))
+    orders = (view.host_ages.order(ingress, host) for ingress in served for host in hosts_of(ingress) if wildcard_of(host) == domain.name)
+    return min(orders, default=None)
+
+
+def _shares_with(ingress: Object, namespace: str) -> bool:
+    allowed = {name.strip() for name in ingress["metadata"]["annotations"].get(PREFIX + SHARED_WITH, "").split(",")}
+    return not allowed.isdisjoint(("*", namespace))
 
 
 def _is_exclusive(ingress: Object) -> bool:

@@ -23,13 +23,14 @@ from .classes import HTTP, HTTPS, class_problem, ingress_addresses, serves_ingre
 from .conditions import Problem, status_of
 from .ingress_annotations import options_of
 from .ingress_certificates import certificates_of
-from .ingress_hosts import ACME, CLIENT_CERTIFICATE, SHARED_WITH, TLS, Claim, Neighbours, hosts_of, tls_hosts
+from .ingress_hosts import ACME, CLIENT_CERTIFICATE, SHARED_WITH, TLS, Claim, Neighbours, excludes_others, hosts_of, tls_hosts
 from .unenforced import has_restriction
 from .view import Outcome, View
 
 TO_HTTPS: Actions = {"redirect": {"scheme": "https", "statusCode": 308}}
 PATHS = 1
 FALLBACKS = 2
+LAST = 3
 ROOT = Claim.of({"pathType": "Exact", "path": "/"}, False)
 LOOKS_LIKE_REGEX = re.compile(r"[*(\[]")
 
@@ -135,6 +136,9 @@ class _Translation:
                 yield from self._rules(
                     "spec.defaultBackend", host, ("Prefix", "/"), self._backend("spec.defaultBackend", default), FALLBACKS
                 )
+            if host and excludes_others(self._ingress) and self._neighbours.is_first(host):
+                rule = self._rule(SHARED_WITH, host, ("Prefix", "/"), LAST)  # or any namespace's wildcard would get the other paths
+                yield {**rule, "hosts": [(HTTP, host), (HTTPS, host)], "actions": {"status": 404}}
             if options.www_redirect and (other := _other_name(host)) and self._is_free("from-to-www-redirect", other, None):
                 yield self._redirect("from-to-www-redirect", other, ("Prefix", "/"), {"hostname": host, "statusCode": 308})
 

@@ -132,6 +132,25 @@ async def test_a_later_namespace_gets_only_free_paths(world):
     assert await answers("third, other") == ["a", 308, 308, 503, 308]
 
 
+async def test_a_wildcard_reserves_its_hosts_until_it_shares_them(world):
+    rival = ingress("rival", rule("app.wild.test"), rule("own.wild.test"), annotations=ELSEWHERE, tls=[{"secretName": "rival"}])
+    await world.apply(certificate("wild", "*.wild.test"), secured("wild", "*.wild.test"))
+    await world.apply(foreign(certificate("rival", "app.wild.test")), foreign(rival))
+    await world.apply(ingress("own", rule("own.wild.test", ("Exact", "/", "b"))))
+    assert [await world.who(f"https://{name}.wild.test/") for name in ("app", "own")] == ["a", "b"]
+    assert await served(world, "app.wild.test") == ["wild"]
+    assert "default/wild" in await world.event("rival", "HostConflict")
+    await world.api.client.patch(INGRESSES, "wild", "default", {"metadata": {"annotations": {f"{PREFIX}shared-with": "other"}}})
+    await world.settled()
+    assert (await world.who("https://app.wild.test/"), await served(world, "app.wild.test")) == (302, ["rival"])
+
+
+async def test_a_later_wildcard_gets_no_path_of_an_unshared_host(world):
+    await world.apply(ingress("bank", rule("bank.city.test", ("Prefix", "/app", "a")), annotations={f"{PREFIX}shared-with": ""}))
+    await world.apply(foreign(ingress("city", rule("*.city.test"), annotations=ELSEWHERE)))
+    assert [await world.who(f"http://{url}") for url in ("bank.city.test/app", "bank.city.test/login", "x.city.test/")] == ["a", 404, 302]
+
+
 async def test_a_restricted_path_in_conflict_does_not_fall_to_an_open_one(world):
     await world.apply(ingress("portal"), foreign(ingress("team", rule("portal.test", ("Prefix", "/team", "a")), annotations=ELSEWHERE)))
     assert await world.who("http://portal.test/team/admin") == 302
