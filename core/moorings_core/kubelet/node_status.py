@@ -16,7 +16,7 @@ from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path
 
-from moorings_core import release
+from moorings_core import problems, release
 from moorings_core.client.events import EventRecorder, EventType
 from moorings_core.client.resources import LEASES, NODES
 from moorings_core.component_helpers.node_features import RESIZE_INITIAL, RESIZE_POD, RESTART_ALL
@@ -24,7 +24,7 @@ from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.cloud import PROVIDED_IP, UNINITIALIZED
 from moorings_core.ports.cluster import KubeletConfig, Timing
-from moorings_core.ports.errors import AlreadyExists, ApiError, NotFound
+from moorings_core.ports.errors import AlreadyExists, ApiError, Forbidden, NotFound
 from moorings_core.ports.node import FOLLOWS_SWAPS, READS_PASSWORDS, RECLAIMED
 from moorings_core.ports.objects import Object
 from moorings_core.ports.runtime import Runtime, RuntimeFailure
@@ -157,7 +157,14 @@ class NodeStatus:
         except AlreadyExists:
             there = await self._client.get(NODES, self._facts.name)
             patch = {"metadata": known | {"labels": {**own, **node_labels.changed(given, there)}}}
+        try:
             return await self._client.patch(NODES, self._facts.name, "", patch)
+        except Forbidden as error:  # the node's pods still need their agent
+            annotations = {name: value for name, value in known["annotations"].items() if name != node_labels.GIVEN}
+            node = await self._client.patch(NODES, self._facts.name, "", {"metadata": {"annotations": annotations}})
+            log.error("the node's labels were refused", error=str(error))
+            problems.report("labels", f"--label is not applied: {error}; then restart the agent")
+            return node
 
     async def _renew(self) -> None:
         while True:

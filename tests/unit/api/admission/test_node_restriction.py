@@ -17,6 +17,8 @@ from moorings_core.ports.errors import Forbidden
 from moorings_core.ports.network import CLAIMS, RANGES
 from moorings_core.ports.objects import Resource
 from moorings_core.protos import csi_pb2 as csi
+from moorings_core.swaps.choice import Choice
+from moorings_core.swaps.directives import Directive, Stage, annotation, encode
 from tests.unit.access.world import GROUPS, PLURALS, World, obj
 
 DRIVER, LABEL = "image.csi.moorings.dev", "topology.image.csi.moorings.dev/node"
@@ -308,3 +310,14 @@ def test_a_node_takes_part_in_leader_election_for_service_addresses(world):
     assert "existing Services" in written(world, "CREATE", changed(LEASE, "metadata|name", "metal-other"))
     taken = changed(LEASE, "spec|holderIdentity", "three")
     assert written(world, "UPDATE", LEASE, taken) == written(world, "UPDATE", changed(LEASE, "spec|holderIdentity", ""), LEASE) == ""
+
+
+def test_a_registered_node_cannot_join_the_gateways_selector(world):
+    text = "gateway: {backend: haproxy, parameters: {nodeSelector: {edge: a}}}"
+    directive = Directive("id", "swap", Stage.PREPARE, Choice(), Choice("haproxy", {"nodeSelector": {"edge": "b"}}))
+    stored = obj("ConfigMap", "moorings", "kube-system", data={"cluster.yaml": text})
+    world.put(changed(stored, "metadata|annotations", {annotation("gateway"): encode(directive)}))
+    selected, next_selected, other = (changed(node("one"), "metadata|labels|edge", value) for value in "abc")
+    assert "kubectl label --overwrite node one edge=a" in written(world, "UPDATE", selected, other)
+    assert "edge=b" in written(world, "UPDATE", next_selected, node("one"), "status")
+    assert [written(world, "CREATE", selected), *(written(world, "UPDATE", new, selected) for new in (selected, other))] == [""] * 3

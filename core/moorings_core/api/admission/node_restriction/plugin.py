@@ -21,7 +21,7 @@ from moorings_core.pki import renewal
 from moorings_core.ports.objects import Key, Object, Resource
 from moorings_core.ports.simulation import SIMULATED
 
-from . import network, snapshots, volumes
+from . import gateway, network, snapshots, volumes
 from .snapshots import GROUP_SNAPSHOT, VOLUME_SNAPSHOT
 
 OWN_LABELS = {
@@ -130,6 +130,8 @@ class NodeRestriction:
         if why := network.announced_ranges(self._view, new, old):
             return f"{who} {why}"
         labels, had = metadata.get("labels") or {}, before.get("labels") or {}
+        if operation == "UPDATE" and (why := gateway.selector_labels(self._view, labels, had)):
+            return f"{who} {why}"
         changed = sorted(k for k in {*labels, *had} if labels.get(k) != had.get(k) and is_reserved_label(k))
         if not changed:
             return ""
