@@ -13,6 +13,9 @@ import orjson
 from moorings_core.ports.objects import Object
 from moorings_core.release import FORMATS, require_format
 
+HTTP = "ingress:80"
+HTTPS = "ingress:443"
+"""The frontends of all Ingresses"""
 KEY = "fragment.json"
 MAX_BYTES = 1000 * 1000
 """Of a fragment: a Secret holds 1 MiB"""
@@ -140,6 +143,8 @@ class Frontend(TypedDict):
     ingress: NotRequired[bool]
     clientCa: NotRequired[str]
     clientOptional: NotRequired[bool]
+    standbyPort: NotRequired[int]
+    """A second node port, while `nodePorts` is swapped"""
     sourceRanges: NotRequired[list[str]]
     """Those of its Service; an empty list admits nobody from outside"""
 
@@ -194,6 +199,11 @@ def decode(secret: Object) -> Fragment:
             rule["actions"] = shared[rule.pop("sharedActions")]
     fragment: Fragment = stored
     return fragment
+
+
+def node_ports(frontend: Frontend) -> list[int]:
+    """Return the ports on which nodes listen for a frontend."""
+    return [frontend["nodePort"], frontend["standbyPort"]] if "standbyPort" in frontend else [frontend["nodePort"]]
 
 
 def is_udp(frontend: Frontend) -> bool:

@@ -40,11 +40,6 @@ def namespace_ports(parameters: Mapping[str, Any]) -> int:
     return int(parameters.get("nodePortsPerNamespace") or max(len(port_range(parameters)) // 2, MAX_LISTENERS))
 
 
-def selects(parameters: Mapping[str, Any], labels: Mapping[str, str]) -> bool:
-    """Whether a node with some labels serves."""
-    return all(labels.get(name) == value for name, value in (parameters.get("nodeSelector") or {}).items())
-
-
 def _ports(value: Any) -> str:
     found = re.fullmatch(r"([0-9]{1,5})-([0-9]{1,5})", str(value))
     return "" if found and 1024 <= int(found[1]) < int(found[2]) < 65536 else f"expected a range of ports above 1023, such as {NODE_PORTS}"

@@ -62,6 +62,7 @@ from moorings_core.ports.runtime import Features, Runtime, RuntimeContext, Runti
 from moorings_core.supervise import Run, run_all, supervise, until
 from moorings_core.swaps.cloud.node import NodeClouds
 from moorings_core.swaps.dns.node import DnsSwap
+from moorings_core.swaps.gateway.node import GatewaySwap
 from moorings_core.swaps.network.node import NetworkSwap
 from moorings_core.swaps.services.node import ProxySwap
 from moorings_core.swaps.storage.node import StorageSwap
@@ -264,6 +265,7 @@ class Agent:
         found["storage"] = StorageSwap(context).run
         found["volume moves"] = self._movers.run
         found["cloud"] = NodeClouds(context).run
+        found["gateway"] = GatewaySwap(context).run
         return found | {addon.component: partial(run_addon, addon, context) for addon in on_nodes(self._config)}
 
     async def _register(self) -> None:

@@ -29,14 +29,14 @@ class Addon(NamedTuple):
 
 
 def on_nodes(config: ClusterConfig) -> Sequence[Addon]:
-    """Return the addons that an agent runs beside the cloud, which it swaps. A gateway `none` is among them."""
-    gateway = Addon("gateway", "gateway", config.gateway.backend, config.gateway.parameters)
-    return [gateway, *(Addon("addon", addon.name, addon.backend, addon.parameters) for addon in config.addons)]
+    """Return the addons that run as the file said at the process' start: all but cloud and gateway, which are swapped."""
+    return [Addon("addon", addon.name, addon.backend, addon.parameters) for addon in config.addons]
 
 
 def with_own_user(config: ClusterConfig) -> Sequence[Addon]:
     """Return the addons that run beside the API server as a user of their own, with the rights that they declare."""
-    return [addon for addon in on_nodes(config) if (addon.port, addon.backend) != ("gateway", "none")]
+    gateway = Addon("gateway", "gateway", config.gateway.backend, config.gateway.parameters)
+    return on_nodes(config) if gateway.backend == "none" else [gateway, *on_nodes(config)]
 
 
 async def run_addon(addon: Addon, context: NodeContext | ServerContext, elect: Callable[[Run], Run] = lambda run: run) -> None:

@@ -1,27 +1,30 @@
 """Access rights of addons. Beside the API server each has a user of its own; on nodes they use the agent's credentials.
 
 ClusterRoles with the rules that an addon declares are reconciled when a server starts: those of addons that are no longer in the cluster
-file are deleted.
+file are deleted. The gateway's follow the stored cluster file, also at each swap.
 """
 
 from __future__ import annotations
 
 import secrets
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from contextlib import suppress
+from dataclasses import dataclass, replace
 
 from moorings_core.api.context import User
 from moorings_core.client.http import HttpClient
 from moorings_core.client.kubeconfig import Credentials
 from moorings_core.client.resources import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES
+from moorings_core.config import ConfigError, load_text
 from moorings_core.config.addons import Addon, with_own_user
 from moorings_core.config.parameters import declaration
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client, ClientOptions, Create, Delete, Update, Write
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.ports.errors import ApiError, MooringsError
+from moorings_core.ports.errors import ApiError, MooringsError, NotFound
 from moorings_core.ports.objects import Object, Resource
 from moorings_core.ports.parameters import Declaration
+from moorings_core.swaps.stored_file import read_file
 
 log = get_logger(__name__)
 LABEL = "moorings.dev/addon"
@@ -43,8 +46,8 @@ class AddonTokens:
 
     @classmethod
     def create(cls, config: ClusterConfig) -> AddonTokens:
-        """Return new tokens."""
-        return cls({addon.name: secrets.token_urlsafe(32) for addon in with_own_user(config)})
+        """Return new tokens. The gateway always has one, as a swap may bring it; until then its user has no rights."""
+        return cls({name: secrets.token_urlsafe(32) for name in ("gateway", *(addon.name for addon in config.addons))})
 
     @property
     def users(self) -> dict[str, User]:
@@ -59,6 +62,8 @@ class AddonTokens:
 
 async def reconcile_access(client: Client, config: ClusterConfig) -> None:
     """Create, update and delete the ClusterRoles of addons and their bindings."""
+    with suppress(NotFound, ConfigError):
+        config = replace(config, gateway=load_text(await read_file(client)).gateway)
     stored: dict[tuple[Resource, str], Object] = {}
     for resource in (CLUSTER_ROLES, CLUSTER_ROLE_BINDINGS):
         found = await client.list(resource, labels=LABEL)

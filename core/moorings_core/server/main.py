@@ -31,7 +31,7 @@ from moorings_core.client.kubeconfig import Credentials, Pem
 from moorings_core.client.leader_election import LeaderElector
 from moorings_core.client.problem_reports import publish_problems
 from moorings_core.config import ConfigError, audit_policy, load_text, read
-from moorings_core.config.addons import run_addon, with_own_user
+from moorings_core.config.addons import on_nodes, run_addon
 from moorings_core.config.backends import create
 from moorings_core.config.validation import validate
 from moorings_core.kernel import core_dumps, malloc_trim, open_file_limit
@@ -53,6 +53,7 @@ from moorings_core.supervise import Run, run_all
 from moorings_core.swaps.cloud.server import ServerClouds
 from moorings_core.swaps.cloud.steps import CloudSteps
 from moorings_core.swaps.controller import SwapController
+from moorings_core.swaps.gateway.server import GatewaySwap
 from moorings_core.swaps.store.steps import StoreSteps
 from moorings_core.text_files import read_text
 
@@ -337,7 +338,10 @@ def addon_components(
         return {}
     trusted = server.client("system:cloud-controller-manager")
     found: dict[str, Run] = {"cloud": ServerClouds(ServerContext(trusted, config), partial(turn.of, trusted)).run}
-    for addon in with_own_user(config):
+    own = server.client("system:apiserver")
+    elect = partial(turn.of, server.client(user_of("gateway")), "moorings-addon-gateway")
+    found["gateway"] = GatewaySwap(own, client_of("gateway"), partial(reconcile_access, own, config), elect).run
+    for addon in on_nodes(config):
         elect = partial(turn.of, server.client(user_of(addon.name)), f"moorings-addon-{addon.name}")
         found[addon.component] = partial(run_addon, addon, ServerContext(client_of(addon.name), config), elect)
     return found

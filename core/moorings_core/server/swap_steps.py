@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from moorings_core.swaps.dns.steps import DnsSteps
+from moorings_core.swaps.gateway.steps import GatewaySteps
 from moorings_core.swaps.network.steps import NetworkSteps
 from moorings_core.swaps.services.steps import ServicesSteps
 from moorings_core.swaps.steps import Steps
@@ -15,5 +16,5 @@ def port_steps() -> dict[str, Steps]:
         "services": ServicesSteps(),
         "dns": DnsSteps(),
         "storage": Steps(),
-        "gateway": Steps(),
+        "gateway": GatewaySteps(),
     }

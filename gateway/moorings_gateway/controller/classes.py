@@ -2,24 +2,21 @@
 
 from __future__ import annotations
 
-import re
-
 from moorings_core.client.resources import SERVICES
 from moorings_core.ports.gateway import CLASS, CONTROLLER, INGRESS_SERVICE, NAMESPACE
 from moorings_core.ports.objects import Key, Object
-from moorings_gateway.model import Frontend, Listener
+from moorings_gateway.model import HTTP, HTTPS, Frontend, Listener
 from moorings_gateway.resources import GATEWAY_CLASSES, INGRESS_CLASSES
 
 from . import load_balancer, local_issuer
 from .conditions import Problem, conditions, status_of
 from .features import features
+from .ownership import PARAMETERS
 from .references import key_pair
 from .view import Outcome, View
 
-HTTP, HTTPS = "ingress:80", "ingress:443"
 SERVICE = Key(NAMESPACE, INGRESS_SERVICE)
 IS_DEFAULT = "ingressclass.kubernetes.io/is-default-class"
-RESTRICTED_LABEL = re.compile(r"([^/]+\.)?node-(restriction|role)\.kubernetes\.io/")
 CLASS_ANNOTATION = "kubernetes.io/ingress.class"
 DEFAULT_SECRET, DEFAULT_HOST = Key(NAMESPACE, "default-certificate"), "ingress.invalid"
 
@@ -60,17 +57,12 @@ def reconcile_ingress_frontends(view: View, key: Key) -> Outcome:
         outcome.fragment["certificates"] = [{"frontend": HTTPS, "hostname": "", "pems": pems, "order": []}]
     outcome.fragment["frontends"] = frontends if pems else frontends[:1]
     service = load_balancer.service(SERVICE, frontends, view.parameters.get("address", ""))
-    service["metadata"]["annotations"] = dict(view.parameters.get("serviceAnnotations") or {})
+    service["metadata"]["annotations"] = {
+        **(view.parameters.get("serviceAnnotations") or {}),
+        PARAMETERS: view.parameters.get(PARAMETERS, ""),
+    }
     outcome.objects.append((SERVICES, service))
-    _check_node_selector(view, outcome)
     return outcome
-
-
-def _check_node_selector(view: View, outcome: Outcome) -> None:
-    labels = view.parameters.get("nodeSelector")
-    if labels and not any(RESTRICTED_LABEL.match(name) for name in labels) and (service := view.get(SERVICES, SERVICE)):
-        message = "a node may be able to label itself and read the private keys; use a label of node-restriction.kubernetes.io/"
-        outcome.warnings.append((service, "UnprotectedNodeSelector", f"gateway.parameters.nodeSelector: {message}"))
 
 
 def _default_certificate(view: View, outcome: Outcome) -> list[str]:

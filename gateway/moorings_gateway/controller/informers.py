@@ -11,11 +11,10 @@ from moorings_core.addresses import parse_address
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import CONFIG_MAPS, ENDPOINT_SLICES, NAMESPACES, NODES, ROLE_BINDINGS, SECRETS, SERVICES
 from moorings_core.ports.client import Client
-from moorings_core.ports.gateway import NAMESPACE
+from moorings_core.ports.gateway import NAMESPACE, Parameters, selects
 from moorings_core.ports.objects import Object, Resource
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_gateway import resources as own
-from moorings_gateway.parameters import selects
 
 from .backends import policy_targets
 from .classes import IS_DEFAULT
@@ -44,14 +43,14 @@ INDEXES: Mapping[Resource, Mapping[str, Callable[[Object], Iterable[str]]]] = {
 }
 
 
-def informers(client: Client, parameters: Mapping[str, Any]) -> dict[Resource, Informer]:
+def informers(client: Client, parameters: Parameters, standby: Parameters | None = None) -> dict[Resource, Informer]:
     """Return an informer for each kind that reconcilers read or own."""
     scopes: dict[Resource, Any] = {
         ENDPOINT_SLICES: {"labels": "=".join(MANAGED_BY)},
         own.ROLES: {"namespace": NAMESPACE},
         ROLE_BINDINGS: {"namespace": NAMESPACE},
     }
-    found = {NODES: Informer(client, NODES, labels=REAL_NODES, transform=partial(_node, parameters), page=PAGE)}
+    found = {NODES: Informer(client, NODES, labels=REAL_NODES, transform=partial(_node, parameters, standby), page=PAGE)}
     for resource in (*OWNED, *WITH_STATUS, NAMESPACES, own.REFERENCE_GRANTS, own.INGRESS_CLASSES):
         found[resource] = Informer(client, resource, transform=partial(_trimmed, resource), page=PAGE, **scopes.get(resource, {}))
     for resource, indexes in INDEXES.items():
@@ -88,15 +87,17 @@ def _trimmed(resource: Resource, obj: Object) -> Object:
     return kept
 
 
-def _node(parameters: Mapping[str, Any], node: Object) -> Object:
+def _node(parameters: Parameters, standby: Parameters | None, node: Object) -> Object:
     """A node serves while its agent restarts or is not ready; only one that is not heard of is left out."""
     metadata, status = node["metadata"], node.get("status") or {}
+    labels = metadata.get("labels") or {}
     addresses = [
         each["address"] for each in status.get("addresses") or () if each["type"] == "InternalIP" and _is_endpoint(each["address"])
     ]
     return {
         "metadata": {"name": metadata["name"], "resourceVersion": metadata["resourceVersion"]},
-        "selected": selects(parameters, metadata.get("labels") or {}),
+        "selected": selects(parameters, labels) or (standby is not None and selects(standby, labels)),
+        "active": selects(parameters, labels),
         "reachable": own.is_reachable(node),
         "ports": own.served_ports(node),
         "IPv4": next((each for each in addresses if ":" not in each), ""),

@@ -6,10 +6,9 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from moorings_core.ports.objects import Key, Object
-from moorings_gateway.model import Certificate
+from moorings_gateway.model import HTTPS, Certificate
 
 from . import local_issuer, pem
-from .classes import HTTPS
 from .conditions import Problem
 from .ingress_hosts import Neighbours, covers, hosts_of, wildcard_of
 from .references import key_pair

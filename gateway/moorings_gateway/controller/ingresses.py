@@ -12,14 +12,14 @@ from urllib.parse import quote
 
 from moorings_core.ports.objects import Key, Object, key_of
 from moorings_gateway.matching import PLAIN, path_key
-from moorings_gateway.model import MAX_PATH, Actions, Backend, Rule, closed, is_guarded
+from moorings_gateway.model import HTTP, HTTPS, MAX_PATH, Actions, Backend, Rule, closed, is_guarded
 from moorings_gateway.patterns import covering
 from moorings_gateway.resources import INGRESSES
 
 from . import local_issuer, values
 from .annotations import OF_INGRESS, Annotations
 from .backends import service_target
-from .classes import HTTP, HTTPS, class_problem, ingress_addresses, serves_ingress
+from .classes import class_problem, ingress_addresses, serves_ingress
 from .conditions import Problem, status_of
 from .ingress_annotations import options_of
 from .ingress_certificates import certificates_of

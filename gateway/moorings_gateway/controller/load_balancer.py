@@ -124,7 +124,7 @@ def _slices(view: View, found: Object, port: Object, shard: int) -> Iterator[Obj
     for family in found["spec"]["ipFamilies"]:
         key_of_shard = partial(_slice_key, key_of(found), port, family)
         endpoints = [
-            {"addresses": [node[family]], "nodeName": node["metadata"]["name"], "conditions": {"ready": node["reachable"]}}
+            {"addresses": [node[family]], "nodeName": node["metadata"]["name"], "conditions": _conditions(node)}
             for node in view.shard(shard, ENDPOINT_SLICES, key_of_shard)
             if node[family] and port["targetPort"] in node["ports"]
         ]
@@ -137,6 +137,11 @@ def _slices(view: View, found: Object, port: Object, shard: int) -> Iterator[Obj
                 "ports": ports,
                 "endpoints": endpoints,
             }
+
+
+def _conditions(node: Object) -> Object:
+    """A node on standby fails load balancers' health checks, but serves what still reaches it. Source: KEP-1669"""
+    return {"ready": node["reachable"]} if node["active"] else {"ready": False, "serving": node["reachable"], "terminating": True}
 
 
 def _owner(obj: Object) -> Object:

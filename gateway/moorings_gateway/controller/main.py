@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Hashable, Iterator, Mapping
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
@@ -15,16 +15,30 @@ from moorings_core.client.events import EventRecorder
 from moorings_core.client.keyed_worker import KeyedWorker
 from moorings_core.client.resources import NODES, SECRETS, SERVICES
 from moorings_core.ports.client import Client
-from moorings_core.ports.gateway import CONTROLLER, NAMESPACE
+from moorings_core.ports.gateway import CONTROLLER, NAMESPACE, Parameters
 from moorings_core.ports.objects import Key, Object, Resource, key_of
 from moorings_gateway import resources
 
-from . import backends, classes, fragment_size, gateways, ingresses, load_balancer, local_issuer, node_access, routes, shard_work, writer
+from . import (
+    backends,
+    classes,
+    fragment_size,
+    gateways,
+    ingresses,
+    load_balancer,
+    local_issuer,
+    node_access,
+    routes,
+    shard_work,
+    swap_checks,
+    writer,
+)
 from .conditions import Problem
 from .informers import INDEXES, OWNED, essence, informers
 from .install import install
 from .listeners import parent_of
-from .ownership import HOST_AGES, NODE_PORTS, SINGLE_KEY, owner_of
+from .node_ports import NodePorts
+from .ownership import HOST_AGES, NODE_PORTS, PARAMETERS, SINGLE_KEY, STANDBY_PORTS, digest_of, owner_of
 from .shard_work import BINDING, SLICES
 from .view import Cache, Outcome, View, Work
 
@@ -55,19 +69,40 @@ SYNC_SECONDS = 600
 
 
 class GatewayController:
-    """Serves one term as leader."""
+    """The component beside the API server, for any data plane. It is a `ports.gateway.SwappableController`."""
 
     def __init__(self, client: Client, parameters: Mapping[str, Any]) -> None:
         self._client, self._events = client, EventRecorder(client, CONTROLLER)
-        self._queue: KeyedWorker[Work] = KeyedWorker("gateway", self._reconcile)
-        self._informers = informers(client, parameters)
-        self._cache = Cache(self._informers, parameters, self._queue.add)
+        self._parameters = parameters
         self._warned: dict[Work, set[tuple[str, str]]] = {}
+        self.stand_by(None)
+
+    def stand_by(self, parameters: Parameters | None) -> None:
+        """Keep the nodes and ports of a swap's other choice ready as well."""
+        self._standby = parameters
+        self._queue: KeyedWorker[Work] = KeyedWorker("gateway", self._reconcile)
+        self._informers = informers(self._client, self._parameters, parameters)
+        self._cache = Cache(self._informers, self._parameters, self._queue.add)
+        self._cache.node_ports = NodePorts.of(self._parameters, parameters)
+
+    async def refusal(self, present: Parameters) -> str:
+        """Return why these parameters can't replace the present ones, "" if they can."""
+        return await swap_checks.refusal(self._client, self._parameters, present)
+
+    async def awaited(self, nodes: Sequence[Object]) -> str:
+        """Return what is missing until these parameters are in effect, "" if nothing is."""
+        return await swap_checks.awaited(self._client, self._parameters, nodes)
 
     async def run(self) -> None:
         """Run until cancelled."""
-        parameters = self._cache.parameters  # reconcilers see the channel that is installed, which a user may have applied
-        self._cache.parameters = {**parameters, "channel": await install(self._client, parameters.get("channel", "standard"))}
+        try:
+            await self._serve()
+        finally:
+            self.stand_by(self._standby)  # another leader may write before the next term
+
+    async def _serve(self) -> None:
+        channel = await install(self._client, self._parameters.get("channel", "standard"))  # a user may have applied another
+        self._cache.parameters = {**self._parameters, "channel": channel, PARAMETERS: digest_of(dict(self._parameters))}
         async with asyncio.TaskGroup() as tasks:
             for informer in self._informers.values():
                 tasks.create_task(informer.run())
@@ -82,7 +117,8 @@ class GatewayController:
         for secret in self._informers[SECRETS].items.values():
             owner, ports = owner_of(secret), secret["metadata"]["annotations"].get(NODE_PORTS)
             if owner and ports and secret["metadata"]["namespace"] == NAMESPACE:
-                self._cache.node_ports.restore(str(owner), orjson.loads(ports))
+                standby = secret["metadata"]["annotations"].get(STANDBY_PORTS, "{}")
+                self._cache.node_ports.restore(str(owner), orjson.loads(ports), orjson.loads(standby))
             if owner and owner.kind == resources.INGRESSES.kind:
                 host_ages[owner.key] = secret["metadata"]["annotations"].get(HOST_AGES, "")
         self._cache.host_ages.restore(self._informers[resources.INGRESSES].items.values(), host_ages, datetime.now(UTC))
@@ -112,6 +148,7 @@ class GatewayController:
         await asyncio.sleep(0)  # work without writes would never let the server's other tasks run
         shard = () if work.shard is None else (work.shard,)
         outcome = RECONCILERS[work.reconciler](*shard, self._cache.view(work, datetime.now(UTC)), work.key)
+        self._cache.node_ports.add_standby_ports(str(work), outcome.fragment.get("frontends", ()))
         self._queue_certificates(self._cache.count(work, outcome.counts))
         source = self._source(work)
         if (

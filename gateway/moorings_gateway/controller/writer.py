@@ -17,7 +17,7 @@ from moorings_gateway.resources import FRAGMENT
 
 from .conditions import Problem, status_of
 from .informers import OWNED
-from .ownership import DIGEST, HOST_AGES, NODE_PORTS, OWNER, digest_of, fragment_name
+from .ownership import DIGEST, HOST_AGES, NODE_PORTS, OWNER, STANDBY_PORTS, digest_of, fragment_name
 from .view import Outcome, Work
 
 
@@ -48,6 +48,8 @@ def _fragment(work: Work, outcome: Outcome) -> Iterator[tuple[Resource, Object]]
     name = fragment_name(work)
     ports = {each["name"]: each["nodePort"] for each in fragment.get("frontends", ())}
     annotations = {NODE_PORTS: orjson.dumps(ports).decode()} if ports else {}
+    if standby := {frontend["name"]: frontend["standbyPort"] for frontend in fragment.get("frontends", ()) if "standbyPort" in frontend}:
+        annotations[STANDBY_PORTS] = orjson.dumps(standby).decode()
     if outcome.host_ages:
         annotations[HOST_AGES] = outcome.host_ages
     yield SECRETS, {"metadata": {"namespace": NAMESPACE, "name": name, "annotations": annotations}, "type": FRAGMENT, "data": data}

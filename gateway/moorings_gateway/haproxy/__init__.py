@@ -6,11 +6,8 @@ through the runtime API; users' text is percent-encoded there. A rule that only 
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Mapping
-from dataclasses import dataclass
 from functools import partial
-from importlib import import_module
 from pathlib import Path
 from typing import Any
 
@@ -20,8 +17,16 @@ from moorings_core.ports.server import ServerContext
 
 
 def create(context: NodeContext | ServerContext, parameters: Mapping[str, Any]) -> Component:
-    """Return the controller, or what drives a node's HAProxy."""
-    return _Gateway(context, parameters)
+    """Return the controller, or what drives a node's HAProxy. Neither place imports the other's half."""
+    if isinstance(context, ServerContext):
+        from moorings_gateway.controller.main import GatewayController
+
+        return GatewayController(context.client, parameters)
+    from moorings_gateway.node.component import GatewayNode
+
+    from .driver import Haproxy
+
+    return GatewayNode(context, parameters, partial(Haproxy.of, context, parameters))
 
 
 def check(parameters: Mapping[str, Any]) -> None:
@@ -36,21 +41,3 @@ def clean_up(directory: Path) -> None:
     from .process import Process
 
     Process(directory).stop()
-
-
-@dataclass(frozen=True)
-class _Gateway:
-    """Imports its half in a thread when it runs: neither place needs the other's."""
-
-    context: NodeContext | ServerContext
-    parameters: Mapping[str, Any]
-
-    async def run(self) -> None:
-        if isinstance(self.context, ServerContext):
-            controller = await asyncio.to_thread(import_module, "moorings_gateway.controller.main")
-            await controller.GatewayController(self.context.client, self.parameters).run()
-        else:
-            node, driver = [
-                await asyncio.to_thread(import_module, f"moorings_gateway.{each}") for each in ("node.component", "haproxy.driver")
-            ]
-            await node.GatewayNode(self.context, self.parameters, partial(driver.Haproxy.of, self.context, self.parameters)).run()

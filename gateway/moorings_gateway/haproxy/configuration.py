@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from moorings_gateway.model import Frontend
+from moorings_gateway.model import Frontend, node_ports
 from moorings_gateway.parameters import RELOAD_GRACE_SECONDS
 
 from .client_rules import ClientPolicy
@@ -46,7 +46,7 @@ global
   ssl-default-bind-options ssl-min-ver TLSv1.2
   lua-prepend-path '{lua}/?.lua'
   lua-load-per-thread '{lua}/main.lua'
-
+{last}
 defaults base
   maxconn {connections}
   timeout connect 5s
@@ -117,6 +117,8 @@ backend counted from slot
   http-response del-header x-moorings-server
 {ruled}  server internal unix@/internal.sock
 """
+LAST = f"  set-var proc.last bool(true)\n  grace {KEEP_ALIVE_SECONDS + 5}s\n"
+"""After SIGUSR1 the last process listens for as long as its predecessors keep idle connections"""
 RULED = """\
   http-request set-timeout server var(txn.timeout) if {{ var(txn.timeout) -m found }}
   http-request set-timeout tunnel var(txn.timeout) if {{ var(txn.timeout) -m int gt {tunnel}000 }}
@@ -138,13 +140,16 @@ class Settings:
     grace_seconds: int = RELOAD_GRACE_SECONDS
     taken_ports: frozenset[int] = frozenset()
     """Node ports that another program holds"""
+    is_last: bool = False
+    """The process has no node ports: it only answers what its predecessors pass on"""
 
 
 def configuration(settings: Settings, frontends: Iterable[Frontend], slots: Slots, user_lists: Mapping[str, tuple[str, str]]) -> str:
     """Return haproxy.cfg. Files are named relative to its directory."""
     parts = [_global(settings)]
     for frontend in sorted(frontends, key=lambda each: each["name"]):
-        addresses = () if frontend["nodePort"] in settings.taken_ports else settings.addresses
+        ports = [] if settings.is_last else [port for port in node_ports(frontend) if port not in settings.taken_ports]
+        addresses = [(ip, port) for port in ports for ip in settings.addresses]
         parts += frontend_sections(frontend, addresses, settings.directory / JAIL, settings.log, settings.clients)
     parts += [f"userlist {name}\n  user {user} password '{hashed}'\n" for name, (user, hashed) in sorted(user_lists.items())]
     return "\n".join([*parts, _preload(slots.tls_files), *_slots(slots)])
@@ -155,6 +160,7 @@ def _global(settings: Settings) -> str:
     return GLOBAL.format(
         socket=settings.directory / SOCKET,
         jail=settings.directory / JAIL,
+        last=LAST * settings.is_last,
         nobody=NOBODY,
         lua=Path(__file__).with_name("lua"),
         connections=settings.connections,

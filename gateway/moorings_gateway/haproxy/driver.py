@@ -16,9 +16,10 @@ from moorings_core.log import get_logger
 from moorings_core.monitoring.metrics import Metric
 from moorings_core.ports.gateway import RUN_DIRECTORY
 from moorings_core.ports.node import NodeContext
-from moorings_gateway.model import is_udp
+from moorings_gateway.model import is_udp, node_ports
 from moorings_gateway.node.data_plane import internal_ranges
 from moorings_gateway.node.endpoints import Endpoints
+from moorings_gateway.node.threads import to_completion
 from moorings_gateway.parameters import IDLE_SECONDS, MAX_CONNECTIONS, RELOAD_GRACE_SECONDS
 from moorings_gateway.routing_table import Changes, RoutingTable
 
@@ -26,7 +27,7 @@ from .access_log import AccessLog
 from .client_rules import ClientPolicy
 from .configuration import SOCKET, Settings
 from .port_probe import taken_ports
-from .process import Process
+from .process import HaproxyError, Process
 from .route_metrics import route_metrics
 from .runtime_api import DONE, RuntimeApi, failure
 from .slots import Slot, Slots
@@ -39,6 +40,8 @@ DESCRIPTORS_PER_CLIENT = 4
 
 class Haproxy:
     """One node's HAProxy, as `node.data_plane.DataPlane` asks for it."""
+
+    serves_standby_ports = True
 
     def __init__(self, settings: Settings, access_log: AccessLog | None) -> None:
         self._settings, self._access_log = replace(settings, log=access_log is not None), access_log
@@ -91,9 +94,27 @@ class Haproxy:
         if self._api is not None:
             self._api.close()
 
+    def is_running(self) -> bool:
+        """Whether a process serves."""
+        return bool(self._process.running())
+
+    async def hand_over(self, table: RoutingTable, endpoints: Endpoints) -> None:
+        """Start a last process without node ports: a stopping one needs a successor for kept connections and for its own requests."""
+        self._settings = replace(self._settings, is_last=True)
+        if table.frontends:
+            await to_completion(asyncio.to_thread(self._start_last, table, endpoints))
+
+    def _start_last(self, table: RoutingTable, endpoints: Endpoints) -> None:
+        try:
+            self._start(table, endpoints)
+            self._process.end_if_alone()
+        except HaproxyError as error:
+            log.warning("haproxy stops without a successor for kept connections", error=str(error))
+        self._process.stop()
+
     async def stop(self) -> None:
         """Let HAProxy finish its connections and end."""
-        await asyncio.to_thread(self._process.stop)
+        await to_completion(asyncio.to_thread(self._process.stop))
 
     async def _apply(self, commands: Sequence[str]) -> bool:
         if self._api is None:
@@ -110,7 +131,7 @@ class Haproxy:
         self._state, started = None, time.monotonic()
         if not table.frontends:
             return
-        self._state = await asyncio.to_thread(self._start, table, endpoints)
+        self._state = await to_completion(asyncio.to_thread(self._start, table, endpoints))
         await self.close()
         self._api = await RuntimeApi.connect(self._settings.directory / SOCKET, await asyncio.to_thread(self._process.running))
         self.reloads += 1
@@ -122,7 +143,7 @@ class Haproxy:
 
     def _start(self, table: RoutingTable, endpoints: Endpoints) -> State:
         state = State(table, endpoints)
-        ports = [frontend["nodePort"] for frontend in table.frontends.values() if not is_udp(frontend)]
+        ports = [port for frontend in table.frontends.values() if not is_udp(frontend) for port in node_ports(frontend)]
         self._settings = replace(self._settings, taken_ports=taken_ports(self._settings.addresses, ports))
         with self._access_log.opened() if self._access_log else nullcontext(subprocess.DEVNULL) as descriptor:
             self._process.start(state.files(self._settings), descriptor)

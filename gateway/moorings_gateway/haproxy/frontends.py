@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from moorings_gateway.model import Frontend
+from moorings_gateway.node.endpoint_counts import Address
 
 from .certificates import list_file
 from .client_rules import ClientPolicy
@@ -14,10 +15,11 @@ from .route_metrics import COUNT
 
 HTTP = """\
   bind unix@{jail}/{port}next accept-proxy
+  bind unix@{jail.name}/{id} accept-proxy
   acl plain var(txn.entry) -m beg http
   acl by_path var(txn.entry) -m beg @
 {early}\
-  http-request set-var(txn.entry) str(next{id}) if {{ stopping }} {{ fc_http_major 1 }}
+  http-request set-var(txn.entry) str(next{id}) if {{ stopping }} {{ fc_http_major 1 }} !{{ var(proc.last) -m found }}
   http-request allow if {{ var(txn.entry) -m found }}
 {clients}\
   http-request set-var(txn.entry) {host},concat(|{id}),map(hosts.map) if !{{ stopping }}{same_name}
@@ -39,15 +41,16 @@ HTTP = """\
   use_backend %[var(txn.entry),field(1,|)]
 
 backend next{id} from slot
-  server next unix@/{port}next send-proxy-v2
+  server next unix@/{id} send-proxy-v2
 
 backend auth{id} from ruled
   option http-server-close
-  server next unix@/{port}next send-proxy-v2
+  server next unix@/{id} send-proxy-v2
 """
 """txn.entry gets the values of maps.py's maps, and ends as SLOT|ROUTE.
 
 A replaced process answers one more request on an idle HTTP/1 connection. It gets no changes, so it passes that to its successor.
+That socket is named after the frontend, whose port may change; processes that earlier releases started use the other one.
 """
 HOST = "req.fhdr(host),host_only,lower,rtrim(.)"
 VARIABLES = f"  http-request set-var(txn.host) {HOST}\n  http-request set-var(txn.path) path\n"
@@ -64,13 +67,13 @@ LOG = "  log fd@3 len 8192 format raw local0 emerg\n  {rule} set-log-level emerg
 CLIENT_HELLO = "  tcp-request inspect-delay 5s\n  tcp-request content reject if !{ req.ssl_hello_type 1 }\n"
 
 
-def frontend_sections(frontend: Frontend, addresses: Sequence[str], jail: Path, log: bool, clients: ClientPolicy) -> Iterator[str]:
+def frontend_sections(frontend: Frontend, addresses: Sequence[Address], jail: Path, log: bool, clients: ClientPolicy) -> Iterator[str]:
     """Yield the sections of a frontend. Where a port has TLS listeners, the server name decides which inner frontend decrypts, if any.
 
     Without addresses it listens on an unused Unix socket, so that its certificates can still be changed at run time.
     """
     name, protocols = frontend_id(frontend["name"]), {each["protocol"] for each in frontend["listeners"] if each["valid"]}
-    binds = [f"{address((ip, frontend['nodePort']))} name node{number}" for number, ip in enumerate(addresses)]
+    binds = [f"{address(place)} name node{number}" for number, place in enumerate(addresses)]
     binds = binds or [f"unix@{jail}/{frontend['nodePort']}unused"]
 
     def section(suffix: str, mode: str, places: Sequence[str], options: str, rules: str) -> str:

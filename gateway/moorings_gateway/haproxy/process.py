@@ -10,6 +10,7 @@ import shutil
 import signal
 import socket
 import subprocess
+import time
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
@@ -21,6 +22,8 @@ from moorings_core.ports.errors import MooringsError
 from .configuration import JAIL, NOBODY, SOCKET
 
 START_SECONDS = 120
+PREDECESSOR_SECONDS = 1.0
+POLL_SECONDS = 0.1
 LOG_AS_3 = ("sh", "-c", 'exec "$@" 3>&0 </dev/null', "sh")
 """The configuration names the descriptor, and subprocess can't choose its number"""
 
@@ -60,19 +63,46 @@ class Process:
             raise HaproxyError(f"haproxy does not start with {self._configuration}: {done.stderr.strip()[-2000:]}")
 
     def stop(self) -> None:
-        """Let the process finish its connections, and remove its files."""
-        if pid := self.running():
-            with suppress(ProcessLookupError):
-                os.kill(pid, signal.SIGUSR1)
-        shutil.rmtree(self.directory, ignore_errors=True)
+        """Let the process finish its connections, and remove its files. Sockets stay while processes may use them."""
+        self._signal(signal.SIGUSR1)
+        if not self.directory.exists() or not self._all():
+            shutil.rmtree(self.directory, ignore_errors=True)
+            return
+        shutil.rmtree(self.directory / "tls", ignore_errors=True)
+        for path in self.directory.iterdir():
+            if not path.is_dir():
+                path.unlink()
+
+    def end_if_alone(self) -> None:
+        """End the process at once if its predecessors, its only clients, end in a moment."""
+        deadline = time.monotonic() + PREDECESSOR_SECONDS
+        while self._all() - {self.running()}:
+            if time.monotonic() > deadline:
+                return
+            time.sleep(POLL_SECONDS)
+        self._signal(signal.SIGTERM)
 
     def running(self) -> int:
         """Return the process' id, 0 where it has ended: the id may be another process' by now."""
         try:
             pid = int(self._pid.read_text())
-            return pid if bytes(self._configuration) in Path(f"/proc/{pid}/cmdline").read_bytes() else 0
         except (OSError, ValueError):
             return 0
+        return pid if self._is_own(pid) else 0
+
+    def _signal(self, number: signal.Signals) -> None:
+        if pid := self.running():
+            with suppress(ProcessLookupError):
+                os.kill(pid, number)
+
+    def _all(self) -> set[int]:
+        return set(filter(self._is_own, map(int, filter(str.isdecimal, os.listdir("/proc")))))
+
+    def _is_own(self, pid: int) -> bool:
+        try:
+            return bytes(self._configuration) in Path(f"/proc/{pid}/cmdline").read_bytes()
+        except OSError:
+            return False
 
     def _listens(self) -> bool:
         """One that is stopping has no sockets to hand over."""

@@ -5,76 +5,191 @@ from __future__ import annotations
 import asyncio
 import math
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection
 from contextlib import AsyncExitStack, suppress
 from functools import partial
-from typing import Any
 
 from moorings_core import problems
-from moorings_core.client.informer import Informer
 from moorings_core.client.keyed_worker import KeyedWorker
-from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SECRETS
+from moorings_core.client.resources import NODES
 from moorings_core.client.shared_informer import SharedInformer
 from moorings_core.log import get_logger
 from moorings_core.monitoring import metrics
-from moorings_core.ports.gateway import NAMESPACE
+from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.gateway import Parameters, SwappableNode, selects
 from moorings_core.ports.node import NodeContext
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Object
 from moorings_core.supervise import until
 from moorings_gateway import model
-from moorings_gateway.parameters import selects
-from moorings_gateway.resources import FRAGMENT, SERVED_PORTS
+from moorings_gateway.parameters import port_range
+from moorings_gateway.resources import SERVED_PORTS
 from moorings_gateway.routing_table import Changes, RoutingTable
 
-from .data_plane import DataPlane, internal_ranges
-from .endpoints import Endpoints, trim_slice
+from .data_plane import DataPlane, HandsOver, internal_ranges
+from .endpoints import Endpoints
+from .feed import SYNC_SECONDS, Feed
+from .probe import probe
 from .udp_relay import UdpRelay
 
 log = get_logger(__name__)
-TICK_SECONDS, SYNC_SECONDS, PAGE = 0.25, 600, 500
 HANDOVER_SECONDS = 1.0
 """After a cordon, load balancers get so long to move away: a client that reconnects earlier would come back"""
-Pending = dict[Key, Object | None]
+LOAD_SECONDS = 10.0
+POLL_SECONDS = 0.05
+
+
+class PortTaken(MooringsError):
+    """Another program holds a node port."""
 
 
 class GatewayNode:
-    """Serves while the node has the labels of nodeSelector."""
+    """Serves while the node has the labels of nodeSelector. It is a `ports.gateway.SwappableNode`."""
 
-    def __init__(self, context: NodeContext, parameters: Mapping[str, Any], data_plane: Callable[[], DataPlane]) -> None:
-        self._context, self._parameters, self._data_plane = context, parameters, data_plane
+    def __init__(self, context: NodeContext, parameters: Parameters, data_plane: Callable[[], DataPlane]) -> None:
+        self._context = context
+        self._parameters = parameters
+        self._standby: Parameters | None = None
+        self._new_data_plane = data_plane
+        self._data_plane: DataPlane | None = None
+        self._feed: Feed | None = None
+        self._relay = UdpRelay(context.addresses, internal_ranges(context))
         self._node = SharedInformer(context.client, NODES, fields=f"metadata.name={context.name}")
         self._reports: KeyedWorker[str] = KeyedWorker("gateway ports", self._report, at_once=1)
-        self._selected, self._flipped = False, asyncio.Event()
+        self._selected = False
+        self._flipped = asyncio.Event()
+        self._is_resting = False
         self._ports: str | None = None
+        self._taken: set[int] = set()
         self._cordoned_at = math.inf
-        self._node.on_change(self._node_changed)
+        self._node.on_change(lambda old, new: self._reconsider())
 
     async def run(self) -> None:
         """Run until cancelled."""
-        async with asyncio.TaskGroup() as tasks:
+        async with AsyncExitStack() as stack, asyncio.TaskGroup() as tasks:
+            stack.callback(self._close_relay)
             tasks.create_task(self._node.run())
             tasks.create_task(self._reports.run())
             await self._node.synced(SYNC_SECONDS)
             while True:
                 self._flipped.clear()
+                self._is_resting = False
                 await until(self._flipped, self._serve() if self._selected else self._rest())
 
-    async def _serve(self) -> None:
-        await _Feed(self._context, self._data_plane(), self._serves, self._is_drained).run()
+    def stand_by(self, parameters: Parameters | None) -> None:
+        """Serve also if the other choice selects this node."""
+        self._standby = parameters
+        self._reconsider()
 
-    def _is_drained(self) -> bool:
-        return time.monotonic() > self._cordoned_at + HANDOVER_SECONDS
+    def succeed(self, previous: SwappableNode) -> None:
+        """Take over the UDP sockets and flows. The predecessor gets the unused relay to close."""
+        if isinstance(previous, GatewayNode):
+            self._relay, previous._relay = previous._relay, self._relay
+
+    async def listening(self, parameters: Parameters) -> None:
+        """Wait until the ports of a choice are served and the Node says so. Raises PortTaken."""
+        while not (self._node.has_synced and self._listens(parameters) and self._is_reported()):
+            await asyncio.sleep(POLL_SECONDS)
+
+    async def probe(self) -> None:
+        """Send requests through the running data plane. Raises ProbeFailed."""
+        if self._feed and self._is_selected_by(self._parameters):
+            await probe(self._feed, self._context.addresses[0], self._parameters)
+
+    async def try_out(self) -> None:
+        """Start the data plane with all routes and send requests through it. Raises ProbeFailed, and what the data plane raises."""
+        data_plane = self._data_plane = self._new_data_plane()
+        feed = Feed(self._context)
+        async with AsyncExitStack() as stack, asyncio.TaskGroup() as tasks:
+            stack.push_async_callback(data_plane.close)
+            feeding = tasks.create_task(feed.run(data_plane.sync))
+            await probe(feed, self._context.addresses[0], self._parameters)
+            feeding.cancel()
+
+    async def withdraw(self) -> None:
+        """Stop the data plane; its connections end in their own time."""
+        data_plane = self._data_plane or self._new_data_plane()
+        feed = self._feed
+        was_trial = self._data_plane is not None and feed is None
+        if isinstance(data_plane, HandsOver) and data_plane.is_running() and not was_trial:
+            if feed is None or not feed.frontends:
+                feed = Feed(self._context)
+                with suppress(TimeoutError):  # the node may have lost its right to read fragments
+                    async with asyncio.timeout(LOAD_SECONDS):
+                        await feed.load()
+            await data_plane.hand_over(feed.table, feed.endpoints)
+        await data_plane.stop()
+        self._feed = None
+        self._data_plane = None
+
+    async def _serve(self) -> None:
+        data_plane = self._data_plane = self._new_data_plane()
+        self._feed = Feed(self._context)
+        async with AsyncExitStack() as stack:
+            stack.enter_context(metrics.register_source(data_plane.metrics))
+            stack.push_async_callback(data_plane.close)
+            stack.callback(problems.clear, "gateway", "ports")
+            await self._feed.run(partial(self._sync, data_plane, self._relay))
+
+    async def _sync(
+        self, data_plane: DataPlane, relay: UdpRelay, table: RoutingTable, endpoints: Endpoints, changes: Changes, services: Collection[str]
+    ) -> None:
+        data_plane.keep_alive(time.monotonic() <= self._cordoned_at + HANDOVER_SECONDS)
+        await data_plane.sync(table, endpoints, changes, services)
+        relay.sync(table, endpoints, changes, services)
+        taken = {*getattr(data_plane, "taken_ports", ()), *relay.taken_ports}
+        if changes.frontends or taken != self._taken:
+            self._taken = taken
+            self._report_ports(table.frontends.values())
 
     async def _rest(self) -> None:
         self._serves("")
-        await self._data_plane().stop()
+        self._close_relay()
+        await self.withdraw()
+        self._is_resting = True
         await asyncio.Event().wait()
 
-    def _node_changed(self, old: Object | None, new: Object | None) -> None:
-        if new is not None:
-            is_cordoned = (new.get("spec") or {}).get("unschedulable")
+    def _close_relay(self) -> None:
+        self._relay.close()
+
+    def _listens(self, parameters: Parameters) -> bool:
+        if not self._is_selected_by(parameters):
+            return self._selected or self._is_resting
+        frontends = self._feed.frontends if self._feed else {}
+        wanted = port_range(parameters)
+        names = {port: name for name, frontend in frontends.items() for port in model.node_ports(frontend) if port in wanted}
+        if conflict := self._conflict(names):
+            raise PortTaken(conflict)
+        is_moving = any("standbyPort" in frontend for frontend in frontends.values())
+        if is_moving and not getattr(self._data_plane, "serves_standby_ports", False):
+            raise MooringsError("this data plane can't listen on two ranges of nodePorts at once: swap to none first")
+        return model.HTTPS in frontends and set(names.values()) == frontends.keys() and (self._standby is not None or not is_moving)
+
+    def _conflict(self, names: dict[int, str]) -> str:
+        ports = ", ".join(f"{port} (for {names[port]})" for port in sorted(names.keys() & self._taken))
+        return ports and f"another program holds port {ports}: stop it or change gateway.parameters.nodePorts"
+
+    def _report_ports(self, frontends: Collection[model.Frontend]) -> None:
+        names = {port: frontend["name"] for frontend in frontends for port in model.node_ports(frontend)}
+        self._serves(",".join(map(str, sorted(names.keys() - self._taken))))
+        if conflict := self._conflict(names):
+            log.warning("node ports are in use by another program", reason=conflict)
+        problems.report("gateway", conflict, "ports")
+
+    @property
+    def _own_node(self) -> Object | None:
+        return self._node.get(self._context.name)
+
+    def _is_selected_by(self, parameters: Parameters | None) -> bool:
+        node = self._own_node
+        return node is not None and parameters is not None and selects(parameters, node["metadata"].get("labels") or {})
+
+    def _reconsider(self) -> None:
+        """A node that only the standby choice selects ends kept connections, as a cordoned one does."""
+        if node := self._own_node:
+            is_active = self._is_selected_by(self._parameters)
+            is_cordoned = (node.get("spec") or {}).get("unschedulable") or not is_active
             self._cordoned_at = min(self._cordoned_at, time.monotonic()) if is_cordoned else math.inf
-            if selects(self._parameters, new["metadata"].get("labels") or {}) != self._selected:
+            if (is_active or self._is_selected_by(self._standby)) != self._selected:
                 self._selected = not self._selected
                 self._flipped.set()
             self._reports.add(self._context.name)
@@ -83,74 +198,10 @@ class GatewayNode:
         self._ports = ports
         self._reports.add(self._context.name)
 
+    def _is_reported(self) -> bool:
+        node = self._own_node
+        return not node or self._ports in (None, (node["metadata"].get("annotations") or {}).get(SERVED_PORTS, ""))
+
     async def _report(self, name: str) -> None:
-        node = self._node.get(name)
-        if node and self._ports is not None and (node["metadata"].get("annotations") or {}).get(SERVED_PORTS, "") != self._ports:
+        if not self._is_reported():
             await self._context.client.patch(NODES, name, "", {"metadata": {"annotations": {SERVED_PORTS: self._ports or None}}})
-
-
-class _Feed:
-    """Gives the changes of fragments and EndpointSlices to the data plane and the UDP relay, as many at once as have come."""
-
-    def __init__(self, context: NodeContext, data_plane: DataPlane, serves: Callable[[str], None], is_drained: Callable[[], bool]) -> None:
-        self._data_plane, self._serves, self._is_drained, self._wake = data_plane, serves, is_drained, asyncio.Event()
-        self._table, self._endpoints = RoutingTable(), Endpoints(["IPv6" if ":" in each else "IPv4" for each in context.addresses])
-        self._relay = UdpRelay(context.addresses, internal_ranges(context))
-        self._taken: set[int] = set()
-        self._informers = (
-            Informer(context.client, SECRETS, NAMESPACE, fields=f"type={FRAGMENT}", transform=_trim_secret, page=PAGE),
-            Informer(context.client, ENDPOINT_SLICES, transform=trim_slice, page=PAGE),
-        )
-        self._pending: list[Pending] = [{}, {}]
-        for number, informer in enumerate(self._informers):
-            informer.on_change(partial(self._changed, number))
-
-    async def run(self) -> None:
-        async with AsyncExitStack() as stack, asyncio.TaskGroup() as tasks:
-            stack.enter_context(metrics.register_source(self._data_plane.metrics))
-            stack.push_async_callback(self._data_plane.close)
-            stack.callback(self._relay.close)
-            stack.callback(problems.clear, "gateway", "ports")
-            for informer in self._informers:
-                tasks.create_task(informer.run())
-            for informer in self._informers:
-                await informer.synced(SYNC_SECONDS)
-            while True:
-                self._wake.clear()
-                await self._sync()
-                with suppress(TimeoutError):
-                    async with asyncio.timeout(TICK_SECONDS):
-                        await self._wake.wait()
-
-    def _changed(self, number: int, old: Object | None, new: Object | None) -> None:
-        self._pending[number][key_of(new or old or {})] = new
-        self._wake.set()
-
-    async def _sync(self) -> None:
-        (fragments, slices), self._pending = self._pending, [{}, {}]
-        changes, services = await asyncio.to_thread(self._take_in, fragments, slices) if fragments or slices else (Changes(), set())
-        self._data_plane.keep_alive(not self._is_drained())
-        await self._data_plane.sync(self._table, self._endpoints, changes, services)
-        self._relay.sync(self._table, self._endpoints, changes, services)
-        taken = {*getattr(self._data_plane, "taken_ports", ()), *self._relay.taken_ports}
-        if changes.frontends or taken != self._taken:
-            self._taken = taken
-            self._report_ports()
-
-    def _report_ports(self) -> None:
-        names = {frontend["nodePort"]: name for name, frontend in self._table.frontends.items()}
-        self._serves(",".join(map(str, sorted(names.keys() - self._taken))))
-        ports = ", ".join(f"{port} (for {names[port]})" for port in sorted(names.keys() & self._taken))
-        if ports:
-            log.warning("node ports are in use by another program", ports=ports)
-        problems.report("gateway", ports and f"another program holds port {ports}: stop it or change gateway.parameters.nodePorts", "ports")
-
-    def _take_in(self, fragments: Pending, slices: Pending) -> tuple[Changes, set[str]]:
-        changes = Changes()
-        for key, secret in fragments.items():
-            self._table.update(key.name, None if secret is None else model.decode(secret), changes)
-        return changes, {service for key, piece in slices.items() for service in self._endpoints.update(key, piece)}
-
-
-def _trim_secret(secret: Object) -> Object:
-    return {"metadata": {name: secret["metadata"][name] for name in ("namespace", "name", "resourceVersion")}, "data": secret["data"]}

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable
-from typing import Protocol
+from typing import Protocol, runtime_checkable
 
 from moorings_core.monitoring.metrics import Metric
 from moorings_core.ports.node import NodeContext
@@ -15,7 +15,10 @@ from .endpoints import Endpoints
 class DataPlane(Protocol):
     """Serves the TCP frontends of a routing table. It goes on serving while the agent is away.
 
-    It may have an attribute `taken_ports`: the node ports that it leaves out because another program holds them.
+    It may have an attribute `taken_ports`: the node ports that it leaves out because another program holds them. With a true
+    `serves_standby_ports` it listens on all of `model.node_ports`, so that `nodePorts` can be swapped.
+
+    It binds as root with SO_REUSEPORT, and listens when `sync` returns: in a swap two data planes share the ports for a moment.
     """
 
     async def sync(self, table: RoutingTable, endpoints: Endpoints, changes: Changes, services: Collection[str]) -> None:
@@ -35,6 +38,17 @@ class DataPlane(Protocol):
 
     async def stop(self) -> None:
         """Stop serving, once the requests under way are answered."""
+
+
+@runtime_checkable
+class HandsOver(Protocol):
+    """A data plane that needs the routes once more to stop without a failed request."""
+
+    def is_running(self) -> bool:
+        """Whether there is anything to hand over."""
+
+    async def hand_over(self, table: RoutingTable, endpoints: Endpoints) -> None:
+        """Close the node ports, and answer what still comes on kept connections. `stop` follows."""
 
 
 def internal_ranges(context: NodeContext) -> list[str]:

@@ -16,7 +16,7 @@ from contextlib import suppress
 from ipaddress import IPv4Network, IPv6Network, ip_address, ip_network
 from typing import Any, NamedTuple
 
-from moorings_gateway.model import Backend, is_udp
+from moorings_gateway.model import Backend, is_udp, node_ports
 from moorings_gateway.routing_table import Changes, Host, Location, RoutingTable
 
 from .endpoint_counts import Address
@@ -75,7 +75,7 @@ class UdpRelay:
     def sync(self, table: RoutingTable, endpoints: Endpoints, changes: Changes, services: Collection[str]) -> None:
         """Follow the table, and end idle flows. A port that another program holds is tried again at each call. Raises OSError."""
         if changes.frontends or self.taken_ports:
-            self._listen({(name, each["nodePort"]) for name, each in table.frontends.items() if is_udp(each)})
+            self._listen({(name, port) for name, each in table.frontends.items() if is_udp(each) for port in node_ports(each)})
             self._backends = {name: self._backends[name] for name, _ in self._ports if name in self._backends}
         for (name, _), ports in self._ports.items():
             location = Location(Host(name, ""), "/")

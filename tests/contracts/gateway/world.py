@@ -22,7 +22,7 @@ from moorings_core.client.resources import EVENTS, SERVICES
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_gateway.controller.main import GatewayController
 from moorings_gateway.haproxy.driver import Haproxy
-from moorings_gateway.node import component
+from moorings_gateway.node import component, feed
 from moorings_gateway.node.endpoints import trim_slice
 from moorings_gateway.resources import GROUP, INGRESSES
 from moorings_testing import builders
@@ -178,7 +178,7 @@ async def started(**parameters):
     """Yield a World that serves."""
     async with AsyncExitStack() as stack:
         directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="gateway-")))  # short, for the sockets' paths
-        stack.enter_context(pytest.MonkeyPatch.context()).setattr(component, "trim_slice", _on_loopback)
+        stack.enter_context(pytest.MonkeyPatch.context()).setattr(feed, "trim_slice", _on_loopback)
         world = World(await stack.enter_async_context(in_memory_api()), directory, stack, parameters)
         await world.api.create(builders.node("node"), ingress("mark"))
         for name in ("a", "b", "mark"):

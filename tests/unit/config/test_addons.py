@@ -45,7 +45,7 @@ def packages(tmp_path):
 def test_an_addon_has_the_name_of_its_backend_unless_it_has_one():
     config = load_text("addons: [{backend: kernels}, {name: two, backend: kernels, parameters: {configMap: x}}]")
     assert config.addons == (AddonConfig("kernels", "kernels"), AddonConfig("two", "kernels", {"configMap": "x"}))
-    assert [addon.component for addon in on_nodes(config)] == ["gateway", "addon kernels", "addon two"]
+    assert [addon.component for addon in on_nodes(config)] == ["addon kernels", "addon two"]
     assert [addon.component for addon in with_own_user(config)] == ["addon kernels", "addon two"]
 
 

@@ -4,7 +4,7 @@ import random
 
 import pytest
 
-from moorings_core.client.resources import ENDPOINT_SLICES, EVENTS, NODES, ROLE_BINDINGS
+from moorings_core.client.resources import ENDPOINT_SLICES, NODES, ROLE_BINDINGS
 from moorings_core.ports.gateway import NAMESPACE
 from moorings_gateway.controller import shards, writer
 from moorings_gateway.resources import SERVED_PORTS
@@ -86,10 +86,10 @@ async def test_larger_objects_are_split_without_a_gap(api, monkeypatch, before):
 
 async def test_what_a_node_says_of_itself_is_not_trusted(api):
     async def state():
-        return (await listed(api))[0] == [{"n1"}] and [event["reason"] for event in (await api.client.list(EVENTS, NAMESPACE)).items]
+        return (await listed(api))[0] == [{"n1"}]
 
     broken = serving("n0")
     broken["status"]["addresses"] = [{"type": "InternalIP", "address": "127.0.0.1"}]
     async with running(api, **SELECTED):
         await api.create(broken, serving("n1"))
-        assert await until(state) == ["UnprotectedNodeSelector"]
+        await until(state)

@@ -1,0 +1,1 @@
+"""Swaps of the gateway: `steps` lead, `server` runs the chosen controller, and `node` replaces the data plane."""

@@ -1,0 +1,79 @@
+"""The steps of a gateway swap. Nodes prove their data planes; the backend's controller says whether traffic is led to them."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+
+from moorings_core.config.backends import create, load
+from moorings_core.ports.gateway import SwappableController, moves_listeners
+from moorings_core.ports.server import ServerContext
+from moorings_core.swaps.backend_swap import SwapFailed
+from moorings_core.swaps.choice import Choice
+from moorings_core.swaps.directives import Stage
+from moorings_core.swaps.run import SwapRun
+from moorings_core.swaps.steps import Steps
+
+POLL_SECONDS = 0.25
+DRAIN_SECONDS = 3.0
+"""For service proxies and load balancers to follow the EndpointSlices; they don't report that"""
+REVERT_SECONDS = 30.0
+
+
+class GatewaySteps(Steps):
+    """See docs/gateway.md, "Swapping the gateway"."""
+
+    timeout = 120.0
+
+    async def check(self, run: SwapRun) -> None:
+        """Ask the target's controller, then the nodes."""
+        controller = await _controller(run, run.target)
+        if controller and (refusal := await controller.refusal(run.source.parameters)):
+            raise SwapFailed(refusal)
+        await super().check(run)
+        if run.target.backend != "none" and controller is None:
+            await run.note(f"{run.target.backend} has no hand-over: requests may fail while it starts, and none verifies it")
+        if run.target.backend != "none" and (await run.config(run.target)).cloud.backend == "none":
+            await run.note("the cluster has no cloud, so Ingresses and Gateways get no address: see `moorings swap cloud`")
+
+    async def verify(self, run: SwapRun) -> None:
+        """Wait for the controller, then send a request through each node."""
+        await _in_effect(run, run.target)
+        await super().verify(run)
+
+    async def retire(self, run: SwapRun) -> None:
+        """Close the source's ports."""
+        await _drain(run)
+        await super().retire(run)
+
+    async def roll_back(self, run: SwapRun) -> None:
+        """Lead traffic back before the target's ports close."""
+        if not run.state.get("reverted"):
+            await self.on_nodes(run, Stage.REVERT)
+            with suppress(TimeoutError):  # the source may have been broken before the swap
+                async with asyncio.timeout(REVERT_SECONDS):
+                    await _in_effect(run, run.source)
+            await _drain(run)
+            await run.remember(reverted=True)
+        await super().roll_back(run)
+
+
+async def _controller(run: SwapRun, choice: Choice) -> SwappableController | None:
+    await asyncio.to_thread(load, "gateway", choice.backend)
+    component = create("gateway", choice.backend, ServerContext(run.client, await run.config(choice)), choice.parameters)
+    return component if isinstance(component, SwappableController) else None
+
+
+async def _in_effect(run: SwapRun, choice: Choice) -> None:
+    controller = await _controller(run, choice)
+    while controller and (subject := await controller.awaited(list(run.nodes.items.values()))):
+        await run.waiting_for(subject)
+        await asyncio.sleep(POLL_SECONDS)
+
+
+async def _drain(run: SwapRun) -> None:
+    if "none" not in (run.source.backend, run.target.backend) and moves_listeners(run.source.parameters, run.target.parameters):
+        seconds = run.options.get("drainSeconds", DRAIN_SECONDS)
+        await run.extend(seconds + run.timeout)
+        await run.waiting_for("load balancers to leave the ports that close")
+        await asyncio.sleep(seconds)

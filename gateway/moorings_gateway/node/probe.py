@@ -1,0 +1,91 @@
+"""A request through a node's data plane: a rule for a random host name leads to an endpoint in this process."""
+
+from __future__ import annotations
+
+import asyncio
+import secrets
+import ssl
+from contextlib import closing, suppress
+from ipaddress import ip_address, ip_network
+
+from moorings_core.ports.errors import MooringsError, reason_of
+from moorings_core.ports.gateway import NAMESPACE, Parameters
+from moorings_core.ports.objects import Key
+from moorings_gateway.model import HTTP, HTTPS, Fragment, Rule
+
+from .feed import Feed
+
+KEY = Key(NAMESPACE, "_probe")
+"""No object can have this name"""
+SECONDS = 10.0
+RETRY_SECONDS = 0.1
+MAX_ANSWER = 4096
+
+
+class ProbeFailed(MooringsError):
+    """A request has not reached its endpoint."""
+
+
+async def probe(feed: Feed, address: str, parameters: Parameters) -> None:
+    """Send a request to the Ingresses' HTTP and HTTPS ports of a running feed. Raises ProbeFailed."""
+    host = f"{secrets.token_hex(8)}.probe.invalid"
+    token = secrets.token_hex(16).encode()
+
+    async def answer(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        with closing(writer), suppress(OSError, asyncio.IncompleteReadError, asyncio.LimitOverrunError):
+            async with asyncio.timeout(SECONDS):
+                await reader.readuntil(b"\r\n\r\n")
+            writer.write(b"HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: %d\r\n\r\n%s" % (len(token), token))
+
+    is_balancer = any(ip_address(address) in ip_network(text) for text in parameters.get("proxyProtocolFrom") or ())
+    with closing(await asyncio.start_server(answer, address, 0)) as server:
+        ports = {"": server.sockets[0].getsockname()[1]}
+        piece = {"service": str(KEY), "family": "IPv6" if ":" in address else "IPv4", "ports": ports, "ready": [address], "terminating": []}
+        feed.inject(KEY, _fragment(host), piece)
+        try:
+            await feed.until(lambda: feed.is_current(KEY) and {HTTP, HTTPS} <= feed.frontends.keys())
+            for name in (HTTP, HTTPS):
+                port = feed.frontends[name]["nodePort"]
+                await _expect(token, address, port, host, is_secure=name == HTTPS, is_balancer=is_balancer)
+        finally:
+            feed.inject(KEY, None, None)
+
+
+def _fragment(host: str) -> Fragment:
+    rule = Rule(route=f"Probe/{KEY}", field="", hosts=[(HTTP, host), (HTTPS, host)], pathType="Prefix", path="/", order=[], backends=[])
+    rule["backends"] = [{"weight": 1, "target": {"service": str(KEY), "port": "", "protocol": "http"}}]
+    return {"rules": [rule]}
+
+
+async def _expect(token: bytes, address: str, port: int, host: str, *, is_secure: bool, is_balancer: bool) -> None:
+    """A data plane may apply a rule some time after its `sync`, and one that was told to stop may still listen."""
+    result = "no answer"
+    with suppress(TimeoutError):
+        async with asyncio.timeout(SECONDS):
+            while True:
+                try:
+                    response = await _request(address, port, host, is_secure=is_secure, is_balancer=is_balancer)
+                    if token in response:
+                        return
+                    result = response.partition(b"\r\n")[0][:100].decode(errors="replace") or "the connection was closed"
+                except OSError as error:
+                    result = reason_of(error)
+                await asyncio.sleep(RETRY_SECONDS)
+    raise ProbeFailed(f"an {'HTTPS' if is_secure else 'HTTP'} request to {address} port {port} did not reach its endpoint: {result}")
+
+
+async def _request(address: str, port: int, host: str, *, is_secure: bool, is_balancer: bool) -> bytes:
+    reader, writer = await asyncio.open_connection(address, port, local_addr=(address, 0))
+    with closing(writer):
+        if is_balancer:
+            writer.write(b"PROXY UNKNOWN\r\n")
+        if is_secure:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+            context.check_hostname = False
+            context.verify_mode = ssl.CERT_NONE  # no certificate has the random name
+            await writer.start_tls(context, server_hostname=host)
+        writer.write(f"GET / HTTP/1.1\r\nhost: {host}\r\nconnection: close\r\n\r\n".encode())
+        try:
+            return await reader.readexactly(MAX_ANSWER)
+        except asyncio.IncompleteReadError as end:
+            return end.partial

@@ -1,0 +1,1 @@
+"""Swaps of the gateway in a lab, under load."""
