@@ -51,6 +51,12 @@ def dropping(cluster, node, match, hook="prerouting"):
 
 
 @contextmanager
+def dropping_everywhere(cluster, match, hook):
+    with dropping(cluster, "node-1", match, hook), dropping(cluster, "node-2", match, hook), dropping(cluster, "node-3", match, hook):
+        yield
+
+
+@contextmanager
 def existing(cluster, api_version, kind, name, **fields):
     text = json.dumps({"apiVersion": api_version, "kind": kind, "metadata": {"name": name}, **fields})
     cluster.apply(text)
@@ -89,7 +95,7 @@ def test_two_runs_at_once_pass_with_the_documented_rights_under_restricted(clust
         runs = [start_check(file, "-n", "team", "--from-here") for _ in range(2)]
         reports = [report_of(run) for run in runs]
     for report in reports:
-        assert not not_ok(report), report
+        assert not not_ok(report), json.dumps(report)
         assert " ".join(report) == "nodes pods mtu service nodeport dns policy loadbalancer ingress volume/kept volume/local cleanup"
         assert report["pods"]["detail"] == "12 paths between 3 nodes"
 
@@ -134,11 +140,10 @@ def test_a_policy_without_effect(cluster):
 
 
 def test_a_balancer_that_only_pods_reach_and_a_gateway_that_reaches_no_pod(cluster):
-    outside = 'iifname "eth0" tcp dport 80'
-    with dropping(cluster, "node-1", outside), dropping(cluster, "node-2", outside), dropping(cluster, "node-3", outside):
+    with dropping_everywhere(cluster, 'iifname "eth0" tcp dport 80', "prerouting"):
         report = check(cluster, "--timeout=15", "--only=loadbalancer", "--from-here")
     assert only_failure(report, "loadbalancer")["hop"].startswith("this machine -> LoadBalancer")
-    with dropping(cluster, "node-1", "tcp dport 8080 fib saddr type local", "postrouting"):
+    with dropping_everywhere(cluster, "tcp dport 8080", "output"):
         report = check(cluster, "--timeout=15", "--only=ingress", "--node=node-1")
     assert "-> Ingress" in only_failure(report, "ingress")["hop"]
 

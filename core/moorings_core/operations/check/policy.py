@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from moorings_core.client.resources import NETWORK_POLICIES
 
 from .context import Context
@@ -21,6 +23,8 @@ async def check_policy(context: Context) -> str:
         raise Skipped(f"a pod on {guarded.node} is unreachable even without a policy")
     rule = {"from": [{"podSelector": {"matchLabels": workspace.labels(allowed.source.role)}}]}
     await workspace.create(NETWORK_POLICIES, "policy", {"podSelector": {"matchLabels": workspace.labels(guarded.role)}, "ingress": [rule]})
+    # Two requests, so that a single slow answer does not count as a refusal.
+    denied = replace(denied, command=f"{denied.command} || {denied.command}")
     async for _ in attempts(context.settings.settle):
         broken = await prober.broken([allowed, denied], 0)
         if broken.keys() == {denied}:

@@ -10,15 +10,18 @@ from typing import TypeVar
 from moorings_core.backoff import Backoff
 
 POLLING = Backoff(0.1, 1.0, 1.15)
+MIN_REPEATS = 2
 T = TypeVar("T")
 
 
 async def attempts(seconds: float) -> AsyncIterator[None]:
-    """Yield at once, and again until the time is over."""
+    """Yield at once, and again until the time is over. On a busy node one attempt can take all of it, so some always follow."""
     deadline = time.monotonic() + seconds
     delay = 0.0
+    owed = MIN_REPEATS if seconds else 0
     yield
-    while time.monotonic() < deadline:
+    while owed > 0 or time.monotonic() < deadline:
+        owed -= 1
         delay = POLLING.after(delay)
         await asyncio.sleep(delay)
         yield
