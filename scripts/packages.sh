@@ -6,6 +6,7 @@ present() {
         *.so.*) ldconfig -p | grep -qF "$1 " ;;
         *.pc) pkg-config --exists "${1%.pc}" ;;
         libfaketime) ls /usr/lib/*/faketime /usr/lib*/faketime /usr/local/lib/faketime | grep -q libfaketimeMT ;;
+        cni-plugins) [ -x /usr/lib/cni/bridge ] || [ -x /usr/libexec/cni/bridge ] ;;
         ca-certificates) [ -s /etc/ssl/certs/ca-certificates.crt ] || [ -d /etc/pki/ca-trust ] ;;
         tzdata) [ -e /usr/share/zoneinfo/Etc/UTC ] ;;
         static-busybox) [ -x build/bin/busybox ] || { command -v busybox && ! ldd "$(command -v busybox)"; } ;;

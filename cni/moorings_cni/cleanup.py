@@ -6,7 +6,8 @@ import socket
 from collections.abc import Callable, Iterator
 from contextlib import closing
 from functools import partial
-from typing import NamedTuple
+from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple
 
 from moorings_core.kernel import nftables, rtnetlink
 from moorings_core.kernel.rtnetlink import Request
@@ -14,8 +15,10 @@ from moorings_core.ports.network import TRIAL_PROTOCOL, NetworkError
 
 from . import forward_chain, install, nat_rules, routes, tunnel_device, veth
 from .network_policy import static_rules
-from .standalone import Options
 from .transports.underlay import pod_proxies
+
+if TYPE_CHECKING:
+    from .standalone import Options
 
 
 class Removal(NamedTuple):
@@ -42,25 +45,26 @@ def run(options: Options, *, dry_run: bool) -> Iterator[str]:
     require_no_server(options)
     if links := veth.orphans(known=()):
         raise NetworkError(f"{len(links)} pod(s) are still connected, one by {links[0]}: drain the node or stop them first")
-    for removal in _plan(options):
+    for removal in plan(options.conf_dir, options.bin_dir):
         if not dry_run:
             removal.apply()
         yield removal.description
-    if not dry_run and (left := _plan(options)):
+    if not dry_run and (left := plan(options.conf_dir, options.bin_dir)):
         raise NetworkError(f"the cleanup did not last, is an agent running? Still to do: {left[0].description}")
 
 
-def _plan(options: Options) -> list[Removal]:
+def plan(conf_dir: Path, bin_dir: Path) -> list[Removal]:
+    """Return what is still to be removed."""
     return [
-        *_files(options),
+        *_files(conf_dir, bin_dir),
         *(Removal(request.label, partial(_apply, request)) for request in _requests()),
         *(Removal(command, partial(nftables.run_sync, command)) for command in _nft_commands()),
     ]
 
 
-def _files(options: Options) -> list[Removal]:
-    plugins = [options.bin_dir / name for name in (install.PLUGIN, install.IPAM, install.LOOPBACK)]
-    paths = [options.conf_dir / install.CONFIG_NAME, *filter(install.own_script, plugins)]
+def _files(conf_dir: Path, bin_dir: Path) -> list[Removal]:
+    plugins = [bin_dir / name for name in (install.PLUGIN, install.IPAM, install.LOOPBACK)]
+    paths = [*(conf_dir / name for name in install.CONFIG_NAMES), *filter(install.own_script, plugins)]
     return [Removal(f"delete file {path}", path.unlink) for path in paths if path.exists()]
 
 

@@ -71,10 +71,10 @@ class CniComponent:
         self._recovered = asyncio.Event()
         self._addresses = context.addresses
         self._sampled_peers: Sequence[str] = ()
-        self._conf, self._bin = context.cni or (
-            Path(parameters.get("confDir") or context.root / "cni/conf.d"),
-            Path(parameters.get("binDir") or context.root / "cni/bin"),
-        )
+        self._conf, self._bin = install.directories(context, parameters)
+        self._is_shared = False
+        self._wires_pods = True
+        self._is_serving = False
         self._socket, self._spool = context.run / "cni.sock", context.root / "cni/spool"
         self._nodes = SharedInformer(context.client, NODES, labels=REAL_NODES)
         self._namespaces = Informer(context.client, NAMESPACES, transform=_trimmed)
@@ -94,7 +94,8 @@ class CniComponent:
         """
         blocks = self._blocks()
         ipam = await asyncio.to_thread(self._ipam)
-        if ipam.fresh:  # after a reboot the runtime must not think that pods can be wired already
+        # After a reboot the runtime must not think that pods can be wired already, nor fall back on a plugin that we have replaced.
+        if ipam.fresh and not (install.is_first(self._conf) and install.foreign_configuration(self._conf)):
             install.remove_configuration(self._conf)
         self.network = network = PodNetwork(ipam, self._masquerade, self.policies)
         network.on_reserve = self._wake_if_low
@@ -116,7 +117,8 @@ class CniComponent:
                 await self._until_ready(network, blocks)
                 install.executables(self._bin, self._socket, self._spool)
                 await server.start()
-                install.configuration(self._conf)
+                self._is_serving = True
+                self._install_configuration()
                 log.info("pod network is ready", ranges=",".join(ipam.cidrs), mtu=network.mtu)
                 await self._keep(network, server, blocks)
         finally:
@@ -126,11 +128,36 @@ class CniComponent:
             rules.close()
             self._masquerade.close()
 
+    def check_sharing(self) -> None:
+        """Raise NetworkError unless this node alone routes fixed pod ranges, which a swap with another plugin relies on."""
+        for name in ("bgp", "outside", "blockSize"):
+            if self._parameters.get(name):
+                raise NetworkError(f"a network with the parameter {name} can't be swapped to or from external")
+        self._require_chained(self._parameters)
+
+    def share_node(self, *, wires_pods: bool) -> None:
+        """Keep out of another plugin's way, and have the runtime call either this one or that one. Raises OSError."""
+        self._is_shared = True
+        self._wires_pods = wires_pods
+        self._install_configuration()
+        self._wake.set()
+
+    def _install_configuration(self) -> None:
+        if not self._wires_pods:
+            install.remove_configuration(self._conf)
+        elif self._is_serving or self._is_shared:
+            install.configuration(self._conf, self._parameters.get("chained") or (), first=self._is_shared)
+
+    def _require_chained(self, parameters: Mapping[str, Any]) -> None:
+        if absent := install.absent_plugins(self._bin, [plugin["type"] for plugin in parameters.get("chained") or ()]):
+            raise NetworkError(f"network.parameters.chained: install {', '.join(absent)} in {self._bin} first")
+
     def check_change(self, source: NetworkConfig, target: NetworkConfig) -> None:
         """Raise NetworkError if running pods can't follow a change."""
         for name in FIXED_PARAMETERS:
             if (source.parameters.get(name) or None) != (target.parameters.get(name) or None):
                 raise NetworkError(f"network.parameters.{name} can't be changed under running pods")
+        self._require_chained(target.parameters)
         mtu = self.pod_mtu(target)
         if mtu < IPV6_MINIMUM and any(":" in cidr for cidr in target.pod_cidrs):
             raise NetworkError(f"pods would get an MTU of {mtu}, and IPv6 needs at least {IPV6_MINIMUM}")
@@ -141,6 +168,7 @@ class CniComponent:
             self._configs = [active, *standby]
             self._parameters = active.parameters
             self._is_configured = True
+            self._install_configuration()
         await self._recovered.wait()
         assert self.network is not None
         self.network.ipam.sticky = bool(active.parameters.get("stickyAddresses"))
@@ -244,6 +272,8 @@ class CniComponent:
     async def _reconcile(self, network: PodNetwork, blocks: NodeBlocks | None) -> None:
         mine = self._nodes.get(self._context.name)
         await self._take_ranges(mine, network, blocks)
+        if self._is_shared or install.is_first(self._conf):
+            network.share_node()
         async with self._turn:
             if cidrs := network.ipam.cidrs:
                 self._addresses = read(mine, self._context.addresses).peer.addresses if mine else self._context.addresses
@@ -253,7 +283,7 @@ class CniComponent:
                 mtu = await asyncio.to_thread(self._prepare_node, network, zones)
                 if self._is_configured:
                     await network.resize(mtu)
-                    network.cluster_ranges = self._cluster_ranges(cidrs) if mine else ()
+                    network.cluster_ranges = self._cluster_ranges(cidrs) if mine and not self._is_shared else ()
                 else:  # a swap may be under way, so running pods stay as they are
                     network.mtu = mtu.link
             await network.repair()

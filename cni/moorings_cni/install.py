@@ -9,9 +9,16 @@ import json
 import os
 import re
 import sys
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
+from typing import Any
+
+from moorings_core.ports.network import CNI_NETWORK
+from moorings_core.ports.node import NodeContext
 
 CONFIG_NAME = "10-moorings.conflist"
+FIRST_CONFIG_NAME = "00-0-moorings.conflist"
+CONFIG_NAMES = (CONFIG_NAME, FIRST_CONFIG_NAME)
 CAPABILITIES = ("portMappings", "bandwidth", "ipRanges", "dns", "ips", "mac")
 PLUGIN, IPAM, LOOPBACK = "moorings-cni", "moorings-ipam", "loopback"
 SIGNATURE = b"the network server of this node is not running"
@@ -44,21 +51,54 @@ def installed_socket(directory: Path) -> Path | None:
     return Path(match[1]) if match else None
 
 
-def configuration(directory: Path) -> None:
-    """Install the configuration list. Raises OSError."""
+def directories(context: NodeContext, parameters: Mapping[str, Any]) -> tuple[Path, Path]:
+    """Return the runtime's directories of configurations and of plugins."""
+    return context.cni or (
+        Path(parameters.get("confDir") or context.root / "cni/conf.d"),
+        Path(parameters.get("binDir") or context.root / "cni/bin"),
+    )
+
+
+def configuration(directory: Path, chained: Sequence[Mapping[str, Any]] = (), *, first: bool = False) -> None:
+    """Install the configuration list. first: ahead of other plugins' lists, from now on. Raises OSError."""
     directory.mkdir(parents=True, exist_ok=True)
-    write(directory / CONFIG_NAME, conflist(), 0o644)
+    if first or is_first(directory):
+        write(directory / FIRST_CONFIG_NAME, conflist(chained), 0o644)
+        (directory / CONFIG_NAME).unlink(missing_ok=True)
+    else:
+        write(directory / CONFIG_NAME, conflist(chained), 0o644)
+
+
+def is_first(directory: Path) -> bool:
+    """Whether the node was shared with another plugin, whose list and links may still be there."""
+    return (directory / FIRST_CONFIG_NAME).exists()
 
 
 def remove_configuration(directory: Path) -> None:
-    """Remove the configuration list: the runtime reports NetworkReady false from then on."""
-    (directory / CONFIG_NAME).unlink(missing_ok=True)
+    """Remove the configuration list: the runtime takes another plugin's, or reports NetworkReady false."""
+    for name in CONFIG_NAMES:
+        (directory / name).unlink(missing_ok=True)
 
 
-def conflist() -> str:
-    """Return the configuration list. cniVersions is for runtimes of CNI 1.1; older ones do not know it and take cniVersion."""
+def foreign_configuration(directory: Path) -> Path | None:
+    """Return the file that a runtime takes if ours is gone: the first by name. Source: go-cni, loadFromConfDir."""
+    paths = (path for path in directory.glob("*") if path.suffix in (".conf", ".conflist", ".json") and path.name not in CONFIG_NAMES)
+    return min(paths, default=None)
+
+
+def absent_plugins(directory: Path, names: Iterable[str]) -> list[str]:
+    """Return the names for which no other project's program is installed."""
+    return [name for name in names if not os.access(directory / name, os.X_OK) or own_script(directory / name)]
+
+
+def conflist(chained: Sequence[Mapping[str, Any]] = ()) -> str:
+    """Return the configuration list. cniVersions is for runtimes of CNI 1.1; older ones do not know it and take cniVersion.
+
+    A runtime picks the newest version without asking the plugins (libcni, ConfListFromBytes), so a chain stays at 1.0.0.
+    """
     plugin = {"type": PLUGIN, "capabilities": dict.fromkeys(CAPABILITIES, True)}
-    body = {"cniVersion": "1.0.0", "cniVersions": ["0.4.0", "1.0.0", "1.1.0"], "name": "moorings", "plugins": [plugin]}
+    versions = ["0.4.0", "1.0.0"] if chained else ["0.4.0", "1.0.0", "1.1.0"]
+    body = {"cniVersion": "1.0.0", "cniVersions": versions, "name": CNI_NETWORK, "plugins": [plugin, *chained]}
     return json.dumps(body, indent=2) + "\n"
 
 

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import json
+import re
 from typing import Any
 
 from moorings_core.config import parameter_types
 from moorings_core.ports.network import NetworkError
 from moorings_core.ports.parameters import Declaration, Parameter
 
+MAX_CHAINED = 16
 LINK_NAME_BYTES = 15
 """Source: linux/if.h, IFNAMSIZ less the closing zero"""
 
@@ -31,6 +34,24 @@ def _bgp(value: Any) -> str:
     return ""
 
 
+def _chained(value: Any) -> str:
+    if not isinstance(value, list | tuple) or len(value) > MAX_CHAINED:
+        return f"expected a list of at most {MAX_CHAINED} plugins, such as [{{type: tuning}}]"
+    for position, plugin in enumerate(value, 1):
+        name = plugin.get("type") if isinstance(plugin, dict) else None
+        if not isinstance(name, str) or not re.fullmatch(r"\w[\w.-]{0,254}", name):
+            return f"plugin {position}: expected a mapping whose `type` is a file name in the CNI plugin directory"
+        try:
+            json.dumps(plugin, allow_nan=False)
+        except (TypeError, ValueError) as error:
+            return f"plugin {position}: expected only values that JSON has ({error})"
+    return ""
+
+
+PROBE_IMAGE = Parameter(
+    "probeImage", "text", "busybox image that verifies swaps of `external` and `chained`", "busybox:1.37", parameter_types.text
+)
+EXTERNAL = Declaration((PROBE_IMAGE,), "another CNI plugin, which you install")
 COMMON = (
     Parameter(
         "confDir", parameter_types.PATH, "the runtime's directory of CNI configuration", "below the agent's directory", parameter_types.text
@@ -54,6 +75,8 @@ COMMON = (
     ),
     Parameter("cloudMetadata", parameter_types.TRUE_OR_FALSE, "pods reach the cloud's metadata service", "false", parameter_types.flag),
     Parameter("blockSize", "prefix length", "of the blocks that nodes claim where allocateNodeCIDRs is false", "", _block),
+    Parameter("chained", "[{type, ...}]", "CNI plugins that run after moorings' own", "[]", _chained),
+    PROBE_IMAGE,
 )
 VXLAN = Declaration(
     (

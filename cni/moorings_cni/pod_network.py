@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Collection, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import Protocol
 from weakref import WeakValueDictionary
@@ -47,6 +48,7 @@ class PodNetwork:
         self._sized: dict[AttachmentKey, PodMtu] = {}
         self.cluster_ranges: Sequence[str] = ()
         """Ranges in which an address without a route of its own is unreachable."""
+        self._shares_node = False
         self.neighbours = PodNeighbours(lambda: ipam.attachments.values())
         self._locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
         self._wiring: set[AttachmentKey] = set()
@@ -161,6 +163,12 @@ class PodNetwork:
         attachment = veth.plan(pod, slot, addresses, self.mtu)
         return attachment if pod.wire else replace(attachment, host_link="")
 
+    def share_node(self) -> None:
+        """Leave the route to the node's range, and its first address, to another plugin's bridge."""
+        self._shares_node = True
+        with suppress(NetworkError):  # while a pod of ours has that address, no bridge does
+            self.ipam.keep_gateway()
+
     def _lend(self) -> None:
         if not self.ipam.lends:
             self.ipam.keep_gateway()
@@ -250,4 +258,4 @@ class PodNetwork:
         settled = [a for a in self.ipam.attachments.values() if a.host_link and a.key not in self._wiring]
         self.neighbours.poll(settled)
         current = [self.neighbours.current(attachment) for attachment in settled]
-        return veth.repair(current, () if self.ipam.lends else self.ipam.cidrs, self.cluster_ranges)
+        return veth.repair(current, () if self.ipam.lends or self._shares_node else self.ipam.cidrs, self.cluster_ranges)

@@ -63,7 +63,7 @@ from moorings_core.supervise import Run, run_all, supervise, until
 from moorings_core.swaps.cloud.node import NodeClouds
 from moorings_core.swaps.dns.node import DnsSwap
 from moorings_core.swaps.gateway.node import GatewaySwap
-from moorings_core.swaps.network.node import NetworkSwap
+from moorings_core.swaps.network.handover_node import NodeNetwork
 from moorings_core.swaps.services.node import ProxySwap
 from moorings_core.swaps.storage.node import StorageSwap
 from moorings_core.volume_mover.mover_pods import MoverPods
@@ -213,8 +213,9 @@ class Agent:
             self._facts.capacity(),
         )
         images = ImageManager(runtime, config.timing, config.kubelet, client, options.root / "image-pulls")
+        private_cni = features.cni if features.cni and features.cni[0].is_relative_to(options.root) else None
         volumes = VolumeManager(
-            options.pods_root, self._csi, ImageVolumes(runtime, images, PullSecrets(client, self._events), self._events)
+            options.pods_root, self._csi, ImageVolumes(runtime, images, PullSecrets(client, self._events), self._events), private_cni
         )
         self._pods = PodWorkers(client, runtime, images, volumes, settings, self._events)
         self._plugins.handlers[DRA_PLUGIN] = self._pods.devices.register
@@ -244,7 +245,7 @@ class Agent:
 
     async def _serve(self, more: Mapping[str, Run]) -> None:
         async with asyncio.TaskGroup() as tasks:
-            tasks.create_task(supervise("network", NetworkSwap(self._context).run, self._network_state))
+            tasks.create_task(supervise("network", NodeNetwork(self._context, self._runtime, self._pods.unwired).run, self._network_state))
             tasks.create_task(run_all({**self._components(), **self._housekeeping, **more}))
 
     def _components(self) -> dict[str, Run]:

@@ -18,7 +18,7 @@ from .swap_options import PARAMETERS, WAIT, checked_seconds, parameter_patch, ti
 
 if TYPE_CHECKING:
     from moorings_core.ports.client import Client
-    from moorings_core.swaps.backend_swap import Spec
+    from moorings_core.swaps.backend_swap import Options, Spec
     from moorings_core.swaps.choice import Choice
 
 RESULTS = {
@@ -67,9 +67,14 @@ def _swap_verb(name: str, default_timeout: float) -> Callable[[Callable[..., Spe
 
 @_swap_verb("network", 60.0)
 @click.option("--mtu", metavar="BYTES|auto", help="the MTU of pods, also of running ones")
-def network(mtu: str | None) -> Spec:
+@click.option("--force", is_flag=True, help="skip the probes of a transport; with external: restart pods that have no controller")
+@click.option("--drain", type=click.IntRange(1, 86400), help="seconds to drain one node in a swap to or from external  [default: 300]")
+def network(mtu: str | None, force: bool, drain: int | None) -> Spec:
     """Swap the network backend without losing packets. Example: moorings swap network underlay -p outside=true"""
-    return {"port": "network", "settings": {} if mtu is None else parameter_patch([f"mtu={mtu}"])}
+    options: Options = {"force": True} if force else {}
+    if drain:
+        options["drainSeconds"] = drain
+    return {"port": "network", "settings": {} if mtu is None else parameter_patch([f"mtu={mtu}"]), "options": options}
 
 
 @_swap_verb("proxy", 60.0)

@@ -12,6 +12,7 @@ from ipaddress import IPv4Network, IPv6Network
 from pathlib import Path
 from typing import NamedTuple
 
+from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.cluster import BackupsConfig, ClusterConfig
 from moorings_core.ports.errors import MooringsError
 from moorings_core.suggestions import nearest
@@ -187,7 +188,9 @@ def _reason(path: str, error: Exception) -> str:
 def _swaps(config: ClusterConfig) -> Iterator[Problem]:
     known = sorted(installed("network"))
     for i, name in enumerate(config.network.swap_to):
-        if name not in known:
+        if name in EXTERNAL_NAMES:
+            yield Problem(f"network.swapTo[{i}]", f"leave out {name}: the list only sizes the MTU for moorings' own transports")
+        elif name not in known:
             yield Problem(f"network.swapTo[{i}]", f"no network backend {name!r} is installed here; {suggest(name, known)}")
 
 

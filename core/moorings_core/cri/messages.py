@@ -66,6 +66,15 @@ def has_cdi(name: str, version: str, configuration: str) -> bool:
         return False
 
 
+def cni_network(info: str) -> str:
+    """Return the name of the CNI configuration in containerd's verbose status, or "". Source: go-cni, ConfigResult and WithLoNetwork."""
+    try:
+        names = [str(network["Config"]["Name"]) for network in json.loads(info)["Networks"]]
+    except (ValueError, KeyError, TypeError):
+        return ""
+    return next((name for name in names if name != "cni-loopback"), "")
+
+
 def cni_directories(info: str) -> CniDirectories | None:
     """Return where containerd looks for CNI, as a verbose status says it; None where nothing is said.
 

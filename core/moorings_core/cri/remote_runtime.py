@@ -41,6 +41,7 @@ from moorings_core.protos import cri_pb2 as cri
 from . import containerd_settings, exec_stdin, image_mounts, orphaned_sandboxes, registry_mirrors, shared_shim
 from .messages import (
     cni_directories,
+    cni_network,
     container_config,
     container_resources,
     has_cdi,
@@ -115,7 +116,9 @@ class CriRuntime:
                 raise
             systemd = has_systemd_cgroups(found.info.get("config", ""))
         cni, cdi = cni_directories(found.info.get("cniconfig", "")), has_cdi(*await self.version(), found.info.get("config", ""))
-        return Features(systemd, found.features.supplemental_groups_policy, recursive, cni, cdi)
+        return Features(
+            systemd, found.features.supplemental_groups_policy, recursive, cni, cdi, cni_network(found.info.get("cniconfig", ""))
+        )
 
     async def conditions(self) -> Conditions:
         """Return whether pods can run."""

@@ -81,12 +81,15 @@ class PodStarter:
         seccomp = "RuntimeDefault" if settings.kubelet.seccomp_default else "Unconfined"
         self._place = NodeContext(str(settings.root / "seccomp"), to_int(settings.allocatable.get("memory", "0")), seccomp)
         self._sandbox_profile = str(sandbox_seccomp.install(settings.root))
+        self.is_network_changing = False
 
     async def sandbox(self, pod: Object, observed: RuntimePodStatus, attempt: int) -> float | None:
         """Make the pod's sandbox. What an earlier one still holds, its address above all, is given back first."""
         if pod["spec"].get("hostUsers") is False:
             self._cannot(pod, "this node's container runtime cannot give pods user namespaces (hostUsers: false)")
             return HOPELESS_SECONDS
+        if self.is_network_changing and not pod["spec"].get("hostNetwork"):
+            return SANDBOX_RETRY_SECONDS
         await asyncio.to_thread(self._settings.log_directory(pod).mkdir, parents=True, exist_ok=True)
         if observed.sandboxes:
             self._events.event(pod, "Normal", "SandboxChanged", "The pod's sandbox has ended: another one is made")

@@ -11,8 +11,8 @@ import asyncio
 import math
 import time
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import suppress
+from collections.abc import AsyncIterator, Callable, Iterator, Sequence
+from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 from functools import partial
 from subprocess import SubprocessError
@@ -202,6 +202,36 @@ class PodWorkers:
             await self._work_on(uid)
         finally:
             self._look_at(uid)
+
+    @asynccontextmanager
+    async def unwired(self) -> AsyncIterator[None]:
+        """Stop all pods on the pod network; they get new sandboxes after the block. Raises ApiError, RuntimeFailure."""
+        self._starter.is_network_changing = True
+        try:
+            await self.pods.synced()
+            uids = {*self._by_uid, *(sandbox.uid for sandbox in await self._runtime.sandboxes())}
+            for error in await asyncio.gather(*map(self._unwire, uids), return_exceptions=True):
+                if error:
+                    raise error
+            yield
+        finally:
+            self._starter.is_network_changing = False
+
+    async def _unwire(self, uid: str) -> None:
+        pod = self._by_uid.get(uid)
+        if pod and (pod["spec"].get("hostNetwork") or is_mover(pod)):
+            return
+        async with self._turns[uid]:
+            self._look_at(uid)
+            if pod and uid not in self._finished:
+                await self._endings.hold(pod, self._states[uid])
+            for sandbox in await self._runtime.sandboxes(uid):
+                try:
+                    await self._runtime.stop_sandbox(sandbox.id)
+                except RuntimeFailure as error:  # a plugin whose DEL fails must not keep the node from leaving it
+                    if any(other.ready and other.id == sandbox.id for other in await self._runtime.sandboxes(uid)):
+                        raise
+                    log.warning("disconnecting a stopped pod failed", pod=sandbox.name, error=str(error))
 
     def _pod_changed(self, old: Object | None, new: Object | None) -> None:
         pod = new or old

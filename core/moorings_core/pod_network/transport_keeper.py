@@ -52,6 +52,7 @@ from moorings_core.ports.simulation import REAL_NODES
 log = get_logger(__name__)
 PERIOD, RETRY, CALM = 10.0, 2.0, 1.0
 """Seconds: what the kernel tells of is put back at once, the rest (settings of links) now and then; what failed is tried again soon."""
+PeerFilter = Callable[[Sequence[Peer]], Sequence[Peer]]
 PODS = "pods"
 """Stands for the component that wires pods, among the errors of transports"""
 
@@ -67,7 +68,9 @@ def create_transport(context: NodeContext, config: NetworkConfig) -> Transport:
 class TransportKeeper:
     """Sends by the active configuration and also accepts the standby one, as soon as the rules of `announcements` allow."""
 
-    def __init__(self, context: NodeContext, pods: ReconfigurableNetwork | None = None) -> None:
+    def __init__(self, context: NodeContext, pods: ReconfigurableNetwork | None = None, routed: PeerFilter | None = None) -> None:
+        """routed: what the transports are given in place of all peers."""
+        self._routed = routed
         self.nodes = SharedInformer(context.client, NODES, labels=REAL_NODES)
         self.on_progress: Callable[[], None] = lambda: None
         self.has_started = False
@@ -228,7 +231,7 @@ class TransportKeeper:
 
     def _peers(self) -> tuple[Peer, Sequence[Peer]]:
         found = self._agreed.view()
-        return found.own, found.peers
+        return found.own, self._routed(found.peers) if self._routed else found.peers
 
     def _report(self, news: Mapping[str, Sequence[str]]) -> None:
         """Log what is left out of Nodes; one agent, the first that is live, says it on the Node as well."""
@@ -240,7 +243,7 @@ class TransportKeeper:
 
     async def _change(self, change: PeerChange, monitor: Monitor) -> bool:
         """Apply a change of peers alone; return whether that was enough."""
-        if self._until_comparison() <= 0:
+        if self._until_comparison() <= 0 or (self._routed and (change.before or change.after)):
             return False
         with monitor.muted() as disturbed:
             return not disturbed and all([await self._change_one(name, change) for name in sorted(self._actual.accepts)])

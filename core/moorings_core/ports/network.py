@@ -16,6 +16,8 @@ from .cluster import NetworkConfig
 from .errors import MooringsError
 from .node import NodeContext
 
+CNI_NETWORK = "moorings"
+"""The name in moorings' own CNI configuration."""
 ACCEPTS = "moorings.dev/network-accepts"
 """Node annotation: the transports this node takes packets in by, separated by commas."""
 SENDS = "moorings.dev/network-sends"
@@ -275,6 +277,31 @@ class ReconfigurableNetwork(Protocol):
 
     def pod_mtu(self, config: NetworkConfig) -> int:
         """Return the MTU that pods have with a configuration. Blocks. Raises NetworkError."""
+
+
+@runtime_checkable
+class YieldingNetwork(ReconfigurableNetwork, Component, Protocol):
+    """A component that wires pods and can be swapped to and from a foreign CNI plugin."""
+
+    def check_sharing(self) -> None:
+        """Raise NetworkError if its parameters rule that out. Blocks."""
+
+    def share_node(self, *, wires_pods: bool) -> None:
+        """Keep out of a foreign plugin's way, and have the runtime call either this one or that one. May come before `run`."""
+
+
+@runtime_checkable
+class ExternalNetwork(Component, Protocol):
+    """The component of the backend `external`."""
+
+    def replaces_own_network(self) -> bool:
+        """Whether the runtime still has the configuration of moorings."""
+
+    def missing(self) -> str:
+        """Return what the foreign plugin lacks on this node, or ""."""
+
+    def clear(self) -> None:
+        """Remove what the network of moorings has left on this node. Blocks."""
 
 
 @runtime_checkable

@@ -297,6 +297,8 @@ class Features(NamedTuple):
     """None where the runtime does not say"""
     cdi: bool = False
     """Whether it gives containers their `cdi_devices`"""
+    cni_network: str = ""
+    """The name of the CNI configuration that it has read, if it says"""
 
 
 class Runtime(Protocol):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from moorings_core.swaps.dns.steps import DnsSteps
 from moorings_core.swaps.gateway.steps import GatewaySteps
-from moorings_core.swaps.network.steps import NetworkSteps
+from moorings_core.swaps.network.dispatch import AnyNetworkSteps
 from moorings_core.swaps.services.steps import ServicesSteps
 from moorings_core.swaps.steps import Steps
 
@@ -12,7 +12,7 @@ from moorings_core.swaps.steps import Steps
 def port_steps() -> dict[str, Steps]:
     """Return the steps by port."""
     return {
-        "network": NetworkSteps(),
+        "network": AnyNetworkSteps(),
         "services": ServicesSteps(),
         "dns": DnsSteps(),
         "storage": Steps(),

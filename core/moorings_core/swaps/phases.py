@@ -61,14 +61,18 @@ class SwapLeader:
         self._cancelled = cancelled
         self._section = section_of(record.spec)
         self._timeout = record.spec.get("timeoutSeconds", steps.timeout)
-        self._transitions = {
+
+    def _transition(self, phase: Phase) -> Transition:
+        steps = self._steps
+        record = self._record
+        return {
             Phase.CHECKING: Transition(steps.check, Phase.COMPLETED if record.spec.get("dryRun") else Phase.PREPARING, Phase.REFUSED),
             Phase.PREPARING: Transition(steps.prepare, Phase.SWITCHING, Phase.ROLLING_BACK),
             Phase.SWITCHING: Transition(steps.switch, Phase.VERIFYING, Phase.ROLLING_BACK),
             Phase.VERIFYING: Transition(steps.verify, Phase.RETIRING, Phase.ROLLING_BACK),
             Phase.RETIRING: Transition(steps.retire, Phase.COMPLETED, Phase.FAILED),
             Phase.ROLLING_BACK: Transition(steps.roll_back, Phase.ROLLED_BACK, Phase.FAILED),
-        }
+        }[phase]
 
     async def lead(self) -> None:
         """Return when the swap has ended. Raises ApiError if its status can't be written."""
@@ -81,6 +85,7 @@ class SwapLeader:
         try:
             await nodes.synced()
             run = SwapRun(self._record, await self._choice("source"), await self._choice("target"), nodes, self._timeout)
+            self._steps = self._steps.between(run.source, run.target)
             while not self._record.phase.is_final:
                 await self._advance(run)
         finally:
@@ -119,7 +124,7 @@ class SwapLeader:
 
     async def _advance(self, run: SwapRun) -> None:
         phase = self._record.phase
-        transition = self._transitions[phase]
+        transition = self._transition(phase)
         is_committed = transition.failure is Phase.FAILED or self._steps.is_irreversible(run)
         if is_committed:
             await run.extend(max(self._timeout, CLEANUP_SECONDS))

@@ -25,6 +25,10 @@ class Steps:
     timeout = 60.0
     """Seconds from the check to the end of the verification, unless the swap says otherwise"""
 
+    def between(self, source: Choice, target: Choice) -> Steps:
+        """Return the steps for a pair of choices, where a port has several ways to swap."""
+        return self
+
     async def check(self, run: SwapRun) -> None:
         """Refuse a target that can't work. Changes nothing: no rollback follows, and a dry run ends here."""
         await self.on_nodes(run, Stage.CHECK)

@@ -18,8 +18,10 @@ from moorings_core.client.resources import NODES
 from moorings_core.config import load_text, with_lab
 from moorings_core.config.cidr_checks import AGENT_PORT
 from moorings_core.config.validation import validate
+from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.cluster import ClusterConfig, PublishedPort
 from moorings_core.ports.errors import ApiError, MooringsError
+from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.terminal.progress import say, step
 from moorings_labs import layout as layouts
@@ -214,11 +216,14 @@ async def ready(lab: Lab, wanted: set[str], timeout: float) -> None:
     try:
         async with asyncio.timeout(timeout):
             while missing:
-                reported = wanted & await _ready_nodes(client)
+                reported = wanted & await _ready_nodes(client, is_external=lab.config.network.backend in EXTERNAL_NAMES)
                 # After a short power-off the API still has the Ready of before.
                 serving |= {node for node in reported - serving if node_processes.is_listening(lab.layout, node, "agent", AGENT_PORT)}
                 missing = wanted - (reported & serving)
                 await asyncio.sleep(poll_seconds(len(missing)) if missing else 0)
+        if lab.config.network.backend in EXTERNAL_NAMES and wanted - await _ready_nodes(client, is_external=False):
+            say("network.backend is external: nodes become Ready once you have installed a CNI plugin")
+            return
         await wait_for_storage(client, wanted, [each.name for each in lab.config.storage])
     except TimeoutError:
         node = min(missing)
@@ -229,12 +234,17 @@ async def ready(lab: Lab, wanted: set[str], timeout: float) -> None:
         await client.close()
 
 
-async def _ready_nodes(client: HttpClient) -> set[str]:
+async def _ready_nodes(client: HttpClient, *, is_external: bool) -> set[str]:
     try:
         page = await client.list(NODES, labels=REAL_NODES)
     except (ApiError, OSError, TimeoutError):
         return set()
-    return {n["metadata"]["name"] for n in page.items if is_ready(n)}
+    return {node["metadata"]["name"] for node in page.items if is_ready(node) or (is_external and _lacks_cni(node))}
+
+
+def _lacks_cni(node: Object) -> bool:
+    """A foreign CNI plugin can be installed only once the lab is up."""
+    return any("runtime network not ready" in condition.get("message", "") for condition in node["status"].get("conditions") or ())
 
 
 def _prepare(name: str, text: str, config: ClusterConfig, *, unnamed: bool) -> Lab:

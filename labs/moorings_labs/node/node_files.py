@@ -83,6 +83,7 @@ def write_files(plan: NodePlan) -> None:
     for directory in (plan.root / "logs", plan.root / "agent", plan.run):
         directory.mkdir(parents=True, exist_ok=True)
     if plan.is_node:
+        _make_cni_directories(plan.root / "agent/cni")
         places = (plan.root / "containerd", plan.run, plan.root / "agent", plan.registries)
         text = golden_image.configuration(
             *places,
@@ -107,6 +108,14 @@ def write_files(plan: NodePlan) -> None:
         "children": _children(plan),
     }
     atomic_files.write(plan.root / "init.json", json.dumps(config).encode())
+
+
+def _make_cni_directories(parent: Path) -> None:
+    """Pods that mount /etc/cni or /opt/cni get the parent."""
+    for name in ("conf.d", "bin"):
+        (parent / name).mkdir(parents=True, exist_ok=True)
+    if not (parent / "net.d").is_symlink():
+        (parent / "net.d").symlink_to("conf.d")
 
 
 def last_lines(layout: Layout, node: str, component: str, count: int = 5) -> str:

@@ -64,7 +64,7 @@ def file(tmp_path):
 def test_without_the_package_the_name_is_unknown(file):
     refused = run([*MOORINGS, "up", "-f", str(file), "--name", f"f{os.getpid()}"], check=False)
     assert refused.returncode == 2
-    assert "no network backend 'ferry'; installed: routed, underlay, vxlan" in refused.stderr
+    assert "no network backend 'ferry'; installed: external, none, routed, underlay, vxlan" in refused.stderr
 
 
 def test_it_passes_the_contract_as_docs_extending_tells_its_author(installed, tmp_path):

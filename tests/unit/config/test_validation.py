@@ -28,7 +28,7 @@ WRONG = [
     ("network:\n  Backend: routed", 2, "network.Backend", "did you mean 'backend'?"),
     ("network: {backend: Routed}", 1, "network.backend", "did you mean 'routed'?"),
     ("network:\n  backend: “routed”", 2, "network.backend", 'write "routed"'),
-    ("network: {backend: calico}", 1, "network.backend", "installed: routed, underlay, vxlan"),
+    ("network: {backend: calico}", 1, "network.backend", "installed: external, none, routed, underlay, vxlan"),
     ("services: {backend: iptables}", 1, "services.backend", "installed: ebpf, ipvs, nftables"),
     ("network: {podCIDR: 10.1.0.0/16}", 1, "network.podCIDR", "did you mean 'podCIDRs'?"),
     ("network: {podCIDRs: 10.1.0.0/16}", 1, "network.podCIDRs", "write it as a list, [10.1.0.0/16]"),

@@ -10,6 +10,7 @@ import stat
 from pathlib import Path
 
 from moorings_core.ports.objects import Object
+from moorings_core.ports.runtime import CniDirectories
 
 from .errors import VolumeError
 
@@ -22,6 +23,16 @@ TYPES = {
     "BlockDevice": (stat.S_ISBLK, "block device"),
 }
 """hostPath.type -> (whether a mode is of it, its name in upstream's words)"""
+
+
+def redirected(source: Object, cni: CniDirectories | None) -> Object:
+    """Return a volume with the usual CNI directories replaced by the node's own, for the manifests of CNI plugins in a lab."""
+    path = Path(source["path"])
+    places = {"/etc/cni/net.d": cni[0], "/opt/cni/bin": cni[1], "/etc/cni": cni[0].parent, "/opt/cni": cni[1].parent} if cni else {}
+    for usual, own in places.items():
+        if path.is_relative_to(usual):
+            return {**source, "path": str(own / path.relative_to(usual))}
+    return source
 
 
 def prepare(source: Object) -> str:

@@ -21,7 +21,7 @@ from moorings_core.kubelet.environment import expand
 from moorings_core.kubelet.unsupported_features import is_recursive
 from moorings_core.log import get_logger
 from moorings_core.ports.objects import Object
-from moorings_core.ports.runtime import MountSpec
+from moorings_core.ports.runtime import CniDirectories, MountSpec
 
 from . import atomic_writer, empty_dirs, fs_group, host_paths, local_volumes, mount_points, nfs, subpaths
 from .atomic_writer import Payload
@@ -56,7 +56,9 @@ PLUGINS = {
 class VolumeManager:
     """The volumes of this node's pods."""
 
-    def __init__(self, root: Path, csi: CsiMounter, images: ImageVolumes) -> None:
+    def __init__(self, root: Path, csi: CsiMounter, images: ImageVolumes, private_cni: CniDirectories | None = None) -> None:
+        """private_cni: the CNI directories of a node that shares /etc and /opt with others."""
+        self._private_cni = private_cni
         self._root, self._csi, self._images = root, csi, images
         self._shown: dict[str, dict[str, tuple[int, float]]] = defaultdict(dict)
         self._given: dict[str, set[str]] = defaultdict(set)
@@ -127,7 +129,7 @@ class VolumeManager:
         if kind == "emptyDir":
             return await asyncio.to_thread(self._empty, volume, pod, allocatable)
         if kind == "hostPath":
-            return await asyncio.to_thread(host_paths.prepare, volume["hostPath"])
+            return await asyncio.to_thread(host_paths.prepare, host_paths.redirected(volume["hostPath"], self._private_cni))
         if kind in ("persistentVolumeClaim", "ephemeral"):
             read_only = bool((volume.get("persistentVolumeClaim") or {}).get("readOnly"))
             made = await self._csi.claimed(pod, _claim_name(pod, volume))

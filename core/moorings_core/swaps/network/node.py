@@ -20,6 +20,7 @@ from moorings_core.swaps.choice import Choice
 from moorings_core.swaps.directives import Directive, Report, Stage
 from moorings_core.swaps.follower import Assignment, SwapFollower
 
+from .handover import involves_external
 from .probe_results import ROUND, UNPROBED
 from .probes import Probes
 
@@ -77,6 +78,9 @@ class NetworkSwap:
         try:
             while True:
                 assignment = await follower.assignment()
+                if involves_external(assignment):  # `NodeNetwork` follows these
+                    await follower.changed.wait()
+                    continue
                 if assignment != entered:
                     await self._enter(assignment)
                     entered = assignment

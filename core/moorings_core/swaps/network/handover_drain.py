@@ -1,0 +1,59 @@
+"""Empties nodes for a handover. A cordon is written together with the swap's mark, so only the swap's own are ever lifted."""
+
+from __future__ import annotations
+
+from moorings_core.client import drain
+from moorings_core.client.paging import pages_of
+from moorings_core.client.resources import NODES, PODS
+from moorings_core.ports.objects import Object
+from moorings_core.swaps.directives import has_agent
+from moorings_core.swaps.node_barrier import some
+from moorings_core.swaps.run import SwapRun
+
+from .pod_probes import LABEL
+
+CORDONED_BY = "moorings.dev/cordoned-by-swap"
+DRAIN_SECONDS = 300.0
+
+
+async def unmanaged_pods(run: SwapRun) -> list[str]:
+    """Return the pods on the pod network that nothing would create again."""
+    return [
+        drain.pod_name(pod)
+        async for pod in pages_of(run.client, PODS, labels=f"!{LABEL}")
+        if _is_wired(pod) and not _has_controller(pod) and has_agent(run.nodes.get(pod["spec"].get("nodeName", "")) or {})
+    ]
+
+
+async def empty(run: SwapRun, name: str) -> str:
+    """Cordon a node and evict the pods that can move; return which have stayed and why, or "". The agent restarts all others."""
+    node = await run.client.get(NODES, name)
+    if not node["spec"].get("unschedulable"):
+        await _set_cordon(run, node, run.uid)
+    seconds = run.options.get("drainSeconds") or DRAIN_SECONDS
+    await run.extend(seconds + run.timeout)
+    await run.waiting_for(f"pods to leave {name}")
+    pods = [pod async for pod in pages_of(run.client, PODS, fields=f"spec.nodeName={name}") if _is_wired(pod) and _has_controller(pod)]
+    staying = await drain.evict(run.client, drain.plan(name, pods, ()).movable, seconds)
+    return some([f"{pod} ({reason})" for pod, reason in staying.items()]) if staying else ""
+
+
+async def uncordon(run: SwapRun, name: str) -> None:
+    """Lift this swap's cordon of a node, if it has one."""
+    for node in (await run.client.list(NODES, fields=f"metadata.name={name}")).items:
+        if (node["metadata"].get("annotations") or {}).get(CORDONED_BY) == run.uid:
+            await _set_cordon(run, node, None)
+
+
+async def _set_cordon(run: SwapRun, node: Object, mark: str | None) -> None:
+    """Raises Conflict, after which the controller repeats the step."""
+    metadata = {"resourceVersion": node["metadata"]["resourceVersion"], "annotations": {CORDONED_BY: mark}}
+    await run.client.patch(NODES, node["metadata"]["name"], "", {"metadata": metadata, "spec": {"unschedulable": True if mark else None}})
+
+
+def _is_wired(pod: Object) -> bool:
+    return not pod["spec"].get("hostNetwork") and pod["status"].get("phase") not in ("Succeeded", "Failed")
+
+
+def _has_controller(pod: Object) -> bool:
+    return any(owner.get("controller") for owner in pod["metadata"].get("ownerReferences") or ())

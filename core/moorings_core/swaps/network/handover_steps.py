@@ -1,0 +1,137 @@
+"""The steps of a swap to or from a foreign CNI plugin: node by node, each drained, rewired and probed before it takes pods again."""
+
+from __future__ import annotations
+
+import asyncio
+
+from moorings_core.component_helpers.node_conditions import is_ready
+from moorings_core.ports.backend import EXTERNAL_NAMES
+from moorings_core.swaps.backend_swap import SwapFailed
+from moorings_core.swaps.directives import MAX_ERROR, Report, Stage, has_agent, report_of
+from moorings_core.swaps.node_barrier import some
+from moorings_core.swaps.run import SwapRun
+from moorings_core.swaps.steps import Steps
+
+from . import handover_drain
+from .handover import ALL_NODES, MISSING, UP_TO
+from .pod_probes import POLL_SECONDS, probe, remove_probes
+
+RING_NODES = 8
+
+
+class HandoverSteps(Steps):
+    """State: `upTo`; `done`, the last node that takes pods again; `absent`, the nodes that were not Ready at the start."""
+
+    async def check(self, run: SwapRun) -> None:
+        """Refuse nodes that can't follow, and pods that can't be evicted."""
+        if others := [key.name for key, node in run.nodes.items.items() if is_ready(node) and not has_agent(node)]:
+            await run.note(f"not moved, because no agent of moorings runs there: {some(others)}")
+        if not run.options.get("force") and (pods := await handover_drain.unmanaged_pods(run)):
+            raise SwapFailed(f"no controller would replace {some(pods)}: delete these pods, or use --force to restart them in place")
+        if not _is_rescue(run):
+            await self.on_nodes(run, Stage.CHECK)
+        await run.note("nodes are drained one at a time, and every pod on the pod network restarts")
+        if run.target.backend in EXTERNAL_NAMES:
+            await run.note("NetworkPolicies, host ports, masquerading and the metadata block become the job of the other plugin")
+
+    async def prepare(self, run: SwapRun) -> None:
+        """Have both networks on all nodes."""
+        await run.remember(absent=sorted(set(_nodes(run)) - set(ready_nodes(run))))
+        if not _is_rescue(run):
+            await self.on_nodes(run, Stage.PREPARE)
+        if missing := _missing_plugins(run):
+            await run.note("install the other CNI plugin now; no node uses it before it is drained")
+        while missing:
+            await run.waiting_for(f"the other CNI plugin on {missing}")
+            await asyncio.sleep(POLL_SECONDS)
+            missing = _missing_plugins(run)
+
+    async def switch(self, run: SwapRun) -> None:
+        """Move the nodes, then change the cluster file."""
+        while remaining := [name for name in _nodes(run) if name > run.state.get("done", "") and name not in run.state["absent"]]:
+            await self._move(run, remaining[0])
+        if run.state["absent"]:
+            await run.note(f"not Ready, so their pods are restarted without a drain: {some(run.state['absent'])}")
+        await run.remember(**{UP_TO: ALL_NODES}, done=ALL_NODES)
+        await self.on_nodes(run, Stage.SWITCH)
+
+    async def verify(self, run: SwapRun) -> None:
+        """Probe once more, now that nothing of moorings helps a foreign plugin."""
+        await self.on_nodes(run, Stage.VERIFY)
+        await probe_ring(run, run.target.backend)
+
+    async def retire(self, run: SwapRun) -> None:
+        """End the sharing of nodes. What a foreign plugin has installed is not ours to delete."""
+        await super().retire(run)
+        if run.source.backend in EXTERNAL_NAMES:
+            await run.note("uninstall the other CNI plugin now: its files, links and rules are still on the nodes")
+
+    async def roll_back(self, run: SwapRun) -> None:
+        """Move the nodes back, last first."""
+        if not run.state.get("reverted"):
+            await self._revert(run, run.state.get(UP_TO, ""))
+            for name in reversed(_nodes(run)):
+                if name <= run.state[UP_TO]:
+                    await self._move_back(run, name)
+                await handover_drain.uncordon(run, name)
+            await run.remember(reverted=True)
+        await remove_probes(run)
+        if not _is_rescue(run):
+            await self.on_nodes(run, Stage.DISCARD)
+
+    async def _move(self, run: SwapRun, name: str) -> None:
+        if name > run.state.get(UP_TO, ""):
+            if staying := await handover_drain.empty(run, name):
+                raise SwapFailed(f"{name} can't be drained: {staying}")
+            await run.remember(**{UP_TO: name})
+        while name not in await self.on_nodes(run, Stage.PREPARE, {UP_TO: name}):
+            await run.waiting_for(f"{name} to be Ready")
+            await asyncio.sleep(1)
+        partner = max((other for other in ready_nodes(run) if other < name), default=name)
+        await probe(run, {name: partner}, run.target.backend)
+        await handover_drain.uncordon(run, name)
+        await run.note(f"{name} uses {run.target.backend}; a new pod there reached one on {partner}")
+        await run.remember(done=name)
+
+    async def _move_back(self, run: SwapRun, name: str) -> None:
+        # Pods on a broken network may never satisfy their budget, and the cluster must not stay split.
+        if name in ready_nodes(run) and (staying := await handover_drain.empty(run, name)):
+            await run.note(f"restarted in place for the rollback: {staying}")
+        await self._revert(run, max((other for other in _nodes(run) if other < name), default=""))
+
+    async def _revert(self, run: SwapRun, up_to: str) -> None:
+        await run.remember(**{UP_TO: up_to})
+        if _is_rescue(run):
+            await run.direct(Stage.REVERT, {UP_TO: up_to})
+        else:
+            await self.on_nodes(run, Stage.REVERT, {UP_TO: up_to})
+
+
+async def probe_ring(run: SwapRun, network: str) -> None:
+    """Probe from node to node, around a sample of the Ready ones. Raises SwapFailed."""
+    names = ready_nodes(run)
+    if not names:
+        raise SwapFailed(f"no node is Ready with {network}: see `kubectl describe nodes`")
+    sample = names[:: max(len(names) // RING_NODES, 1)][:RING_NODES]
+    await probe(run, {name: sample[position - 1] for position, name in enumerate(sample)}, network)
+    await run.note(f"new pods reached each other on {some(sample)}")
+
+
+def ready_nodes(run: SwapRun) -> list[str]:
+    """Return the Ready nodes with an agent, in order."""
+    return [name for name in _nodes(run) if is_ready(run.nodes.get(name) or {})]
+
+
+def _nodes(run: SwapRun) -> list[str]:
+    return sorted(key.name for key, node in run.nodes.items.items() if has_agent(node))
+
+
+def _is_rescue(run: SwapRun) -> bool:
+    """Without a working foreign plugin no node is Ready to confirm a stage, and the swap is the way out of that."""
+    return run.source.backend in EXTERNAL_NAMES and (not ready_nodes(run) or run.state.get("absent") == _nodes(run))
+
+
+def _missing_plugins(run: SwapRun) -> str:
+    reports = {name: report_of(run.nodes.get(name) or {}, "network") or Report() for name in ready_nodes(run)}
+    missing = [f"{name} ({str(report.detail[MISSING])[:MAX_ERROR]})" for name, report in reports.items() if report.detail.get(MISSING)]
+    return some(missing) if missing else ""
