@@ -10,8 +10,9 @@ from typing import Any
 
 import yaml
 
-from moorings_core.config import load_text
+from moorings_core.config.cluster_file import parse
 from moorings_core.config.passwords import put_passwords, take_passwords
+from moorings_core.config.yaml_reader import parse_document
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.objects import Object
 
@@ -120,6 +121,11 @@ class Section:
         return str(getattr(section, "backend", ""))
 
 
+def config_of(text: str) -> ClusterConfig:
+    """Read a cluster file whatever is installed here: a backend that a node lacks is its port's problem alone. Raises ConfigError."""
+    return parse(parse_document(text, "cluster.yaml"))
+
+
 def _is_default(setting: str, value: object) -> bool:
     return value is None if setting == "swapTo" else not value or (setting, value) == ("mtu", "auto")
 
@@ -127,5 +133,5 @@ def _is_default(setting: str, value: object) -> bool:
 @lru_cache(maxsize=2)
 def _tree(text: str) -> Object:
     """Return a valid file as a tree, with the defaults of its storage classes spelled out."""
-    classes = [{name: value for name, value in asdict(entry).items() if value} for entry in load_text(text).storage]
+    classes = [{name: value for name, value in asdict(entry).items() if value} for entry in config_of(text).storage]
     return {**(yaml.safe_load(text) or {}), "storage": classes}

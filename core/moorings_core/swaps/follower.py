@@ -20,7 +20,7 @@ from moorings_core.backoff import Backoff
 from moorings_core.client.cluster_file_informer import cluster_file_informer
 from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.resources import NODES
-from moorings_core.config import ConfigError, load_text
+from moorings_core.config import ConfigError
 from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
@@ -29,7 +29,7 @@ from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Object
 
 from . import passwords
-from .choice import Choice, Section
+from .choice import Choice, Section, config_of
 from .directives import MAX_ERROR, Directive, Report, Stage, annotation, directive_of, encode
 
 log = get_logger(__name__)
@@ -55,7 +55,7 @@ class Assignment:
 
     def config(self, choice: Choice) -> ClusterConfig:
         """Return the cluster's configuration as it is with a choice. Raises ConfigError."""
-        return load_text(self.section.write(self.text, choice))
+        return config_of(self.section.write(self.text, choice))
 
 
 class SwapFollower:
