@@ -303,11 +303,17 @@ class CniComponent:
         """Enable forwarding and write the rules; return the MTU for pods. Raises NetworkError, OSError."""
         uplink.enable_forwarding({ip_network(cidr).version for cidr in zones.own})
         tunnels = tunnel_device.to_guard(config.parameters for config in self._configs if config.backend == "vxlan")
-        self._masquerade.ensure(replace(zones, tunnels=tunnels), network.ipam.attachments.values())
+        self._masquerade.ensure(replace(zones, tunnels=tunnels, relays=self._relays()), network.ipam.attachments.values())
         sizes = {self.pod_mtu(config) for config in self._configs}
         if min(sizes) < IPV6_MINIMUM and max(sizes) != network.mtu:
             log.warning("MTU for pods is below 1280 bytes, the minimum of IPv6", mtu=min(sizes))
         return PodMtu(max(sizes), min(sizes) if len(sizes) > 1 else 0)
+
+    def _relays(self) -> tuple[tuple[str, str], ...]:
+        """Another package's transport may carry only the source addresses of its own interface."""
+        if any(config.backend not in ROUTING_TRANSPORTS for config in self._configs):
+            return ()
+        return tuple((cidr, node) for cidr in self._configs[0].pod_cidrs if (node := routes.same_family(self._addresses, cidr)))
 
     async def _sources(self) -> egress_addresses.Sources:
         asking = [namespace for namespace in self._namespaces.items.values() if egress_addresses.requested(namespace)]

@@ -55,7 +55,11 @@ class Masquerade:
                 return False
             forward_chain.ensure(connection, zones.own)
             before, wired = self._zones, self._wired.values()
-            whole = before is None or before.tunnels != zones.tunnels or self._state(connection) != self._wanted
+            whole = (
+                before is None
+                or (before.tunnels, before.relays) != (zones.tunnels, zones.relays)
+                or self._state(connection) != self._wanted
+            )
             if whole or zones != before:
                 self._write(
                     connection, None if whole else nat_rules.contents(before or zones, wired), nat_rules.contents(zones, wired), zones
@@ -127,7 +131,9 @@ class Masquerade:
     def _write(self, connection: Connection, before: Contents | None, now: Contents, zones: Zones) -> None:
         """Write the differences; where they are unknown or refused, the whole table; an incompatible table is recreated."""
         self._zones = None  # until it is known what the table holds
-        whole = nat_rules.text({**now, **{name: frozenset(addresses) for name, addresses in self._peers.items()}}, zones.tunnels)
+        whole = nat_rules.text(
+            {**now, **{name: frozenset(addresses) for name, addresses in self._peers.items()}}, zones.tunnels, zones.relays
+        )
         ways = [whole, f"add table inet {TABLE}\ndelete table inet {TABLE}\n{whole}"]
         if before is not None:
             ways.insert(0, nat_rules.changes(before, now))

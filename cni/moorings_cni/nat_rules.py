@@ -107,6 +107,9 @@ table inet TABLE {
         meta oifkind "vxlan" return
         masquerade fully-random
     }
+    chain relayed {
+        type nat hook postrouting priority srcnat - 1; policy accept;
+    }
     chain postrouting {
         type nat hook postrouting priority srcnat; policy accept;
         ip saddr 127.0.0.0/8 oif >= POD_LINKS masquerade fully-random
@@ -163,6 +166,15 @@ add rule inet TABLE arriving TUNNEL fib daddr type local notrack
 
 These rules are in the same table as the others so that an older release removes them: it would not keep the sets of nodes up to date.
 """
+RELAY_RULE = (
+    f"add rule inet {TABLE} relayed ct status dnat iif < {POD_LINKS} oif < {POD_LINKS} oif != 1 {{ip}} daddr {{pods}} "
+    "{ip} saddr != @own{version} {ip} daddr != @own{version} snat {ip} to {node} fully-random\n"
+)
+"""Gives the node's address to Service traffic that it relays to another node's pod, before a proxy would masquerade it.
+
+The kernel drops a masqueraded connection when its outgoing interface changes, as it does in a swap. It keeps one with plain SNAT.
+Source: Linux net/netfilter/nf_nat_core.c, nf_nat_inet_fn (oif_changed).
+"""
 METADATA = ("169.254.0.0/16", "fd00:ec2::254/128", "fd20:ce::254/128")
 """Where clouds serve a machine's credentials to whatever runs on it, by HTTP; the resolvers and clocks there stay open.
 
@@ -188,6 +200,7 @@ class Zones:
 
     sources: namespaces and the addresses that their pods have outside, where these are not the node's.
     barred: what pods do not reach by TCP, but for DNS.
+    relays: each pod CIDR with this node's address of its family.
     """
 
     own: tuple[str, ...] = ()
@@ -195,6 +208,7 @@ class Zones:
     sources: tuple[tuple[str, tuple[str, ...]], ...] = ()
     barred: tuple[str, ...] = ()
     tunnels: frozenset[Tunnel] = frozenset()
+    relays: tuple[tuple[str, str], ...] = ()
 
 
 Element = tuple[SetSpec, bytes, bytes]
@@ -211,11 +225,16 @@ Contents = Mapping[str, frozenset[str]]
 """Set or map -> its elements as nft writes them."""
 
 
-def text(now: Contents, tunnels: Collection[Tunnel] = ()) -> str:
+def text(now: Contents, tunnels: Collection[Tunnel] = (), relays: Iterable[tuple[str, str]] = ()) -> str:
     """Return the table with all that it holds as nft text: safe to run over itself, one transaction. Pure."""
     emptied = "".join(f"flush {'map' if FIELDS.get(name[:-1], ('', ''))[1] else 'set'} inet {TABLE} {name}\n" for name in NAMES)
     guards = TUNNEL_CHAINS + "".join(tunnel.rules() for tunnel in sorted(tunnels)) if tunnels else ""
-    return RULES + guards + emptied + changes({}, now)
+    return RULES + guards + "".join(_relay_rule(*relay) for relay in relays) + emptied + changes({}, now)
+
+
+def _relay_rule(pods: str, node: str) -> str:
+    address = ip_address(node)
+    return RELAY_RULE.format(ip="ip" if address.version == 4 else "ip6", version=address.version, pods=_range(pods), node=address)
 
 
 def changes(before: Contents, now: Contents) -> str:
