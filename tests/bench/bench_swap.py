@@ -4,14 +4,17 @@ For every ordered pair of network modes, for both orders of the proxies (where t
 elsewhere), for a kill -9 of a node's agent and of the server: 1,000 requests a second, half over new connections and half over
 kept ones, by pods' addresses and by a Service; a long transfer whose checksum is compared; datagrams and DNS questions that are sent
 once. Printed: requests that failed, connections that broke, datagrams without an answer, pods whose address changed. The budget is 0.
+Then how long network swaps take on 20 idle nodes; `python -m tests.bench.bench_swap --nodes 20` measures only that.
 """
 
 from __future__ import annotations
 
+import argparse
 import itertools
 import os
 import signal
 import sys
+import tempfile
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
@@ -132,6 +135,23 @@ def main() -> None:
             figure(f"exchanges and restarts under {RATE} requests/s: {what}", bench.total[what], "", "<= 0")
     finally:
         run([*MOORINGS, "down", name])
+    many_nodes(20)
+
+
+def many_nodes(count: int) -> None:
+    """Time the whole command, probes included."""
+    lab = Cluster(f"swap{os.getpid()}")
+    try:
+        with tempfile.NamedTemporaryFile("w", suffix=".yaml") as file:
+            print(f"lab: {{nodes: [{{name: server, roles: [server]}}, {{count: {count}}}]}}", file=file, flush=True)
+            run([*MOORINGS, "up", "-f", file.name, "--name", lab.name, "--no-merge"], timeout=600)
+        lab.moorings("swap", "network", "vxlan")  # returns once all nodes have their routes
+        for target in ("routed", "underlay", "vxlan", "vxlan -p port=4789"):
+            started = time.monotonic()
+            lab.moorings("swap", "network", *target.split())
+            figure(f"swap network {target} on {count} nodes", time.monotonic() - started, "s", "<= 10")
+    finally:
+        run([*MOORINGS, "down", lab.name], timeout=300)
 
 
 def _proxies(bench: Bench) -> None:
@@ -152,4 +172,9 @@ def _kill_server(lab: Cluster) -> None:
 
 
 if __name__ == "__main__":
-    main()
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--nodes", type=int, help="only time network swaps, on so many nodes")
+    if nodes := parser.parse_args().nodes:
+        many_nodes(nodes)
+    else:
+        main()

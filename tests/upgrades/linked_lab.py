@@ -18,10 +18,10 @@ from . import release
 
 
 @contextmanager
-def lab_of_release(directory: Path, text: str) -> Iterator[Cluster]:
+def lab_of_release(directory: Path, text: str, commit: str = release.COMMIT) -> Iterator[Cluster]:
     """Yield a lab that the release has made."""
     lab, link = Cluster(f"upgrades{os.getpid()}"), directory / "environment"
-    link.symlink_to(release.install())
+    link.symlink_to(release.install(commit))
     (directory / "cluster.yaml").write_text(text)
     watchdog = pytest_plugin.Watchdog(lab.name)
     try:

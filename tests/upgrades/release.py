@@ -10,6 +10,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).parents[2]
 COMMIT = "94d2a0b"
+SECOND = "06c70b10"
 FOR_LINUX_7 = {
     "cni/moorings_cni/policy/layout.py": "meta priority . meta l4proto . th dport @$D_range$V goto done",
     "proxy/moorings_proxy/layout.py": "daddr . meta l4proto . th dport . $FAMILY saddr != @fw drop",
@@ -17,15 +18,15 @@ FOR_LINUX_7 = {
 """Rules of the release that Linux 7.3 refuses; with `ct protocol` they mean the same"""
 
 
-def install() -> Path:
+def install(commit: str = COMMIT) -> Path:
     """Return its virtual environment."""
-    tree = (ROOT / "build").resolve() / f"release-{COMMIT}"
+    tree = (ROOT / "build").resolve() / f"release-{commit}"
     if not (tree / "installed").exists():
         shutil.rmtree(tree, ignore_errors=True)
         tree.mkdir(parents=True)
-        archive = subprocess.run(["git", "archive", COMMIT], cwd=ROOT, stdout=subprocess.PIPE, check=True).stdout
+        archive = subprocess.run(["git", "archive", commit], cwd=ROOT, stdout=subprocess.PIPE, check=True).stdout
         subprocess.run(["tar", "-x", "-C", tree], input=archive, check=True)
-        for name, rule in FOR_LINUX_7.items() if int(platform.release().partition(".")[0]) >= 7 else ():
+        for name, rule in FOR_LINUX_7.items() if commit == COMMIT and int(platform.release().partition(".")[0]) >= 7 else ():
             (tree / name).write_text((tree / name).read_text().replace(rule, rule.replace("meta l4proto", "ct protocol")))
         environment = {name: value for name, value in os.environ.items() if name != "VIRTUAL_ENV"}
         uv = shutil.which("uv") or ROOT / "build/uv/bin/uv"

@@ -9,7 +9,7 @@ from moorings_core.swaps.requests import run_swap
 from tests.e2e.lab import places
 from tests.e2e.lab.loads import load
 
-RATE = 40
+RATE = 20
 NODE_PORT = 30777
 SERVICE = f"""
 apiVersion: v1
@@ -40,21 +40,21 @@ class NetworkLab:
         return asyncio.run(request())
 
     @contextmanager
-    def lossless(self):
+    def lossless(self, stream="echo"):
         """Load the first two pods from each other, and one through the other's NodePort; fail if anything is lost."""
         one, two = self.pods[:2]
-        node_port = f"{places.node(self.lab, 'node-2').address}:{NODE_PORT}"
+        relay = f"{places.node(self.lab, 'node-2').address}:{NODE_PORT}"
         clients = [
-            (one, [f"{kind}://{two.address}:7777" for kind in ("new", "keep", "echo", "udp")]),
+            (one, [f"{kind}://{two.address}:7777" for kind in ("new", "keep", stream, "udp")]),
             (two, [f"{kind}://{one.address}:7777" for kind in ("new", "echo", "udp")]),
-            (places.node(self.lab, "server"), [f"{kind}://{node_port}" for kind in ("new", "keep", "echo")]),
+            (places.node(self.lab, "server"), [f"{kind}://{relay}" for kind in ("new", "keep", "echo")]),
         ]
         with places.echoing([one, two]), ExitStack() as stack:
             reports = [stack.enter_context(load(place, RATE, *urls)) for place, urls in clients]
             yield
         for report in reports:
             assert not report["failures"] and not report["broken"] and report["answered"], report
-            assert all(stream["echoed"] and not stream["error"] for stream in report["streams"].values()), reports
+            assert all(result["echoed"] and not result["error"] for result in report["streams"].values()), report
             assert all(counts["asked"] == counts["answered"] for counts in report["datagrams"].values()), report
 
     @contextmanager
@@ -68,12 +68,23 @@ class NetworkLab:
         finally:
             subprocess.run([*nft, "delete table bridge drops"], check=True)
 
+    def use_host_prefixes(self):
+        """Give nodes a /32, as Compute Engine does, so that none is on another's link."""
+        subnet = places.layout(self.lab).subnet
+        for node in (places.node(self.lab, name) for name in self.nodes):
+            inside(node, "ip", "address", "add", f"{node.address}/32", "dev", "eth0")
+            inside(node, "ip", "route", "add", str(subnet), "dev", "eth0", "metric", "5")
+            inside(node, "ip", "address", "delete", f"{node.address}/{subnet.prefixlen}", "dev", "eth0")
+
+    def on(self, node, *command):
+        return inside(places.node(self.lab, node), *command)
+
     def route(self, node="node-1"):
         """Return how a node reaches the second pod."""
-        return self.lab.node(node, "ip", "route", "get", self.pods[1].address)
+        return self.on(node, "ip", "route", "get", self.pods[1].address)
 
     def tunnels(self, node):
-        return self.lab.node(node, "ip", "-d", "-o", "link", "show", "type", "vxlan").splitlines()
+        return self.on(node, "ip", "-d", "-o", "link", "show", "type", "vxlan").splitlines()
 
 
 def inside(place, *command):

@@ -41,8 +41,8 @@ def net(running):
     running.swap("vxlan", replace=True)
     for node in running.nodes:
         assert len(running.tunnels(node)) == 1
-        assert "proto 79" not in running.lab.node(node, "ip", "route", "show", "table", "all")
-    running.lab.wait_for("no probe pod", lambda: "moorings.probe" not in running.lab.node("node-1", "ip", "link"))
+        assert "proto 79" not in running.on(node, "ip", "route", "show", "table", "all")
+    running.lab.wait_for("no probe pod", lambda: "moorings.probe" not in running.on("node-1", "ip", "link"))
 
 
 def test_every_pair_of_backends_is_probed_and_loses_nothing(net):
@@ -78,7 +78,7 @@ def test_a_forced_swap_is_not_probed_and_a_broken_network_can_be_left(net):
 
 
 def test_a_pair_that_was_broken_before_does_not_prevent_a_swap(net):
-    one, three = (net.lab.node(node, "ip", "-br", "link", "show", "eth0").split()[2] for node in ("node-1", "node-3"))
+    one, three = (net.on(node, "ip", "-br", "link", "show", "eth0").split()[2] for node in ("node-1", "node-3"))
     with net.dropping(f"ether saddr {one} ether daddr {three}"):
         excused, passed = net.swap("routed")["notes"]
     assert excused.endswith(": node-1 -> node-3, node-3 -> node-1") and "4 paths" in passed
@@ -91,12 +91,12 @@ def test_port_vni_and_device_are_swapped(net):
             assert net.swap(parameters=parameters)["notes"] == ALL_PASSED
             (tunnel,) = net.tunnels("node-2")
             assert shown in tunnel
-    net.lab.wait_for("one guard", lambda: net.lab.node("node-2", "nft", "list table inet moorings_net").count("goto from_node") == 1)
+    net.lab.wait_for("one guard", lambda: net.on("node-2", "nft", "list table inet moorings_net").count("goto from_node") == 1)
 
 
 def test_no_masquerade_applies_to_running_pods(net):
     net.swap(parameters={"noMasquerade": ["198.51.100.0/24"]})
-    assert "198.51.100.0/24" in net.lab.node("node-3", "nft", "list set inet moorings_net inside4")
+    assert "198.51.100.0/24" in net.on("node-3", "nft", "list set inet moorings_net inside4")
 
 
 @pytest.mark.parametrize(
@@ -137,7 +137,7 @@ def large_datagrams(sender, receiver):
 
 def test_running_pods_get_the_mtu_of_each_choice(net):
     changes = [("routed", {"swapTo": []}, 1500), ("vxlan", {}, 1450), ("vxlan", {"mtu": 1300}, 1300), ("routed", {"mtu": None}, 1500)]
-    with net.lossless(), large_datagrams(*net.pods[:2]):
+    with net.lossless("bulk"), large_datagrams(*net.pods[:2]):
         for backend, settings, mtu in changes:
             assert net.swap(backend, settings=settings)["notes"] == ALL_PASSED
             for pod in net.pods:
