@@ -10,6 +10,7 @@ shared (hostpath only: root is a directory that all nodes mount, so that volumes
 from __future__ import annotations
 
 import asyncio
+import math
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -28,7 +29,7 @@ from .controller import DriverTopology
 from .controller_snapshots import GroupController, SnapshottingController
 from .errors import StorageError
 from .identity import Identity
-from .ledger import Ledger, Role
+from .ledger import Ledger, Role, recorded_bytes
 from .node import Node
 from .pool import Pool
 from .registration import registered, until_deleted
@@ -78,6 +79,25 @@ class Driver:
         finally:
             ledger.close()
 
+    def check_takeover(self) -> None:
+        """Raise StorageError if the pool can't get the sizes of these parameters."""
+        root = self._options.root
+        sizes = {name: to_int(str(self._options.parameters.get(name, 0))) for name in ("capacity", "poolSize")}
+        present = pool_filesystem.file_size(root)
+        if present and not sizes["poolSize"]:
+            raise StorageError(f"poolSize can't be removed: {root} is in a file, which is mounted only with it")
+        if 0 < present < sizes["poolSize"]:
+            pool_filesystem.check_growth(root)
+        if sizes["poolSize"] >= present:
+            del sizes["poolSize"]  # thin volumes may exceed it
+        used = recorded_bytes(root)
+        for name, size in sizes.items():
+            if 0 < size < used:
+                raise StorageError(
+                    f"{name} {self._options.parameters[name]} is below the {math.ceil(used / 2**20)}Mi of the volumes and snapshots "
+                    f"in {root}: delete or move some first"
+                )
+
 
 def component(pool: str, context: NodeContext, parameters: Mapping[str, Any]) -> Driver:
     """Return the driver of a node; a relative root is below the node's own."""
@@ -99,7 +119,12 @@ def open_ledger(options: DriverOptions) -> Ledger:
     shared = is_shared(given)
     if shared and options.pool != "hostpath":
         raise StorageError(f"shared is for the pool hostpath: a {options.pool} volume has one kernel's file system on it")
-    return Ledger(root, _pool(options), capacity=to_int(str(given.get("capacity", 0))), role=options.role, shared=shared)
+    capacity = to_int(str(given.get("capacity", 0)))
+    if size and options.role != "node":
+        pool_filesystem.grow(root, size)
+    if 0 < size < pool_filesystem.file_size(root):  # XFS and ext4 can't shrink while mounted, so the size only limits new volumes
+        capacity = min(capacity or size, size)
+    return Ledger(root, _pool(options), capacity=capacity, role=options.role, shared=shared)
 
 
 def is_shared(parameters: Mapping[str, Any]) -> bool:

@@ -100,6 +100,15 @@ def exclusive(method: Callable[Concatenate[Worker, P], R]) -> Callable[Concatena
     return alone
 
 
+def recorded_bytes(root: Path) -> int:
+    """Return the size of all volumes and snapshots of a pool that a driver may have open."""
+    meta = root / "meta"
+    if not meta.exists():
+        return 0
+    volumes = sum(max(volume.size, volume.target) for volume in Journal(meta / "volumes", VolumeRecord, owned=False))
+    return volumes + sum(snapshot.size for snapshot in Journal(meta / "snapshots", SnapshotRecord, owned=False))
+
+
 def id_of(prefix: str, name: str) -> str:
     """Return the id of a name, which never changes."""
     return f"{prefix}-{hashlib.sha256(name.encode()).hexdigest()[:32]}"

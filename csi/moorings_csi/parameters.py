@@ -71,8 +71,18 @@ def _pool(shared: Check) -> tuple[Parameter, ...]:
             parameter_types.word_flag,
             in_class=True,
         ),
-        Parameter("capacity", parameter_types.AMOUNT, "maximum size of all volumes together", "", parameter_types.amount(), shared=True),
-        Parameter("attachLimit", "whole number", "maximum number of volumes per node", "", parameter_types.whole(0, 1 << 31), shared=True),
+        Parameter(
+            "capacity", parameter_types.AMOUNT, "maximum size of all volumes together", "", parameter_types.amount(), shared=True, live=True
+        ),
+        Parameter(
+            "attachLimit",
+            "whole number",
+            "maximum number of volumes per node",
+            "",
+            parameter_types.whole(0, 1 << 31),
+            shared=True,
+            live=True,
+        ),
         Parameter("shared", parameter_types.TRUE_OR_FALSE, "root is a directory that every node sees", "false", shared, shared=True),
     )
 
@@ -84,7 +94,9 @@ def _file_pool(fs_types: Sequence[str]) -> tuple[Parameter, ...]:
             "fsType", " or ".join(fs_types), "file system of volumes", fs_types[0], parameter_types.one_of(*fs_types, ""), in_class=True
         ),
         Parameter("poolFsType", " or ".join(fs_types), own, "", parameter_types.one_of(*fs_types, ""), shared=True),
-        Parameter("poolSize", parameter_types.AMOUNT, "size of that file", "", parameter_types.amount(SMALLEST_POOL), shared=True),
+        Parameter(
+            "poolSize", parameter_types.AMOUNT, "size of that file", "", parameter_types.amount(SMALLEST_POOL), shared=True, live=True
+        ),
     )
 
 
@@ -99,6 +111,7 @@ IMAGE = Declaration(
             "",
             parameter_types.text,
             shared=True,
+            live=True,
         ),
     ),
     "a volume is a file behind a loop device",
@@ -116,6 +129,7 @@ EXTERNAL = Declaration(
             parameter_types.texts,
             required=True,
             shared=True,
+            live=True,
         ),
         *CLASS[1:],
         *CSI_DRIVER,
@@ -126,4 +140,5 @@ EXTERNAL = Declaration(
         Parameter("thin", "text", "the StorageClass' parameter thin, where `class` is not given", "", parameter_types.text, in_class=True),
     ),
     meaning="any CSI driver's program",
+    takes_driver_name=True,
 )

@@ -9,7 +9,7 @@ import os
 from pathlib import Path
 
 from moorings_core.atomic_files import sync_directory
-from moorings_core.kernel import loop_devices, mounts
+from moorings_core.kernel import filesystems, loop_devices, mounts
 from moorings_core.log import get_logger
 
 from . import mkfs
@@ -40,7 +40,7 @@ def prepare(root: Path, fs_type: str, size: int) -> None:
         )
     if size < MIN_SIZE:
         raise StorageError(f"poolSize {size} is too small for {fs_type}: give at least {MIN_SIZE}")
-    file = root.with_name(f"{root.name}.img")
+    file = _file_of(root)
     if not file.exists():
         if any(is_data_name(path.name) for path in root.glob("*/*")):
             raise FailedPrecondition(f"{root} has volumes that a new file system would hide: remove poolSize, or choose another root")
@@ -52,6 +52,53 @@ def prepare(root: Path, fs_type: str, size: int) -> None:
         raise FailedPrecondition(f"{file} can't be mounted as {fs_type}: {error}; it was not touched") from error
     loop_devices.set_autoclear(loop.path)
     log.info("file system of the pool mounted", root=str(root), type=fs_type)
+
+
+def file_size(root: Path) -> int:
+    """Return the size of the file that is mounted on root; 0 for a pool on a file system of the machine."""
+    return _file_of(root).stat().st_size if _loop_of(root) else 0
+
+
+def grow(root: Path, size: int) -> None:
+    """Let a pool in a file have at least `size` bytes, also while it is in use. Completes an interrupted call. Raises StorageError."""
+    loop = _loop_of(root)
+    if loop is None:
+        return
+    file = _file_of(root)
+    if size < file.stat().st_size:
+        return
+    try:
+        with filesystems.opened(file, os.O_WRONLY) as descriptor:
+            is_larger = size > os.fstat(descriptor).st_size
+            if is_larger:
+                os.ftruncate(descriptor, size)
+            os.fsync(descriptor)  # a file system that is larger than its device does not mount
+        loop_devices.refresh_capacity(loop.path)
+    except OSError as error:
+        raise StorageError(f"{file} can't grow to {size} bytes: {error.strerror}") from error
+    try:
+        filesystems.grow(root, type_of(root), size)
+    except OSError as error:
+        # ext4 refuses any resize without CAP_SYS_RESOURCE. A pool that was not asked to grow has to start all the same.
+        if is_larger:
+            raise StorageError(f"the {type_of(root)} in {file} can't grow while it is mounted: {error.strerror}") from error
+
+
+def check_growth(root: Path) -> None:
+    """Raise StorageError if the kernel refuses to resize a pool's file system, by asking for the size that it has."""
+    try:
+        filesystems.grow(root, type_of(root), file_size(root))
+    except OSError as error:
+        raise StorageError(f"the {type_of(root)} of {root} can't grow while it is mounted: {error.strerror}") from error
+
+
+def _file_of(root: Path) -> Path:
+    return root.with_name(f"{root.name}.img")
+
+
+def _loop_of(root: Path) -> loop_devices.Loop | None:
+    file = _file_of(root)
+    return loop_devices.find(loop_devices.identity(file), file.name) if file.exists() and mounts.is_mount_point(root) else None
 
 
 def _make(file: Path, fs_type: str, size: int) -> None:

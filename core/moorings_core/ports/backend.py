@@ -44,6 +44,14 @@ class Preflight(Protocol):
         """Raise MooringsError where it can't work on this machine with these parameters. Changes nothing; may block."""
 
 
+@runtime_checkable
+class Reconfigurable(Protocol):
+    """A storage driver that can say whether its parameters suit the volumes of the driver that still runs with other ones."""
+
+    def check_takeover(self) -> None:
+        """Raise MooringsError if they don't. Changes nothing; may block."""
+
+
 class Component(Protocol):
     """A part of a server or of a node's agent. Crash-only: starting is recovering."""
 

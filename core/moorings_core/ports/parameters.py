@@ -23,6 +23,7 @@ class Parameter:
 
     check judges the value as YAML gives it. required: the backend works only with it. shared: a node runs the backend once, with the value
     of its first entry in `storage`, whatever the others say. in_class: of storage backends: the StorageClass has it as well.
+    live: a shared parameter that may change while the driver has volumes.
     """
 
     name: str
@@ -33,6 +34,7 @@ class Parameter:
     required: bool = False
     shared: bool = False
     in_class: bool = False
+    live: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +47,7 @@ class Declaration:
     csi_driver: of a storage backend: the fields of its CSIDriver's spec that differ from those of volumes on one node.
     initializes_nodes: a cloud that tells Nodes their machine and zone. They register with a taint that keeps pods away until then.
     filters_pods: a network that enforces NetworkPolicies, and keeps pods from the metadata service without the parameter cloudMetadata.
+    takes_driver_name: a storage backend that registers under the name in its parameter `driver`.
     lab_defaults: of a gateway: the parameters that it has in a lab unless the cluster file says otherwise.
     routed_outside_if: of a network: the parameter with which it needs the cloud's routes to the nodes' pod ranges.
     """
@@ -58,3 +61,4 @@ class Declaration:
     filters_pods: bool = False
     lab_defaults: Object = field(default_factory=dict)
     routed_outside_if: str = ""
+    takes_driver_name: bool = False

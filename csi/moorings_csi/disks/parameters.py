@@ -23,11 +23,20 @@ def disks_declaration(meaning: str, of_class: Sequence[Parameter] = (), of_drive
             *(replace(each, in_class=True) for each in own),
             *CLASS,
             Parameter("class", "mapping", "parameters of the StorageClass, in place of those above", "", parameter_types.mapping),
-            Parameter("attachLimit", "whole number", "volumes that a node takes at most", "what the machine can have", limit, shared=True),
+            Parameter(
+                "attachLimit",
+                "whole number",
+                "volumes that a node takes at most",
+                "what the machine can have",
+                limit,
+                shared=True,
+                live=True,
+            ),
             *(replace(each, shared=True) for each in of_driver),
         ),
         meaning,
         csi_driver={"attachRequired": True, "storageCapacity": False, "volumeLifecycleModes": ["Persistent"]},
+        takes_driver_name=True,
     )
 
 
@@ -40,7 +49,7 @@ def _labels(value: Any) -> str:
 
 
 ENDPOINT = Parameter(
-    "endpoint", "URL", "the cloud's API, for private endpoints", "that of `cloud`, else the public one", parameter_types.text
+    "endpoint", "URL", "the cloud's API, for private endpoints", "that of `cloud`, else the public one", parameter_types.text, live=True
 )
 GCE = disks_declaration(
     "a volume is a persistent disk or hyperdisk of Compute Engine",
@@ -65,6 +74,7 @@ GCE = disks_declaration(
             "credentials of a service account",
             "application default credentials",
             parameter_types.text,
+            live=True,
         ),
         ENDPOINT,
     ),
