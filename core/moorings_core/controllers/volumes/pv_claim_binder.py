@@ -157,7 +157,9 @@ def _bind_named(claim: Object, view: VolumesView) -> Step:
     if is_reserved_for(volume, claim):
         return Step([_reserve(claim, volume)])
     if reference:
-        return Step(_phase(claim, "Pending"), [binding_events.of_another(claim, volume)])
+        # A move back creates its claim first, and then hands the former volume over to it.
+        is_awaited = move_of(claim) and role_of(volume)
+        return Step(_phase(claim, "Pending"), [] if is_awaited else [binding_events.of_another(claim, volume)])
     if reason := mismatch(claim, volume):
         return Step(_phase(claim, "Pending"), [binding_events.named_but_unfit(claim, volume, reason)])
     return Step([_reserve(claim, volume)])

@@ -16,7 +16,9 @@ from moorings_core.component_helpers.volume_moves import (
     OUTGOING,
     POLICY,
     READ_ON,
+    RETURNED,
     ROLE,
+    SWAP,
     annotation,
     is_former,
     role_of,
@@ -29,7 +31,7 @@ from .objects import SNAPSHOT
 from .state import NEW, MoveState, patch
 from .switch import misplaced, reference
 
-UNMARKED = {"annotations": dict.fromkeys((ROLE, POLICY, INCOMPLETE, MOVED_AT, KEEP_UNTIL, READ_ON)), "labels": {FORMER_OF: None}}
+UNMARKED: Object = {"annotations": dict.fromkeys((ROLE, POLICY, INCOMPLETE, MOVED_AT, KEEP_UNTIL, READ_ON)), "labels": {FORMER_OF: None}}
 
 
 def replace_pods(state: MoveState) -> list[Intent]:
@@ -60,7 +62,9 @@ def settle_switched(state: MoveState) -> list[Intent]:
     # With the policy Delete a volume that is still marked as Released would be deleted.
     if target is not None and role_of(target) == INCOMING and (claim is None or target["status"].get("phase") == "Bound"):
         policy = "Retain" if source is not None and annotation(source, POLICY) == "Retain" else annotation(target, POLICY)
-        intents.append(patch(PERSISTENT_VOLUMES, target, {"metadata": UNMARKED, "spec": {"persistentVolumeReclaimPolicy": policy}}))
+        is_chosen = state.spec.get("volumeName") and SWAP not in (state.move["metadata"].get("labels") or {})
+        metadata = UNMARKED | {"annotations": UNMARKED["annotations"] | ({RETURNED: "true"} if is_chosen else {})}
+        intents.append(patch(PERSISTENT_VOLUMES, target, {"metadata": metadata, "spec": {"persistentVolumeReclaimPolicy": policy}}))
     if target is not None and claim is not None and size(_capacity(claim["status"])) != size(_capacity(target["spec"])):
         intents.append(patch(PERSISTENT_VOLUME_CLAIMS, claim, {"status": {"capacity": target["spec"]["capacity"]}}, "status"))
     return intents

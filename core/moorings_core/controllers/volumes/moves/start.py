@@ -14,6 +14,7 @@ from moorings_core.component_helpers.volume_moves import (
     INCOMPLETE,
     PENDING,
     PROVISIONING,
+    RESUMING,
     ROLE,
     annotation,
     is_former,
@@ -34,6 +35,8 @@ from .switch import reference
 
 FINALIZER = "storage.moorings.dev/move"
 BY_WORKLOAD = "workload"
+READY_SECONDS = 60.0
+"""How long other namespaces wait behind a move that can't begin, or whose pods are not Ready again"""
 
 
 def is_over(move: Object) -> bool:
@@ -115,14 +118,27 @@ def _predecessor(move: Object, view: View) -> Object | None:
 
 
 def _is_held_up(move: Object, state: MoveState) -> bool:
-    """Whether a move waits for pods that may not be stopped, itself or behind other moves of its namespace."""
+    """Whether a move may wait indefinitely for its pods or its preflight, itself or behind other moves of its namespace."""
     namespace = move["metadata"]["namespace"]
     for _ in range(state.view.count(VOLUME_MOVES, "namespace", namespace)):  # `after` may form a cycle
         before = _predecessor(move, state.view)
         if phase_of(move) != PENDING or before is None or before["metadata"]["namespace"] != namespace:
             break
         move = before
-    return hold.waits_for_pods(MoveState(move, state.view, state.now))
+    blocker = MoveState(move, state.view, state.now)
+    if phase_of(move) == RESUMING:
+        return timestamps.since(blocker.status.get("switchTime"), state.now) > READY_SECONDS
+    if phase_of(move) == PENDING:
+        return _predecessor(move, state.view) is None and _is_refused(blocker)
+    return hold.waits_for_pods(blocker)
+
+
+def _is_refused(state: MoveState) -> bool:
+    try:
+        plan_move(state.spec, state.claim, state.users, state.view, {})
+    except Refused:
+        return timestamps.since(state.move["metadata"]["creationTimestamp"], state.now) > READY_SECONDS
+    return False
 
 
 def _new_spec(state: MoveState, source: Object) -> Object:
