@@ -60,6 +60,7 @@ MOVED = {
     "moorings_labs.cli.backends": "moorings_core.cli.backends",
     "moorings_labs.cli.completion": "moorings_core.cli.completion",
     "moorings_labs.cli.schema": "moorings_core.cli.schema",
+    "moorings_labs.cli.volume": "moorings_core.cli.volume",
     "moorings_labs.cloud_nodes": "moorings_core.operations.nodes.cloud_nodes",
     "moorings_labs.cluster_needs": "moorings_labs.lifecycle.cluster_needs",
     "moorings_labs.demo": "moorings_labs.bundled.demo",
@@ -111,6 +112,13 @@ MOVED = {
     "moorings_labs.signals": "moorings_core.terminal.signals",
     "moorings_labs.simulated_nodes": "moorings_labs.lifecycle.simulated_nodes",
     "moorings_labs.snapshotter": "moorings_labs.host.snapshotter",
+    "moorings_labs.storage": "moorings_labs._released.storage",
+    "moorings_labs.storage.cluster_view": "moorings_core.swaps.storage.cluster_view",
+    "moorings_labs.storage.following": "moorings_core.operations.volumes.following",
+    "moorings_labs.storage.former_volumes": "moorings_core.operations.volumes.former_volumes",
+    "moorings_labs.storage.moves": "moorings_core.swaps.storage.moves",
+    "moorings_labs.storage.new_drivers": "moorings_core.swaps.storage.new_drivers",
+    "moorings_labs.storage_readiness": "moorings_labs.lifecycle.storage_readiness",
     "moorings_labs.volume_loops": "moorings_labs.host.volume_loops",
 }
 """Old name: new name, sorted. A package's entry covers its modules"""

@@ -26,10 +26,10 @@ from moorings_core.terminal.progress import step
 
 from . import change_plan, program_restart, swap
 from . import layout as layouts
+from ._released.storage.class_swap import StorageSwap
 from .change_plan import ApplyMethod, PlannedChange
 from .lab import Lab, LabTimeout
 from .layout import Layout
-from .storage.class_swap import StorageSwap
 
 POLL_SECONDS = 0.05
 DRAIN_SECONDS = 5.0

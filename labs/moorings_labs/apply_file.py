@@ -18,6 +18,7 @@ from moorings_core.config import load_text, with_lab
 from moorings_core.config.cloud_choice import FILE, NAME, NAMESPACE
 from moorings_core.config.passwords import insert_passwords
 from moorings_core.config.validation import validate
+from moorings_core.operations.volumes.verbs import await_moves
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 
@@ -32,7 +33,6 @@ from .lifecycle import add_remove_node, lab_lifecycle, preflight
 from .lifecycle.locks import locked
 from .networking.load_balancer_pool import with_pools
 from .node import node_overrides
-from .storage.verbs import await_moves
 
 LIVE = (ApplyMethod.OBJECT, ApplyMethod.SWAP, ApplyMethod.PORTS)
 HEADINGS = (

@@ -65,7 +65,7 @@ from moorings_core.swaps.dns.node import DnsSwap
 from moorings_core.swaps.gateway.node import GatewaySwap
 from moorings_core.swaps.network.handover_node import NodeNetwork
 from moorings_core.swaps.services.node import ProxySwap
-from moorings_core.swaps.storage.node import StorageSwap
+from moorings_core.swaps.storage.node import StorageDrivers
 from moorings_core.volume_mover.mover_pods import MoverPods
 from moorings_core.volume_mover.node import MoverNode
 
@@ -263,7 +263,7 @@ class Agent:
         context = self._context
         found["proxy"] = ProxySwap(context).run
         found["dns"] = self._dns.run
-        found["storage"] = StorageSwap(context).run
+        found["storage"] = StorageDrivers(context, self._plugins).run
         found["volume moves"] = self._movers.run
         found["cloud"] = NodeClouds(context).run
         found["gateway"] = GatewaySwap(context).run

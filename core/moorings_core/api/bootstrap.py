@@ -7,7 +7,9 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from datetime import date
 
-from moorings_core.client.resources import CSI_DRIVERS, SECRETS, STORAGE_CLASSES
+from moorings_core.client.resources import CONFIG_MAPS, CSI_DRIVERS, SECRETS, STORAGE_CLASSES
+from moorings_core.config import ConfigError, cluster_map, load_text
+from moorings_core.config.backends import UnknownBackend
 from moorings_core.config.parameters import declaration
 from moorings_core.config.passwords import extract_passwords
 from moorings_core.ports.client import Client
@@ -58,6 +60,17 @@ def storage_objects(storage: StorageConfig) -> list[tuple[Resource, Object]]:
         (STORAGE_CLASSES, _storage_class(storage.name, driver, storage.default, parameters, of_class)),
         (CSI_DRIVERS, _csi_driver(driver, parameters, declared.csi_driver if declared else {})),
     ]
+
+
+async def with_stored_storage(client: Client, wanted: list[tuple[Resource, Object]]) -> list[tuple[Resource, Object]]:
+    """Take classes and drivers from the stored cluster file, if there is one: a server's own file knows nothing of swaps."""
+    try:
+        stored = await client.get(CONFIG_MAPS, cluster_map.NAME, cluster_map.NAMESPACE)
+        storage = load_text(stored["data"][cluster_map.FILE]).storage
+    except (NotFound, KeyError, ConfigError, UnknownBackend):
+        return wanted
+    others = [(resource, obj) for resource, obj in wanted if resource not in (STORAGE_CLASSES, CSI_DRIVERS)]
+    return others + [pair for entry in storage for pair in storage_objects(entry)]
 
 
 def token_tracking(day: date) -> tuple[Resource, Object]:

@@ -43,7 +43,7 @@ from .aggregator.proxy_identity import CONFIG_MAP, ProxyIdentity
 from .apiextensions.crd_controller import CrdController
 from .audit.audit_log import AuditLog
 from .authentication import Authenticator
-from .bootstrap import create_missing, objects, token_tracking
+from .bootstrap import create_missing, objects, token_tracking, with_stored_storage
 from .collectors import HistogramCollector
 from .component_statuses import ComponentStatuses
 from .context import MASTERS, SYSTEM, User
@@ -228,6 +228,7 @@ class ApiServer:
     async def _bootstrap(self, wanted: list[tuple[Resource, Object]]) -> None:
         """Create the bootstrap objects that are missing. Raises ApiError."""
         client = self.client("system:apiserver")
+        wanted = await with_stored_storage(client, wanted)
         definitions = [each for each in wanted if each[0].kind == "CustomResourceDefinition"]
         await create_missing(client, [each for each in wanted if each[0].kind != "CustomResourceDefinition"])
         await create_missing(LocalClient(self.core, SYSTEM, validates=False), definitions)  # to validate these takes 0.3 s

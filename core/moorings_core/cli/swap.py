@@ -15,6 +15,7 @@ from moorings_core.terminal.signals import ended_by_signals
 from .cluster_options import ChosenCluster, with_cluster
 from .options import DRY_RUN
 from .swap_options import PARAMETERS, WAIT, checked_seconds, parameter_patch, timeout_option
+from .swap_storage import storage
 
 if TYPE_CHECKING:
     from moorings_core.ports.client import Client
@@ -140,6 +141,7 @@ def store() -> Spec:
 
 
 command.add_command(proxy, "services")
+command.add_command(storage)
 
 
 async def _swap(client: Client, cluster: ChosenCluster, spec: Spec, *, dry_run: bool, wait: bool) -> None:

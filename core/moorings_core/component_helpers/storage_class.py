@@ -11,6 +11,8 @@ from moorings_core.ports.objects import Object
 
 DEFAULT = ("storageclass.kubernetes.io/is-default-class", "storageclass.beta.kubernetes.io/is-default-class")
 ANNOTATION = "volume.beta.kubernetes.io/storage-class"
+MADE_WITH = "storage.moorings.dev/class-parameters"
+"""Annotation of a volume: the parameters of the StorageClass that made it, as JSON"""
 
 
 def class_of(obj: Object) -> str:

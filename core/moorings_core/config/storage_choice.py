@@ -14,7 +14,11 @@ KEPT = "moorings.dev/storage-drivers"
 ERROR = "moorings.dev/storage-error"
 """Node annotation: "BACKEND: why its driver does not run; ...\""""
 Drivers = dict[str, Mapping[str, Any]]
-"""Parameters by backend"""
+"""Parameters by backend; by BACKEND/DRIVER for a backend that also runs under a second name"""
+OF_CLASS = ("reclaimPolicy", "volumeBindingMode", "allowVolumeExpansion")
+"""Parameters that are policies of the StorageClass, whatever the backend"""
+OF_CSI_DRIVER = {"attach": "attachRequired", "storageCapacity": "storageCapacity"}
+"""Parameters that are fields of the CSIDriver"""
 
 
 def drivers(storage: Sequence[StorageConfig], kept: Drivers) -> Drivers:
@@ -28,3 +32,13 @@ def kept_drivers(found: Object) -> Drivers:
         return {str(name): dict(given) for name, given in json.loads((found["metadata"].get("annotations") or {}).get(KEPT, "{}")).items()}
     except (ValueError, TypeError, AttributeError):
         return {}
+
+
+def backend_of(key: str) -> str:
+    """Return the backend of a key of `Drivers`."""
+    return key.partition("/")[0]
+
+
+def driver_parameters(parameters: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the parameters that may concern a running driver."""
+    return {name: value for name, value in parameters.items() if name not in (*OF_CLASS, *OF_CSI_DRIVER, "class")}

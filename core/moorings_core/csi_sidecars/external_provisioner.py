@@ -9,6 +9,7 @@ Source: CSI CreateVolume; external-provisioner's annotations, finalizers and fin
 
 from __future__ import annotations
 
+import json
 from typing import Any
 
 from moorings_core.client.events import EventRecorder
@@ -16,13 +17,13 @@ from moorings_core.client.informer import Informer
 from moorings_core.client.keyed_worker import MAX_BACKOFF, KeyedWorker
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, STORAGE_CLASSES, VOLUME_ATTRIBUTES_CLASSES
 from moorings_core.component_helpers import csi_secrets
-from moorings_core.component_helpers.storage_class import allows_topology, class_of
+from moorings_core.component_helpers.storage_class import MADE_WITH, allows_topology, class_of
 from moorings_core.kubelet.csi import secrets
 from moorings_core.kubelet.csi.client import CsiError
 from moorings_core.kubelet.csi.driver_registration import Driver
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import AlreadyExists, ApiError, Conflict, NotFound
+from moorings_core.ports.errors import AlreadyExists, ApiError, Conflict, Forbidden, NotFound
 from moorings_core.ports.objects import Key, Object, key_of
 
 from . import class_parameters
@@ -140,11 +141,22 @@ class Provisioner:
             raise
         volume = persistent_volume(claim, storage_class, driver, answer.volume)
         try:
-            await self._client.create(PERSISTENT_VOLUMES, volume)
+            await self._create_noted(volume, storage_class)
         except AlreadyExists:
             return None
         self._events.event(claim, "Normal", "ProvisioningSucceeded", f"Successfully provisioned volume {volume['metadata']['name']}")
         return None
+
+    async def _create_noted(self, volume: Object, storage_class: Object) -> None:
+        """Create a volume with a note of its class parameters, unless the server is of a release that lets no node write one."""
+        note = {MADE_WITH: json.dumps(storage_class.get("parameters") or {}, sort_keys=True)}
+        metadata = volume["metadata"] | {"annotations": volume["metadata"]["annotations"] | note}
+        try:
+            await self._client.create(PERSISTENT_VOLUMES, volume | {"metadata": metadata})
+        except Forbidden as error:
+            if MADE_WITH not in str(error):
+                raise
+            await self._client.create(PERSISTENT_VOLUMES, volume)
 
     async def _choose(self, claim: Object, storage_class: Object, driver: Driver) -> float | None:
         """Take a claim that waits for no pod, or tell the scheduler where its source is; a source that is not ready is asked for again."""

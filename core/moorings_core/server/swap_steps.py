@@ -7,6 +7,7 @@ from moorings_core.swaps.gateway.steps import GatewaySteps
 from moorings_core.swaps.network.dispatch import AnyNetworkSteps
 from moorings_core.swaps.services.steps import ServicesSteps
 from moorings_core.swaps.steps import Steps
+from moorings_core.swaps.storage.steps import StorageSteps
 
 
 def port_steps() -> dict[str, Steps]:
@@ -15,6 +16,6 @@ def port_steps() -> dict[str, Steps]:
         "network": AnyNetworkSteps(),
         "services": ServicesSteps(),
         "dns": DnsSteps(),
-        "storage": Steps(),
+        "storage": StorageSteps(),
         "gateway": GatewaySteps(),
     }

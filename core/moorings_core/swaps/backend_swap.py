@@ -7,6 +7,7 @@ from enum import StrEnum
 from typing import Any, TypedDict
 
 from moorings_core.config.parameters import SHARED
+from moorings_core.config.storage_choice import OF_CLASS
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.objects import Object
 
@@ -108,6 +109,8 @@ def target_of(spec: Spec, source: Choice) -> Choice:
     backend = spec.get("backend") or source.backend
     base = Choice() if spec.get("replace") else source
     parameters = base.parameters if backend == source.backend or spec["port"] in (*SHARED, "services") else {}
+    if spec["port"] == "storage" and backend != source.backend:
+        parameters = {name: value for name, value in base.parameters.items() if name in OF_CLASS}  # Retain must not turn into Delete
     return Choice(backend, _merged(parameters, spec.get("parameters", {})), _merged(base.settings, spec.get("settings", {})))
 
 

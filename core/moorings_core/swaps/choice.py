@@ -11,6 +11,7 @@ from typing import Any
 import yaml
 
 from moorings_core.config.cluster_file import parse
+from moorings_core.config.parameters import declaration
 from moorings_core.config.passwords import put_passwords, take_passwords
 from moorings_core.config.yaml_reader import parse_document
 from moorings_core.ports.cluster import ClusterConfig
@@ -71,6 +72,8 @@ class Section:
     def write(self, text: str, choice: Choice) -> str:
         """Return the cluster file with another choice here; comments are lost. Raises ConfigError."""
         tree = deepcopy(_tree(text))
+        if self.port == "storage":
+            _update_repetitions(tree["storage"], self.name, choice)
         self._put(tree, choice)
         if self.port == "storage":
             tree["storage"] = [entry for entry in tree["storage"] if entry["backend"]]
@@ -124,6 +127,20 @@ class Section:
 def config_of(text: str) -> ClusterConfig:
     """Read a cluster file whatever is installed here: a backend that a node lacks is its port's problem alone. Raises ConfigError."""
     return parse(parse_document(text, "cluster.yaml"))
+
+
+def _update_repetitions(entries: list[Object], name: str, choice: Choice) -> None:
+    """Later classes of a backend may repeat the shared parameters of its first one. They follow it, or neither could ever change."""
+    sharing = [entry for entry in entries if entry["backend"] == choice.backend]
+    if len(sharing) < 2 or sharing[0]["name"] != name or (declared := declaration("storage", choice.backend)) is None:
+        return
+    shared = {parameter.name for parameter in declared.parameters if parameter.shared}
+    for entry in sharing[1:]:
+        for key in shared & entry.get("parameters", {}).keys():
+            if key in choice.parameters:
+                entry["parameters"][key] = deepcopy(choice.parameters[key])
+            else:
+                del entry["parameters"][key]
 
 
 def _is_default(setting: str, value: object) -> bool:

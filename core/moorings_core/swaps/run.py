@@ -35,6 +35,7 @@ class SwapRun:
         self.client = record.client
         self.name = record.name
         self.uid = record.uid
+        self.spec = record.spec
         self.section = section_of(record.spec)
         self.options: Options = record.spec.get("options", {})
         self.source = source

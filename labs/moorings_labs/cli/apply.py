@@ -7,11 +7,12 @@ from pathlib import Path
 
 import click
 
+from moorings_core.cli.move_options import FORCE, KEEP, NO_WAIT, TRUST_TRACKING, given
+from moorings_core.cli.options import DRY_RUN
 from moorings_labs.bundled.bundled_files import ClusterFile
 
 from .connection import KUBECONFIG, hosts_kubeconfig
 from .lab_argument import with_lab_argument
-from .options import DRY_RUN, FORCE, KEEP, NO_WAIT, TRUST_TRACKING, given
 
 
 @click.command()

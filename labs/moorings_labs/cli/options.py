@@ -1,40 +1,9 @@
-"""Options that several verbs have."""
+"""Released names of options that are now in core."""
 
 from __future__ import annotations
-
-import math
-from typing import Any
-
-import click
 
 from moorings_core.moved_modules import names_moved_to
 from moorings_core.values.durations import seconds_of
 
-FORCE = click.option("--force", is_flag=True, help="also restart the containers of pods without an owner whose volumes move")
-TRUST_TRACKING = click.option(
-    "--trust-tracking", is_flag=True, help="shorten the pause: do not compare the blocks that changed block tracking reports as unchanged"
-)
-NO_WAIT = click.option("--wait/--no-wait", default=True, help="wait until the volumes have moved; the cluster goes on without this command")
 UNITS = {unit: seconds_of(f"1{unit}") for unit in "smhd"}  # part of the released interface
-
-
-def _seconds(context: click.Context, parameter: click.Parameter, text: str | None) -> int | None:
-    if text is None:
-        return None
-    seconds = seconds_of(text)
-    if seconds is None or seconds > 40_000 * 86400:
-        raise click.BadParameter(f"{text!r}: expected a duration such as 0s, 90m, 36h or 7d, of at most 40000d")
-    return math.ceil(seconds)
-
-
-KEEP = click.option(
-    "--keep", metavar="DURATION", callback=_seconds, help="forget old volumes this long after their move, such as 7d; default: never"
-)
-
-
-def given(**fields: Any) -> dict[str, Any]:
-    """Return the options that the user has given."""
-    return {name: value for name, value in fields.items() if value is not None and value is not False and value != []}
-
-
-__getattr__ = names_moved_to("moorings_core.cli.options")
+__getattr__ = names_moved_to("moorings_core.cli.options", "moorings_core.cli.move_options")

@@ -37,11 +37,11 @@ from moorings_labs.networking import network
 from moorings_labs.networking.load_balancer_pool import with_pools
 from moorings_labs.node import node_files, node_namespaces, node_overrides, node_processes
 from moorings_labs.node.node_files import NodePlan
-from moorings_labs.storage_readiness import poll_seconds, wait_for_storage
 
 from . import certificates, name_validation, preflight, removal
 from .lab_status import is_ready
 from .locks import locked, numbering
+from .storage_readiness import poll_seconds, wait_for_storage
 
 POLL_SECONDS = 0.05
 MAX_SERVER_EXITS = 2

@@ -7,8 +7,8 @@ from tests.bench.memory_client import MemoryClient
 
 from moorings_core.client.resources import CSI_DRIVERS, CSI_NODES, CSI_STORAGE_CAPACITIES, NODES, STORAGE_CLASSES
 from moorings_core.config.storage_choice import ERROR
-from moorings_labs import storage_readiness
-from moorings_labs.storage_readiness import StorageState, unready, wait_for_storage
+from moorings_labs.lifecycle import storage_readiness
+from moorings_labs.lifecycle.storage_readiness import StorageState, unready, wait_for_storage
 
 CLASS = {"metadata": {"name": "local"}, "provisioner": "d"}
 

@@ -17,7 +17,7 @@ from moorings_core.controllers.volumes.moves.start import FINALIZER
 from moorings_core.controllers.volumes.moves.state import NEW, own_name
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Key
-from moorings_labs.storage.cluster_view import read_view
+from moorings_core.swaps.storage.cluster_view import read_view
 from moorings_testing import claim, node, pod, volume
 
 from .move_world import OWNER, csi_node, storage_class

@@ -1,5 +1,7 @@
 """Moves that would end badly are refused, and the way back is kept."""
 
+from datetime import UTC, datetime, timedelta
+
 import pytest
 
 from moorings_core.api.apiextensions import snapshot_crds
@@ -13,9 +15,10 @@ from moorings_core.client.resources import (
     VOLUME_SNAPSHOTS,
 )
 from moorings_core.component_helpers import volume_moves as marks
+from moorings_core.controllers import timestamps
 from moorings_core.controllers.volumes.moves.preflight import Refused
 from moorings_core.controllers.volumes.moves.state import own_name
-from moorings_labs.storage import verbs
+from moorings_core.operations.volumes import verbs
 from moorings_testing import claim, node, pod, volume
 
 from .move_scenes import DATA, HOSTNAME, Scene, on_node
@@ -193,5 +196,15 @@ async def test_a_budget_holds_up_only_the_moves_of_its_namespace_and_the_plan_wa
     assert (await scene.reconcile("default", "second"))["phase"] == "Pending"
     await scene.bound("cache")
     await scene.user("cache", name="cache")
-    await verbs.swap(scene.client, "slow", "hostpath", {}, {}, None)
+    await verbs.move(scene.client, DATA._replace(name="cache"), {}, dry_run=True, wait=False)
     assert "warning: the move of default/cache waits for PodDisruptionBudget strict" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(("seconds", "phase"), [(5, "Pending"), (90, "Provisioning")])
+async def test_a_pod_that_stays_unready_holds_up_only_its_own_namespace(scene, seconds, phase):
+    switched = timestamps.stamp(datetime.now(UTC) - timedelta(seconds=seconds))
+    await scene.move(await scene.bound("data"), {}, phase="Resuming", switchTime=switched)
+    await scene.move(await scene.bound("logs"), {"after": "default/move"}, name="second")
+    await scene.move(await scene.bound("data", "other"), {"after": "default/second"})
+    assert (await scene.reconcile("other", "move"))["phase"] == phase
+    assert (await scene.reconcile("default", "second"))["phase"] == "Pending"

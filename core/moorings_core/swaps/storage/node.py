@@ -1,97 +1,147 @@
-"""The storage drivers of a node: they come and go with the cluster's configuration, while pods run."""
+"""The storage drivers of a node: they come and go with the cluster's configuration, while pods run.
+
+Which ones run is said by the file and its annotation alone, as for agents of earlier releases. A swap's directive only asks for reports.
+"""
 
 from __future__ import annotations
 
 import asyncio
+import json
 from collections.abc import Mapping
 from functools import partial
 from typing import Any
 
 from yaml import YAMLError
 
-from moorings_core.client.cluster_file_informer import cluster_file_informer
 from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.resources import NODES
 from moorings_core.config import ConfigError
-from moorings_core.config.backends import create, load
-from moorings_core.config.cloud_choice import FILE, NAME, NAMESPACE
+from moorings_core.config.backends import check, create, load
 from moorings_core.config.cluster_file import parse
+from moorings_core.config.cluster_map import FILE
 from moorings_core.config.passwords import insert_passwords
-from moorings_core.config.storage_choice import ERROR, Drivers, drivers, kept_drivers
+from moorings_core.config.storage_choice import ERROR, Drivers, backend_of, driver_parameters, drivers, kept_drivers
 from moorings_core.config.yaml_reader import parse_document
+from moorings_core.kubelet.csi.driver_registration import Driver, PluginWatcher
 from moorings_core.log import get_logger
+from moorings_core.ports.backend import Reconfigurable
 from moorings_core.ports.errors import ApiError, reason_of
 from moorings_core.ports.node import NodeContext
+from moorings_core.ports.objects import Object
 from moorings_core.supervise import ChangingComponents
+from moorings_core.swaps.choice import Section
+from moorings_core.swaps.directives import Directive, Stage, directive_of
+from moorings_core.swaps.follower import Assignment, SwapFollower
 
 log = get_logger(__name__)
 STABLE_SECONDS = 5.0
 """After so long a driver that had failed counts as running"""
+Instance = tuple[str, str]
+"""A backend, and as JSON the parameters for which its driver is restarted"""
 
 
-class StorageSwap:
-    """Runs a driver for each backend, and says on the Node why one does not run."""
+class StorageDrivers:
+    """Runs the drivers, and says on the Node why one does not run."""
 
-    def __init__(self, context: NodeContext) -> None:
+    def __init__(self, context: NodeContext, plugins: PluginWatcher) -> None:
         self._context = context
-        self._configs = cluster_file_informer(context.client)
-        self._changed = asyncio.Event()
-        self._configs.on_change(lambda old, new: self._changed.set())
-        self._wanted: Drivers | None = None
-        self._errors: dict[str, str] = {}
+        self._plugins = plugins
+        self._wanted = drivers(context.config.storage, {})
+        self._errors: dict[Instance, str] = {}
+        self._predecessors: dict[Instance, Mapping[str, Driver]] = {}
+        """What was registered when an instance started: the watcher takes a moment to notice that a driver has ended"""
         self._reported: str | None = None
 
     async def run(self) -> None:
         """Serve until cancelled."""
-        components, following = ChangingComponents("storage"), asyncio.create_task(self._configs.run())
-        try:
-            while True:
-                await self._changed.wait()
-                self._changed.clear()
-                try:
-                    wanted = await self._read()
-                    await components.keep({(name, repr(given)): partial(self._serve, name, given) for name, given in wanted.items()})
-                    await self._report()
-                except ApiError as error:  # the drivers go on
-                    log.warning("following the storage configuration failed, retrying", error=str(error))
-                    asyncio.get_running_loop().call_later(1, self._changed.set)
-        finally:
-            following.cancel()
-            await components.keep({})
-            await asyncio.gather(following, return_exceptions=True)
+        components = ChangingComponents("storage")
+        async with SwapFollower(self._context.client, "storage", self._context.name) as self._follower:
+            changed = self._follower.changed
+            self._plugins.on_registered.append(changed.set)
+            try:
+                while True:
+                    await changed.wait()
+                    changed.clear()
+                    try:
+                        await self._follow(components, self._follower.config_map)
+                    except ApiError as error:  # the drivers go on
+                        log.warning("following the storage configuration failed, retrying", error=str(error))
+                        asyncio.get_running_loop().call_later(1, changed.set)
+            finally:
+                self._plugins.on_registered.remove(changed.set)
+                await components.keep({})
 
-    async def _read(self) -> Drivers:
+    async def _follow(self, components: ChangingComponents, config_map: Object | None) -> None:
+        if config_map is None:
+            return
+        wanted = {_instance(backend_of(key), parameters): parameters for key, parameters in (await self._read(config_map)).items()}
+        await components.keep({instance: partial(self._serve, instance, parameters) for instance, parameters in wanted.items()})
+        self._errors = {instance: error for instance, error in self._errors.items() if instance in wanted}
+        self._predecessors = {instance: self._predecessors.get(instance, self._plugins.drivers) for instance in wanted}
+        await self._report_errors()
+        directive = directive_of(config_map, "storage")
+        if directive is not None and (error := await self._outcome(directive)) is not None:
+            await self._follower.report(Assignment(Section("storage", directive.name), "", directive.active, None, directive), error)
+
+    async def _read(self, config_map: Object) -> Drivers:
         """Return the drivers to run; a configuration that is gone or wrong changes nothing. Raises ApiError."""
-        found = self._configs.get(NAME, NAMESPACE)
-        if found is not None and FILE in (found.get("data") or {}):
+        if FILE in (config_map.get("data") or {}):
             passwords = await read_passwords(self._context.client)
             try:
-                config = parse(parse_document(insert_passwords(found["data"][FILE], passwords), FILE))
-                self._wanted = drivers(config.storage, kept_drivers(found))
+                config = parse(parse_document(insert_passwords(config_map["data"][FILE], passwords), FILE))
+                self._wanted = drivers(config.storage, kept_drivers(config_map))
             except (ConfigError, YAMLError) as error:
                 log.warning("the cluster's configuration is invalid, storage stays as it is", error=str(error))
-        wanted = drivers(self._context.config.storage, {}) if self._wanted is None else self._wanted
-        self._errors = {name: why for name, why in self._errors.items() if name in wanted}
-        return wanted
+        return self._wanted
 
-    async def _serve(self, backend: str, parameters: Mapping[str, Any]) -> None:
-        recovering = asyncio.get_running_loop().call_later(STABLE_SECONDS, self._note, backend, "")
+    async def _outcome(self, directive: Directive) -> str | None:
+        """Return why a stage has failed, "" if it is done, and None until either."""
+        backend = directive.target.backend
+        if directive.stage is Stage.CHECK:
+            return await asyncio.to_thread(self._refusal, backend, directive.detail)
+        if directive.stage is not Stage.PREPARE:
+            return ""
+        instance = _instance(backend, directive.detail["parameters"])
+        name = directive.detail["driver"]
+        if instance not in self._predecessors:
+            return f"it does not run {name} as planned: see its log"
+        driver = self._plugins.drivers.get(name)
+        is_serving = driver is not None and driver is not self._predecessors[instance].get(name)
+        return "" if is_serving else self._errors.get(instance) or None
+
+    def _refusal(self, backend: str, detail: Mapping[str, Any]) -> str:
+        try:
+            check("storage", backend, detail["parameters"])
+            successor = create("storage", backend, self._context, detail["parameters"]) if detail["reconfigures"] else None
+            if isinstance(successor, Reconfigurable):
+                successor.check_takeover()
+        except Exception as error:  # a backend's faulty check must not end the running drivers
+            return reason_of(error)
+        return ""
+
+    async def _serve(self, instance: Instance, parameters: Mapping[str, Any]) -> None:
+        backend, _ = instance
+        recovering = asyncio.get_running_loop().call_later(STABLE_SECONDS, self._note, instance, "")
         try:
             await asyncio.to_thread(load, "storage", backend)  # an import may take long
             await create("storage", backend, self._context, parameters).run()
         except Exception as error:
-            self._note(backend, reason_of(error))
+            self._note(instance, reason_of(error))
             raise
         finally:
             recovering.cancel()
 
-    def _note(self, backend: str, why: str) -> None:
-        if self._errors.get(backend, "") != why:
-            self._errors[backend] = why
-            self._changed.set()
+    def _note(self, instance: Instance, error: str) -> None:
+        if self._errors.get(instance, "") != error:
+            self._errors[instance] = error
+            self._follower.changed.set()
 
-    async def _report(self) -> None:
-        text = "; ".join(f"{name}: {why}" for name, why in sorted(self._errors.items()) if why)
+    async def _report_errors(self) -> None:
+        text = "; ".join(f"{backend}: {error}" for (backend, _), error in sorted(self._errors.items()) if error)
         if text != self._reported:
             await self._context.client.patch(NODES, self._context.name, "", {"metadata": {"annotations": {ERROR: text or None}}})
             self._reported = text
+
+
+def _instance(backend: str, parameters: Mapping[str, Any]) -> Instance:
+    return backend, json.dumps(driver_parameters(parameters), sort_keys=True, default=str)

@@ -11,7 +11,7 @@ from __future__ import annotations
 from moorings_core.api.access.node_view import INTENT, SELECTED_NODE, SNAPSHOT, STORAGE, MutableFields, NodeView
 from moorings_core.component_helpers import csi_secrets
 from moorings_core.component_helpers.csi_names import CAPACITY_DRIVER
-from moorings_core.component_helpers.storage_class import class_of
+from moorings_core.component_helpers.storage_class import MADE_WITH, class_of
 from moorings_core.ports.objects import Object
 
 SOURCE_TOPOLOGY = "storage.moorings.dev/source-topology"
@@ -93,7 +93,7 @@ def _differs(made: Object, claim: Object, storage_class: Object) -> str:
     wrong += [f"csi.{field}" for field, secret in secrets.items() if csi_secrets.of_volume(made, field) != secret]
     if csi_secrets.for_deletion("PersistentVolume", made) != deletion:
         wrong.append(f"annotation {DELETION_SECRET}name")
-    annotations = {PROVISIONED_BY, f"{DELETION_SECRET}name", f"{DELETION_SECRET}namespace"}
+    annotations = {PROVISIONED_BY, MADE_WITH, f"{DELETION_SECRET}name", f"{DELETION_SECRET}namespace"}
     wrong += [f"annotation {key}" for key in metadata.get("annotations") or () if key not in annotations]
     wrong += [field for field in ("labels", "ownerReferences") if metadata.get(field)]
     return f"PersistentVolume does not match its claim and StorageClass: {', '.join(wrong)}" if wrong else ""

@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 import re
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
 from click.core import ParameterSource
 
-from .connection import KUBECONFIG, with_client
-from .lab_argument import OPTION, with_lab_argument
-from .options import DRY_RUN, FORCE, KEEP, NO_WAIT, OUTPUT, TRUST_TRACKING, given
+from .cluster_options import ChosenCluster, with_cluster, with_cluster_options
+from .move_options import FORCE, KEEP, NO_WAIT, TRUST_TRACKING, given
+from .options import DRY_RUN, OUTPUT
 
 if TYPE_CHECKING:
     from moorings_core.ports.objects import Key
@@ -27,6 +26,9 @@ def volume() -> None:
     """Move volumes to other classes, nodes and zones while their pods run. Example: moorings volume move data-db-0 --class fast"""
 
 
+command = volume
+
+
 def _size(context: click.Context, parameter: click.Parameter, text: str | None) -> str | None:
     if text is not None and not re.fullmatch(r"[1-9][0-9]{0,17}([KMGTP]i|[kMGTP])?", text):
         raise click.BadParameter(f"{text!r}: expected a whole number with a unit, such as 20Gi or 1500Mi")
@@ -35,7 +37,7 @@ def _size(context: click.Context, parameter: click.Parameter, text: str | None) 
 
 @volume.command()
 @click.argument("claim")
-@with_lab_argument
+@with_cluster
 @NAMESPACE
 @click.option("--class", "storage_class", metavar="NAME", help="the StorageClass of the new volume; default: that of the present one")
 @click.option("--size", callback=_size, help="its size, such as 20Gi; default and least: that of the present one")
@@ -49,23 +51,22 @@ def _size(context: click.Context, parameter: click.Parameter, text: str | None) 
 @FORCE
 @DRY_RUN
 @NO_WAIT
-@KUBECONFIG
-def move(claim: str, name: str | None, namespace: str, kubeconfig_file: Path | None, dry_run: bool, wait: bool, **options: Any) -> None:
+def move(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, wait: bool, **options: Any) -> None:
     """Move a claim's data to a new volume. The claim stays as it is, and its pods are held once, for the final comparison.
 
     Example: moorings volume move data-db-0 --class fast
     """
-    from moorings_labs.storage import verbs
+    from moorings_core.operations.volumes import verbs
 
     spec = given(storageClassName=options["storage_class"], size=options["size"], accessModes=list(options["modes"]))
     spec |= given(nodeName=options["node"], zone=options["zone"]) | _common(options)
     flags = {"dry_run": dry_run, "wait": wait, "any_sector_size": options["allow_sector_size_change"]}
-    with_client(name, kubeconfig_file, lambda client: verbs.move(client, _key(claim, namespace), spec, **flags))
+    cluster.run(lambda client: verbs.move(client, _key(claim, namespace), spec, **flags))
 
 
 @volume.command()
 @click.argument("claim")
-@with_lab_argument
+@with_cluster
 @NAMESPACE
 @click.option("--discard", is_flag=True, help="copy nothing: the claim gets the data as it was at the move")
 @KEEP
@@ -75,61 +76,56 @@ def move(claim: str, name: str | None, namespace: str, kubeconfig_file: Path | N
 @FORCE
 @DRY_RUN
 @NO_WAIT
-@KUBECONFIG
-def back(claim: str, name: str | None, namespace: str, kubeconfig_file: Path | None, dry_run: bool, wait: bool, **options: Any) -> None:
+def back(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, wait: bool, **options: Any) -> None:
     """Return a claim to the volume that it had before its last move, with what was written since.
 
     Example: moorings volume back data-db-0
     """
-    from moorings_labs.storage import verbs
+    from moorings_core.operations.volumes import verbs
 
     spec = given(discardChanges=options["discard"]) | _common(options)
     flags = {"dry_run": dry_run, "wait": wait, "any_sector_size": options["allow_sector_size_change"]}
-    with_client(name, kubeconfig_file, lambda client: verbs.back(client, _key(claim, namespace), spec, **flags))
+    cluster.run(lambda client: verbs.back(client, _key(claim, namespace), spec, **flags))
 
 
 @volume.command()
-@with_lab_argument
+@with_cluster
 @click.option("-n", "--namespace", default="", help="only those of a namespace")
 @OUTPUT
-@KUBECONFIG
-def moves(name: str | None, namespace: str, output: str, kubeconfig_file: Path | None) -> None:
+def moves(cluster: ChosenCluster, namespace: str, output: str) -> None:
     """List what moves, how much is left, what waits and why; and the old volumes that are kept."""
-    from moorings_labs.storage import verbs
+    from moorings_core.operations.volumes import verbs
 
-    with_client(name, kubeconfig_file, lambda client: verbs.show(client, namespace, output))
+    cluster.run(lambda client: verbs.show(client, namespace, output))
 
 
 @volume.command()
 @click.argument("claim")
-@with_lab_argument
+@with_cluster
 @NAMESPACE
 @DRY_RUN
 @click.option("--timeout", default=120.0, show_default=True, help="seconds to wait for the move to end")
-@KUBECONFIG
-def cancel(claim: str, name: str | None, namespace: str, kubeconfig_file: Path | None, dry_run: bool, timeout: float) -> None:
+def cancel(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, timeout: float) -> None:
     """End the move of a claim. Before the switch the claim keeps its volume, and the new one is deleted."""
-    from moorings_labs.storage import verbs
+    from moorings_core.operations.volumes import verbs
 
-    with_client(name, kubeconfig_file, lambda client: verbs.cancel(client, _key(claim, namespace), dry_run=dry_run, timeout=timeout))
+    cluster.run(lambda client: verbs.cancel(client, _key(claim, namespace), dry_run=dry_run, timeout=timeout))
 
 
 @volume.command()
 @click.argument("claim", required=False)
-@OPTION
+@with_cluster_options
 @NAMESPACE
 @click.option("--all", "every", is_flag=True, allow_from_autoenv=False, help="those of all claims: in the namespace of -n, else in all")
 @click.option("-A", "--all-namespaces", is_flag=True, allow_from_autoenv=False, help="with --all: in all namespaces")
 @DRY_RUN
 @click.option("--timeout", default=120.0, show_default=True, help="seconds for which each deletion is waited for")
-@KUBECONFIG
 def forget(
     claim: str | None,
-    name: str | None,
+    cluster: ChosenCluster,
     namespace: str,
     every: bool,
     timeout: float,
-    kubeconfig_file: Path | None,
     all_namespaces: bool,
     dry_run: bool,
 ) -> None:
@@ -137,7 +133,7 @@ def forget(
 
     Example: moorings volume forget data-db-0
     """
-    from moorings_labs.storage import verbs
+    from moorings_core.operations.volumes import verbs
 
     if every == (claim is not None):
         raise click.UsageError("name one claim, or give --all")
@@ -148,7 +144,7 @@ def forget(
         raise click.UsageError("-n is empty: name a namespace, or give --all -A for all of them")
     key = None if claim is None else _key(claim, namespace)
     scope = namespace if is_scoped else ""
-    with_client(name, kubeconfig_file, lambda client: verbs.forget(client, key, timeout, namespace=scope, dry_run=dry_run))
+    cluster.run(lambda client: verbs.forget(client, key, timeout, namespace=scope, dry_run=dry_run))
 
 
 def _common(options: dict[str, Any]) -> dict[str, Any]:

@@ -1,30 +1,24 @@
-"""What is kept after moves: former volumes, and the drivers and classes of backends that were swapped away from."""
+"""The former volumes that are kept after moves."""
 
 from __future__ import annotations
 
 import asyncio
-import json
-from collections.abc import Sequence
 from contextlib import suppress
 
-from moorings_core.client.resources import CONFIG_MAPS, NODES, PERSISTENT_VOLUMES, STORAGE_CLASSES, VOLUME_MOVES, VOLUME_SNAPSHOT_CONTENTS
+from moorings_core.client.resources import NODES, PERSISTENT_VOLUMES, VOLUME_MOVES
 from moorings_core.component_helpers.volume_moves import FORMER_OF, MOVED_AT, POLICY, annotation, forgetting, is_former
 from moorings_core.component_helpers.volume_nodes import is_stranded, stranded_advice
-from moorings_core.config import load_text
-from moorings_core.config.cloud_choice import FILE, NAME, NAMESPACE
-from moorings_core.config.storage_choice import KEPT, kept_drivers
-from moorings_core.controllers.volumes.moves.preflight import Refused, driver_of
+from moorings_core.controllers.volumes.moves.preflight import Refused
 from moorings_core.controllers.volumes.moves.start import is_over, uses_volume
+from moorings_core.moved_modules import names_moved_to
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Key, Object
-from moorings_labs.swap import POLL_SECONDS, SwapTimeout
+from moorings_core.swaps.requests import SwapTimeout
+from moorings_core.swaps.storage.cluster_view import listed
 
-from .class_plan import provisioner
-from .cluster_view import listed
-
-FORMER_CLASS = "storage.moorings.dev/former-class"
-"""Label of the StorageClass that a swap has kept of the driver before"""
+__getattr__ = names_moved_to("moorings_core.swaps.storage.leftovers")
+POLL_SECONDS = 0.05
 
 
 async def former_volumes(client: Client, claim: Key | None = None) -> list[Object]:
@@ -67,22 +61,3 @@ async def forget(client: Client, volume: Object, timeout: float, *, dry_run: boo
             f"its driver has not deleted {name} after {timeout:g}s; it can only while its node is up: `kubectl describe pv {name}`"
         ) from None
     return f"{name} of {claim} is deleted"
-
-
-async def drop_unused_drivers(client: Client) -> Sequence[str]:
-    """End the drivers that no entry of `storage`, no volume, snapshot or class needs any more; return their backends. Raises ApiError."""
-    stored = await client.get(CONFIG_MAPS, NAME, NAMESPACE)
-    used = {driver_of(each) for each in await listed(client, PERSISTENT_VOLUMES)}
-    used |= {each["spec"]["driver"] for each in await listed(client, VOLUME_SNAPSHOT_CONTENTS)}
-    classes = await listed(client, STORAGE_CLASSES)
-    former = [each for each in classes if FORMER_CLASS in (each["metadata"].get("labels") or {})]
-    for each in former:
-        if each["provisioner"] not in used:
-            await client.delete(STORAGE_CLASSES, each["metadata"]["name"], uid=each["metadata"]["uid"])
-    used |= {each["provisioner"] for each in classes if each not in former}
-    chosen, kept = {each.backend for each in load_text(stored["data"][FILE]).storage}, kept_drivers(stored)
-    left = {backend: given for backend, given in kept.items() if backend in chosen or provisioner(backend, given) in used}
-    if left != kept:
-        marks = {"annotations": {KEPT: json.dumps(left) if left else None}, "resourceVersion": stored["metadata"]["resourceVersion"]}
-        await client.patch(CONFIG_MAPS, NAME, NAMESPACE, {"metadata": marks})
-    return sorted(kept.keys() - left.keys())

@@ -1,4 +1,4 @@
-"""VolumeMoves from the user's side: checked by the controller's own preflight, described, and created."""
+"""VolumeMoves of swaps and of `moorings volume`: checked by the controller's own preflight, described, and created."""
 
 from __future__ import annotations
 
@@ -18,6 +18,8 @@ from moorings_core.controllers.volumes.moves.preflight import Refused, must_end_
 from moorings_core.controllers.volumes.moves.state import BY_CLAIM, users_of
 from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Key, Object, key_of
+
+UNCHANGED = "nothing was changed:"
 
 
 class PlannedMove(NamedTuple):
@@ -90,7 +92,7 @@ async def require_schedulable(client: Client, moves: Sequence[PlannedMove]) -> N
 def require_none(refusals: Sequence[str]) -> None:
     """Raise Refused where there are reasons."""
     if refusals:
-        raise Refused("\n  ".join(("nothing was changed:", *refusals)))
+        raise Refused("\n  ".join((UNCHANGED, *refusals)))
 
 
 async def create(
@@ -98,14 +100,18 @@ async def create(
 ) -> list[Object]:
     """Create VolumeMoves, each of which waits for the one before, and goes with its claim. Raises ApiError."""
     made: list[Object] = []
-    for each in moves:
-        claim, before = each.claim["metadata"], made[-1] if made else after
-        owner = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "name": claim["name"], "uid": claim["uid"]}
-        metadata = {"generateName": f"{claim['name'][:50].rstrip('.-')}-", "namespace": claim["namespace"], "ownerReferences": [owner]}
-        if any_sector_size:
-            metadata["annotations"] = {ANY_SECTOR_SIZE: "true"}
-        # Older agents compare everything only if the field says so.
-        spec = {"readAll": True} | each.spec | ({"after": "/".join(key_of(before))} if before else {})
-        move = {"apiVersion": VOLUME_MOVES.api_version, "kind": VOLUME_MOVES.kind, "metadata": metadata, "spec": spec}
-        made.append(await client.create(VOLUME_MOVES, move))
+    metadata = {"annotations": {ANY_SECTOR_SIZE: "true"}} if any_sector_size else {}
+    for move in moves:
+        made.append(await create_one(client, move.claim, move.spec, made[-1] if made else after, metadata))
     return made
+
+
+async def create_one(client: Client, claim: Object, spec: Object, after: Object | None, metadata: Object) -> Object:
+    """Create a VolumeMove that goes with its claim. Raises ApiError."""
+    key = key_of(claim)
+    owner = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "name": key.name, "uid": claim["metadata"]["uid"]}
+    metadata = metadata | {"generateName": f"{key.name[:50].rstrip('.-')}-", "namespace": key.namespace, "ownerReferences": [owner]}
+    # Older agents compare everything only if the field says so.
+    spec = {"readAll": True} | spec | ({"after": "/".join(key_of(after))} if after else {})
+    move = {"apiVersion": VOLUME_MOVES.api_version, "kind": VOLUME_MOVES.kind, "metadata": metadata, "spec": spec}
+    return await client.create(VOLUME_MOVES, move)

@@ -74,7 +74,7 @@ async def follow(client: Client, moves: Sequence[Object]) -> None:
     try:
         for number, move in enumerate(moves, 1):
             counted = f"({number}/{len(moves)}) " if len(moves) > 1 else ""
-            last = await _follow_one(client, move, counted)
+            last = await follow_one(client, move, counted)
             if failure := await _read_back(client, last):
                 failures.append(f"{last['namespace']}/{last['claim']} {failure}")
     except asyncio.CancelledError:
@@ -97,7 +97,8 @@ async def _read_back(client: Client, last: Row) -> str:
     return f"keeps its old volume: {last['message']}"
 
 
-async def _follow_one(client: Client, move: Object, counted: str) -> Row:
+async def follow_one(client: Client, move: Object, counted: str) -> Row:
+    """Show a move until it has ended, and return its last row. Raises ApiError."""
     shown, said = row(move), ""
     uid = move["metadata"]["uid"]
     while True:

@@ -1,38 +1,31 @@
-"""What `moorings volume` and `moorings swap storage` do. All raise MooringsError."""
+"""What `moorings volume` does. All raise MooringsError."""
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
-from typing import Any
 
-import click
-
-from moorings_core.client.resources import CONFIG_MAPS, PERSISTENT_VOLUME_CLAIMS, STORAGE_CLASSES, VOLUME_MOVES
-from moorings_core.component_helpers.storage_class import class_of, is_default
+from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, VOLUME_MOVES
+from moorings_core.component_helpers.storage_class import class_of
 from moorings_core.component_helpers.volume_moves import COMPLETED, FORMER_OF, KEEP_UNTIL, RESUMING, annotation, phase_of
-from moorings_core.config import load_text, with_storage
-from moorings_core.config.backends import UnknownBackend, installed
-from moorings_core.config.cloud_choice import FILE, NAME, NAMESPACE
-from moorings_core.config.parameters import ignored, problems, uses
-from moorings_core.config.storage_choice import drivers, kept_drivers
 from moorings_core.controllers import timestamps
 from moorings_core.controllers.volumes.moves.preflight import Refused
 from moorings_core.controllers.volumes.moves.start import is_over
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict, MooringsError, NotFound
 from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.swaps.requests import SwapTimeout
+from moorings_core.swaps.storage import moves
+from moorings_core.swaps.storage.cluster_view import listed, read_view
+from moorings_core.swaps.storage.leftovers import drop_unused_drivers
 from moorings_core.terminal import output
 from moorings_core.terminal.progress import say
-from moorings_labs.swap import SwapTimeout
 
-from . import class_plan, following, former_volumes, moves
-from .class_objects import class_or_backup
-from .class_swap import StorageSwap, left_behind
-from .cluster_view import listed, read_view
+from . import following, former_volumes
 
 CANCEL_SECONDS = 120.0
+OLD_VOLUMES = "old volumes are kept: `moorings volume forget` deletes them, `moorings volume back` returns to one"
 
 
 class NoSuchThing(MooringsError):
@@ -51,7 +44,7 @@ async def move(client: Client, claim: Key, spec: Object, *, dry_run: bool, wait:
     planned = moves.plan(view, [claim], spec)
     await moves.require_schedulable(client, planned)
     for line in (str(planned[0]), *moves.budget_warnings(view, [claim])):
-        (click.echo if dry_run else say)(line)
+        (print if dry_run else say)(line)
     if not dry_run:
         await _delete(client, unfinished, CANCEL_SECONDS)
         await await_moves(client, await moves.create(client, planned, any_sector_size=any_sector_size), wait=wait)
@@ -69,11 +62,11 @@ async def cancel(client: Client, claim: Key, *, dry_run: bool = False, timeout: 
     if not running:
         raise NoSuchThing(f"{claim} is not being moved: `moorings volume moves` lists the moves")
     if dry_run:
-        click.echo("\n".join(f"{claim}: move {other['metadata']['name']} would end; {_effect_of_cancel(other)}" for other in running))
+        print("\n".join(f"{claim}: move {other['metadata']['name']} would end; {_effect_of_cancel(other)}" for other in running))
         return
     await _delete(client, running, timeout)
     volume = (await client.get(PERSISTENT_VOLUME_CLAIMS, claim.name, claim.namespace))["spec"].get("volumeName")
-    click.echo(f"{claim} has the volume {volume}" if volume else f"{claim} has no volume")
+    print(f"{claim} has the volume {volume}" if volume else f"{claim} has no volume")
 
 
 async def forget(client: Client, claim: Key | None, timeout: float, *, namespace: str = "", dry_run: bool = False) -> None:
@@ -85,11 +78,11 @@ async def forget(client: Client, claim: Key | None, timeout: float, *, namespace
     failures: list[MooringsError] = []
     for volume in kept:
         try:
-            click.echo(await former_volumes.forget(client, volume, timeout, dry_run=dry_run))
+            print(await former_volumes.forget(client, volume, timeout, dry_run=dry_run))
         except (Refused, SwapTimeout, Conflict) as error:
             failures.append(error)
-    for backend in () if dry_run else await former_volumes.drop_unused_drivers(client):
-        click.echo(f"the driver of {backend} has no volumes left, and ends")
+    for backend in () if dry_run else await drop_unused_drivers(client):
+        print(f"the driver of {backend} has no volumes left, and ends")
     if failures:
         raise failures[0] if len(failures) == 1 else Refused("\n  ".join(map(str, failures)))
 
@@ -104,52 +97,17 @@ async def show(client: Client, namespace: str, form: str) -> None:
     columns = (*following.COLUMNS[:-1], *(("name", "from", "to") if form == "wide" else ()), "message")
     output.show(form, {"moves": rows, "formerVolumes": kept}, rows, columns)
     if form in ("table", "wide") and kept:
-        click.echo("\n" * bool(rows), nl=False)
+        print("\n" * bool(rows), end="")
         output.show(form, {}, kept, ("namespace", "claim", "former volume", "class", "size", "kept until"))
     if form in ("table", "wide") and not rows and not kept:
         say("no moves, and no former volumes")
-
-
-async def swap(client: Client, name: str, backend: str, given: Mapping[str, Any], spec: Object, timeout: float | None) -> list[Object]:
-    """Give a class another backend, and return its moves. timeout None: only say what would happen."""
-    if backend not in installed("storage"):
-        raise UnknownBackend("storage", backend, sorted(installed("storage")))
-    stored = await client.get(CONFIG_MAPS, NAME, NAMESPACE)
-    storage = load_text(stored["data"][FILE]).storage
-    classes = {each["metadata"]["name"]: each for each in await listed(client, STORAGE_CLASSES)}
-    present = class_or_backup(classes, name)
-    if present is None and name not in {each.name for each in storage}:
-        raise NoSuchThing(f"there is no StorageClass {name!r}; the cluster has {', '.join(sorted(classes)) or 'none'}")
-    running, default = drivers(storage, kept_drivers(stored)), present is not None and is_default(present)
-    wanted = class_plan.swapped(storage, running, name, backend, given, is_default=default)
-    config = load_text(with_storage(stored["data"][FILE], wanted))
-    wrong = [*(each for use in uses(config) if (use.port, use.backend) == ("storage", backend) for each in problems(use)), *ignored(config)]
-    if wrong:
-        raise click.UsageError("; ".join(f"--parameter {each[0].rpartition('.')[2]}: {each[1]}" for each in wrong))
-    prepared = await StorageSwap.prepare(client, wanted, [name], spec)
-    if name not in {entry.name for entry in storage}:
-        prepared = prepared.outside_file(name)
-    if timeout is None:
-        click.echo("\n".join((f"class {name} would be served by {backend}; room is checked once its driver runs", *prepared.notes)))
-        return []
-    for note in (*prepared.left_out, *prepared.warnings):
-        say(note)
-    made = await prepared.apply(timeout)
-    click.echo(f"class {name} is served by {backend}; {len(made)} volume{'' if len(made) == 1 else 's'} to move")
-    return made
-
-
-async def confirm_swap(client: Client, name: str) -> None:
-    """Read back that the volumes of a class have its driver; a claim may have been bound while the swap was planned."""
-    if claims := await left_behind(client, name):
-        raise following.MoveFailed(f"still on the former backend of class {name}: {', '.join(map(str, claims))}; run the swap again")
 
 
 async def await_moves(client: Client, made: Sequence[Object], *, wait: bool) -> None:
     """Follow moves, or say how to."""
     if made and wait:
         await following.follow(client, made)
-        say("old volumes are kept: `moorings volume forget` deletes them, `moorings volume back` returns to one")
+        say(OLD_VOLUMES)
     elif made:
         say("`moorings volume moves` shows how far it is")
 

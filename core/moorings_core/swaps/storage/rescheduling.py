@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+
 from moorings_core.capacity import profiles, snapshot
 from moorings_core.capacity.cluster_copy import ClusterCopy
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUMES
@@ -25,10 +27,10 @@ async def refusals(client: Client, plan: MovePlan, pods: set[Key]) -> list[str]:
     cluster[NODES] = [_as_target(node) if name_of(node) == plan.target_node else node for node in cluster[NODES]]
     others = [volume for volume in cluster[PERSISTENT_VOLUMES] if name_of(volume) != name_of(plan.source)]
     cluster[PERSISTENT_VOLUMES] = [*others, _moved_volume(plan)]
-    copy = ClusterCopy(scheduler, cluster)
+    copy = await asyncio.to_thread(ClusterCopy, scheduler, cluster)
     running = copy.pods_on(plan.source_node) if plan.source_node in scheduler.nodes.index else []
     fates = [copy.displace(pod, "moved") for pod in running if key_of(pod) in pods]
-    copy.schedule()
+    await asyncio.to_thread(copy.schedule)
     return [
         f"pod {key_of(fate.pod)} could not be replaced on {plan.target_node}, so choose another --node: {fate.reason}"
         for fate in fates

@@ -7,17 +7,17 @@ pods with new claims, and a local volume keeps such a pod on the other node for 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 
 from moorings_core.client.resources import CSI_DRIVERS, CSI_NODES, CSI_STORAGE_CAPACITIES, NODES, STORAGE_CLASSES
+from moorings_core.component_helpers.csi_nodes import capacity_test, drivers_by_node
 from moorings_core.config.storage_choice import ERROR
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import REAL_NODES
-from moorings_core.scheme.selectors import from_label_selector
 from moorings_core.terminal.progress import say
 
 POLL_SECONDS, POLL_SECONDS_PER_NODE = 0.05, 0.015
@@ -83,14 +83,3 @@ def unready(state: StorageState, nodes: Collection[str], classes: Collection[str
             elif driver in tracked and not has_capacity(labels.get(node, {})):
                 missing[node] = f"the driver {driver} has published no capacity for the class {name}"
     return missing
-
-
-def drivers_by_node(csi_nodes: Sequence[Object]) -> dict[str, set[str]]:
-    """Return the names of the drivers that have registered, by node."""
-    return {each["metadata"]["name"]: {driver["name"] for driver in each["spec"].get("drivers") or ()} for each in csi_nodes}
-
-
-def capacity_test(capacities: Sequence[Object], storage_class: str) -> Callable[[Mapping[str, str]], bool]:
-    """Return a test of whether a class has a capacity for a node with some labels."""
-    places = [from_label_selector(each.get("nodeTopology") or {}) for each in capacities if each["storageClassName"] == storage_class]
-    return lambda labels: any(place.matches(labels) for place in places)

@@ -5,19 +5,23 @@ from __future__ import annotations
 import asyncio
 
 from moorings_core.client.resources import CSI_DRIVERS, CSI_NODES, CSI_STORAGE_CAPACITIES, NODES
+from moorings_core.component_helpers.csi_nodes import capacity_test, drivers_by_node
 from moorings_core.config.storage_choice import ERROR, Drivers
 from moorings_core.controllers import conditions
 from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import REAL_NODES
-from moorings_labs.storage_readiness import capacity_test, drivers_by_node
-from moorings_labs.swap import POLL_SECONDS, SwapTimeout, raise_refusal
+from moorings_core.swaps.directives import has_agent
+from moorings_core.swaps.node_barrier import some
+from moorings_core.swaps.requests import SwapRefused, SwapTimeout
 
 from .class_plan import provisioner
 from .cluster_view import listed
 
+POLL_SECONDS = 0.2
 
-async def registered(client: Client, drivers: Drivers, timeout: float) -> None:
+
+async def registered(client: Client, drivers: Drivers, timeout: float | None) -> None:
     """Wait until every Ready node has registered drivers. Raises SwapRefused where one says why it can't, SwapTimeout."""
     names, late = {provisioner(backend, given) for backend, given in drivers.items()}, ["any node"]
     try:
@@ -27,16 +31,15 @@ async def registered(client: Client, drivers: Drivers, timeout: float) -> None:
                 has = drivers_by_node(await listed(client, CSI_NODES))
                 if not (late := [name for name in nodes if not names <= has.get(name, set())]):
                     return
-                for backend in drivers:
-                    raise_refusal(backend, {name: (nodes[name].get("annotations") or {}).get(ERROR, "") for name in late})
+                errors = [f"{name}: {(nodes[name].get('annotations') or {}).get(ERROR, '')}" for name in late]
+                if refusals := [error for error in errors if any(f" {backend}: " in error for backend in drivers)]:
+                    raise SwapRefused(some(refusals, "; "))
                 await asyncio.sleep(POLL_SECONDS)
     except TimeoutError:
-        raise SwapTimeout(
-            f"{', '.join(sorted(names))} has not registered on {', '.join(late[:10])} after {timeout:g}s; the choice was taken back"
-        ) from None
+        raise SwapTimeout(f"{', '.join(sorted(names))} has not registered on {', '.join(late[:10])} after {timeout:g}s") from None
 
 
-async def capacities_published(client: Client, storage_class: Object, timeout: float) -> None:
+async def capacities_published(client: Client, storage_class: Object, timeout: float | None) -> None:
     """Wait until every Ready node has a capacity for a class, if its driver publishes any. Raises SwapTimeout."""
     if not (await client.get(CSI_DRIVERS, storage_class["provisioner"]))["spec"].get("storageCapacity"):
         return
@@ -48,15 +51,13 @@ async def capacities_published(client: Client, storage_class: Object, timeout: f
                     return
                 await asyncio.sleep(POLL_SECONDS)
     except TimeoutError:
-        raise SwapTimeout(
-            f"{storage_class['provisioner']} has not said how much room it has after {timeout:g}s; the choice was taken back"
-        ) from None
+        raise SwapTimeout(f"{storage_class['provisioner']} has not said how much room it has after {timeout:g}s") from None
 
 
 async def _ready_nodes(client: Client) -> dict[str, Object]:
-    """Return the metadata of Ready nodes by name."""
+    """Return the metadata of the Ready nodes with an agent, by name."""
     return {
         node["metadata"]["name"]: node["metadata"]
         for node in await listed(client, NODES, labels=REAL_NODES)
-        if conditions.is_true(node, "Ready")
+        if has_agent(node) and conditions.is_true(node, "Ready")
     }

@@ -1,0 +1,53 @@
+"""`moorings swap storage`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from moorings_core.terminal.signals import ended_by_signals
+
+from .cluster_options import ChosenCluster, with_cluster
+from .move_options import FORCE, KEEP, NO_WAIT, TRUST_TRACKING
+from .options import DRY_RUN
+from .swap_options import PARAMETERS, parameter_patch, timeout_option
+
+if TYPE_CHECKING:
+    from moorings_core.ports.client import Client
+    from moorings_core.swaps.backend_swap import Options
+
+
+@click.command()
+@click.argument("storage_class", metavar="CLASS")
+@click.argument("backend")
+@with_cluster
+@PARAMETERS
+@KEEP
+@TRUST_TRACKING
+@FORCE
+@DRY_RUN
+@NO_WAIT
+@timeout_option(60.0, "seconds that the nodes have to start the driver")
+def storage(storage_class: str, backend: str, cluster: ChosenCluster, **flags: Any) -> None:
+    """Give a StorageClass another backend or other parameters; its volumes move one after the other while pods run.
+
+    Example: moorings swap storage local btrfs -p poolSize=20Gi
+    """
+    from moorings_core.operations.volumes import class_swap
+
+    parameters = parameter_patch(flags["given"])
+    options: Options = {"force": flags["force"], "readAll": not flags["trust_tracking"]}
+    if flags["keep"] is not None:
+        options["keepSeconds"] = flags["keep"]
+
+    async def work(client: Client) -> None:
+        spec = await class_swap.swap_spec(client, storage_class, backend, parameters, options)
+        spec["timeoutSeconds"] = flags["timeout"]
+        if flags["dry_run"]:
+            await class_swap.preview(client, spec)
+        else:
+            await class_swap.swap_class(client, spec, wait=flags["wait"])
+
+    with ended_by_signals():
+        cluster.run(work)

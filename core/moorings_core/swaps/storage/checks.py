@@ -1,0 +1,104 @@
+"""What the server can refuse of a storage swap before any driver starts, and what it says of each claim."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+
+from moorings_core.client.resources import CSI_NODES, VOLUME_ATTACHMENTS
+from moorings_core.component_helpers.csi_nodes import drivers_by_node
+from moorings_core.config.storage_choice import OF_CSI_DRIVER
+from moorings_core.controllers.framework import View
+from moorings_core.controllers.volumes.moves.preflight import Refused, check_pods, is_ephemeral, source_of
+from moorings_core.ports.client import Client
+from moorings_core.ports.objects import Object, key_of
+from moorings_core.swaps.backend_swap import SwapFailed
+
+from . import moves
+from .class_objects import find_helper
+from .class_plan import CARRIED_OVER, OF_VOLUMES
+from .cluster_view import listed, read_view
+from .drift import stale_claims
+from .leftovers import drivers_with_data
+from .swap_plan import SwapPlan
+
+
+async def check_driver(client: Client, plan: SwapPlan) -> None:
+    """Raise SwapFailed if the target's driver can't serve the class, or would lose its volumes."""
+    path = f"storage[{plan.name}].parameters"
+    driver = plan.driver
+    old = plan.old_driver
+    if old is not None and old.backend != driver.backend:
+        raise SwapFailed(f"{path}.driver: the backend {old.backend} runs as {driver.name} already: choose another name")
+    if old is not None and (fixed := old.fixed_changes(driver)) and driver.name in await drivers_with_data(client):
+        raise SwapFailed(
+            f"{path}.{fixed[0]} can't change: the volumes and snapshots of {driver.backend} depend on "
+            f"{old.parameters.get(fixed[0], 'its default')}. "
+            "Swap its classes to another backend, `moorings volume forget --all -A`, and back"
+        )
+    if plan.provisioner not in plan.drivers:
+        registered = drivers_by_node(await listed(client, CSI_NODES))
+        if not any(plan.provisioner in names for names in registered.values()):
+            raise SwapFailed(f"{path}.driver: no node runs {plan.provisioner}: install that driver first, or use the backend `external`")
+
+
+async def check_csi_driver(client: Client, plan: SwapPlan) -> None:
+    """Raise SwapFailed if `attach` or `storageCapacity` can't take effect."""
+    path = f"storage[{plan.name}].parameters"
+    spec = plan.csi_driver["spec"]
+    for name, field in OF_CSI_DRIVER.items():
+        if plan.entry.parameters.get(name, spec[field]) != spec[field]:
+            raise SwapFailed(f"{path}.{name}: all classes of {plan.provisioner} share it: change it in the first entry that sets it")
+    # The attachments of pools are only records. Another driver may take a device away from a running pod.
+    if "driver" in plan.entry.parameters and not spec["attachRequired"]:
+        attachments = await listed(client, VOLUME_ATTACHMENTS)
+        if any(attachment["spec"]["attacher"] == plan.provisioner for attachment in attachments):
+            raise SwapFailed(f"{path}.attach: volumes of {plan.provisioner} are attached and would be detached: stop their pods first")
+
+
+async def check_claims(client: Client, plan: SwapPlan) -> list[str]:
+    """Return what becomes of each claim. Raises SwapFailed if one can't move."""
+    stale = await stale_claims(client, plan.change.wanted, plan.old_class)
+    notes = _carried_over(plan)
+    claims = []
+    for bound in stale:
+        if bound.is_movable(returned=plan.moves_returned_volumes):
+            claims.append(bound.claim)
+        elif is_ephemeral(bound.claim):
+            notes.append(f"{key_of(bound.claim)}: is ephemeral and is not moved: the pod that follows gets the new backend")
+        else:
+            notes.append(f"{key_of(bound.claim)}: stays on the volume that `moorings volume back` returned it to")
+    if plan.change.differs(["provisioner"]):
+        await find_helper(client, plan.name, "former")
+    if claims:
+        await find_helper(client, plan.name, "next")
+        view = await read_view(client)
+        _require_movable(claims, view, force=plan.spec.get("options", {}).get("force", False))
+        notes += moves.budget_warnings(view, [key_of(claim) for claim in claims])
+    if plan.spec.get("dryRun"):
+        notes += [f"{key_of(claim)}: moves to a new volume of class {plan.name}" for claim in claims]
+    return notes
+
+
+def _require_movable(claims: Sequence[Object], view: View, *, force: bool) -> None:
+    refusals = []
+    for claim in claims:
+        key = key_of(claim)
+        if moves.unfinished(view, key):
+            continue
+        try:
+            source_of(claim, key.name, view)
+            check_pods(moves.users(view, key), force=force, relocates=False)
+        except Refused as refusal:
+            refusals.append(f"{key}: {refusal}")
+    if refusals:
+        raise SwapFailed("\n  ".join(refusals))
+
+
+def _carried_over(plan: SwapPlan) -> list[str]:
+    wanted = plan.change.wanted
+    return [
+        f"class {plan.name} keeps its {field}, which must suit the new volumes: {json.dumps(wanted[field])}"
+        for field in CARRIED_OVER
+        if field in wanted and plan.change.differs(OF_VOLUMES)
+    ]

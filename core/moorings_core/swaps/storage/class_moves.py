@@ -1,0 +1,133 @@
+"""The VolumeMoves of a swap, towards the new class or back to the old one. Each volume gets one try in each direction."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+
+from moorings_core.client.informer import Informer
+from moorings_core.client.resources import VOLUME_MOVES
+from moorings_core.component_helpers.volume_moves import COPYING, FAILED, PENDING, RESUMING, SWAP, annotation, phase_of
+from moorings_core.controllers import timestamps
+from moorings_core.controllers.volumes.moves.start import is_over
+from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.swaps.run import SwapRun
+
+from . import moves
+from .class_objects import delete_exactly
+from .cluster_view import listed
+from .drift import BoundClaim, annotate_volume
+
+POLL_SECONDS = 0.1
+STALL_SECONDS = 3600.0
+"""The least time without progress of any move after which a swap gives up its place in the queue"""
+MAX_ROUNDS = 4
+"""A round finds more to move if claims were bound while the class changed, or were in a move of their own"""
+FindClaims = Callable[[], Awaitable[Sequence[BoundClaim]]]
+
+
+def move_spec(run: SwapRun) -> Object:
+    """Return what all moves of a swap have."""
+    options = {name: value for name, value in run.options.items() if name in ("force", "keepSeconds", "readAll")}
+    return options | {"storageClassName": run.section.name}
+
+
+def claim_of(move: Object) -> Key:
+    """Return the claim of a move."""
+    return Key(move["metadata"]["namespace"], move["spec"]["claimName"])
+
+
+class ClassMoves:
+    """`mark` labels the moves, and annotates the volumes that they leave: a cancelled move is deleted, and must not be made again."""
+
+    def __init__(self, run: SwapRun, mark: str) -> None:
+        self._run = run
+        self._client = run.client
+        self._mark = mark
+
+    async def complete(self, find_claims: FindClaims, former: Mapping[str, str]) -> list[str]:
+        """Move claims until none is found, and return what is wrong with the rest. former: volumes to return to, by claim UID."""
+        for _ in range(MAX_ROUNDS):
+            running = await self._start(await find_claims(), former)
+            if not running:
+                break
+            if "moves" not in self._run.state:
+                await self._run.remember(moves=len(running))
+            if stalled := await self._wait(running):
+                return [f"{claim_of(move)} makes no progress: {_message(move)}" for move in stalled]
+        failures = {claim_of(move): _message(move) for move in await self._own() if phase_of(move) == FAILED}
+        keys = [key_of(bound.claim) for bound in await find_claims()]
+        return [f"{key} keeps its old volume: {failures.get(key, 'the move was cancelled')}" for key in keys]
+
+    async def cancel(self) -> None:
+        """End the unfinished moves; those that wait go first, so that they never begin."""
+        running = [move for move in await self._own() if not is_over(move)]
+        for move in sorted(running, key=lambda move: phase_of(move) != PENDING):
+            await delete_exactly(self._client, VOLUME_MOVES, move)
+        await self._wait(running)
+
+    async def has_switched_any(self) -> bool:
+        """Whether a claim has got its new volume."""
+        return any((move.get("status") or {}).get("switchTime") for move in await self._own())
+
+    async def _own(self) -> Sequence[Object]:
+        return await listed(self._client, VOLUME_MOVES, labels=f"{SWAP}={self._mark}")
+
+    async def _start(self, claims: Sequence[BoundClaim], former: Mapping[str, str]) -> list[Object]:
+        """Return the moves to wait for, among them those that others have started for these claims."""
+        keys = {key_of(bound.claim) for bound in claims}
+        every = sorted(await listed(self._client, VOLUME_MOVES), key=timestamps.created)
+        running = {claim_of(move): move for move in every if not is_over(move) and (self._is_own(move) or claim_of(move) in keys)}
+        last = next(reversed(running.values()), None)
+        for claim, volume in claims:
+            key = key_of(claim)
+            if annotation(volume, SWAP) == self._mark:
+                last = running.get(key, last)
+                continue
+            if key not in running:
+                spec = move_spec(self._run) | {"claimName": key.name}
+                if claim["metadata"]["uid"] in former:
+                    del spec["storageClassName"]
+                    spec["volumeName"] = former[claim["metadata"]["uid"]]
+                running[key] = await moves.create_one(self._client, claim, spec, last, {"labels": {SWAP: self._mark}})
+            if self._is_own(running[key]):
+                last = running[key]
+                await annotate_volume(self._client, volume, {SWAP: self._mark})
+        return list(running.values())
+
+    def _is_own(self, move: Object) -> bool:
+        return (move["metadata"].get("labels") or {}).get(SWAP) == self._mark
+
+    async def _wait(self, awaited: Sequence[Object]) -> list[Object]:
+        """Return nothing when moves have ended, or those that are left when none makes progress."""
+        uids = {move["metadata"]["uid"] for move in awaited}
+        informer = Informer(self._client, VOLUME_MOVES)
+        following = asyncio.create_task(informer.run())
+        progress = None
+        since = time.monotonic()
+        try:
+            await informer.synced()
+            while left := [move for move in informer.items.values() if move["metadata"]["uid"] in uids and not is_over(move)]:
+                if progress != (progress := [_progress(move) for move in left]):
+                    since = time.monotonic()
+                elif time.monotonic() - since > max(self._run.timeout, STALL_SECONDS):
+                    break
+                shown = min(left, key=lambda move: (phase_of(move) == PENDING, phase_of(move) == RESUMING, claim_of(move)))
+                await self._run.waiting_for(f"the move of {claim_of(shown)} ({len(left)} left): {_message(shown)}")
+                await asyncio.sleep(POLL_SECONDS)
+            return left
+        finally:
+            following.cancel()
+            await asyncio.gather(following, return_exceptions=True)
+
+
+def _progress(move: Object) -> object:
+    """A copy that has converged keeps making rounds while it waits for the pods; those don't count."""
+    sender = (move.get("status") or {}).get("sender") or {}
+    is_waiting = sender.get("converged") and phase_of(move) == COPYING
+    return phase_of(move), None if is_waiting else (sender.get("round"), sender.get("doneBytes"))
+
+
+def _message(move: Object) -> str:
+    return str((move.get("status") or {}).get("message") or phase_of(move))

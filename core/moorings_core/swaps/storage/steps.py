@@ -1,0 +1,238 @@
+"""The steps of a storage swap: the driver starts and is tried, the class changes, its volumes move, unused drivers end.
+
+If no volume could be moved, or the swap is cancelled, it is rolled back, and moved volumes return. If only some could, the swap fails
+and the class stays: to return the others would restart healthy pods a second time. The next swap of the class moves the rest.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from dataclasses import asdict, replace
+from datetime import UTC, datetime
+
+from moorings_core.client.resources import CONFIG_MAPS, CSI_DRIVERS, STORAGE_CLASSES
+from moorings_core.component_helpers.volume_moves import FORMER_OF, SWAP, annotation, is_former
+from moorings_core.config import load_text, with_storage
+from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
+from moorings_core.config.passwords import extract_passwords
+from moorings_core.config.storage_choice import kept_drivers
+from moorings_core.controllers import timestamps
+from moorings_core.ports.objects import Object
+from moorings_core.swaps import stored_file
+from moorings_core.swaps.backend_swap import SwapFailed
+from moorings_core.swaps.choice import Section
+from moorings_core.swaps.directives import Report, Stage
+from moorings_core.swaps.node_barrier import some
+from moorings_core.swaps.phases import CLEANUP_SECONDS
+from moorings_core.swaps.run import SwapRun
+from moorings_core.swaps.steps import Steps
+
+from . import checks, new_drivers, trial
+from .class_moves import ClassMoves
+from .class_objects import (
+    as_manifest,
+    delete_exactly,
+    delete_helper,
+    find,
+    mark_default,
+    put_class,
+    put_csi_driver,
+    put_helper,
+    remove_class,
+)
+from .class_plan import OF_VOLUMES, provisioner
+from .drift import BoundClaim, note_parameters, stale_claims, volumes_of
+from .leftovers import await_deletions, drivers_with_data, drop_unused_drivers, pin_drivers
+from .swap_plan import Origin, SwapPlan
+
+MOVING_SECONDS = 365 * 86400.0
+"""Moves are bounded by their progress. A deadline would also pass while the server is down, and undo hours of copying"""
+
+
+class StorageSteps(Steps):
+    """Adds, changes or removes one class."""
+
+    async def check(self, run: SwapRun) -> None:
+        """Record what exists, and refuse what can't work."""
+        await run.remember(origin=await _read_origin(run))
+        plan = _plan(run)
+        if plan.removes:
+            if not run.options.get("remove"):
+                raise SwapFailed(f"the cluster file has no {run.section}: name a backend")
+            if plan.old_entry is None and plan.old_class is not None:
+                raise SwapFailed(f"the cluster file has no {run.section}: `kubectl delete storageclass {plan.name}` removes that class")
+            return
+        await checks.check_driver(run.client, plan)
+        await checks.check_csi_driver(run.client, plan)
+        await run.note(*await checks.check_claims(run.client, plan))
+        parameters = {**plan.driver.parameters, **plan.entry.parameters}
+        await self.on_nodes(run, Stage.CHECK, {"parameters": parameters, "reconfigures": plan.reconfigures_driver})
+
+    async def prepare(self, run: SwapRun) -> None:
+        """Run the target's driver on all nodes, and try it."""
+        plan = _plan(run)
+        await pin_drivers(run.client, plan.drivers)
+        if plan.removes:
+            return
+        await put_csi_driver(run.client, plan.csi_driver)
+        if plan.provisioner in plan.drivers:
+            await self.on_nodes(run, Stage.PREPARE, {"driver": plan.provisioner, "parameters": plan.driver.parameters})
+            await run.waiting_for(f"{plan.provisioner} to register on all nodes (kubectl describe csinodes)")
+            await new_drivers.registered(run.client, {plan.driver.backend: plan.driver.parameters}, None)
+        await trial.try_class(run, plan)
+
+    async def switch(self, run: SwapRun) -> None:
+        """Change the class and the cluster file."""
+        plan = _plan(run)
+        await run.extend()
+        await run.remember(isSwitching=True)
+        await note_parameters(run.client, plan.name)
+        if not plan.is_outside_file:
+            await run.choose(run.target)  # first: a server that starts creates the missing classes of the file
+        if not plan.removes:
+            if plan.old_class is not None and plan.change.differs(["provisioner"]):
+                await put_helper(run.client, plan.old_class, "former")
+            await put_class(run.client, plan.change.wanted, plan.old_class)
+        elif plan.old_entry is not None:
+            await remove_class(run.client, plan.name, provisioner(plan.old_entry.backend, plan.old_entry.parameters))
+        for name in plan.former_defaults:
+            await mark_default(run.client, name, default=False)
+
+    async def verify(self, run: SwapRun) -> None:
+        """Move the volumes, and read back that none is left."""
+        plan = _plan(run)
+        if plan.removes:
+            return
+
+        async def left_behind() -> list[BoundClaim]:
+            stale = await stale_claims(run.client, plan.change.wanted, None)
+            return [bound for bound in stale if bound.is_movable(returned=plan.moves_returned_volumes)]
+
+        await run.extend(MOVING_SECONDS)
+        forward = ClassMoves(run, run.uid)
+        problems = some(await forward.complete(left_behind, {}), "; ")
+        if problems and not await forward.has_switched_any():
+            raise SwapFailed(problems)
+        await run.remember(problems=problems)
+
+    async def retire(self, run: SwapRun) -> None:
+        """End the drivers that nothing needs."""
+        async with _bounded(run):
+            await drop_unused_drivers(run.client, run.name)
+            await self.on_nodes(run, Stage.RETIRE)
+        if problems := run.state.get("problems"):
+            raise SwapFailed(f"{problems}. See `moorings volume moves`; the same swap again moves what is left")
+
+    async def roll_back(self, run: SwapRun) -> None:
+        """Restore class, file and drivers, and return the volumes that the swap has changed."""
+        plan = _plan(run)
+        problems: list[str] = []
+        if run.state.get("isSwitching"):
+            await run.extend(MOVING_SECONDS)
+            await ClassMoves(run, run.uid).cancel()
+            await _restore_class(run, plan)
+            problems = await _return_volumes(run, plan)
+        async with _bounded(run):
+            await trial.clean_up(run)
+            await await_deletions(run.client, plan.name, plan.origin["time"])
+            await _restore_drivers(run, plan)
+            await self.on_nodes(run, Stage.DISCARD)
+        if problems:
+            raise SwapFailed(f"{some(problems, '; ')}. A swap of class {plan.name} to its present backend moves what is left")
+
+    def earlier_release(self, run: SwapRun, stage: Stage, node: Object) -> Report | None:
+        """Such agents run the pinned drivers, one per backend, and show them in their CSINodes. They grow no pool."""
+        if stage is Stage.CHECK:
+            plan = _plan(run)
+            if plan.reconfigures_driver or sum(driver.backend == plan.target.backend for driver in plan.drivers.values()) > 1:
+                return Report(error="its agent is of an earlier release, which can't change a running storage driver: upgrade it first")
+        return Report()
+
+
+def _plan(run: SwapRun) -> SwapPlan:
+    return SwapPlan(run.spec, run.section.split_passwords(run.target)[0], run.state["origin"])
+
+
+async def _read_origin(run: SwapRun) -> Origin:
+    stored = await run.client.get(CONFIG_MAPS, NAME, NAMESPACE)
+    csi_driver = await find(run.client, CSI_DRIVERS, provisioner(run.target.backend, run.target.parameters)) if run.target.backend else None
+    return {
+        "entries": [asdict(entry) for entry in load_text(extract_passwords(stored["data"][FILE])[0]).storage],
+        "kept": kept_drivers(stored),
+        "storageClass": as_manifest(await find(run.client, STORAGE_CLASSES, run.section.name)),
+        "csiDriver": as_manifest(csi_driver),
+        "time": timestamps.stamp(datetime.now(UTC)),
+    }
+
+
+@asynccontextmanager
+async def _bounded(run: SwapRun) -> AsyncIterator[None]:
+    """Limit the clean-up after moves, for which the swap's deadline was lifted."""
+    try:
+        async with asyncio.timeout(max(run.timeout, CLEANUP_SECONDS)):
+            yield
+    except TimeoutError:
+        raise SwapFailed(f"timed out while cleaning up: `kubectl describe backendswap {run.name}` shows the nodes") from None
+
+
+async def _restore_class(run: SwapRun, plan: SwapPlan) -> None:
+    await note_parameters(run.client, plan.name)
+    if not plan.is_outside_file:
+        await run.choose(run.source)
+    if plan.removes:
+        await stored_file.edit_file(run.client, lambda text: _in_old_order(text, plan))
+    for name in plan.former_defaults:
+        await _restore_default(run, Section("storage", name))
+    if plan.old_class is not None:
+        await put_class(run.client, plan.old_class, None if plan.removes else plan.change.wanted)
+    elif not plan.removes:
+        await remove_class(run.client, plan.name, plan.provisioner)
+    if not plan.removes and plan.change.differs(["provisioner"]):
+        await delete_helper(run.client, plan.name, "former")
+
+
+def _in_old_order(text: str, plan: SwapPlan) -> str:
+    """A restored entry is appended, but the first entry of a backend configures its driver."""
+    places = {entry.name: place for place, entry in enumerate(plan.old_entries)}
+    return with_storage(text, sorted(load_text(text).storage, key=lambda entry: places.get(entry.name, len(places))))
+
+
+async def _restore_default(run: SwapRun, section: Section) -> None:
+    await stored_file.edit_file(run.client, lambda text: section.write(text, replace(section.read(text), settings={"default": True})))
+    await mark_default(run.client, section.name, default=True)
+
+
+async def _return_volumes(run: SwapRun, plan: SwapPlan) -> list[str]:
+    """Move the claims whose volumes were made during the swap: to their old volumes, or to new ones where those are gone."""
+    old_class = plan.old_class
+    if old_class is None or plan.removes or not plan.change.differs(OF_VOLUMES):
+        return []
+
+    async def changed() -> list[BoundClaim]:
+        stale = [bound for bound in await stale_claims(run.client, old_class, None) if bound.is_movable(returned=False)]
+        recent = [bound for bound in stale if bound.volume["metadata"]["creationTimestamp"] >= plan.origin["time"]]
+        return [bound for bound in recent if annotation(bound.volume, SWAP) != run.uid]
+
+    former = {
+        volume["metadata"]["labels"][FORMER_OF]: volume["metadata"]["name"]
+        for volume in await volumes_of(run.client, plan.name)
+        if is_former(volume) and annotation(volume, SWAP) == run.uid
+    }
+    return await ClassMoves(run, f"{run.uid}-back").complete(changed, former)
+
+
+async def _restore_drivers(run: SwapRun, plan: SwapPlan) -> None:
+    drivers = plan.drivers | plan.old_drivers
+    if not plan.removes:
+        has_data = plan.provisioner in await drivers_with_data(run.client)
+        if has_data and plan.old_driver is not None and plan.old_driver.fixed_changes(plan.driver):
+            drivers = plan.drivers
+            await run.note(f"{plan.provisioner} keeps its new parameters, because it has made volumes with them")
+        if plan.origin["csiDriver"]:
+            await put_csi_driver(run.client, plan.origin["csiDriver"])
+        elif not has_data and (created := await find(run.client, CSI_DRIVERS, plan.provisioner)):
+            await delete_exactly(run.client, CSI_DRIVERS, created)
+    await pin_drivers(run.client, drivers)
+    await drop_unused_drivers(run.client, run.name)

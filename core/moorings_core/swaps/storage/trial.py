@@ -1,0 +1,111 @@
+"""Tries the new class under another name before it replaces the old one: room for every volume, and one real volume."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+
+from moorings_core.api.bootstrap import create_missing
+from moorings_core.client.resources import BACKEND_SWAPS, EVENTS, PERSISTENT_VOLUME_CLAIMS
+from moorings_core.component_helpers.volume_matching import size
+from moorings_core.component_helpers.volume_moves import annotation
+from moorings_core.controllers.volumes.moves.preflight import Refused
+from moorings_core.controllers.volumes.pv_claim_binder import SELECTED_NODE
+from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.swaps.backend_swap import SwapFailed
+from moorings_core.swaps.run import SwapRun
+
+from . import moves, new_drivers
+from .class_moves import move_spec
+from .class_objects import delete_exactly, delete_helper, find, put_helper
+from .cluster_view import read_view
+from .drift import stale_claims
+from .leftovers import await_deletions
+from .swap_plan import SwapPlan
+
+POLL_SECONDS = 0.1
+VOLUME_SECONDS = 300.0
+"""Clouds may take minutes to create and delete a disk"""
+
+
+async def try_class(run: SwapRun, plan: SwapPlan) -> None:
+    """Return when the class can take its volumes, and nothing of the trial is left. Raises SwapFailed."""
+    if "trialClaim" not in run.state:
+        stale = await stale_claims(run.client, plan.change.wanted, plan.old_class)
+        claims = [key_of(bound.claim) for bound in stale if bound.is_movable(returned=plan.moves_returned_volumes)]
+        if claims and (planned := await _plan_moves(run, plan, claims)):
+            await run.note(*(str(move._replace(spec=move_spec(run))) for move in planned))
+            await run.remember(trialClaim=_claim_like(run, min(planned, key=lambda move: size(move.plan.wanted.size))))
+    if "trialClaim" in run.state and not run.state.get("isTried"):
+        await run.extend(VOLUME_SECONDS)
+        await _provision(run, run.state["trialClaim"])
+        await run.remember(isTried=True)
+    await clean_up(run)
+
+
+async def clean_up(run: SwapRun) -> None:
+    """Delete the trial's claim, and then its class: the provisioner needs that to find a half-made volume."""
+    while claim := await _own_claim(run):
+        await run.waiting_for(f"the deletion of the trial claim {key_of(claim)}")
+        await delete_exactly(run.client, PERSISTENT_VOLUME_CLAIMS, claim)
+        await asyncio.sleep(POLL_SECONDS)
+    await await_deletions(run.client, f"{run.section.name}-next")
+    await delete_helper(run.client, run.section.name, "next")
+
+
+async def _plan_moves(run: SwapRun, plan: SwapPlan, claims: Sequence[Key]) -> list[moves.PlannedMove]:
+    policies = {"reclaimPolicy": "Delete", "volumeBindingMode": "WaitForFirstConsumer"}
+    trial = await put_helper(run.client, plan.change.wanted | policies, "next")
+    name = trial["metadata"]["name"]
+    await run.waiting_for(f"{plan.provisioner} to publish its capacity")
+    await new_drivers.capacities_published(run.client, trial, None)
+    view = await read_view(run.client)
+    try:
+        idle = [key for key in claims if not moves.unfinished(view, key)]
+        planned = await asyncio.to_thread(moves.plan, view, idle, move_spec(run) | {"storageClassName": name})
+        await moves.require_schedulable(run.client, planned)
+    except Refused as refusal:
+        reasons = str(refusal).removeprefix(moves.UNCHANGED).strip()
+        raise SwapFailed(reasons.replace(name, f"{plan.name} on {plan.target.backend}")) from None
+    return planned
+
+
+def _claim_like(run: SwapRun, move: moves.PlannedMove) -> Object:
+    """Ask for what a move will ask for, in its namespace: types of disks have least sizes, and classes name secrets by namespace."""
+    owner = {"apiVersion": BACKEND_SWAPS.api_version, "kind": BACKEND_SWAPS.kind, "name": run.name, "uid": run.uid}
+    metadata = {
+        "name": f"swap-{run.uid[:13]}-trial",
+        "namespace": move.claim["metadata"]["namespace"],
+        "annotations": {SELECTED_NODE: move.plan.target_node},
+        "ownerReferences": [owner],
+    }
+    spec = {
+        "storageClassName": move.spec["storageClassName"],
+        "accessModes": list(move.plan.wanted.access_modes),
+        "volumeMode": move.claim["spec"].get("volumeMode", "Filesystem"),
+        "resources": {"requests": {"storage": move.plan.wanted.size}},
+    }
+    return {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata, "spec": spec}
+
+
+async def _provision(run: SwapRun, wanted: Object) -> None:
+    await create_missing(run.client, [(PERSISTENT_VOLUME_CLAIMS, wanted)])
+    subject = f"a trial volume on {annotation(wanted, SELECTED_NODE)}"
+    while claim := await _own_claim(run):
+        if (claim.get("status") or {}).get("phase") == "Bound":
+            return
+        about = f"involvedObject.name={claim['metadata']['name']},type=Warning"
+        events = (await run.client.list(EVENTS, claim["metadata"]["namespace"], fields=about)).items
+        if events and not annotation(claim, SELECTED_NODE):  # how provisioners give a claim back
+            raise SwapFailed(f"{run.target.backend} has refused {subject}: {events[-1]['message']}")
+        await run.waiting_for(f"{subject}: {events[-1]['message']}" if events else subject)
+        await asyncio.sleep(POLL_SECONDS)
+    raise SwapFailed(f"something has deleted or replaced the trial claim {key_of(wanted)}")
+
+
+async def _own_claim(run: SwapRun) -> Object | None:
+    if "trialClaim" not in run.state:
+        return None
+    key = key_of(run.state["trialClaim"])
+    claim = await find(run.client, PERSISTENT_VOLUME_CLAIMS, key.name, key.namespace)
+    return claim if claim and any(owner["uid"] == run.uid for owner in claim["metadata"].get("ownerReferences") or ()) else None

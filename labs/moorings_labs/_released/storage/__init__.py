@@ -1,0 +1,1 @@
+"""Released as `moorings_labs.storage`; its other modules have moved to core."""

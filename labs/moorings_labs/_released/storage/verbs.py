@@ -1,0 +1,27 @@
+"""Released as `moorings_labs.storage.verbs`."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, cast
+
+from moorings_core.moved_modules import names_moved_to
+from moorings_core.operations.volumes import class_swap
+from moorings_core.ports.client import Client
+from moorings_core.ports.objects import Object
+from moorings_core.swaps.backend_swap import Options
+from moorings_core.swaps.requests import create_swap, watch_swap
+from moorings_core.swaps.storage.drift import moves_have_begun
+
+__getattr__ = names_moved_to("moorings_core.operations.volumes.verbs")
+
+
+async def swap(client: Client, name: str, backend: str, given: Mapping[str, Any], spec: Object, timeout: float | None) -> list[Object]:
+    """Give a class another backend, and return its moves. timeout None: only say what would happen."""
+    wanted = await class_swap.swap_spec(client, name, backend, given, cast("Options", spec))
+    if timeout is None:
+        await class_swap.preview(client, wanted)
+        return []
+    created = await create_swap(client, wanted | {"timeoutSeconds": timeout})
+    await watch_swap(client, created, until=moves_have_begun)
+    return await class_swap.moves_of(client, created)

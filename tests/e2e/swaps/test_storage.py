@@ -1,0 +1,202 @@
+"""Storage swaps under writers: kills in each phase, rollbacks, failed moves, and the parameters of running drivers."""
+
+import asyncio
+import itertools
+import os
+import signal
+
+import pytest
+
+from moorings_core.client.resources import BACKEND_SWAPS
+from moorings_core.component_helpers.storage_class import MADE_WITH
+from moorings_core.operations.admin_client import connected
+from moorings_core.ports.cluster import StorageConfig
+from moorings_core.swaps.requests import create_swap, run_swap, watch_swap
+from moorings_core.swaps.storage.drift import differences
+from moorings_labs import pytest_plugin
+from tests.e2e.lab import places
+from tests.e2e.lab.test_faults_server import server_process, wait_server
+from tests.e2e.moves.writers import Writers
+from tests.e2e.own_lab import own_lab
+from tests.gates.rotation import every_nth, offset
+
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
+CLUSTER = "storage: [{name: first, backend: hostpath}]\nlab: {nodes: [{name: server, roles: [server]}, {name: node-1}]}\n"
+PHASES = ("Checking", "Preparing", "Switching", "Verifying", "Retiring")
+KILLS = every_nth(list(itertools.product(("server", "agent"), PHASES)), int(os.environ.get("MOORINGS_EVERY_CRASH", "3")), offset())
+BUDGET = """
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: strict}
+spec: {minAvailable: 1, selector: {matchLabels: {statefulset.kubernetes.io/pod-name: %s}}}
+"""
+
+
+@pytest.fixture(scope="module")
+def storage_lab(tmp_path_factory):
+    for lab in own_lab("storage", CLUSTER, tmp_path_factory):
+        swap(lab, name="first", options={"remove": True})
+        yield lab
+
+
+@pytest.fixture
+def db(storage_lab, tmp_path):
+    """Writers for the class `local`, which the test adds. Nothing is left of it, and no restart has brought the class `first` back."""
+    lab = storage_lab
+    writers = Writers(lab, f"n{next(pytest_plugin.counter)}", tmp_path)
+    lab.kubectl("create", "namespace", writers.namespace)
+    yield writers
+    print(lab.kubectl("get", "backendswaps,volumemoves,pvc,pv", "-A", "-o", "wide").stdout)
+    lab.kubectl("delete", f"namespace/{writers.namespace}", "--timeout=90s")
+    lab.kubectl("delete", "backendswaps", "--all")
+    lab.moorings("volume", "forget", "--all")
+    lab.wait_for("all volumes are deleted", lambda: not lab.get("pv")["items"])
+    swap(lab, options={"remove": True})
+    assert not lab.get("storageclasses")["items"]
+    lab.wait_for("the drivers end", lambda: not drivers(lab), timeout=60)
+
+
+def call(lab, work):
+    return asyncio.run(connected(lab.kubeconfig, work))
+
+
+def swap(lab, **spec):
+    return call(lab, lambda client: run_swap(client, {"port": "storage", "name": "local", **spec}))
+
+
+def command(lab, *words, check=True):
+    return lab.moorings("swap", "storage", "local", *words, check=check, timeout=200)
+
+
+def drivers(lab):
+    return {driver["name"].partition(".")[0] for driver in lab.get("csinode", "node-1")["spec"].get("drivers") or ()}
+
+
+def classes(lab):
+    return {item["metadata"]["name"]: item["provisioner"].partition(".")[0] for item in lab.get("storageclasses")["items"]}
+
+
+def latest(lab):
+    return max(lab.get("backendswaps")["items"], key=lambda item: item["status"]["position"])
+
+
+def ended(lab):
+    lab.wait_for("the swap ends", lambda: "completionTime" in latest(lab)["status"], timeout=200)
+    return latest(lab)["status"]
+
+
+def pid_of(lab, victim):
+    return server_process(lab) if victim == "server" else places.agent_pid(lab, "node-1")
+
+
+def swap_until_blocked(db, pod, *words):
+    db.lab.apply(BUDGET % pod, db.namespace)
+    assert "waits for PodDisruptionBudget strict" in command(db.lab, *words, "--no-wait").stderr
+    db.lab.wait_for("the budget blocks", lambda: "PodDisruptionBudget" in latest(db.lab)["status"]["waitingFor"], timeout=120)
+
+
+@pytest.mark.parametrize(("victim", "phase"), KILLS)
+def test_a_swap_completes_and_loses_no_write_whatever_is_killed(db, victim, phase):
+    lab = db.lab
+    swap(lab, backend="hostpath")
+    db.start()
+    pid = pid_of(lab, victim)
+
+    async def kill_in_phase(client):
+        created = await create_swap(client, {"port": "storage", "name": "local", "backend": "image"})
+        async for event in client.watch(BACKEND_SWAPS, since=created["metadata"]["resourceVersion"]):
+            if event.object.get("status", {}).get("phase") == phase:
+                return os.kill(pid, signal.SIGKILL)
+
+    call(lab, kill_in_phase)
+    wait_server(lab)
+    assert ended(lab)["phase"] == "Completed"
+    assert (db.backend(), db.has_every_record()) == ("image", True)
+    assert classes(lab) == {"local": "image", "local-former": "hostpath"}
+    assert len(db.get("volumemoves")["items"]) == 1
+
+
+@pytest.mark.parametrize("victim", ["server", "agent"])
+def test_a_deleted_swap_returns_the_moved_volumes_in_spite_of_a_kill(db, victim):
+    lab = db.lab
+    swap(lab, backend="hostpath")
+    db.start(replicas=2)
+    before = [claim["spec"]["volumeName"] for claim in db.get("pvc")["items"]]
+    swap_until_blocked(db, "db-1", "image")
+    assert db.backend() == "image"
+    running = latest(lab)
+    name = running["metadata"]["name"]
+    pid = pid_of(lab, victim)
+    lab.kubectl("delete", "backendswap", name, "--wait=false")
+    call(lab, lambda client: watch_swap(client, running, until=lambda status: status["phase"] == "RollingBack"))
+    os.kill(pid, signal.SIGKILL)
+    wait_server(lab)
+    lab.wait_for("the swap is gone", lambda: latest(lab)["metadata"]["name"] != name, timeout=200)
+    assert [db.volume(f"data-db-{number}")["metadata"]["name"] for number in range(2)] == before
+    assert classes(lab) == {"local": "hostpath"}
+    assert db.has_every_record("db-0") and db.has_every_record("db-1")
+
+
+def test_a_swap_is_rolled_back_if_its_trial_volume_or_its_only_move_fails(db):
+    lab = db.lab
+    swap(lab, backend="hostpath")
+    db.start()
+    original = lab.get("storageclass", "local")
+    refused = command(lab, "image", "-p", "class={fsType: zfs}", "-p", "storageCapacity=false", check=False)
+    assert (refused.returncode, "has refused a trial volume on node-1" in refused.stderr) == (1, True), refused.stderr
+    assert lab.get("storageclasses")["items"] == [original]
+    swap_until_blocked(db, "db-0", "image")
+    db.moorings("cancel", "data-db-0")
+    assert (ended(lab)["phase"], classes(lab), len(db.volumes())) == ("RolledBack", {"local": "hostpath"}, 1)
+    lab.wait_for("the new driver ends", lambda: drivers(lab) == {"hostpath"})
+    assert db.has_every_record()
+
+
+def test_a_volume_that_did_not_move_is_remembered_and_one_that_was_returned_stays(db):
+    lab = db.lab
+    swap(lab, backend="image")
+    db.start(replicas=2)
+    assert db.volume()["metadata"]["annotations"][MADE_WITH] == "{}"
+    lab.kubectl("annotate", "pv", "--all", f"{MADE_WITH}-")  # as earlier releases made them
+    swap_until_blocked(db, "db-1", "image", "-p", "thin=true")
+    db.moorings("cancel", "data-db-1")
+    status = ended(lab)
+    assert (status["phase"], "data-db-1 keeps its old volume" in status["message"]) == ("Failed", True)
+
+    def drift():
+        return call(lab, lambda client: differences(client, StorageConfig("local", "image", parameters={"thin": True})))
+
+    assert drift() == [f"the volume of {db.namespace}/data-db-1 was made by image.csi.moorings.dev with {{}}"]
+    lab.kubectl("delete", "pdb", "strict", "-n", db.namespace)
+    assert "1 volume to move" in command(lab, "image").stdout
+    db.moorings("back", "data-db-0")
+    assert "FailedBinding" not in [event["reason"] for event in db.get("events")["items"]]
+    assert drift() == []
+    assert "moves" not in swap(lab, settings={"default": True})["state"]
+    assert db.has_every_record("db-0") and db.has_every_record("db-1")
+
+
+@pytest.mark.parametrize(("backend", "fs_type"), [("btrfs", "btrfs"), ("image", "xfs")])
+def test_a_pool_grows_and_its_driver_changes_without_a_restart_of_the_writer(db, backend, fs_type):
+    lab = db.lab
+    swap(lab, backend=backend, parameters={"poolSize": "1Gi", "poolFsType": fs_type, "root": f"pool-{fs_type}"})
+    db.start(size="600Mi")
+    for parameter, message in (("poolSize=512Mi", "below the 600Mi"), ("capacity=100Mi", "below the 600Mi"), ("poolSize-", "be removed")):
+        refused = command(lab, backend, "-p", parameter, check=False)
+        assert (refused.returncode, message in refused.stderr) == (1, True), refused.stderr
+
+    command(lab, backend, "-p", "poolSize=2Gi", "-p", "attach=true", "-p", "attachLimit=7")
+    assert lab.get("csinode", "node-1")["spec"]["drivers"][0]["allocatable"] == {"count": 7}
+    lab.kubectl("scale", "statefulset", "db", "--replicas=2", "-n", db.namespace)
+    db.goes_on("db-1")
+    assert len(lab.get("volumeattachments")["items"]) == 2
+
+    def capacities():
+        return [item["capacity"] for item in lab.get("csistoragecapacities", "-A")["items"]]
+
+    command(lab, backend, "-p", "poolSize=1300Mi", "-p", "attach-")
+    lab.wait_for("the smaller pool shows", lambda: capacities() == ["100Mi"])
+    command(lab, backend, "-p", "storageCapacity=false")
+    lab.wait_for("capacities and attachments go", lambda: not capacities() and not lab.get("volumeattachments")["items"])
+    assert db.has_every_record("db-0") and db.has_every_record("db-1")
+    assert [pod["status"]["containerStatuses"][0]["restartCount"] for pod in db.get("pods")["items"]] == [0, 0]
