@@ -1,4 +1,4 @@
-"""Connection tracking: lists and deletes flows by raw ctnetlink (pyroute2 would cost an agent 10 MB for this).
+"""Connection tracking: lists and deletes flows by raw ctnetlink (pyroute2 would cost an agent 17 MB for this).
 
 Source: linux/netfilter/nfnetlink_conntrack.h.
 """
