@@ -1,35 +1,57 @@
 """Alias ranges: pod ranges that belong to a machine's own network interface, so that the network needs no route for them.
 
 They have no mark of an owner. The secondary range that the cluster file names is this cluster's alone, so what is taken from it is ours.
+Its name is unique only within its subnetwork, and many clusters call theirs "pods".
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
-from typing import Any
+from collections.abc import Sequence
 
 from moorings_cloud.engine.errors import ResourceNotFound
 from moorings_cloud.engine.model import Observed, Resource
+from moorings_core.log import get_logger
 
 from .api import Api, Request
 from .api_errors import Outdated
 from .paths import Json, last, path_of
+from .settings import Settings
 
+log = get_logger(__name__)
 SERVICE, STACK = "instances", "routes"
 
 
 class AliasRanges:
-    """Resources are named "ZONE/INSTANCE". Spec: {"ranges": [CIDR, ...]}, sorted. pod_range: the secondary range, "" for none."""
+    """Resources are named "ZONE/INSTANCE". Spec: {"ranges": [CIDR, ...]}, sorted."""
 
     mutable = frozenset({"ranges"})
 
-    def __init__(self, api: Api, pod_range: str) -> None:
-        self._api, self._range = api, pod_range
+    def __init__(self, api: Api, settings: Settings) -> None:
+        self._api = api
+        self._settings = settings
+        self._range = settings.pod_range
 
     def list(self) -> Sequence[Observed]:
         """Return the machines with ranges of this cluster."""
-        found = self._api.machines("name,zone,networkInterfaces/aliasIpRanges") if self._range else []
-        return [each for each in map(self._observed, found) if each.spec["ranges"]]
+        if not self._range or not (subnetwork := self._subnetwork()):
+            return []
+        machines = self._api.machines("name,zone,networkInterfaces/subnetwork,networkInterfaces/aliasIpRanges")
+        inside = [machine for machine in machines if path_of(_first_interface(machine).get("subnetwork", "")) == subnetwork]
+        return [observed for observed in map(self._observed, inside) if observed.spec["ranges"]]
+
+    def _subnetwork(self) -> str | None:
+        """Return the path of the subnetwork that has the secondary range; None if that is unclear, and nothing may be deleted."""
+        settings = self._settings
+        paths = [
+            path_of(subnetwork["selfLink"])
+            for subnetwork in self._api.list_all("subnetworks", project=settings.network_project, region=settings.region)
+            if path_of(subnetwork["network"]) == settings.network
+            and any(secondary["rangeName"] == self._range for secondary in subnetwork.get("secondaryIpRanges") or ())
+        ]
+        path = next((path for path in paths if len(paths) == 1 or last(path) == settings.subnetwork), None)
+        if path is None:
+            log.warning("no single subnetwork has podRange: set cloud.parameters.network and subnetwork", range=self._range, matches=paths)
+        return path
 
     def find(self, name: str) -> Observed | None:
         """Return the ranges of a machine."""
@@ -64,19 +86,26 @@ class AliasRanges:
         if found is None:
             raise ResourceNotFound(f"instance {name} is gone")
         interface = found["networkInterfaces"][0]
+        if self._own(interface) == sorted(ranges):
+            return
         others = [each for each in interface.get("aliasIpRanges") or () if each.get("subnetworkRangeName") != self._range]
         wanted = [{"ipCidrRange": each, "subnetworkRangeName": self._range} for each in ranges]
         body = {"fingerprint": interface["fingerprint"], "aliasIpRanges": others + wanted}
         path = f"{path_of(found['selfLink'])}/updateNetworkInterface"
-        self._api.patch(SERVICE, path, body, request, networkInterface=interface["name"])
+        self._api.patch(path, body, request, networkInterface=interface["name"])
 
     def _observed(self, found: Json) -> Observed:
         name = f"{last(found['zone'])}/{found['name']}"
-        return Observed("alias-range", name, STACK, {"ranges": sorted(self._own(found.get("networkInterfaces") or ()))}, {"id": name})
+        return Observed("alias-range", name, STACK, {"ranges": self._own(_first_interface(found))}, {"id": name})
 
-    def _own(self, interfaces: Iterable[Any]) -> Sequence[str]:
-        aliases = [alias for interface in interfaces for alias in interface.get("aliasIpRanges") or ()]
-        return [alias["ipCidrRange"] for alias in aliases if alias.get("subnetworkRangeName") == self._range]
+    def _own(self, interface: Json) -> Sequence[str]:
+        aliases = interface.get("aliasIpRanges") or ()
+        return sorted(alias["ipCidrRange"] for alias in aliases if alias.get("subnetworkRangeName") == self._range)
+
+
+def _first_interface(machine: Json) -> Json:
+    interface: Json = (machine.get("networkInterfaces") or [{}])[0]
+    return interface
 
 
 def _named(name: str) -> dict[str, str]:

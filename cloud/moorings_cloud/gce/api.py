@@ -11,7 +11,9 @@ import threading
 import time
 import uuid
 import warnings
-from collections.abc import Callable, Iterable, Mapping
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from typing import Any
 
 from moorings_cloud.engine.errors import OutcomeUnknown, ResourceNotFound
@@ -27,8 +29,10 @@ BURST, BURST_SECONDS = 250, 12.5
 """Compute Engine counts calls by the minute ("Rate quotas"): with these the default rate stays below its 1,500"""
 TIMEOUT, WAIT_TIMEOUT, PATIENCE = 60.0, 150.0, 900.0
 """Seconds for an answer; for one of `wait`, which takes up to two minutes; and for an operation"""
-CONNECTIONS, MOST_RESULTS = 50, 500
-"""As many threads may call at once, as when many disks are attached; the most that a page has"""
+MOST_RESULTS = 500
+"""The most that a page has"""
+PLAIN_HTTP = ""
+"""In place of a service: google-auth's session, without the client's messages"""
 DELETES = ("delete", "remove_instances", "detach_disk")
 SCOPES = ("https://www.googleapis.com/auth/compute",)
 
@@ -57,7 +61,7 @@ class Api:
         self._settings, self.project = settings, settings.project
         self._limiter = RateLimiter(settings.rate, min(math.ceil(settings.rate * BURST_SECONDS) + 1, BURST))
         self._lock = threading.Lock()
-        self._clients: dict[str, Any] = {}
+        self._idle: defaultdict[str, list[Any]] = defaultdict(list)
         self._credentials: Any = None
 
     def get(self, service: str, **fields: str) -> Json | None:
@@ -87,7 +91,7 @@ class Api:
         found: list[Json] = []
         parameters = {"fields": f"nextPageToken,items/*/instances({fields})", "maxResults": "500", **query}
         while True:
-            page = self._http("GET", "instances", f"projects/{self.project}/aggregated/instances", parameters)
+            page = self._http("GET", f"projects/{self.project}/aggregated/instances", parameters)
             found += [each for scope in (page.get("items") or {}).values() for each in scope.get("instances") or ()]
             if not page.get("nextPageToken"):
                 return found
@@ -102,9 +106,9 @@ class Api:
         """Begin to change something and return its operation. With the same request_id it has effect once."""
         return self._call(service, f"{method}_unary", fields | {"request_id": request_id}, deletes=method in DELETES)
 
-    def patch(self, service: str, path: str, body: Json, request: Request, **fields: str) -> Json:
+    def patch(self, path: str, body: Json, request: Request, **fields: str) -> Json:
         """Change a resource by the JSON that is given: the messages of Google's client can't say that a list is to be empty."""
-        return self.finish(self._http("PATCH", service, path, fields | {"requestId": request.next()}, body), path.split("/")[1])
+        return self.finish(self._http("PATCH", path, fields | {"requestId": request.next()}, body), path.split("/")[1])
 
     def finish(self, operation: Json, project: str, *, deletes: bool = False) -> Json:
         """Wait for the end of an operation. Raises CloudError where it has failed."""
@@ -126,35 +130,43 @@ class Api:
         request = {"project": self.project} | {name: _body(name, value) for name, value in fields.items()}
         timeout = WAIT_TIMEOUT if method == "wait" else TIMEOUT
         return self._repeated(
-            lambda: _json(getattr(self._client(service), method)(request=request, retry=None, timeout=timeout)), deletes=deletes
+            service, lambda client: _json(getattr(client, method)(request=request, retry=None, timeout=timeout)), deletes=deletes
         )
 
-    def _http(self, verb: str, service: str, path: str, parameters: Mapping[str, str], body: Json | None = None) -> Json:
-        """Make a call by the connection of Google's client, without its messages."""
+    def _http(self, verb: str, path: str, parameters: Mapping[str, str], body: Json | None = None) -> Json:
         url = f"{self._settings.endpoint.rstrip('/') or PUBLIC}/compute/v1/{path}"
         return self._repeated(
-            lambda: _checked(self._client(service).transport._session.request(verb, url, params=parameters, json=body, timeout=TIMEOUT))
+            PLAIN_HTTP, lambda session: _checked(session.request(verb, url, params=parameters, json=body, timeout=TIMEOUT))
         )
 
-    def _repeated(self, call: Callable[[], Json], *, deletes: bool = False) -> Json:
+    def _repeated(self, service: str, call: Callable[[Any], Json], *, deletes: bool = False) -> Json:
         """Make a call, again where its answer is lost: it has the same id, by which the API recognizes it."""
-        return self._limiter.call(call, translate, repeat=True, deletes=deletes)
 
-    def _client(self, service: str) -> Any:
+        def attempt() -> Json:
+            with self._client(service) as client:
+                return call(client)
+
+        return self._limiter.call(attempt, translate, repeat=True, deletes=deletes)
+
+    @contextmanager
+    def _client(self, service: str) -> Iterator[Any]:
+        """Lend a client to one call. A shared one would keep only ten connections, and has no setting for more."""
         with self._lock:
-            if service not in self._clients:
-                self._clients[service] = self._connect(service)
-            return self._clients[service]
+            idle = self._idle[service]
+            client = idle.pop() if idle else self._connect(service)
+        try:
+            yield client
+        finally:
+            idle.append(client)
 
     def _connect(self, service: str) -> Any:
         endpoint = self._settings.endpoint.rstrip("/")
-        kind = getattr(import_client(), f"{_camel(service)}Client")
+        compute = import_client()
         self._credentials = self._credentials or _credentials(endpoint, self._settings.credentials_file)
-        client = kind(credentials=self._credentials, client_options={"api_endpoint": endpoint} if endpoint else None)
-        session = client.transport._session
-        for scheme, adapter in list(session.adapters.items()):
-            session.mount(scheme, type(adapter)(pool_maxsize=CONNECTIONS))
-        return client
+        if service == PLAIN_HTTP:
+            return _session(self._credentials)
+        kind = getattr(compute, f"{_camel(service)}Client")
+        return kind(credentials=self._credentials, client_options={"api_endpoint": endpoint} if endpoint else None)
 
 
 def import_client() -> Any:
@@ -177,6 +189,16 @@ def _credentials(endpoint: str, file: str) -> Any:
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")  # it warns of files of strangers, and this one was named by whoever runs the cluster
         return google.auth.load_credentials_from_file(file, scopes=SCOPES)[0]  # type: ignore[no-untyped-call]
+
+
+def _session(credentials: Any) -> Any:
+    """Return a session that authenticates as the client's transports do: a service account signs its own tokens."""
+    from google.auth.transport.requests import AuthorizedSession
+    from google.oauth2 import service_account
+
+    if isinstance(credentials, service_account.Credentials):
+        credentials = credentials.with_always_use_jwt_access(True)  # type: ignore[no-untyped-call]
+    return AuthorizedSession(credentials, default_host=PUBLIC.removeprefix("https://"))  # type: ignore[no-untyped-call]
 
 
 def _checked(response: Any) -> Json:

@@ -68,7 +68,7 @@ class GceProvider:
             "frontend": Frontends(self._api, cluster, settings.region),
             "firewall": JsonResources(self._api, cluster, FIREWALL, network),
             "route": JsonResources(self._api, cluster, ROUTE, network),
-            "alias-range": AliasRanges(self._api, settings.pod_range),
+            "alias-range": AliasRanges(self._api, settings),
         }
 
     def read_facts(self) -> Facts:

@@ -79,7 +79,7 @@ class JsonResources:
     def _change(self, name: str, body: Json, request: Request, fingerprint: str) -> None:
         if self._kind.has_fingerprint:
             body = body | {"fingerprint": fingerprint or self._fingerprint(name)}
-        self._api.patch(self._kind.service, self._path(name), body, request)
+        self._api.patch(self._path(name), body, request)
 
     def _fingerprint(self, name: str) -> str:
         found = self._api.get(self._kind.service, **self._named(name))

@@ -14,6 +14,7 @@ from moorings_cloud.aws import disks as aws_disks
 from moorings_cloud.aws.client import Api as AwsApi
 from moorings_cloud.engine.errors import AccessDenied
 from moorings_cloud.gce import disks as gce_disks
+from moorings_cloud.gce.api import PLAIN_HTTP
 from moorings_cloud.gce.api import Api as GceApi
 from moorings_cloud.gce.settings import read_settings
 from moorings_core.ports.disks import DiskError
@@ -36,7 +37,10 @@ def key(tmp_path):
 
 def token(**parameters):
     """Return which credentials Google's client gets."""
-    return GceApi(read_settings(PROJECT | parameters))._client("disks").transport._credentials.refresh_token
+    api = GceApi(read_settings(PROJECT | parameters))
+    with api._client("disks") as client, api._client(PLAIN_HTTP) as session:
+        assert client.transport._credentials is session.credentials
+        return session.credentials.refresh_token
 
 
 def test_google_s_client_takes_application_default_credentials_or_a_file_that_is_named(key, monkeypatch):
