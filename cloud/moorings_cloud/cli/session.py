@@ -10,7 +10,7 @@ from pathlib import Path
 from moorings_cloud.controller.component import CloudController
 from moorings_core.client.http import HttpClient
 from moorings_core.client.kubeconfig import Credentials
-from moorings_core.client.resources import CONFIG_MAPS
+from moorings_core.client.resources import CONFIG_MAPS, NODES
 from moorings_core.config import load_file, load_text
 from moorings_core.config.backends import create
 from moorings_core.ports.client import Client
@@ -31,7 +31,9 @@ async def controller_of(kubeconfig: Path, file: Path | None) -> AsyncIterator[Cl
     client = HttpClient.from_kubeconfig(kubeconfig)
     try:
         config = load_file(file) if file else await _cluster_file(client)
-        yield await asyncio.to_thread(_made, client, config)
+        controller = await asyncio.to_thread(_made, client, config)
+        await client.list(NODES, limit=1)  # the informer would retry a refusal for an hour
+        yield controller
     finally:
         await client.close()
 

@@ -10,7 +10,7 @@ from pathlib import Path
 from moorings_cloud.controller.component import CloudController, delete_stacks
 from moorings_cloud.controller.context import Cloud
 from moorings_cloud.controller.node_controller import NodeController
-from moorings_cloud.controller.node_plan import Machines
+from moorings_cloud.controller.node_plan import Machines, is_uninitialized
 from moorings_cloud.controller.route_controller import RouteController
 from moorings_cloud.controller.service_controller import ServiceController
 from moorings_cloud.controller.services import classes_of, ingress_of, stack_of, wants_load_balancer
@@ -21,6 +21,7 @@ from moorings_cloud.engine.stacks import Stacks
 from moorings_core.client.resources import SERVICES
 from moorings_core.config import load_file
 from moorings_core.ports.cloud import ready_condition
+from moorings_core.ports.errors import ApiError, Conflict, NotFound, reason_of
 
 from .leftover_disks import sweep_disks
 from .read_back import STILL_LISTED, still_listed
@@ -86,7 +87,22 @@ async def apply_once(controller: CloudController) -> tuple[Survey, Survey]:
             await asyncio.gather(*working, return_exceptions=True)
         await cloud.intents.clear()
         left = await survey(cloud, routes=controller.routes)
-        return due, replace(left, problems={**left.problems, **await _reasons(cloud, left)})
+        errors = services.queue.errors | routes.queue.errors
+        failures = {stack: reason_of(error) for stack, error in errors.items() if stack in left.steps or _is_failed_write(error)}
+        return due, replace(left, problems={**failures, **left.problems, **await _reasons(cloud, left), **await _waiting_nodes(cloud)})
+
+
+def _is_failed_write(error: Exception) -> bool:
+    """Whether a Service lacks a change that no plan shows, such as its address. A conflict means that someone else has written it."""
+    return isinstance(error, ApiError) and not isinstance(error, Conflict | NotFound)
+
+
+async def _waiting_nodes(cloud: Cloud) -> dict[str, str]:
+    """Return a problem for each Node that has a machine and is still not initialized."""
+    nodes = [node for node in cloud.nodes.items.values() if is_uninitialized(node)]
+    machines = Machines(await cloud.stacks.call(cloud.provider.instances) if nodes else ())
+    problem = "it is not initialized: see its events, and check that you may patch nodes and nodes/status"
+    return {f"node {node['metadata']['name']}": problem for node in nodes if machines.of(node)}
 
 
 async def _reasons(cloud: Cloud, left: Survey) -> dict[str, str]:

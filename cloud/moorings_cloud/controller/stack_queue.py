@@ -36,6 +36,8 @@ class StackQueue:
         self._again: dict[str, bool] = {}
         self._timers: dict[str, tuple[asyncio.TimerHandle, bool]] = {}
         self._failures: dict[str, int] = {}
+        self.errors: dict[str, Exception] = {}
+        """The last error of each stack that has not succeeded since"""
         self._woken, self._idle = asyncio.Event(), asyncio.Event()
         self._idle.set()
 
@@ -58,6 +60,7 @@ class StackQueue:
 
     def back_off(self, stack: str, error: Exception, *, deletes: bool = False) -> None:
         """Have a stack that has failed looked at later."""
+        self.errors[stack] = error
         failures = self._failures[stack] = self._failures.get(stack, 0) + 1
         delay = Backoff(self._first, _longest(error)).delay(failures) * random.uniform(0.8, 1.2)
         log.warning("cloud stack failed, retrying", stack=stack, error=str(error) or type(error).__name__, retry=round(delay, 1))
@@ -107,6 +110,7 @@ class StackQueue:
         deletes, again = self._running.pop(stack), self._again.pop(stack, None)
         if failure is None:
             self._failures.pop(stack, None)
+            self.errors.pop(stack, None)
         if again is not None:
             self.add(stack, deletes=again)
         elif failure is not None:
