@@ -207,7 +207,8 @@ async def test_a_deleted_node_neither_lists_secrets_nor_renews_its_certificate(s
 
 async def test_a_node_lists_the_copy_of_bgp_passwords_and_no_other_secret(server):
     copy = "secrets?fieldSelector=metadata.name%3Dmoorings-bgp-passwords,type%3Dmoorings.dev/bgp-passwords"
-    async with caller(server, "system:node:c", "system:nodes") as node:
+    server.apply({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "speaker"}})
+    async with caller(server, "system:node:speaker", "system:nodes") as node:
         assert (await node("GET", f"/api/v1/namespaces/kube-system/{copy}"))[0] == 200
         for path in ("kube-system/secrets", "metallb-system/secrets", "metallb-system/secrets/tor", f"default/{copy}"):
             assert (await node("GET", f"/api/v1/namespaces/{path}"))[0] == 403
