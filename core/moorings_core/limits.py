@@ -139,6 +139,9 @@ pkg/server/secure_serving.go, MaxConcurrentStreams"""
 MAX_HTTP2_HEADER_BYTES, MAX_HTTP2_CONTINUATIONS = 8 * 1024, 16
 """The headers of one HTTP/2 message, compressed or not, and its frames after the first: to decode as many takes some 3 ms"""
 
+MAX_HTTP2_SETTINGS = 32
+"""Different settings of an HTTP/2 peer: h2 stores unknown ones too"""
+
 MAX_HTTP2_CONTROL_FRAMES, HTTP2_CONTROL_SECONDS = 1000, 10.0
 """Frames of one connection in this time that advance no request: resets, pings, settings, refused requests, unearned window updates"""
 

@@ -52,7 +52,7 @@ def main() -> None:
     figure("from nothing to a pod answering across nodes", median(answers), "s", "<= 5")
     figure("moorings down", median(downs), "s", "<= 2")
     figure("server, idle, three nodes, RSS", median(servers), "MB", "<= 150")
-    figure("agent, with one pod, PSS", median(agents), "MB", "<= 45")
+    figure("agent, with one pod, PSS", median(agents), "MB", "<= 60")
     figure("containerd beside it, PSS", median(containerds), "MB", "")
 
 

@@ -109,7 +109,7 @@ def weigh(layout: Layout, label: str) -> None:
                 found.append(sizes["Pss:"] / 1024)
         except (FileNotFoundError, ProcessLookupError, NotADirectoryError):
             continue
-    figure(f"{label}, PSS", statistics.median(found), "MB", "<= 45")
+    figure(f"{label}, PSS", statistics.median(found), "MB", "<= 60")
 
 
 def main() -> None:

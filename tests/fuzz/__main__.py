@@ -17,7 +17,7 @@ SECONDS_PER_INPUT = 10
 def fuzz(name, seconds):
     import atheris
 
-    with atheris.instrument_imports(include=["moorings_core", "moorings_proxy", "moorings_cloud"]):
+    with atheris.instrument_imports(include=["moorings_core", "moorings_proxy", "moorings_cloud", "h2", "hpack", "hyperframe"]):
         target = importlib.import_module(f"tests.fuzz.{name}")
     corpus = OUTPUT / name
     corpus.mkdir(parents=True, exist_ok=True)

@@ -1,11 +1,11 @@
-"""What a client sends on an HTTP/2 connection: frames, HPACK and fields. No exception may reach the event loop, and no task may stay."""
+"""What a client sends on an HTTP/2 connection: our limits, and h2. No exception may reach the event loop, and no task may stay."""
 
 import asyncio
 
 import h2.connection
 
 from moorings_core.http.connection_limits import ConnectionLimits
-from moorings_core.http.http2 import frames
+from moorings_core.http.http2.bounded import PREFACE
 from moorings_core.http.http2.server_connection import ServerConnection
 from moorings_core.http.message import Response
 
@@ -44,7 +44,7 @@ def seeds():
     client.ping(b"12345678")
     client.reset_stream(3)
     client.close_connection()
-    return [client.data_to_send().removeprefix(frames.PREFACE)]
+    return [client.data_to_send().removeprefix(PREFACE)]
 
 
 async def answer(request):
@@ -58,7 +58,7 @@ async def serve(data):
     transport = Transport()
     connection = ServerConnection(transport, answer, set(), ConnectionLimits())
     connection.start()
-    for part in (frames.PREFACE + data[: len(data) // 2], data[len(data) // 2 :]):
+    for part in (PREFACE + data[: len(data) // 2], data[len(data) // 2 :]):
         connection.data_received(part)
         await asyncio.sleep(0)
         while not transport.reading and not transport.closing:

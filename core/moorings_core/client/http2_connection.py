@@ -8,17 +8,23 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Sequence
 
-from moorings_core.http.http2 import frames
-from moorings_core.http.http2.endpoint import Http2Endpoint
-from moorings_core.http.http2.frames import Frame, ProtocolError
-from moorings_core.http.http2.hpack import Field
-from moorings_core.limits import MAX_HTTP2_HEADER_BYTES, MAX_HTTP2_STREAMS
+from h2 import events
+from h2.errors import ErrorCodes
+from h2.exceptions import ProtocolError
+from h2.settings import SettingCodes
+from hyperframe.frame import DataFrame, GoAwayFrame, HeadersFrame, WindowUpdateFrame
+
+from moorings_core.http.http2.bounded import RawFrame
+from moorings_core.http.http2.endpoint import REASON_LENGTH, Http2Endpoint, reason_of
+from moorings_core.http.http2.fields import Field, decoded
+from moorings_core.limits import MAX_HTTP2_STREAMS
 
 from .transport import BaseResponse, ConnectionBroken
 
 WINDOW = 512 * 1024
 """Bytes of a stream that may be on their way or unread"""
-UNPROCESSED = (frames.REFUSED_STREAM, frames.HTTP_1_1_REQUIRED)
+CONNECTION_WINDOW = 2**30
+UNPROCESSED = (ErrorCodes.REFUSED_STREAM, ErrorCodes.HTTP_1_1_REQUIRED)
 
 
 class Unprocessed(ConnectionBroken):
@@ -55,32 +61,28 @@ class Stream(BaseResponse):
     def close(self) -> None:
         """Cancel the request, unless it has ended."""
         if not (self._ended or self._failure):
-            self.connection.send_reset(self.id, frames.CANCEL)
+            self.connection.send_reset(self.id, ErrorCodes.CANCEL)
             self.fail("closed in the middle of a response")
 
     def headers_received(self, fields: Sequence[Field]) -> None:
-        """Take in the head; interim responses and trailers are skipped. Raises ProtocolError."""
-        if self.status:
-            return
+        """Take in the head. Raises ProtocolError."""
         name, status = fields[0] if fields else ("", "")
         if name != ":status" or len(status) != 3 or not status.isdecimal():
-            raise ProtocolError(frames.PROTOCOL_ERROR, "a response has no status")
-        if int(status) >= 200:
-            self.status, self.headers = int(status), dict(fields[1:])
-            self._changed.set()
+            raise ProtocolError("a response has no status")
+        self.status = int(status)
+        self.headers = dict(fields[1:])
+        self._changed.set()
 
-    def data_received(self, frame: Frame) -> None:
-        """Take in a piece of the body. Raises ProtocolError."""
-        self._unacknowledged += frame.size
-        if self._unacknowledged > WINDOW:
-            raise ProtocolError(frames.FLOW_CONTROL_ERROR, "the server has sent more than a stream's window allows")
-        self._body += frame.payload
+    def data_received(self, event: events.DataReceived) -> None:
+        """Take in a piece of the body."""
+        self._unacknowledged += event.flow_controlled_length
+        self._body += event.data
         self._changed.set()
 
     def end(self) -> None:
         """Note the end of the response. Raises ProtocolError."""
         if not self.status:
-            raise ProtocolError(frames.PROTOCOL_ERROR, "a response has no status")
+            raise ProtocolError("a response has no status")
         self._ended = True
         self._changed.set()
         self.connection.forget(self)
@@ -106,23 +108,20 @@ class Http2Connection(Http2Endpoint):
     """A connection on which the server has selected HTTP/2."""
 
     def __init__(self, transport: asyncio.Transport) -> None:
-        super().__init__(transport)
+        super().__init__(transport, {SettingCodes.ENABLE_PUSH: 0, SettingCodes.INITIAL_WINDOW_SIZE: WINDOW}, client=True)
         self._streams: dict[int, Stream] = {}
         self._next_stream, self._unacknowledged, self._frames = 1, 0, 0
         self.retired = self.closed = self.faulty = False
         """It takes no more requests; it has ended; the server has broken the protocol"""
         self.settled = asyncio.Event()
         """Set once the server's settings have come, or the connection has ended"""
-        transport.write(frames.PREFACE)
-        self._send_settings(
-            {frames.ENABLE_PUSH: 0, frames.INITIAL_WINDOW_SIZE: WINDOW, frames.MAX_HEADER_LIST_SIZE: MAX_HTTP2_HEADER_BYTES}
-        )
-        self.send_window_update(0, frames.MAX_WINDOW - frames.DEFAULT_WINDOW)
+        self._discarded = 0
+        self.send_window_update(None, CONNECTION_WINDOW)
 
     @property
     def capacity(self) -> int:
         """How many requests it carries at once."""
-        return 0 if self.retired else self.peer_settings.get(frames.MAX_CONCURRENT_STREAMS, MAX_HTTP2_STREAMS)
+        return 0 if self.retired else self.h2.remote_settings.get(SettingCodes.MAX_CONCURRENT_STREAMS, MAX_HTTP2_STREAMS)
 
     @property
     def has_room(self) -> bool:
@@ -134,7 +133,7 @@ class Http2Connection(Http2Endpoint):
         stream = self._streams[self._next_stream] = Stream(self, self._next_stream)
         self._next_stream, frames_before = self._next_stream + 2, self._frames
         self.send_headers(stream.id, fields, end=True)
-        self.retired |= self._next_stream > frames.MAX_STREAM_ID
+        self.retired |= self._next_stream > self.h2.HIGHEST_ALLOWED_STREAM_ID
         try:
             await stream.head()
         except asyncio.CancelledError:
@@ -142,6 +141,11 @@ class Http2Connection(Http2Endpoint):
             stream.close()
             raise
         return stream
+
+    def send_window_update(self, stream: int | None, size: int) -> None:
+        """Allow the server to send more bytes on a stream; None: on the connection."""
+        self.h2.increment_flow_control_window(size, stream)
+        self.write()
 
     def retire(self) -> None:
         """Take no more requests, and close when the present ones have ended."""
@@ -167,6 +171,7 @@ class Http2Connection(Http2Endpoint):
     def connection_lost(self, error: Exception | None) -> None:
         """End all streams."""
         self.close(str(error or "") or "closed by the server")
+        self.h2.release()
 
     def data_received(self, data: bytes) -> None:
         """Handle the frames that are whole."""
@@ -177,49 +182,56 @@ class Http2Connection(Http2Endpoint):
                 self._handle(frame)
         except ProtocolError as error:
             self.faulty = True
-            self._send_goaway(0, error.code, str(error))
+            self._send_goaway(0, error.error_code, reason_of(error))
             self._flush()
-            self.close(f"not HTTP/2: {error}")
+            self.close(f"not HTTP/2: {reason_of(error)}")
 
-    def _received(self, frame: Frame) -> bool:
+    def _received(self, frame: RawFrame) -> bool:
         stream = self._streams.get(frame.stream)
-        if frame.type in (frames.HEADERS, frames.DATA):
-            self._response_received(frame, stream)
-            return frame.type == frames.DATA or stream is not None
-        if frame.type == frames.RST_STREAM and stream is not None:
-            error = Unprocessed if frame.number in UNPROCESSED else ConnectionBroken
-            stream.fail(f"the server has reset the stream with code {frame.number}", error)
-        elif frame.type == frames.SETTINGS:
-            self.settled.set()
-        elif frame.type == frames.GOAWAY:
-            self._goaway_received(frame)
-        return False
+        if frame.type == DataFrame.type and stream is None:
+            self._discard(frame.size)
+            return True
+        for event in self._events_of(frame):
+            if isinstance(event, events.RemoteSettingsChanged):
+                self.settled.set()
+            elif isinstance(event, events.RequestReceived):
+                raise ProtocolError("the server has opened a stream")
+            elif stream is not None:
+                self._stream_event(event, stream)
+        return stream is not None and frame.type in (HeadersFrame.type, DataFrame.type)
 
-    def _response_received(self, frame: Frame, stream: Stream | None) -> None:
-        """The header table and the connection's window also change by frames of a stream that has been cancelled."""
-        if frame.type == frames.HEADERS:
-            fields = self._decoder.decode(frame.payload)
-            if stream is not None:
-                stream.headers_received(fields)
-        else:
-            self._acknowledge(frame.size)
-            if stream is not None:
-                stream.data_received(frame)
-        if stream is not None and frame.flags & frames.END_STREAM:
+    def _stream_event(self, event: events.Event, stream: Stream) -> None:
+        if isinstance(event, events.DataReceived):
+            self._acknowledge(event.flow_controlled_length)
+            stream.data_received(event)
+        elif isinstance(event, events.ResponseReceived):
+            stream.headers_received(decoded(event.headers))
+        elif isinstance(event, events.StreamEnded):
             stream.end()
+        elif isinstance(event, events.StreamReset):
+            error = Unprocessed if event.error_code in UNPROCESSED else ConnectionBroken
+            stream.fail(f"the server has reset the stream with code {event.error_code}", error)
 
     def _acknowledge(self, size: int) -> None:
         self._unacknowledged += size
-        if self._unacknowledged > frames.MAX_WINDOW // 2:
-            self.send_window_update(0, self._unacknowledged)
+        if self._unacknowledged > CONNECTION_WINDOW // 2:
+            self.send_window_update(None, self._unacknowledged)
             self._unacknowledged = 0
 
-    def _goaway_received(self, frame: Frame) -> None:
-        code, text = int.from_bytes(frame.payload[4:8]), frame.payload[8:208].decode(errors="replace")
+    def _discard(self, size: int) -> None:
+        """Skip data of a cancelled stream. h2 would answer each frame with a reset, which a server takes for a flood."""
+        self._discarded += size
+        if self._discarded > WINDOW:
+            self.write(WindowUpdateFrame(0, self._discarded))
+            self._discarded = 0
+
+    def _goaway_received(self, frame: GoAwayFrame) -> None:
+        code = frame.error_code
+        text = frame.additional_data[:REASON_LENGTH].decode(errors="replace")
         reason = f"the server closes the connection with code {code}" + (f": {text}" if text else "")
-        for stream in [stream for stream in self._streams.values() if stream.id > frame.number]:
+        for stream in [stream for stream in self._streams.values() if stream.id > frame.last_stream_id]:
             stream.fail(reason, Unprocessed)
-        if code == frames.NO_ERROR:
+        if code == ErrorCodes.NO_ERROR:
             self.retire()
         else:
             self.close(reason)

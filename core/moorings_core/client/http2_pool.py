@@ -11,7 +11,7 @@ import ssl
 from collections.abc import Mapping
 from typing import cast
 
-from moorings_core.http.http2.hpack import Field, size_of
+from moorings_core.http.http2.fields import Field, size_of
 from moorings_core.limits import MAX_HTTP2_HEADER_BYTES
 
 from . import transport

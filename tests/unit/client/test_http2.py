@@ -15,7 +15,7 @@ from moorings_core.client.http2_connection import WINDOW
 from moorings_core.client.resources import NODES, PODS
 from moorings_core.http.http2 import server_connection
 from moorings_core.http.message import Response
-from moorings_core.limits import MAX_HTTP2_HEADER_BYTES
+from moorings_core.limits import MAX_HTTP2_CONTROL_FRAMES, MAX_HTTP2_HEADER_BYTES
 from moorings_core.ports.errors import BadRequest, NotFound, ServerTimeout, ServiceUnavailable
 from tests.unit.http.http2_peers import LARGE, Served, until
 
@@ -279,3 +279,19 @@ async def test_a_connection_that_was_silent_for_a_whole_request_is_replaced(serv
         client._timeout = 30
         await client.list(NODES)
         assert protocols == ["h2", "h2"]
+
+
+async def test_events_that_cross_a_cancellation_do_not_end_the_connection(served):
+    async with client_of(served.credentials()) as client:
+        async with client.stream("GET", "/w", {"watch": "1"}, multiplexed=True):
+            connections = set(served.server._connections)
+            assert all(served.pushes["/w"](EVENT) for _ in range(MAX_HTTP2_CONTROL_FRAMES + 1))
+        for _ in range(2):
+            await client.list(NODES)
+        assert set(served.server._connections) == connections
+
+
+async def test_a_response_is_read_after_a_graceful_goaway(served):
+    async with client_of(served.credentials(user="")) as client:
+        assert (await client.raw("GET", "/large", multiplexed=True)).body == LARGE
+        assert len(served.requests) == 1

@@ -13,7 +13,7 @@ from hpack import Encoder
 from hyperframe import frame as f
 
 from moorings_core.http import connection, connection_limits
-from moorings_core.http.http2.frames import PREFACE
+from moorings_core.http.http2.bounded import PREFACE, Protocol
 from moorings_core.http.http2.server_connection import ServerConnection
 from moorings_core.http.http2.server_stream import ServerStream
 from moorings_core.limits import MAX_HTTP2_CONTROL_FRAMES as MANY
@@ -54,21 +54,24 @@ ERRORS = {
     "no preface": (b"GET / HTTP/1.1\r\n\r\n", "preface"),
     "no settings": (PREFACE + get(1), "first frame"),
     "large frame": (START + b"\x00\x40\x01" + bytes(6), "larger than 16384"),
-    "short ping": (START + raw(6, 0, b"x"), "can't have 1 bytes"),
-    "odd settings": (START + raw(4, 0, b"x"), "can't have 1 bytes"),
-    "invalid setting": (START + f.SettingsFrame(settings={4: 2**31}).serialize(), "setting 4"),
-    "data on 0": (START + raw(0), "not allowed"),
+    "short ping": (START + raw(6, 0, b"x"), ErrorCodes.FRAME_SIZE_ERROR),
+    "odd settings": (START + raw(4, 0, b"x"), ErrorCodes.FRAME_SIZE_ERROR),
+    "invalid setting": (START + f.SettingsFrame(settings={4: 2**31}).serialize(), ErrorCodes.FLOW_CONTROL_ERROR),
+    "data on 0": (START + raw(0), ErrorCodes.PROTOCOL_ERROR),
     "push": (START + raw(5, 1, bytes(4)), "not allowed"),
-    "idle stream": (START + f.RstStreamFrame(7).serialize(), "not been opened"),
-    "even stream": (START + get(2), "can't have stream 2"),
-    "earlier stream": (START + get(5) + get(3), "can't have stream 3"),
+    "idle stream": (START + f.RstStreamFrame(7).serialize(), ErrorCodes.PROTOCOL_ERROR),
+    "even stream": (START + get(2), ErrorCodes.PROTOCOL_ERROR),
+    "earlier stream": (START + get(5) + get(3), ErrorCodes.PROTOCOL_ERROR),
     "padding": (START + raw(1, 1, b"\x09x", 0xC), "padding"),
-    "interrupted block": (START + UNFINISHED + raw(6, 0, bytes(8)), "interrupted"),
-    "lone continuation": (START + raw(9, 1), "no HEADERS"),
+    "interrupted block": (START + UNFINISHED + raw(6, 0, bytes(8)), ErrorCodes.PROTOCOL_ERROR),
+    "lone continuation": (START + raw(9, 1), ErrorCodes.PROTOCOL_ERROR),
     "continuations": (START + UNFINISHED + raw(9, 1) * 17, "more than 16 CONTINUATION"),
     "long block": (START + UNFINISHED + raw(9, 1, bytes(16384)), "headers are larger"),
-    "empty update": (START + raw(8, 0, bytes(4)), "by 0"),
-    "overflow": (START + f.WindowUpdateFrame(0, 2**31 - 1).serialize(), "overflows"),
+    "empty update": (START + raw(8, 0, bytes(4)), ErrorCodes.PROTOCOL_ERROR),
+    "overflow": (START + f.WindowUpdateFrame(0, 2**31 - 1).serialize(), ErrorCodes.FLOW_CONTROL_ERROR),
+    "expanding block": (START + raw(1, 1, b"\x41\x7e" + b"x" * 126 + b"\xbe" * 200, 5), ErrorCodes.ENHANCE_YOUR_CALM),
+    "unknown settings": (START + f.SettingsFrame(settings=dict.fromkeys(range(100, 200), 1)).serialize(), "different settings"),
+    "goaways": (START + f.GoAwayFrame().serialize() * MANY, "control frames"),
     "pings": (START + raw(6, 0, bytes(8)) * MANY, "control frames"),
     "settings": (START + raw(4) * MANY, "control frames"),
     "unknown frames": (START + raw(99) * MANY, "control frames"),
@@ -85,7 +88,8 @@ async def test_a_connection_error_is_named_and_ends_the_connection(served, case)
     async with connected(served) as client:
         client.writer.write(data)
         goaway = await first(client, f.GoAwayFrame)
-        assert goaway.error_code and reason in goaway.additional_data.decode()
+        assert goaway.error_code and goaway.additional_data
+        assert reason in goaway.additional_data.decode() if isinstance(reason, str) else goaway.error_code == reason
         await until(lambda: not served.versions)
 
 
@@ -200,7 +204,7 @@ async def test_a_connection_of_a_retired_ca_is_closed(served, tmp_path):
 @pytest.mark.slow
 def test_closed_connections_and_their_streams_are_freed_without_a_garbage_collection(tmp_path):
     def alive():
-        return sum(type(found) in (ServerConnection, ServerStream, connection.Connection) for found in gc.get_objects())
+        return sum(type(found) in (ServerConnection, ServerStream, Protocol, connection.Connection) for found in gc.get_objects())
 
     async def come_and_go():
         async with Served(tmp_path) as served:
@@ -210,7 +214,7 @@ def test_closed_connections_and_their_streams_are_freed_without_a_garbage_collec
                 await client.body(client.request("/"))
                 for path in ("/endless", "/w?watch=1"):
                     await client.head(client.request(path))
-                assert alive() == before + 4
+                assert alive() == before + 5
             served.pushes.clear()
             await until(lambda: alive() == before)
 
@@ -220,3 +224,15 @@ def test_closed_connections_and_their_streams_are_freed_without_a_garbage_collec
         uvloop.run(come_and_go())
     finally:
         gc.enable()
+
+
+async def test_finished_requests_leave_little_state_and_no_token_in_the_log(served, caplog):
+    caplog.set_level("DEBUG")
+    async with connected(served) as client:
+        client.h2.update_settings({f.SettingsFrame.HEADER_TABLE_SIZE: 2**31})
+        for _ in range(3 * MAX_HTTP2_STREAMS):
+            await client.body(client.request("/", ("authorization", "Bearer hidden")))
+        (server,) = served.server._connections
+        assert len(server.h2.streams) + len(server.h2._closed_streams) <= 2 * MAX_HTTP2_STREAMS + 1
+        assert not server.h2.encoder.header_table.dynamic_entries
+    assert "hidden" not in caplog.text

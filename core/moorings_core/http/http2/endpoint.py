@@ -1,101 +1,117 @@
-"""What both ends of a connection do alike: writing frames, settings, pings, and the limit on control frames. Source: RFC 9113."""
+"""What both ends of a connection do alike: passing frames between `h2` and a transport, and limiting control frames.
+
+GOAWAY bypasses h2, which refuses all frames after one, although open streams may finish (RFC 9113 section 6.8).
+"""
 
 from __future__ import annotations
 
 import asyncio
 from abc import ABC, abstractmethod
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 
-from moorings_core.limits import HTTP2_CONTROL_SECONDS, MAX_HTTP2_CONTROL_FRAMES
+from h2.errors import ErrorCodes
+from h2.events import Event
+from h2.exceptions import DenialOfServiceError, ProtocolError
+from h2.settings import SettingCodes
+from hyperframe.exceptions import HyperframeError
+from hyperframe.frame import Frame, GoAwayFrame, SettingsFrame
 
-from . import frames, hpack
-from .frames import Frame, FrameReader, ProtocolError
+from moorings_core.limits import HTTP2_CONTROL_SECONDS, MAX_HTTP2_CONTROL_FRAMES, MAX_HTTP2_SETTINGS
+
+from .bounded import HEAD, PREFACE, FrameSplitter, Protocol, RawFrame
+from .fields import Field, encoded
 
 FLUSH_BYTES = 64 * 1024
-VALID_SETTINGS = {
-    frames.ENABLE_PUSH: range(2),
-    frames.INITIAL_WINDOW_SIZE: range(frames.MAX_WINDOW + 1),
-    frames.MAX_FRAME_SIZE: range(frames.FRAME_SIZE, 2**24),
-}
+REASON_LENGTH = 200
 
 
 class Http2Endpoint(asyncio.Protocol, ABC):
-    """One end of a connection. preface: what the peer sends before its frames."""
+    """One end of a connection. Call `write` after each call that makes `h2` send something."""
 
-    def __init__(self, transport: asyncio.Transport, preface: bytes = b"") -> None:
-        self._transport, self._loop = transport, asyncio.get_running_loop()
-        self._reader, self._decoder = FrameReader(preface), hpack.Decoder()
+    def __init__(self, transport: asyncio.Transport, settings: dict[SettingCodes, int], *, client: bool) -> None:
+        self._transport = transport
+        self._loop = asyncio.get_running_loop()
+        preface = b"" if client else PREFACE
+        self._reader = FrameSplitter(preface)
+        self.h2 = Protocol(settings, client=client)
+        self.h2.receive_data(preface)
         self._output = bytearray()
         self._has_settings = False
-        self._control_frames, self._control_since = 0, self._loop.time()
-        self.peer_settings: dict[int, int] = {frames.INITIAL_WINDOW_SIZE: frames.DEFAULT_WINDOW}
+        self._control_frames = 0
+        self._control_since = self._loop.time()
 
-    def send(self, kind: int, flags: int, stream: int, payload: bytes | memoryview = b"") -> None:
-        """Write a frame. Those of one turn of the event loop share a TLS record and a system call."""
-        if not self._output:
+    def write(self, frame: Frame | None = None) -> None:
+        """Write a frame; by default those of `h2`. Frames of one turn of the event loop share a TLS record and a system call."""
+        data = frame.serialize() if frame else self.h2.data_to_send()
+        if data and not self._output:
             self._loop.call_soon(self._flush)
-        self._output += frames.head(kind, flags, stream, len(payload))
-        self._output += payload
+        self._output += data
         if len(self._output) >= FLUSH_BYTES:
             self._flush()
 
-    def send_headers(self, stream: int, fields: Iterable[hpack.Field], *, end: bool) -> None:
+    def send_headers(self, stream: int, fields: Iterable[Field], *, end: bool) -> None:
         """Write a field block. end: no body follows."""
-        block, kind, flags = hpack.encode(fields), frames.HEADERS, frames.END_STREAM if end else 0
-        while len(block) > frames.FRAME_SIZE:
-            self.send(kind, flags, stream, block[: frames.FRAME_SIZE])
-            block, kind, flags = block[frames.FRAME_SIZE :], frames.CONTINUATION, 0
-        self.send(kind, flags | frames.END_HEADERS, stream, block)
+        self.h2.send_headers(stream, encoded(fields), end_stream=end)
+        self.write()
 
     def send_reset(self, stream: int, code: int) -> None:
         """End a stream with an error code."""
-        self.send(frames.RST_STREAM, 0, stream, code.to_bytes(4))
+        self.h2.reset_stream(stream, code)
+        self.write()
 
-    def send_window_update(self, stream: int, size: int) -> None:
-        """Allow the peer to send more bytes on a stream; 0: on the connection."""
-        if size:
-            self.send(frames.WINDOW_UPDATE, 0, stream, size.to_bytes(4))
-
-    def _send_settings(self, settings: Mapping[int, int]) -> None:
-        self.send(frames.SETTINGS, 0, 0, b"".join(frames.SETTING.pack(*setting) for setting in settings.items()))
-
-    def _send_goaway(self, last_stream: int, code: int = frames.NO_ERROR, reason: str = "") -> None:
-        self.send(frames.GOAWAY, 0, 0, last_stream.to_bytes(4) + code.to_bytes(4) + reason.encode())
+    def _send_goaway(self, last_stream: int, code: int = ErrorCodes.NO_ERROR, reason: str = "") -> None:
+        self.write(GoAwayFrame(0, last_stream, code, reason[:REASON_LENGTH].encode()))
 
     def _flush(self) -> None:
-        output, self._output = self._output, bytearray()
+        output = self._output
+        self._output = bytearray()
         if output and not self._transport.is_closing():
             self._transport.write(output)
 
-    def _handle(self, frame: Frame) -> None:
+    def _handle(self, frame: RawFrame) -> None:
         """Act on a frame. Raises ProtocolError."""
-        if frame.type == frames.SETTINGS and not frame.flags & frames.ACK:
-            self._apply_settings(frame.payload)
-        elif not self._has_settings:
-            raise ProtocolError(frames.PROTOCOL_ERROR, "the first frame is not SETTINGS")
-        elif frame.type == frames.PING and not frame.flags & frames.ACK:
-            self.send(frames.PING, frames.ACK, 0, frame.payload)
-        if not self._received(frame):
+        if not self._has_settings and frame.type != SettingsFrame.type:
+            raise ProtocolError("the first frame is not SETTINGS")
+        self._has_settings = True
+        if frame.type == GoAwayFrame.type:
+            self._count_control_frame()
+            self._goaway_received(_goaway(frame))
+        elif not self._received(frame):
             self._count_control_frame()
 
+    def _events_of(self, frame: RawFrame) -> list[Event]:
+        """Give a frame to `h2` and write its answer. Raises ProtocolError."""
+        events = self.h2.receive_data(frame.data)
+        if len(self.h2.remote_settings) > MAX_HTTP2_SETTINGS:
+            raise DenialOfServiceError(f"more than {MAX_HTTP2_SETTINGS} different settings")
+        self.write()
+        return events
+
     @abstractmethod
-    def _received(self, frame: Frame) -> bool:
+    def _received(self, frame: RawFrame) -> bool:
         """Do this end's part; return whether the frame has advanced a request. Raises ProtocolError."""
 
-    def _apply_settings(self, payload: bytes) -> None:
-        for name, value in frames.SETTING.iter_unpack(payload):
-            if name in VALID_SETTINGS and value not in VALID_SETTINGS[name]:
-                code = frames.FLOW_CONTROL_ERROR if name == frames.INITIAL_WINDOW_SIZE else frames.PROTOCOL_ERROR
-                raise ProtocolError(code, f"setting {name} can't be {value}")
-            if name <= frames.MAX_HEADER_LIST_SIZE:
-                self.peer_settings[name] = value
-        self._has_settings = True
-        self.send(frames.SETTINGS, frames.ACK, 0)
+    def _goaway_received(self, frame: GoAwayFrame) -> None:
+        """The peer accepts no more streams."""
 
     def _count_control_frame(self) -> None:
         if (now := self._loop.time()) - self._control_since > HTTP2_CONTROL_SECONDS:
-            self._control_frames, self._control_since = 0, now
+            self._control_frames = 0
+            self._control_since = now
         self._control_frames += 1
         if self._control_frames > MAX_HTTP2_CONTROL_FRAMES:
-            reason = f"more than {MAX_HTTP2_CONTROL_FRAMES} control frames in {HTTP2_CONTROL_SECONDS:g} s"
-            raise ProtocolError(frames.ENHANCE_YOUR_CALM, reason)
+            raise DenialOfServiceError(f"more than {MAX_HTTP2_CONTROL_FRAMES} control frames in {HTTP2_CONTROL_SECONDS:g} s")
+
+
+def reason_of(error: ProtocolError) -> str:
+    """Return the text of a connection error; some of h2's have only a stream's number."""
+    return f"{type(error).__name__}: {error}"[:REASON_LENGTH]
+
+
+def _goaway(frame: RawFrame) -> GoAwayFrame:
+    try:
+        goaway = GoAwayFrame(frame.stream)
+        goaway.parse_body(memoryview(frame.data)[HEAD.size :])
+    except HyperframeError as error:
+        raise ProtocolError(str(error)) from None
+    return goaway

@@ -1,20 +1,34 @@
-"""The server's requests and responses as header fields. Source: RFC 9113 sections 8.2 and 8.3."""
+"""Requests and responses as header fields. Source: RFC 9113 sections 8.2 and 8.3."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 from moorings_core.http.message import Peer, Request, Response, warning_value
 
-from .hpack import Field
-
+Field = tuple[str, str]
 NAME = re.compile(r"[!#$%&'*+\-.^_`|~0-9a-z]+")
 VALUE = re.compile(r"(?![\t ])[\t\x20-\x7e\x80-\xff]*(?<![\t ])")
 PATH = re.compile(r"/[\x21-\x7e\x80-\xff]*")
 PSEUDO_HEADERS = frozenset({":method", ":scheme", ":authority", ":path"})
 CONNECTION_SPECIFIC = frozenset({"connection", "keep-alive", "proxy-connection", "transfer-encoding", "upgrade"})
 METHODS = ("GET", "HEAD")
+
+
+def decoded(fields: Iterable[tuple[bytes, bytes]]) -> list[Field]:
+    """Return received fields as text, in Latin-1 as by HTTP/1.1."""
+    return [(name.decode("latin-1"), value.decode("latin-1")) for name, value in fields]
+
+
+def encoded(fields: Iterable[Field]) -> list[tuple[bytes, bytes]]:
+    """Return fields as they are sent."""
+    return [(name.encode("latin-1", "replace"), value.encode("latin-1", "replace")) for name, value in fields]
+
+
+def size_of(field: Field) -> int:
+    """Return what a field counts toward the limit on headers (section 6.5.2)."""
+    return len(field[0]) + len(field[1]) + 32
 
 
 def is_served(fields: Sequence[Field]) -> bool:

@@ -1,42 +1,33 @@
-"""Flow control of what a server sends on one connection. Source: RFC 9113 sections 5.2 and 6.9."""
+"""The streams of a connection that wait for room to send. Source: RFC 9113 sections 5.2 and 6.9."""
 
 from __future__ import annotations
 
 import asyncio
 
-from . import frames
-from .frames import ProtocolError
+from h2.connection import H2Connection
 
+MAX_UPDATES_DUE = 65_535
 BYTES_PER_UPDATE = 1024
 """A client may acknowledge each DATA frame for its stream and for the connection, and a large one in pieces of this size"""
 
 
 class SendWindow:
-    """The connection's window, and the streams that wait for room. initial: the window with which each stream begins."""
+    """Combines the flow-control windows, which `h2` keeps, with the transport's buffer."""
 
-    def __init__(self) -> None:
-        self.initial = self._size = frames.DEFAULT_WINDOW
+    def __init__(self, h2: H2Connection) -> None:
+        self._h2 = h2
         self.writable = True
         """Whether the transport's buffer has room"""
         self._waiting: dict[int, asyncio.Future[None]] = {}
         self._updates_due = 0
 
-    def room(self, credit: int) -> int:
-        """Return the bytes that a stream may send now. credit: its window's increments less what it has sent."""
-        return min(self._size, self.initial + credit) if self.writable else 0
+    def room(self, stream: int) -> int:
+        """Return the bytes that an open stream may send now."""
+        return self._h2.local_flow_control_window(stream) if self.writable else 0
 
     def consume(self, size: int) -> None:
         """Count a DATA frame."""
-        self._size -= size
-        self._updates_due = min(self._updates_due + 2 + size // BYTES_PER_UPDATE, frames.DEFAULT_WINDOW)
-
-    def grow(self, size: int) -> None:
-        """Enlarge the connection's window. Raises ProtocolError."""
-        closed, self._size = self._size <= 0, self._size + size
-        if self._size > frames.MAX_WINDOW:
-            raise ProtocolError(frames.FLOW_CONTROL_ERROR, "the connection's window overflows")
-        if closed:
-            self.wake_all()
+        self._updates_due = min(self._updates_due + 2 + size // BYTES_PER_UPDATE, MAX_UPDATES_DUE)
 
     def take_update(self) -> bool:
         """Count a WINDOW_UPDATE frame; return whether data that was sent accounts for it."""

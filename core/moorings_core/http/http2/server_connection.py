@@ -11,14 +11,20 @@ import functools
 import math
 from typing import Any
 
+from h2 import events
+from h2.errors import ErrorCodes
+from h2.exceptions import ProtocolError
+from h2.settings import SettingCodes
+from hyperframe.frame import WindowUpdateFrame
+
 from moorings_core.http import connection, response_writer
 from moorings_core.http.connection_limits import ConnectionLimits, OpenConnection
 from moorings_core.http.message import Handler, Request, refusal, subject_of
-from moorings_core.limits import MAX_HTTP2_HEADER_BYTES, MAX_HTTP2_STREAMS, MAX_UNAUTHENTICATED_SECONDS
+from moorings_core.limits import MAX_HTTP2_STREAMS, MAX_UNAUTHENTICATED_SECONDS
 
-from . import fields, frames
-from .endpoint import Http2Endpoint
-from .frames import Frame, ProtocolError
+from . import fields
+from .bounded import RawFrame
+from .endpoint import Http2Endpoint, reason_of
 from .send_window import SendWindow
 from .server_stream import ServerStream
 
@@ -32,11 +38,11 @@ class ServerConnection(Http2Endpoint):
     """One client's connection, taken over after its TLS handshake."""
 
     def __init__(self, transport: asyncio.Transport, handler: Handler, connections: set[OpenConnection], clients: ConnectionLimits) -> None:
-        super().__init__(transport, frames.PREFACE)
+        super().__init__(transport, {SettingCodes.MAX_CONCURRENT_STREAMS: MAX_HTTP2_STREAMS}, client=False)
         self._handler, self._connections, self._clients = handler, connections, clients
         self._peer = subject_of(transport.get_extra_info("peercert"))
         self._remote = str((transport.get_extra_info("peername") or ("",))[0])
-        self._window, self._streams = SendWindow(), dict[int, ServerStream]()
+        self._window, self._streams = SendWindow(self.h2), dict[int, ServerStream]()
         self._user, self._last_stream = "", 0
         self._authenticating = self._going_away = self._closed = self._has_turn = False
         self._idle_since = self._loop.time()
@@ -50,13 +56,14 @@ class ServerConnection(Http2Endpoint):
             limit(high=2 * connection.TLS_RECORD, low=connection.TLS_RECORD)
         self._connections.add(self)
         self._clients.opened(self)
+        self.write()
         if names := self._peer.get("commonName"):
             self._authenticated(names[0])
-        self._send_settings({frames.MAX_CONCURRENT_STREAMS: MAX_HTTP2_STREAMS, frames.MAX_HEADER_LIST_SIZE: MAX_HTTP2_HEADER_BYTES})
 
     def connection_lost(self, error: Exception | None) -> None:
         """The client has disconnected: cancel its requests."""
         self._stop()
+        self.h2.release()
         self._connections.discard(self)
         self._clients.gone(self)
 
@@ -96,7 +103,7 @@ class ServerConnection(Http2Endpoint):
     def refuse_body(self) -> None:
         """No body is ever under way."""
 
-    def close(self, code: int = frames.NO_ERROR, reason: str = "") -> None:
+    def close(self, code: int = ErrorCodes.NO_ERROR, reason: str = "") -> None:
         """Say which requests were not looked at, and hang up."""
         if not self._closed:
             self._stop()
@@ -129,8 +136,8 @@ class ServerConnection(Http2Endpoint):
         try:
             wants_more = self._handle_frames()
         except ProtocolError as error:
-            self._clients.warn("HTTP/2 connection closed for an error", remote=self._remote, user=self._user, error=str(error))
-            self.close(error.code, str(error))
+            self._clients.warn("HTTP/2 connection closed for an error", remote=self._remote, user=self._user, error=reason_of(error))
+            self.close(error.error_code, reason_of(error))
             return
         if wants_more:
             self._transport.resume_reading()
@@ -150,58 +157,38 @@ class ServerConnection(Http2Endpoint):
             spent += frame.size + FRAME_COST
         return False
 
-    def _received(self, frame: Frame) -> bool:
-        if frame.type == frames.HEADERS:
-            return self._headers_received(frame)
-        if frame.type == frames.SETTINGS:
-            self._window.initial = self.peer_settings[frames.INITIAL_WINDOW_SIZE]
+    def _received(self, frame: RawFrame) -> bool:
+        for event in self._events_of(frame):
+            if isinstance(event, events.RequestReceived):
+                return self._request_received(event)
+            if isinstance(event, events.WindowUpdated):
+                self._window_updated(event)
+            elif isinstance(event, events.RemoteSettingsChanged):
+                self._window.wake_all()
+        if (stream := self._streams.get(frame.stream)) and not stream.ended and self.h2.streams[stream.id].closed:
+            stream.cancel()  # reset by the client, or by h2, which does not always have an event for that
+        return frame.type == WindowUpdateFrame.type and self._window.take_update()
+
+    def _window_updated(self, event: events.WindowUpdated) -> None:
+        if event.stream_id:
+            self._window.wake(event.stream_id)
+        elif self.h2.outbound_flow_control_window == event.delta:
             self._window.wake_all()
-        elif frame.type in (frames.DATA, frames.RST_STREAM, frames.WINDOW_UPDATE):
-            if frame.stream > self._last_stream and not self._going_away:
-                raise ProtocolError(frames.PROTOCOL_ERROR, f"stream {frame.stream} has not been opened")
-            return self._stream_frame_received(frame, self._streams.get(frame.stream))
-        return False
 
-    def _stream_frame_received(self, frame: Frame, stream: ServerStream | None) -> bool:
-        if frame.type == frames.WINDOW_UPDATE:
-            self._window_update_received(frame, stream)
-            return self._window.take_update()
-        if frame.type == frames.DATA:
-            self.send_window_update(0, frame.size)
-        if stream is not None:
-            if frame.type == frames.DATA:
-                stream.reset(frames.STREAM_CLOSED)
-            stream.cancel()
-        return False
-
-    def _window_update_received(self, frame: Frame, stream: ServerStream | None) -> None:
-        if not frame.number:
-            raise ProtocolError(frames.PROTOCOL_ERROR, "a window is enlarged by 0 bytes")
-        if not frame.stream:
-            self._window.grow(frame.number)
-        elif stream is not None:
-            stream.credit += frame.number
-            self._window.wake(stream.id)
-            if self._window.initial + stream.credit > frames.MAX_WINDOW:
-                stream.reset(frames.FLOW_CONTROL_ERROR)
-                stream.cancel()
-
-    def _headers_received(self, frame: Frame) -> bool:
-        found = self._decoder.decode(frame.payload)
-        is_trailer = not any(name.startswith(":") for name, _ in found[:1])
-        if not frame.stream % 2 or (frame.stream <= self._last_stream and not is_trailer):
-            raise ProtocolError(frames.PROTOCOL_ERROR, f"a request can't have stream {frame.stream}")
-        if frame.stream <= self._last_stream or self._going_away:
+    def _request_received(self, event: events.RequestReceived) -> bool:
+        if self._going_away:
+            self.send_reset(event.stream_id, ErrorCodes.REFUSED_STREAM)
             return False
-        self._last_stream = frame.stream
-        if not frame.flags & frames.END_STREAM or not fields.is_served(found):
-            self.send_reset(frame.stream, frames.HTTP_1_1_REQUIRED)
+        self._last_stream = event.stream_id
+        headers = fields.decoded(event.headers)
+        if not event.stream_ended or not fields.is_served(headers):
+            self.send_reset(event.stream_id, ErrorCodes.HTTP_1_1_REQUIRED)
         elif len(self._streams) >= MAX_HTTP2_STREAMS:
-            self.send_reset(frame.stream, frames.REFUSED_STREAM)
-        elif (request := fields.request_of(found, self._peer, self._remote)) is None:
-            self.send_reset(frame.stream, frames.PROTOCOL_ERROR)
+            self.send_reset(event.stream_id, ErrorCodes.REFUSED_STREAM)
+        elif (request := fields.request_of(headers, self._peer, self._remote)) is None:
+            self.send_reset(event.stream_id, ErrorCodes.PROTOCOL_ERROR)
         else:
-            self._open(frame.stream, request)
+            self._open(event.stream_id, request)
             return True
         return False
 
@@ -223,7 +210,7 @@ class ServerConnection(Http2Endpoint):
 
     def _done(self, stream: ServerStream, task: asyncio.Task[None]) -> None:
         """A stream keeps its place until its task has ended: resets can't start more work than the limit allows (CVE-2023-44487)."""
-        stream.reset(frames.INTERNAL_ERROR)
+        stream.reset(ErrorCodes.INTERNAL_ERROR)
         stream.task = None  # its traceback refers to the stream, and a server makes no full garbage collection
         del self._streams[stream.id]
         self._clients.release_share(stream)
@@ -237,7 +224,7 @@ class ServerConnection(Http2Endpoint):
             self._authenticated(user)
         else:
             self._going_away = True
-            self._send_goaway(self._last_stream, frames.NO_ERROR, "a connection without credentials has one request")
+            self._send_goaway(self._last_stream, ErrorCodes.NO_ERROR, "a connection without credentials has one request")
         self._read_soon()
 
     def _authenticated(self, user: str) -> None:

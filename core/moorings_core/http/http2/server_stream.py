@@ -7,11 +7,13 @@ import socket
 from collections.abc import AsyncIterator
 from contextlib import suppress
 
+from h2.errors import ErrorCodes
+
 from moorings_core.http import response_writer
 from moorings_core.http.message import Request, Response, Takeover
 from moorings_core.log import get_logger
 
-from . import frames
+from .bounded import FRAME_SIZE
 from .endpoint import Http2Endpoint
 from .fields import fields_of
 from .send_window import SendWindow
@@ -24,11 +26,10 @@ PIECE = 128 * 1024
 class ServerStream:
     """The stream of one request."""
 
-    __slots__ = ("_connection", "_sending", "_window", "credit", "ended", "id", "task")
+    __slots__ = ("_connection", "_sending", "_window", "ended", "id", "task")
 
     def __init__(self, number: int, connection: Http2Endpoint, window: SendWindow) -> None:
         self.id, self._connection, self._window = number, connection, window
-        self.credit = 0
         self.ended = self._sending = False
         self.task: asyncio.Task[None] | None = None
 
@@ -57,7 +58,7 @@ class ServerStream:
 
     async def _respond(self, request: Request, response: Response) -> None:
         if response.takeover is not None:
-            self.reset(frames.HTTP_1_1_REQUIRED)
+            self.reset(ErrorCodes.HTTP_1_1_REQUIRED)
             await _end_takeover(response.takeover)
         elif not self.ended:
             self.ended = request.method == "HEAD" or not (response.body or response.stream)
@@ -78,13 +79,14 @@ class ServerStream:
                     return
         if not self.ended:
             self.ended = True
-            self._connection.send(frames.DATA, frames.END_STREAM, self.id)
+            self._connection.h2.end_stream(self.id)
+            self._connection.write()
 
     async def _send(self, data: bytes) -> None:
         """Raises TimeoutError if the client does not read."""
         rest, self._sending = memoryview(data), True
         while rest and not self.ended:
-            if (size := min(self._window.room(self.credit), PIECE)) <= 0:
+            if (size := min(self._window.room(self.id), PIECE)) <= 0:
                 await self._wait_for_room()
                 continue
             self._write(rest[:size])
@@ -94,22 +96,22 @@ class ServerStream:
 
     async def _wait_for_room(self) -> None:
         async with asyncio.timeout(response_writer.WRITE_STALL_SECONDS):
-            while self._window.room(self.credit) <= 0:
+            while self._window.room(self.id) <= 0:
                 await self._window.changed(self.id)
 
     def _push(self, chunk: bytes) -> bool:
         """Write a chunk between those of the stream; return False if there is no room for all of it."""
-        if self.ended or self._sending or self._window.room(self.credit) < len(chunk):
+        if self.ended or self._sending or self._window.room(self.id) < len(chunk):
             return False
         self._write(memoryview(chunk))
         return True
 
     def _write(self, data: memoryview) -> None:
-        self.credit -= len(data)
-        for start in range(0, len(data), frames.FRAME_SIZE):
-            payload = data[start : start + frames.FRAME_SIZE]
+        for start in range(0, len(data), FRAME_SIZE):
+            payload = data[start : start + FRAME_SIZE]
             self._window.consume(len(payload))
-            self._connection.send(frames.DATA, 0, self.id, payload)
+            self._connection.h2.send_data(self.id, payload)
+            self._connection.write()
 
 
 async def _end_unsent(stream: AsyncIterator[bytes]) -> None:
