@@ -59,6 +59,7 @@ from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.runtime import Features, Runtime, RuntimeContext, RuntimeFailure
+from moorings_core.restarts.reexec import RestartDue
 from moorings_core.supervise import Run, run_all, supervise, until
 from moorings_core.swaps.cloud.node import NodeClouds
 from moorings_core.swaps.dns.node import DnsSwap
@@ -72,6 +73,7 @@ from moorings_core.volume_mover.node import MoverNode
 from .ca_rotation import CaRotation
 from .certificate_rotation import BY_HAND, CertificateRotation, agent_context
 from .housekeeping import housekeeping
+from .restarts import AgentRestarts
 from .server_failover import ServerFailover
 
 if TYPE_CHECKING:
@@ -228,7 +230,7 @@ class Agent:
         self._shutdown = NodeShutdown(runtime, self._pods, self._status, config.kubelet)
 
     async def run(self) -> None:
-        """Register the node and run everything until cancelled, or until the node has shut down."""
+        """Register the node and run everything until cancelled, or until the node has shut down. Raises RestartDue."""
         await self._register()
         name, cgroup = self._options.node_name, NodeCgroup(self._options.cgroup)
         usage = StatsProvider(self._runtime, cgroup, lambda: self._pods.pods.items.values(), name)
@@ -236,7 +238,11 @@ class Agent:
         rotation = CertificateRotation(name, self._options.credentials, self._client, server.http, self._events)
         await server.http.start(None, PORT, agent_context(self._options.credentials))
         keys = {"certificate rotation": rotation.run, "CA rotation": CaRotation(name, self._client, rotation).run}
-        await until(self._shutdown.done, self._serve({**keys, "shutdown": self._shutdown.run}))
+        restarts = AgentRestarts(self._client, name, self._config)
+        serving = self._serve({**keys, "shutdown": self._shutdown.run, "restarts": restarts.run})
+        await until(self._shutdown.done, until(restarts.due, serving))
+        if not self._shutdown.done.is_set():
+            raise RestartDue
 
     def _cadvisor(self) -> CadvisorMetrics:
         from moorings_core.kubelet.cadvisor_metrics import CadvisorMetrics

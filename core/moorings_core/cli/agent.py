@@ -13,6 +13,7 @@ from moorings_core.kernel import core_dumps, malloc_trim, open_file_limit
 from moorings_core.log import setup_logging
 from moorings_core.pki.node_credentials import NodeCredentials
 from moorings_core.ports.errors import MooringsError
+from moorings_core.restarts.reexec import RestartDue, reap_inherited_children, reexec
 from moorings_core.supervise import until_stopped
 
 from .node_name import node_name
@@ -80,4 +81,8 @@ def command(
         raise NotMounted(f"{kubelet} is not {root}: run `mount --bind {root} {kubelet}` first")
     given = (node_name, found, root, run_directory, containerd_socket, addresses)
     options = AgentOptions(*given, cpu=cpu, memory=memory, cgroup=cgroup, labels=pairs, kubelet=kubelet, resolv_conf=resolv_conf)
-    asyncio.run(until_stopped(run_agent(options)))
+    reap_inherited_children()
+    try:
+        asyncio.run(until_stopped(run_agent(options)))
+    except RestartDue:
+        reexec()

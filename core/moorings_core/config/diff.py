@@ -26,6 +26,8 @@ class Change(NamedTuple):
     new: Any
 
     def __str__(self) -> str:
+        if self.path.endswith(f".{PASSWORD}"):
+            return f"{self.path}: {'...' if self.old else 'nothing'} -> {'...' if self.new else 'nothing'}"
         return f"{self.path}: {shown(self.old)} -> {shown(self.new)}"
 
 

@@ -47,8 +47,11 @@ class Valid(NamedTuple):
     warnings: Sequence[str]
 
 
-def validate(document: str, source: str, machine: Machine | None = None) -> Valid:
-    """Return the configuration of a new cluster. machine: where its nodes are made here. Raises ConfigError with all errors."""
+def validate(document: str, source: str, machine: Machine | None = None, *, is_on_server: bool = True) -> Valid:
+    """Return the configuration of a new cluster. machine: where its nodes are made here. Raises ConfigError with all errors.
+
+    is_on_server: this machine has the files that the server reads.
+    """
     cursor = parse_document(document, source)
     config, wrong = _parsed(cursor)
     found = cidr_checks.check(config, _node_count(config, cursor, machine), machine.routes if machine else {})
@@ -60,7 +63,7 @@ def validate(document: str, source: str, machine: Machine | None = None) -> Vali
         *_nodes(config, cursor, machine),
         *_dns(config),
         *_backups(config),
-        *_files(config),
+        *(server_files(config) if is_on_server else ()),
         *found.errors,
     ]
     warnings = [*found.warnings, *_swaps(config)]
@@ -157,7 +160,7 @@ def _backups(config: ClusterConfig) -> Iterator[Problem]:
         yield Problem("server.backups", "the store `memory` can't be backed up: choose `sqlite` or `etcd`")
 
 
-def _files(config: ClusterConfig) -> Iterator[Problem]:
+def server_files(config: ClusterConfig) -> Iterator[Problem]:
     """Yield the files that the server will not be able to read."""
     if path := config.server.audit.policy:
         try:

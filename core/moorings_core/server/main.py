@@ -30,7 +30,7 @@ from moorings_core.client.http import HttpClient
 from moorings_core.client.kubeconfig import Credentials, Pem
 from moorings_core.client.leader_election import LeaderElector
 from moorings_core.client.problem_reports import publish_problems
-from moorings_core.config import ConfigError, audit_policy, load_text, read
+from moorings_core.config import ConfigError, audit_policy, load_text
 from moorings_core.config.addons import on_nodes, run_addon
 from moorings_core.config.backends import create
 from moorings_core.config.validation import validate
@@ -42,14 +42,15 @@ from moorings_core.pki.encryption_keys import BadKeyring, Keyring
 from moorings_core.pki.jwt_keys import TokenSigner
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import AuditConfig, ClusterConfig
-from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.errors import MooringsError, reason_of
 from moorings_core.ports.feature_gates import GENERIC_WORKLOAD
 from moorings_core.ports.objects import Key
 from moorings_core.ports.server import ServerContext
 from moorings_core.ports.store import Store, StoreContext
+from moorings_core.restarts.reexec import RestartDue, reap_inherited_children, reexec
 from moorings_core.store.encryption import EncryptedStore
 from moorings_core.store.swap import SwappableStore
-from moorings_core.supervise import Run, run_all
+from moorings_core.supervise import Run, run_all, until
 from moorings_core.swaps.cloud.server import ServerClouds
 from moorings_core.swaps.cloud.steps import CloudSteps
 from moorings_core.swaps.controller import SwapController
@@ -59,9 +60,11 @@ from moorings_core.text_files import read_text
 
 from . import store_choice as server_store
 from .addon_access import AddonTokens, reconcile_access, user_of
+from .applied_settings import AppliedSettings
 from .backup_schedule import BackupSchedule
 from .ca_rotation_follower import CaRotationFollower
 from .certificates import ServerCertificates, prepare_pki
+from .restarts import ServerRestarts
 from .stage_access import SIMULATOR, StageToken
 from .swap_steps import port_steps
 
@@ -102,9 +105,18 @@ def run_server(config_file: Path | None, data: Path, advertise: str, bind: str) 
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # the scheduler multiplies no matrices, and each thread spins for 0.1 s at the start
     open_file_limit.raise_limit()
     core_dumps.disable()
-    text = read(config_file) if config_file else ""
-    config = configuration(text, str(config_file or "cluster.yaml"), is_new=not (data / "pki" / "ca.crt").exists())
-    uvloop.run(serve(config, text, Paths(data), advertise, bind))
+    reap_inherited_children()
+    settings = AppliedSettings(config_file, data)
+    try:
+        config = configuration(settings.text, str(config_file or "cluster.yaml"), is_new=not (data / "pki" / "ca.crt").exists())
+        uvloop.run(serve(config, settings.text, Paths(data), advertise, bind, settings))
+    except RestartDue:
+        reexec()
+    except Exception as error:  # whatever new settings cause, the server has to come back
+        if not settings.is_trial:
+            raise
+        settings.reject(reason_of(error))
+        reexec()
 
 
 def configuration(text: str, source: str, *, is_new: bool) -> ClusterConfig:
@@ -122,8 +134,8 @@ def configuration(text: str, source: str, *, is_new: bool) -> ClusterConfig:
     return found.config
 
 
-async def serve(config: ClusterConfig, text: str, paths: Paths, advertise: str, bind: str) -> None:
-    """Serve until SIGTERM."""
+async def serve(config: ClusterConfig, text: str, paths: Paths, advertise: str, bind: str, settings: AppliedSettings | None = None) -> None:
+    """Serve until SIGTERM. Raises RestartDue, if it is given the settings of its process."""
     choice = server_store.choose(paths.data, config.server.store)
     prepare_pki(paths.pki, config, advertise)
     release.require_directory_format("pki", paths.pki)
@@ -180,14 +192,21 @@ async def serve(config: ClusterConfig, text: str, paths: Paths, advertise: str, 
         schedule = BackupSchedule(config.server.backups, text, paths.data)
         server.register_metrics(schedule)
         background["backups"] = partial(schedule.run, events, own_lease.reference)
+    restart_due = asyncio.Event()
+    if settings is not None:
+        restarts = ServerRestarts(server.client("system:apiserver"), own_lease, config, settings)
+        background["restarts"] = restarts.run
+        restart_due = restarts.due
     running = asyncio.create_task(run_all(background, server.components.note))
     stop = asyncio.Event()
     for number in (signal.SIGTERM, signal.SIGINT):
         asyncio.get_running_loop().add_signal_handler(number, stop.set)
-    await stop.wait()
+    await until(restart_due, stop.wait())
     running.cancel()
     await asyncio.gather(running, return_exceptions=True)
     await server.close()
+    if not stop.is_set():
+        raise RestartDue
 
 
 async def open_store(backend: str, directory: Path, parameters: Mapping[str, Any]) -> Store:

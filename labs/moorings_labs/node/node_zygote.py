@@ -60,6 +60,7 @@ class ForkedAgent(node_init.Child):
         os.setpriority(os.PRIO_PROCESS, 0, self.nice)  # its first threads may start before PID 1 runs again
         signal.pthread_sigmask(signal.SIG_SETMASK, ())
         process_title.set_arguments(self._arguments)
+        sys.orig_argv = self._arguments
         sys.argv = self._arguments[self._arguments.index(cli.__name__) :]
         cli.main()
         sys.exit()
