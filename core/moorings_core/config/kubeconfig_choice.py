@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from importlib import import_module
 from pathlib import Path
-from typing import Protocol, cast
+from typing import Any, Protocol, cast
 
 from moorings_core.ports.errors import MooringsError
 
@@ -31,6 +31,12 @@ class Labs(Protocol):
     def default_parameters(self, lab: str | None, port: str, backend: str) -> dict[str, object]:
         """Return the parameters that a backend has in a lab unless they are given."""
 
+    def site(self, lab: str | None, text: str, source: str) -> Any:
+        """Return the `operations.apply.site.Site` of the lab that a cluster file is meant for."""
+
+    def topologies(self) -> dict[str, Path]:
+        """Return the bundled cluster files by name."""
+
 
 def labs(lab: str | None) -> Labs:
     """Return what the labs provide. lab: for the error. Raises NoLabs."""
@@ -43,6 +49,11 @@ def labs(lab: str | None) -> Labs:
 def lab_names() -> list[str]:
     """Return the names of this machine's labs; none if labs are not installed."""
     return labs(None).names() if "lab" in installed("kubeconfig") else []
+
+
+def bundled_cluster_files() -> dict[str, Path]:
+    """Return the cluster files that come with the labs, by name."""
+    return labs(None).topologies() if "lab" in installed("kubeconfig") else {}
 
 
 def kubeconfig_of(lab: str | None, given: Path | None) -> Path:

@@ -41,6 +41,11 @@ class Record:
     trial: Settings = field(default_factory=dict)
     error: str = ""
 
+    def beside(self, own: Settings) -> Settings:
+        """Return the applied sections that still replace those of --config."""
+        unedited = [name for name in self.applied if name in own and own[name] == self.own.get(name)]
+        return {name: self.applied[name] for name in unedited if self.applied[name] != own[name]}
+
 
 class AppliedSettings:
     """The settings of one start. `text` is the cluster file to run with. All methods block."""
@@ -87,7 +92,7 @@ class AppliedSettings:
         load_text(self.text, str(self._config_file))
         record = self._record
         own = settings_of(self.text, OF_SERVERS)
-        applied = {name: value for name, value in record.applied.items() if record.own.get(name) == own.get(name, value) != value}
+        applied = record.beside(own)
         ended = "the server ended before it had started with the new settings"
         if self._try_to_save(Record(own, applied, error=ended if record.trial else "")):
             self._trial = record.trial
@@ -108,6 +113,11 @@ class AppliedSettings:
         if record != self._record:
             atomic_files.write(self._data / FILE, yaml.safe_dump(asdict(record)).encode())
             self._record = record
+
+
+def in_force(text: str, data: Path) -> str:
+    """Return a server's --config with the settings that were applied to it. Raises BadSettings."""
+    return with_settings(text, _load(data / FILE).beside(settings_of(text, OF_SERVERS)))
 
 
 def _load(file: Path) -> Record:

@@ -14,4 +14,4 @@ def place(kind: str) -> Path:
     return HERE / kind if (HERE / kind).is_dir() else HERE.parent / kind
 
 
-__getattr__ = names_moved_to("moorings_labs.cli.cluster_file_argument")
+__getattr__ = names_moved_to("moorings_core.cli.cluster_file_argument")

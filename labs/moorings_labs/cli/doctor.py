@@ -8,9 +8,8 @@ from typing import TYPE_CHECKING
 
 import click
 
+from moorings_core.cli.cluster_file_argument import ClusterFile
 from moorings_core.cli.options import OUTPUT
-
-from .cluster_file_argument import ClusterFile
 
 if TYPE_CHECKING:
     from moorings_core.terminal.output import Row

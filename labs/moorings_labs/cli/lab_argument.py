@@ -1,6 +1,6 @@
 """The lab argument of commands: NAME, --name NAME or LAB/NODE; default: the lab that `up` created without a name.
 
-Only click is imported here, as in `cli`.
+Core's verbs reach labs through this module (`kubeconfig_choice.Labs`). Only click is imported here, as in `cli`.
 """
 
 from __future__ import annotations
@@ -8,13 +8,16 @@ from __future__ import annotations
 import functools
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 from click.shell_completion import CompletionItem
 
 from moorings_core.cli import cluster_options
 from moorings_core.cli.cluster_options import one_of as one_of
+
+if TYPE_CHECKING:
+    from moorings_core.operations.apply.site import Site
 
 Verb = Callable[..., Any]
 DEFAULT = "moorings"
@@ -84,6 +87,21 @@ def default_parameters(lab: str | None, port: str, backend: str) -> dict[str, ob
 
     section = Section(port)
     return dict(section.read(with_pools(section.write("", Choice(backend)), layout.find(resolve(lab)))).parameters)
+
+
+def site(lab: str | None, text: str, source: str) -> Site:
+    """Return the lab that a cluster file is meant for, for `moorings apply` and `diff`. Raises ConfigError, LabError, BadName."""
+    from moorings_labs.lifecycle import lab_lifecycle, whole_lab_site
+
+    name, _ = for_up(lab, lab_lifecycle.check(text, source).name)
+    return whole_lab_site.site_of(name, text, source)
+
+
+def topologies() -> dict[str, Path]:
+    """Return the bundled cluster files by name."""
+    from moorings_labs.bundled.bundled_files import place
+
+    return {file.stem: file for file in sorted(place("topologies").glob("*.yaml"))}
 
 
 def node_of(text: str, name: str | None) -> tuple[str, str]:

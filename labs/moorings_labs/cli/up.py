@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING
 
 import click
 
+from moorings_core.cli.cluster_file_argument import ClusterFile
 from moorings_core.cli.options import WAIT
 from moorings_core.terminal.signals import ended_by_signals
 
-from .cluster_file_argument import ClusterFile
 from .lab_argument import with_lab_argument
 
 if TYPE_CHECKING:
@@ -61,7 +61,7 @@ def up(
     begun: list[str] = []
     with ended_by_signals():
         try:
-            lab = asyncio.run(lab_lifecycle.up(name, text, wait, unnamed=unnamed, publish=publish, begun=begun.append))
+            lab = asyncio.run(lab_lifecycle.up(name, text, wait, unnamed=unnamed, publish=publish, begun=begun.append, compare=bool(file)))
         except BaseException:
             if begun and not retain and layout.load(name) is not None:
                 _undo(name)

@@ -66,11 +66,13 @@ async def up(
     unnamed: bool = False,
     publish: Sequence[PublishedPort] = (),
     begun: Callable[[str], None] | None = None,
+    compare: bool = False,
 ) -> Lab:
     """Create or complete a lab; return when every node is Ready. Raises LabError, BadName, BadPort, PortTaken, ConfigError, UnknownBackend.
 
     unnamed: verbs without a name are to mean this lab. publish: ports of the machine, in addition to those of the cluster file.
     begun: is called with the name of a lab that was not there, before anything of it is made.
+    compare: apply the file to an existing lab even if it is the one that was applied last.
     """
     text = with_lab(text)
     config = load_text(text)
@@ -105,7 +107,8 @@ async def up(
             await _api(lab, timeout)
         with step("nodes ready"):
             await ready(lab, {plan.node.name for plan in lab.plans if plan.is_node}, timeout)
-        if with_pools(text, lab.layout) != lab.layout.cluster_file.read_text() or lab.layout.former_cluster_file.exists():
+        is_new_file = with_pools(text, lab.layout) != lab.layout.cluster_file.read_text() or lab.layout.former_cluster_file.exists()
+        if is_new_file or (compare and state is not None):
             await _change(lab, with_pools(text, lab.layout), timeout)
             lab = find_lab(name)
         if lab.config.lab.simulated and "controllers" in lab.config.server.run:
@@ -131,16 +134,11 @@ async def _publish_api(lab: Lab) -> None:
 
 
 async def _change(lab: Lab, text: str, timeout: float) -> None:
-    from moorings_labs import apply_changes
+    from moorings_core.operations.apply.execution import ApplyOptions, apply
 
-    if steps := apply_changes.planned_changes(lab.layout, text):
-        for each in steps:
-            say(f"{each}")
-        if await apply_changes.apply(lab, text, steps, apply_changes.ApplyOptions(timeout)):
-            say("the volumes move while their pods run: `moorings volume moves` shows how far they are")
-    else:
-        atomic_files.write(lab.layout.cluster_file, text.encode())  # the same in other words
-        lab.layout.former_cluster_file.unlink(missing_ok=True)
+    from .lab_site import LabSite
+
+    await apply(LabSite(lab, text), ApplyOptions(timeout), say)
 
 
 async def down(name: str, *, dry_run: bool = False) -> None:
@@ -262,9 +260,11 @@ def _prepare(name: str, text: str, config: ClusterConfig, *, unnamed: bool) -> L
             state.save(layout)
         return find_lab(name)
     lab = find_lab(name)
-    from moorings_labs import apply_changes, change_plan  # here: most verbs change no file, and a lab's first `up` does not
+    from moorings_core.operations.apply.change_plan import require_possible  # here: a lab's first `up` changes no file
 
-    change_plan.require_possible(apply_changes.planned_changes(lab.layout, with_pools(text, lab.layout)), name)
+    from .lab_site import planned_changes
+
+    require_possible(planned_changes(lab.layout, with_pools(text, lab.layout)), name)
     return lab
 
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import socket
 from collections.abc import Sequence
 from ipaddress import IPv4Network, IPv6Network
-from pathlib import Path
 
 from moorings_core.config import ConfigError, load_text
 from moorings_core.config.cidr_checks import node_ranges
@@ -15,9 +14,7 @@ from moorings_core.kernel.rtnetlink import connect
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.terminal.progress import say
 from moorings_labs import layout as layouts
-from moorings_labs.lab import LabError
 from moorings_labs.layout import PREFIX, State
-from moorings_labs.node.node_files import KUBELET
 
 Routes = dict[str, list[IPv4Network | IPv6Network]]
 
@@ -37,17 +34,6 @@ def check(name: str, text: str, source: str) -> None:
     known = {error.expected for error in _errors(own, source, here)}
     if new := [error for error in _errors(text, source, here) if error.expected not in known]:
         raise combine_errors(new)
-    for field, path in sorted(_agent_files(load_text(text, source)) - _agent_files(load_text(own))):
-        if path and not Path(path).is_relative_to(KUBELET) and not Path(path).exists():  # each node has its own KUBELET
-            raise LabError(f"{source}: {field}: {path} does not exist; create it first. Nothing was changed")
-
-
-def _agent_files(config: ClusterConfig) -> set[tuple[str, str]]:
-    return {
-        ("services.dns.resolvConf", config.services.dns.resolv_conf),
-        ("kubelet.imageCredentialProviderConfig", config.kubelet.image_credential_provider_config),
-        ("kubelet.imageCredentialProviderBinDir", config.kubelet.image_credential_provider_bin_dir),
-    }
 
 
 def _check_stages(text: str, source: str) -> None:

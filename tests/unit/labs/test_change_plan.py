@@ -5,9 +5,9 @@ import pytest
 from moorings_core.config import load_text
 from moorings_core.config.diff import changed_fields
 from moorings_core.config.json_schema import schema
+from moorings_core.operations.apply.change_plan import ApplyMethod, NotChangeable, labels, plan, require_possible
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_labs import apply_changes
-from moorings_labs.change_plan import ApplyMethod, NotChangeable, labels, plan, require_possible
 from moorings_labs.layout import Layout, State
 
 NODES = "lab: {nodes: [{name: server, roles: [server]}, {name: node-1, memory: 1Gi, labels: {zone: a}}]}"

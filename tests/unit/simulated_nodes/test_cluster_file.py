@@ -8,7 +8,7 @@ import pytest
 
 from moorings_core.config import ConfigError, load_text
 from moorings_core.config.validation import validate
-from moorings_labs import change_plan
+from moorings_core.operations.apply import change_plan
 
 from .support import config
 

@@ -16,6 +16,7 @@ from moorings_core.config.validation import validate
 from moorings_core.operations.admin_client import cluster_config, with_client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
+from moorings_core.server import applied_settings
 from moorings_core.terminal.progress import say
 
 from . import host_addresses, install_checks, install_wait, process, systemd_units
@@ -58,14 +59,16 @@ def as_unit(installed: Flags | None, server: ServerPlan) -> ServerPlan:
 
 def install(server: ServerPlan, wait: float, *, foreground: bool) -> Path:
     """Start the server and return the administrator's kubeconfig. Raises NotReady, NotApplied."""
+    data = Path(server.flags.get("--data"))
     if not foreground:
         atomic_files.write(installation.CLUSTER_FILE, server.text.encode())
+        if server.is_new_file:  # it is meant as a whole
+            (data / applied_settings.FILE).unlink(missing_ok=True)
     restart = process.start("server", server.flags, foreground=foreground)
-    data = Path(server.flags.get("--data"))
     kubeconfig = data / installation.ADMIN_KUBECONFIG
     probe = partial(install_wait.server_problem, identity_of(data, server.flags.get("--advertise")), restart)
     if process.await_ready("server", kubeconfig, probe, wait):
-        _compare_with_cluster(kubeconfig, server.text, is_new_file=server.is_new_file)
+        _compare_with_cluster(kubeconfig, applied_settings.in_force(server.text, data), is_new_file=server.is_new_file)
     return kubeconfig
 
 

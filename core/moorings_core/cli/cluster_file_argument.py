@@ -8,8 +8,6 @@ from typing import Any
 
 import click
 
-from moorings_labs.bundled.bundled_files import place
-
 
 class ClusterFile(click.Path):
     """A path, or the name of a topology that comes with moorings where there is no such file."""
@@ -19,7 +17,9 @@ class ClusterFile(click.Path):
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
         """Return the file's path. Raises BadParameter."""
-        known = {file.stem: file for file in sorted(place("topologies").glob("*.yaml"))}
+        from moorings_core.config.kubeconfig_choice import bundled_cluster_files
+
+        known = bundled_cluster_files()
         if not os.path.exists(value) and str(value) in known:
             return known[str(value)]
         try:

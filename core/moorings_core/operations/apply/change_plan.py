@@ -1,8 +1,4 @@
-"""Plan for a changed cluster file of an existing lab: which fields differ, and how each change is applied. Pure.
-
-The new file is compared with the one that the lab was made from, as `kubectl apply` does: a backend that was changed by `moorings swap`
-stays where the file does not change it. Where a running lab can't follow a change, none is applied.
-"""
+"""The fields in which two cluster files differ, and how a running cluster follows each. Pure."""
 
 from __future__ import annotations
 
@@ -12,8 +8,10 @@ from enum import IntEnum
 from typing import NamedTuple
 
 from moorings_core.config.diff import Change, changed_fields
-from moorings_core.ports.cluster import ClusterConfig, StorageConfig
+from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
+from moorings_core.restarts.settings import OF_AGENTS, OF_SERVERS, is_within
+from moorings_core.swaps.choice import PATHS, SETTINGS, Section
 
 
 class ApplyMethod(IntEnum):
@@ -53,12 +51,9 @@ class NotChangeable(MooringsError):
 
 
 NEW_LAB, NEW_CLUSTER = "only in a new lab: `moorings down {lab}`, then `moorings up -f FILE`", "only in a new cluster"
-FIXED_DRIVER = "the running driver and its volumes depend on it; it can change only together with the backend"
 FIXED = (
     (r"metadata\.name|server\.port", "certificates and kubeconfigs have it"),
     (r"network\.(podCIDRs|nodePrefix|allocateNodeCIDRs)", "nodes and pods have their addresses from it"),
-    (r"network\.(mtu|swapTo)", "the interfaces of running pods have the MTU that follows from it"),
-    (r"network\.parameters\..*", "all nodes would have to change it at the same moment"),
     (r"services\.(CIDRs|nodePorts)", "Services have their addresses and ports from it"),
     (r"services\.dns\.domain", "running pods have it in their resolv.conf"),
     (r"runtime\.backend", "running containers belong to the runtime"),
@@ -68,16 +63,8 @@ FIXED = (
     (r"lab\.nodes\[[^]]+\]\.roles", "the store is on the server's disk"),
 )
 """Why fields can't change"""
+RESTARTS = {ApplyMethod.SERVER: OF_SERVERS, ApplyMethod.AGENTS: OF_AGENTS}
 RULES: Sequence[tuple[str, ApplyMethod, str]] = (
-    (r"network\.backend|services\.backend|cloud\.backend|server\.store(\..*)?", ApplyMethod.SWAP, ""),
-    (r"server\.(audit|backups|oidc|podSecurity|encryption|run|scheduler|featureGates)(\..*)?", ApplyMethod.SERVER, ""),
-    (r"lab\.(simulated|simulation\.(leaseRenew|pods|outages|stages))", ApplyMethod.SERVER, ""),
-    (r"services\.dns\.(upstreams|resolvConf|allowQueriesFrom|allowMetricsFrom)", ApplyMethod.AGENTS, ""),
-    (r"network\.parameters\.(noMasquerade|cloudMetadata|stickyAddresses|bgp)(\..*)?", ApplyMethod.AGENTS, ""),
-    (r"cloud\.parameters(\..*)?|gateway\..*|addons\[[^]]+\](\..*)?", ApplyMethod.AGENTS, ""),
-    (r"services\.(dns\.backend|parameters\..*)|runtime\.parameters\..*|kubelet\..*", ApplyMethod.AGENTS, ""),
-    (r"storage\[[^]]+\]\.default", ApplyMethod.OBJECT, ""),
-    (r"storage\[[^]]+\](\..*)?", ApplyMethod.SWAP, ""),
     (r"lab\.nodes\[[^]]+\]\.labels(\..*)?", ApplyMethod.OBJECT, ""),
     (r"lab\.nodes\[[^]]+\]\.ports|lab\.(egress|hostPorts)", ApplyMethod.PORTS, ""),
     (
@@ -90,22 +77,17 @@ RULES: Sequence[tuple[str, ApplyMethod, str]] = (
 
 def plan(old: ClusterConfig, new: ClusterConfig, lab: str, present: Collection[str]) -> Sequence[PlannedChange]:
     """Return how each change of a file is applied. lab: "" on hosts; present: the lab's nodes, including added ones. Pure."""
-    fixed = _fixed_driver_fields(old, new)
-    return [
-        PlannedChange(change, ApplyMethod.NEVER, FIXED_DRIVER) if change.path in fixed else _step(change, lab)
-        for change in changed_fields(old, new)
-        if not _is_done(change, present)
-    ]
+    return [_step(change, lab) for change in changed_fields(old, new) if not _is_done(change, present)]
 
 
-def _fixed_driver_fields(old: ClusterConfig, new: ClusterConfig) -> set[str]:
-    """Return the paths of the fields that were written into the CSIDriver of a driver that keeps running."""
-    before, after = ({(entry.name, _driver_identity(entry)) for entry in config.storage} for config in (old, new))
-    return {f"storage[{name}].parameters.{field}" for name, _ in before & after for field in ("attach", "storageCapacity", "driver")}
-
-
-def _driver_identity(entry: StorageConfig) -> object:
-    return entry.parameters.get("driver") if entry.backend == "external" else entry.backend
+def swapped_section(path: str) -> Section | None:
+    """Return the section whose swap changes a field; None if no swap does."""
+    if entry := re.match(r"storage\[([^]]+)\]", path):
+        return Section("storage", entry[1])
+    for section in map(Section, PATHS):
+        if is_within(path, [f"{section}.{name}" for name in ("backend", "parameters", *SETTINGS.get(section.port, ()))]):
+            return section
+    return None
 
 
 def _is_done(change: Change, present: Collection[str]) -> bool:
@@ -137,20 +119,22 @@ def _is_member(change: Change) -> bool:
 
 
 def restarts(steps: Sequence[PlannedChange]) -> list[ApplyMethod]:
-    """Return which processes have to read the file again, the server first: clouds and addons run on both."""
-    methods = {each.method for each in steps}
-    if any(each.change.path.startswith(("cloud.", "gateway.", "addons[")) for each in steps):
-        methods.add(ApplyMethod.SERVER)
-    return [method for method in (ApplyMethod.SERVER, ApplyMethod.AGENTS) if method in methods]
+    """Return which processes have to read the file again, the server first."""
+    return [method for method, sections in RESTARTS.items() if any(is_within(step.change.path, sections) for step in steps)]
 
 
 def _step(change: Change, lab: str) -> PlannedChange:
     if node_of(change):
         return _of_node(change, lab)
+    if swapped_section(change.path):
+        return PlannedChange(change, ApplyMethod.SWAP)
     for pattern, how, advice in RULES:
         if found := re.fullmatch(pattern, change.path):
             return PlannedChange(change, how, advice.format(*(group or "" for group in found.groups())))
     why = "".join(f" ({reason})" for pattern, reason in FIXED if re.fullmatch(pattern, change.path))
+    methods = [method for method, sections in RESTARTS.items() if is_within(change.path, sections)]
+    if methods and not why:
+        return PlannedChange(change, methods[-1], "the servers restart, too" if len(methods) > 1 else "")
     return PlannedChange(change, ApplyMethod.NEVER, f"{NEW_LAB.format(lab=lab) if lab else NEW_CLUSTER}{why}")
 
 

@@ -1,0 +1,104 @@
+"""What a lab adds to `apply` and `up -f`: the labels of its nodes, and its own copy of the cluster file.
+
+That copy is written last. Until then it shows which of the lab's own changes an interrupted command has left.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import partial
+
+from moorings_core import atomic_files
+from moorings_core.client.resources import NODES
+from moorings_core.config import load_text
+from moorings_core.config.cidr_checks import AGENT_PORT
+from moorings_core.operations.apply import change_plan
+from moorings_core.operations.apply.change_plan import ApplyMethod, PlannedChange
+from moorings_core.operations.apply.processes import Process
+from moorings_core.operations.apply.site import Site, Step
+from moorings_core.ports.client import Client
+from moorings_core.ports.cluster import ClusterConfig, LabNode
+from moorings_core.ports.simulation import REAL_NODES
+from moorings_core.restarts.settings import OF_SERVERS, settings_of, with_settings
+from moorings_core.terminal.progress import step
+from moorings_labs import layout as layouts
+from moorings_labs import program_restart
+from moorings_labs.lab import Lab
+from moorings_labs.layout import Layout
+from moorings_labs.node import node_processes
+
+from .simulated_nodes import remove_simulated
+
+
+def planned_changes(layout: Layout, text: str) -> Sequence[PlannedChange]:
+    """Return how a file differs from the last one that was applied to a lab, which need not run."""
+    state = layouts.load(layout.name)
+    return change_plan.plan(_last_applied(layout), load_text(text), layout.name, dict(state.nodes) if state else ())
+
+
+def _last_applied(layout: Layout) -> ClusterConfig:
+    former = layout.former_cluster_file  # left by an interrupted command of an earlier release
+    return load_text((former if former.exists() else layout.cluster_file).read_text())
+
+
+class LabSite(Site):
+    """A running lab whose machines, ports and way out the caller looks after, as `up` does."""
+
+    drain_seconds = 5.0
+
+    def __init__(self, lab: Lab, text: str) -> None:
+        super().__init__(lab.layout.kubeconfig, text)
+        self.lab = lab
+        self.applied = _last_applied(lab.layout).lab
+        self.wanted = load_text(text)
+
+    def text_beside(self, stored: str) -> str:
+        """Return the file to store."""
+        return self.text
+
+    async def changes(self, client: Client, stored: ClusterConfig, wanted: ClusterConfig) -> Sequence[PlannedChange]:
+        """Return the fields that change; the labels that either file names are read from the Nodes."""
+        page = await client.list(NODES, labels=REAL_NODES)
+        labels = {node["metadata"]["name"]: node["metadata"].get("labels") or {} for node in page.items}
+        wanted_labels = {node.name: node.labels for node in wanted.lab.nodes}
+
+        def as_it_is(node: LabNode) -> LabNode:
+            keys = {*node.labels, *wanted_labels.get(node.name, ())}
+            actual = labels.get(node.name, wanted_labels.get(node.name, {}))
+            return replace(node, labels={key: value for key, value in actual.items() if key in keys})
+
+        nodes = tuple(map(as_it_is, self.applied.nodes))
+        present = replace(stored, lab=replace(stored.lab, nodes=nodes, egress=self.applied.egress, host_ports=self.applied.host_ports))
+        return change_plan.plan(present, wanted, self.lab.state.name, dict(self.lab.state.nodes))
+
+    def steps_after(self, client: Client, changes: Sequence[PlannedChange], timeout: float) -> list[Step]:
+        """Return the step that completes the lab."""
+        has_own = any(planned.change.path.startswith("lab.") for planned in changes)
+        return [Step("lab" if has_own else "", partial(self.finish, client, changes))]
+
+    async def finish(self, client: Client, changes: Sequence[PlannedChange]) -> None:
+        """Label the nodes, remove simulated ones that no simulator is left for, and keep the file."""
+        for planned in changes:
+            if planned.method is ApplyMethod.OBJECT and planned.change.path.startswith("lab.nodes["):
+                node, labels = change_plan.labels(planned.change)
+                await client.patch(NODES, node, "", {"metadata": {"labels": dict(labels)}})
+        if self.applied.simulated and not self.wanted.lab.simulated:
+            await remove_simulated(self.lab)
+        atomic_files.write(self.lab.layout.cluster_file, self.text.encode())
+        self.lab.layout.former_cluster_file.unlink(missing_ok=True)
+
+    async def restart_by_signal(self, process: Process, timeout: float) -> bool:
+        """Restart a process that has run since before the package was upgraded. Raises LabTimeout."""
+        layout = self.lab.layout
+        node = self.lab.server if process.is_server else process.title
+        program = "server" if process.is_server else "agent"
+        port = self.wanted.server.port if process.is_server else AGENT_PORT
+        if not node_processes.program_of(layout, node, program):
+            return False
+        if process.is_server:
+            text = with_settings(layout.cluster_file.read_text(), settings_of(self.text, OF_SERVERS))
+            atomic_files.write(layout.cluster_file, text.encode())
+        with step(f"  {process.title}: restarting by a signal"):
+            await program_restart.restart(layout, node, program, timeout, partial(node_processes.is_listening, layout, node, program, port))
+        return True
