@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import os
+from collections.abc import Collection, Iterator
 from pathlib import Path
 
 from moorings_core.client.resources import NODES
@@ -15,6 +16,9 @@ from moorings_core.restarts.follower import RestartFollower
 from moorings_core.restarts.messages import REPORT, Restart
 from moorings_core.restarts.settings import OF_AGENTS
 
+PROVIDERS = "kubelet.imageCredentialProviderConfig"
+PLUGINS = "kubelet.imageCredentialProviderBinDir"
+
 
 class AgentRestarts(RestartFollower):
     """Reports on the Node."""
@@ -23,12 +27,14 @@ class AgentRestarts(RestartFollower):
         super().__init__(client, f"node/{node}", config, OF_AGENTS)
         self._node = node
 
-    def unusable(self, config: ClusterConfig) -> Iterator[Problem]:
-        """Yield the fields that can't work on this node. Blocks."""
-        if (file := config.kubelet.image_credential_provider_config) and (problem := _provider_problem(Path(file))):
-            yield Problem("kubelet.imageCredentialProviderConfig", problem)
-        if (directory := config.kubelet.image_credential_provider_bin_dir) and not Path(directory).is_dir():
-            yield Problem("kubelet.imageCredentialProviderBinDir", f"the directory {directory} does not exist: create it first")
+    def unusable(self, config: ClusterConfig, changed: Collection[str]) -> Iterator[Problem]:
+        """Yield the changed paths that this node can't use. Blocks."""
+        file = config.kubelet.image_credential_provider_config
+        if PROVIDERS in changed and file and (problem := _provider_problem(Path(file))):
+            yield Problem(PROVIDERS, problem)
+        directory = config.kubelet.image_credential_provider_bin_dir
+        if PLUGINS in changed and directory and not os.path.isdir(directory):
+            yield Problem(PLUGINS, f"the directory {directory} does not exist: create it first")
 
     def prepare(self, text: str, request: Restart) -> None:
         """Raise UnknownBackend if this node lacks a backend of the file: the agent would not start."""
@@ -42,7 +48,7 @@ class AgentRestarts(RestartFollower):
 def _provider_problem(file: Path) -> str:
     from moorings_core.kubelet.credential_providers import read_config  # here: most nodes have none
 
-    if not file.is_file():
+    if not os.path.isfile(file):
         return f"the file {file} does not exist: create it first"
     try:
         read_config(file)

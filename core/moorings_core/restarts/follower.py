@@ -21,7 +21,7 @@ from moorings_core.ports.errors import ApiError, MooringsError
 from moorings_core.ports.objects import Object
 
 from .messages import MAX_FIELDS, MAX_TEXT, Report, Restart, check_of, encode, restart_of
-from .settings import config_of, differing, is_within
+from .settings import config_of, differing
 
 log = get_logger(__name__)
 SETTLE_SECONDS = 1.0
@@ -45,8 +45,8 @@ class RestartFollower(ABC):
         self._has_just_started = True
 
     @abstractmethod
-    def unusable(self, config: ClusterConfig) -> Iterable[Problem]:
-        """Yield the fields that can't work on this machine. Blocks."""
+    def unusable(self, config: ClusterConfig, changed: Collection[str]) -> Iterable[Problem]:
+        """Yield the changed fields that can't work on this machine, and any other that would prevent a start. Blocks."""
 
     @abstractmethod
     def prepare(self, text: str, request: Restart) -> None:
@@ -113,13 +113,12 @@ class RestartFollower(ABC):
         self._report = replace(self._report, outdated=tuple(differing(self._config, config, self._sections)[:MAX_FIELDS]))
 
     def _objection(self, text: str) -> str:
-        """Only fields that change are judged: a file that has been missing all along must not block every other change."""
         try:
             config = config_of(text)
         except MooringsError as error:
             return str(error)[:MAX_TEXT]
         paths = differing(self._config, config, self._sections)
-        unusable = [problem for problem in self.unusable(config) if any(is_within(path, [problem.path]) for path in paths)]
+        unusable = self.unusable(config, paths) if paths else ()
         return "; ".join(f"{problem.path}: {problem.text}" for problem in unusable)[:MAX_TEXT]
 
     async def _restart(self, stored: str, request: Restart) -> str:

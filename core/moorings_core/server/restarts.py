@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import os
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from pathlib import Path
 
 from moorings_core import problems
@@ -54,13 +54,15 @@ class ServerRestarts(RestartFollower):
         """Return why the last trial has failed."""
         return self._settings.error and f"{self._settings.error}; it runs with its previous settings again"
 
-    def unusable(self, config: ClusterConfig) -> Iterator[Problem]:
+    def unusable(self, config: ClusterConfig, changed: Collection[str]) -> Iterator[Problem]:
         """Yield the files and directories that this server can't use. Blocks."""
-        yield from server_files(config)
+        if unreadable := list(server_files(config)):  # also unchanged ones: the previous settings would not start either
+            yield from unreadable
+            return
         backups = config.server.backups
         directories = {"server.audit.directory": config.server.audit.directory, "server.backups.to": "" if backups.scheme else backups.to}
         for field, directory in directories.items():
-            if directory and (reason := _why_unwritable(Path(directory))):
+            if field in changed and directory and (reason := _why_unwritable(Path(directory))):
                 yield Problem(field, f"can't write to {directory}: {reason}")
 
     def prepare(self, text: str, request: Restart) -> None:
