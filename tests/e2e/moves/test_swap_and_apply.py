@@ -83,7 +83,7 @@ def test_a_class_goes_from_hostpath_to_btrfs_by_the_verb_and_to_image_by_one_lin
     lab.wait_for("the old drivers end", lambda: drivers(lab) == {"image"})
 
 
-def test_apply_adds_and_removes_nodes_and_with_a_kubeconfig_leaves_restarts_to_the_user(make_lab, tmp_path):
+def test_apply_adds_and_removes_nodes_and_swaps_with_only_a_kubeconfig(make_lab, tmp_path):
     nodes = "lab: {nodes: [{name: server, roles: [server]}, {name: %s}]}\n"
     lab, file = make_lab(nodes % "one"), tmp_path / "cluster.yaml"
     file.write_text(nodes % "two")
@@ -97,7 +97,7 @@ def test_apply_adds_and_removes_nodes_and_with_a_kubeconfig_leaves_restarts_to_t
     peers = "network: {parameters: {bgp: {asn: 64512, peers: [{address: 192.0.2.9, asn: 64513, password: hunter2}]}}}\n"
     file.write_text(nodes % "two" + peers + "storage: [{name: plain, backend: hostpath}]")
     done = lab.moorings("apply", "-f", str(file), "--kubeconfig", str(lab.kubeconfig))
-    assert "left to you: restart the agents" in done.stdout
+    assert "applied: network, storage[plain], storage[local]" in done.stderr
     assert [each["metadata"]["name"] for each in lab.get("storageclasses")["items"]] == ["plain"]
     assert list(lab.get("secret", "moorings", "-n", "kube-system")["data"].values()) == [base64.b64encode(b"hunter2").decode()]
     assert "hunter2" not in done.stdout + done.stderr + str(lab.get("configmap", "moorings", "-n", "kube-system"))

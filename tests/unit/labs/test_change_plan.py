@@ -7,8 +7,8 @@ from moorings_core.config.diff import changed_fields
 from moorings_core.config.json_schema import schema
 from moorings_core.operations.apply.change_plan import ApplyMethod, NotChangeable, labels, plan, require_possible
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_labs import apply_changes
 from moorings_labs.layout import Layout, State
+from moorings_labs.lifecycle import lab_site
 
 NODES = "lab: {nodes: [{name: server, roles: [server]}, {name: node-1, memory: 1Gi, labels: {zone: a}}]}"
 PRESENT = ("server", "node-1")
@@ -30,7 +30,7 @@ BEFORE = f"storage: [{{name: local, default: true}}]\n{NODES}"
             ApplyMethod.SWAP,
             "storage[tree]: nothing -> {backend: btrfs,",
         ),
-        (BEFORE.replace("true}", "false}"), ApplyMethod.OBJECT, "storage[local].default: true -> false"),
+        (BEFORE.replace("true}", "false}"), ApplyMethod.SWAP, "storage[local].default: true -> false"),
         (BEFORE.replace("zone: a", "zone: b"), ApplyMethod.OBJECT, "lab.nodes[node-1].labels.zone: a -> b"),
         (
             BEFORE.replace("1Gi", "1536Mi"),
@@ -42,11 +42,16 @@ BEFORE = f"storage: [{{name: local, default: true}}]\n{NODES}"
             ApplyMethod.PORTS,
             "lab.nodes[node-1].ports: [] -> [127.0.0.1:8080:30080/tcp]",
         ),
+        (f"network: {{mtu: 1300}}\n{BEFORE}", ApplyMethod.SWAP, "network.mtu: 0 -> 1300"),
+        (f"services: {{dns: {{upstreams: [192.0.2.1]}}}}\n{BEFORE}", ApplyMethod.SWAP, "services.dns.upstreams"),
+        (f"services: {{dns: {{domain: a.b}}}}\n{BEFORE}", ApplyMethod.NEVER, "resolv.conf"),
+        (f"gateway: {{backend: haproxy}}\n{BEFORE}", ApplyMethod.SWAP, "gateway.backend: none -> haproxy"),
+        (f"cloud: {{parameters: {{password: tide}}}}\n{BEFORE}", ApplyMethod.SWAP, "cloud.parameters.password: nothing -> ..."),
         (f"cloud: {{backend: metal}}\n{BEFORE}", ApplyMethod.SWAP, "cloud.backend: none -> metal"),
         (f"server: {{audit: {{maxSize: 1Gi}}}}\n{BEFORE}", ApplyMethod.SERVER, "server.audit.maxSize: 100Mi -> 1Gi"),
         (
             f"network: {{parameters: {{cloudMetadata: true}}}}\n{BEFORE}",
-            ApplyMethod.AGENTS,
+            ApplyMethod.SWAP,
             "network.parameters.cloudMetadata: nothing -> true",
         ),
         (f"addons: [{{backend: kernels}}]\n{BEFORE}", ApplyMethod.AGENTS, "addons[kernels]: nothing -> {backend: kernels, parameters: {}}"),
@@ -101,9 +106,9 @@ def test_a_change_that_was_interrupted_is_still_to_be_made(tmp_path, monkeypatch
     lab.root.mkdir()
     State("sea", 1, (("server", "100.64.1.10"), ("node-1", "100.64.1.11"))).save(lab)
     lab.cluster_file.write_text(after)
-    assert not apply_changes.planned_changes(lab, after)
+    assert not lab_site.planned_changes(lab, after)
     lab.former_cluster_file.write_text(BEFORE)
-    assert [step.change.path for step in apply_changes.planned_changes(lab, after)] == ["lab.nodes[node-1].labels.zone"]
+    assert [step.change.path for step in lab_site.planned_changes(lab, after)] == ["lab.nodes[node-1].labels.zone"]
 
 
 def test_labels_that_go_are_taken_off():
@@ -131,10 +136,3 @@ def test_fields_have_the_names_of_the_file():
         for part in change.path.split("."):
             assert part in found, change.path
             found = found[part].get("properties", {})
-
-
-@pytest.mark.parametrize("field", ["attach: true", "storageCapacity: false", "driver: x.example.com"])
-@pytest.mark.parametrize(("backend", "method"), [("image", ApplyMethod.NEVER), ("hostpath", ApplyMethod.SWAP)])
-def test_fields_of_a_csi_driver_change_only_with_its_backend(field, backend, method):
-    after = BEFORE.replace("default: true", f"default: true, backend: {backend}, parameters: {{{field}}}")
-    assert {step.method for step in plan(load_text(BEFORE), load_text(after), "lab", PRESENT)} == {method}

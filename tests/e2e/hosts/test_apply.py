@@ -1,0 +1,136 @@
+"""`moorings apply` with nothing but a kubeconfig, on three servers that no supervisor would start again."""
+
+import asyncio
+import json
+import signal
+from pathlib import Path
+
+import pytest
+import yaml
+
+from moorings_core.restarts.messages import CHECK, RESTART
+from moorings_core.server.applied_settings import FILE
+from moorings_labs.cluster import CommandFailed, run
+from moorings_testing import until
+
+from .hosts import POD
+from .three_servers import SERVERS, Load, ThreeServers
+
+pytestmark = [pytest.mark.node, pytest.mark.timeout(300)]
+POLICY = "{apiVersion: audit.k8s.io/v1, kind: Policy, rules: [{level: Metadata}]}"
+
+
+@pytest.fixture(scope="module")
+def servers(tmp_path_factory):
+    cluster = ThreeServers(tmp_path_factory.mktemp("apply"))
+    try:
+        cluster.start()
+        yield cluster
+    finally:
+        cluster.close()
+
+
+@pytest.fixture
+def cluster(servers):
+    yield servers
+    result = moorings(servers, "apply")
+    assert result.returncode == 0, result.stderr
+    assert moorings(servers, "diff").stdout == ""
+
+
+def moorings(cluster, verb, **sections):
+    """Run a verb with the cluster's first file and these additions."""
+    tree = yaml.safe_load((cluster.directory / "cluster.yaml").read_text())
+    file = cluster.directory / "wanted.yaml"
+    file.write_text(json.dumps(tree | {name: tree[name] | fields for name, fields in sections.items()}))
+    return cluster.moorings(verb, "-f", str(file), "--kubeconfig", str(cluster.admin("s1")), check=False)
+
+
+def restarts(result):
+    return [line.strip().partition(" after")[0] for line in result.stderr.splitlines() if ": restarting" in line or ": back" in line]
+
+
+def admits_privileged_pods(cluster, host):
+    try:
+        cluster.hosts.kubectl("--server", f"https://{SERVERS[host]}:6443", "run", "x", "--image=x", "--privileged", "--dry-run=server")
+    except CommandFailed as refusal:
+        if "PodSecurity" not in str(refusal):
+            raise
+        return False
+    return True
+
+
+def seccomp_of_a_new_pod(hosts, name):
+    hosts.kubectl("apply", "-f", "-", stdin=POD.replace("name: one", f"name: {name}"))
+    hosts.kubectl("wait", "--for=condition=Ready", f"pod/{name}", "--timeout=60s")
+    return hosts.kubectl("exec", name, "--", "grep", "Seccomp_filters", "/proc/1/status").split()[1]
+
+
+async def test_processes_restart_one_at_a_time_under_load_and_keep_their_settings(cluster):
+    wanted = {"server": {"podSecurity": {"enforce": "privileged"}}, "kubelet": {"seccompDefault": True}}
+    filters = int(seccomp_of_a_new_pod(cluster.hosts, "before"))
+    assert not admits_privileged_pods(cluster, "s2")
+    async with Load([cluster.client(host) for host in SERVERS], "apply", rate=10).running():
+        result = await asyncio.to_thread(moorings, cluster, "apply", **wanted)
+    assert result.returncode == 0, result.stderr
+    titles = [*(f"server {address}" for address in SERVERS.values()), "node-1"]
+    assert restarts(result) == [f"{title}: {event}" for title in titles for event in ("restarting", "back")]
+    assert all(admits_privileged_pods(cluster, host) for host in SERVERS)
+    assert int(seccomp_of_a_new_pod(cluster.hosts, "after")) == filters + 1
+    assert cluster.hosts.kubectl("get", "pod", "before", "-o", "jsonpath={..restartCount}") == "0"
+
+    cluster.send("s2", signal.SIGKILL, ["server"])
+    cluster.start_server("s2")
+    cluster.hosts.kubectl_until("ok", "--server", f"https://{SERVERS['s2']}:6443", "get", "--raw", "/readyz")
+    assert admits_privileged_pods(cluster, "s2"), "although its --config is unchanged"
+    assert moorings(cluster, "apply", **wanted).stdout == "the cluster is as the file says\n"
+
+
+def test_paths_are_judged_by_the_machine_that_uses_them(cluster):
+    refused = moorings(cluster, "apply", server={"audit": {"directory": "/proc/audit"}})
+    assert refused.returncode == 1
+    assert f"server {SERVERS['s3']}: server.audit.directory: can't write to /proc/audit" in refused.stderr
+
+    only_on_the_node = "/run/containerd/providers"
+    kubelet = {"imageCredentialProviderConfig": f"{only_on_the_node}/all.yaml", "imageCredentialProviderBinDir": only_on_the_node}
+    refused = moorings(cluster, "apply", kubelet=kubelet)
+    assert refused.returncode == 1
+    assert "node-1: kubelet.imageCredentialProviderConfig: the file" in refused.stderr
+    assert moorings(cluster, "diff").returncode == 0, "nothing was changed"
+
+    providers = "{apiVersion: kubelet.config.k8s.io/v1, kind: CredentialProviderConfig, providers: []}"
+    shell = f"mkdir {only_on_the_node} && cat > {only_on_the_node}/all.yaml"
+    run(["nsenter", "--target", str(cluster.hosts.agent()), "--mount", "--", "sh", "-c", shell], stdin=providers)
+    assert not Path(only_on_the_node).exists()
+    assert restarts(moorings(cluster, "apply", kubelet=kubelet)) == ["node-1: restarting", "node-1: back"]
+
+
+async def test_a_server_that_cannot_start_falls_back_and_no_other_is_restarted(cluster):
+    policy = cluster.directory / "policy.yaml"
+    policy.write_text(POLICY)
+    wanted = {"audit": {"policy": str(policy)}}
+    applying = asyncio.create_task(asyncio.to_thread(moorings, cluster, "apply", server=wanted))
+    record = cluster.data("s1") / FILE
+    await until(lambda: record.exists() and policy.name in record.read_text(), "the server has passed its last check", timeout=90)
+    policy.unlink()
+    result = await applying
+    assert (result.returncode, restarts(result)) == (1, [f"server {SERVERS['s1']}: restarting"])
+    assert "No such file or directory; it runs with its previous settings again" in result.stderr
+    assert "applied: the stored settings\nnot completed: restarts" in result.stderr
+    assert "server.audit.policy: the stored value is not in use on server" in moorings(cluster, "diff", server=wanted).stdout
+
+    policy.write_text(POLICY)
+    assert len(restarts(moorings(cluster, "apply", server=wanted))) == 2 * len(SERVERS)
+    policy.unlink()
+    refused = moorings(cluster, "apply", server=wanted | {"podSecurity": {"warn": "restricted"}})
+    assert (refused.returncode, restarts(refused)) == (1, []), "neither the new settings nor the previous ones would start"
+
+
+def test_the_right_to_edit_config_maps_restarts_nothing(cluster):
+    kubectl = cluster.hosts.kubectl
+    kubectl("-n", "kube-system", "create", "rolebinding", "editor", "--clusterrole=edit", "--user=editor")
+    annotate = ("--as=editor", "-n", "kube-system", "annotate", "configmap", "moorings")
+    kubectl(*annotate, "example.com/note=allowed")
+    for key in (CHECK, RESTART):
+        with pytest.raises(CommandFailed, match="requires the verb escalate"):
+            kubectl(*annotate, f'{key}={{"id": "1", "process": "node/node-1"}}')
