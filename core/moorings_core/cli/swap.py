@@ -12,7 +12,7 @@ import click
 from moorings_core.terminal.progress import say
 from moorings_core.terminal.signals import ended_by_signals
 
-from .cluster_options import ChosenCluster, with_cluster
+from .cluster_options import ChosenCluster, Verb, with_cluster
 from .options import DRY_RUN
 from .swap_options import PARAMETERS, WAIT, checked_seconds, parameter_patch, timeout_option
 from .swap_storage import storage
@@ -66,6 +66,10 @@ def _swap_verb(name: str, default_timeout: float) -> Callable[[Callable[..., Spe
     return register
 
 
+def _drain_option(default: float, meaning: str) -> Callable[[Verb], Verb]:
+    return click.option("--drain", default=default, show_default=True, callback=checked_seconds, help=meaning)
+
+
 @_swap_verb("network", 60.0)
 @click.option("--mtu", metavar="BYTES|auto", help="the MTU of pods, also of running ones")
 @click.option("--force", is_flag=True, help="skip the probes of a transport; with external: restart pods that have no controller")
@@ -110,19 +114,14 @@ def dns(
 
 
 @_swap_verb("gateway", 120.0)
-def gateway() -> Spec:
+@_drain_option(3.0, "seconds for which the old gateway still takes connections")
+def gateway(drain: float) -> Spec:
     """Swap what serves Ingresses and Gateways. Example: moorings swap gateway haproxy -p accessLog=false"""
-    return {"port": "gateway"}
+    return {"port": "gateway", "options": {"drainSeconds": drain}}
 
 
 @_swap_verb("cloud", 900.0)
-@click.option(
-    "--drain",
-    default=30.0,
-    show_default=True,
-    callback=checked_seconds,
-    help="seconds for which a Service keeps its old address after the new one serves",
-)
+@_drain_option(30.0, "seconds for which a Service keeps its old address after the new one serves")
 def cloud(drain: float) -> Spec:
     """Move all load balancers to another cloud. Each Service has both addresses until the new one serves.
 
