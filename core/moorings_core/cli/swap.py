@@ -114,7 +114,7 @@ def dns(
 
 
 @_swap_verb("gateway", 120.0)
-@_drain_option(3.0, "seconds for which the old gateway still takes connections")
+@_drain_option(3.0, "seconds that load balancers have to leave ports that close")
 def gateway(drain: float) -> Spec:
     """Swap what serves Ingresses and Gateways. Example: moorings swap gateway haproxy -p accessLog=false"""
     return {"port": "gateway", "options": {"drainSeconds": drain}}

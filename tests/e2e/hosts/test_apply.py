@@ -3,6 +3,7 @@
 import asyncio
 import json
 import signal
+import socket
 from pathlib import Path
 
 import pytest
@@ -14,7 +15,7 @@ from moorings_labs.cluster import CommandFailed, run
 from moorings_testing import until
 
 from .hosts import POD
-from .three_servers import SERVERS, Load, ThreeServers
+from .three_servers import SERVERS, ThreeServers
 
 pytestmark = [pytest.mark.node, pytest.mark.timeout(300)]
 POLICY = "{apiVersion: audit.k8s.io/v1, kind: Policy, rules: [{level: Metadata}]}"
@@ -50,6 +51,11 @@ def restarts(result):
     return [line.strip().partition(" after")[0] for line in result.stderr.splitlines() if ": restarting" in line or ": back" in line]
 
 
+def is_listening(host):
+    with socket.socket() as probe:
+        return probe.connect_ex((SERVERS[host], 6443)) == 0
+
+
 def admits_privileged_pods(cluster, host):
     try:
         cluster.hosts.kubectl("--server", f"https://{SERVERS[host]}:6443", "run", "x", "--image=x", "--privileged", "--dry-run=server")
@@ -66,13 +72,18 @@ def seccomp_of_a_new_pod(hosts, name):
     return hosts.kubectl("exec", name, "--", "grep", "Seccomp_filters", "/proc/1/status").split()[1]
 
 
-async def test_processes_restart_one_at_a_time_under_load_and_keep_their_settings(cluster):
+async def test_processes_restart_one_at_a_time_and_keep_their_settings(cluster):
     wanted = {"server": {"podSecurity": {"enforce": "privileged"}}, "kubelet": {"seccompDefault": True}}
     filters = int(seccomp_of_a_new_pod(cluster.hosts, "before"))
     assert not admits_privileged_pods(cluster, "s2")
-    async with Load([cluster.client(host) for host in SERVERS], "apply", rate=10).running():
-        result = await asyncio.to_thread(moorings, cluster, "apply", **wanted)
+    applying = asyncio.create_task(asyncio.to_thread(moorings, cluster, "apply", **wanted))
+    outages = set()
+    while not applying.done():
+        outages.add(tuple(host for host in SERVERS if not is_listening(host)))
+        await asyncio.wait([applying], timeout=0.2)
+    result = applying.result()
     assert result.returncode == 0, result.stderr
+    assert outages == {(), ("s1",), ("s2",), ("s3",)}
     titles = [*(f"server {address}" for address in SERVERS.values()), "node-1"]
     assert restarts(result) == [f"{title}: {event}" for title in titles for event in ("restarting", "back")]
     assert all(admits_privileged_pods(cluster, host) for host in SERVERS)
