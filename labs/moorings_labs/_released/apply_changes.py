@@ -21,10 +21,10 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Object
 from moorings_core.swaps.stored_file import read_file
 from moorings_core.terminal.progress import say
+from moorings_labs._released.storage.class_swap import StorageSwap
 from moorings_labs.lab import Lab
 from moorings_labs.lifecycle.lab_site import LabSite
 from moorings_labs.lifecycle.lab_site import planned_changes as planned_changes
-from moorings_labs._released.storage.class_swap import StorageSwap
 
 DRAIN_SECONDS = LabSite.drain_seconds
 

@@ -7,6 +7,7 @@ import click
 
 from moorings_core.cli.node import node
 from moorings_core.cli.options import OUTPUT, WAIT
+from moorings_labs._released.swap_commands import swap, swap_network_command, swap_proxy_command, swap_store_command
 from moorings_labs.cli.doctor import doctor_command
 from moorings_labs.cli.down import down
 from moorings_labs.cli.exec import exec_
@@ -16,7 +17,6 @@ from moorings_labs.cli.load import load
 from moorings_labs.cli.logs import logs
 from moorings_labs.cli.node import poweroff, start
 from moorings_labs.cli.status import status
-from moorings_labs.cli.swap import swap, swap_network_command, swap_proxy_command, swap_store_command
 from moorings_labs.cli.up import up
 from moorings_labs.cli.verify import verify
 

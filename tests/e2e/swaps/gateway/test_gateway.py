@@ -10,14 +10,14 @@ from http.client import HTTPConnection
 from pathlib import Path
 
 import pytest
-from tests.e2e.gateway.test_lab import may_read_fragments
-from tests.e2e.lab import places
-from tests.packages import install
 
 from moorings_core.client.http import HttpClient
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.swaps.requests import SwapRefused, SwapTimeout, run_swap
 from moorings_labs import leak_check
+from tests.e2e.gateway.test_lab import may_read_fragments
+from tests.e2e.lab import places
+from tests.packages import install
 
 from . import traffic
 

@@ -1,4 +1,4 @@
-"""The API of the cluster that a verb means: a lab's, or that of a kubeconfig."""
+"""`moorings_labs.cli.connection`: the API of the cluster that a verb means."""
 
 from __future__ import annotations
 
@@ -13,11 +13,6 @@ if TYPE_CHECKING:
     from moorings_core.ports.client import Client
 
 KUBECONFIG = cluster_options.KUBECONFIG
-
-
-def hosts_kubeconfig(lab: str | None, given: Path | None) -> Path | None:
-    """Return the kubeconfig if a verb means a cluster on hosts."""
-    return ChosenCluster(lab, given).hosts_kubeconfig()
 
 
 def kubeconfig_of(lab: str | None, given: Path | None) -> Path:

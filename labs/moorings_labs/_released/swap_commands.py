@@ -1,4 +1,4 @@
-"""`moorings swap`: other backends for a running cluster."""
+"""`moorings_labs.cli.swap`: the verbs of `moorings swap`."""
 
 from __future__ import annotations
 
