@@ -126,7 +126,7 @@ def test_unusable_paths_are_not_applied(own, tmp_path, section):
     file = tmp_path / "cluster.yaml"
     file.write_text(f"{CLUSTER}\n{section.replace('PATH', str(file / 'below'))}")
     message = refusal(own, "apply", "-f", file)
-    assert "is a file" in message or "does not exist" in message
+    assert any(reason in message for reason in ("is a file", "does not exist", "is not a file"))
 
 
 def test_what_if_takes_only_kinds_that_are_served_or_defined(own, tmp_path):

@@ -13,7 +13,7 @@ NODES = "lab: {nodes: [{name: server, roles: [server]}, {count: 2}]}\n"
 FIRST = "storage: [{name: local, backend: hostpath, default: true}]\n" + NODES
 LAST = """
 network: {backend: routed}
-services: {dns: {allowMetricsFrom: [192.0.2.0/24]}}
+kubelet: {containerLogMaxFiles: 7}
 storage: [{name: local, backend: image, default: true, parameters: {fsType: ext4}}]
 """
 EPHEMERAL = """

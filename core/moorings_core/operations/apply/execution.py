@@ -132,20 +132,22 @@ class Execution:
         say("restarts:")
         unsettled = await self._restarts.take_over()
         processes = await self._restarts.check(self._plan.text)
+        # Processes that report nothing are taken to lack what the others lack.
+        changed = {step.change.path for step in self._plan.changes} | {path for process in processes for path in process.outdated}
         left: list[Process] = []
         for process in sorted(processes, key=lambda process: process.id != unsettled):  # one that may be broken is repaired first
             # The node may have been switched off or restarted while others had their turn.
             present = await find_process(self._client, process.id) if process.outdated else process
-            if present is not None and not await self._restart(present):
+            if present is not None and not await self._restart(present, changed):
                 left.append(present)
         for method, advice in ON_HOSTS.items():
             if titles := [process.title for process in left if process.is_server is (method is ApplyMethod.SERVER)]:
                 self._show(f"left to you: {advice}: {', '.join(titles)}")
         return "partly left to you" if left else None
 
-    async def _restart(self, process: Process) -> bool:
+    async def _restart(self, process: Process, changed: set[str]) -> bool:
         """Bring a process up to date if it needs that; return False if the user has to."""
-        paths = [step.change.path for step in self._plan.changes if is_within(step.change.path, process.sections)]
+        paths = [path for path in changed if is_within(path, process.sections)]
         if process.outdated:
             await self._restarts.restart(process)
         if not paths:
