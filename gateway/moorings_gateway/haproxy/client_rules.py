@@ -34,6 +34,11 @@ FORWARDED = f"""\
   http-request deny deny_status 400 if {{ src -f {TRUSTED} }} !{{ var(req.origin) -m found }}
   http-request set-src var(req.origin)
 """
+CONNECTION = """\
+  http-request del-header connection unless { req.hdr(connection) -i upgrade }
+  http-request replace-header connection .* upgrade
+"""
+"""HAProxy passes on the names in Connection, and a proxy behind it would drop those headers, the gateway's too. Source: RFC 9110, 7.6.1"""
 UNUSUAL_NAMES = "^proxy$|[^a-z0-9-]"
 LOOKALIKES = "^proxy$|^(?=.*[^a-z0-9-])x.(forwarded.|real.ip$|scheme$)"
 """CGI-style servers read X_Forwarded_For as X-Forwarded-For, and Proxy as the variable HTTP_PROXY"""
@@ -79,7 +84,7 @@ class ClientPolicy:
     def request_rules(self, frontend: Frontend, scheme: str) -> str:
         """Return the rules that check a request and tell the endpoint about its client."""
         is_ingress = frontend.get("ingress", False)
-        rules = RAW_BYTES * is_ingress + HOST
+        rules = RAW_BYTES * is_ingress + HOST + CONNECTION
         port = str(frontend["port"])
         scheme_sample = f"var(txn.scheme,{scheme})"
         if self.trusted_proxies:

@@ -218,3 +218,17 @@ async def test_metrics_by_route(world):
 
     await until(lambda: of("counted")[3], timeout=5)
     assert [of(each)[:3] for each in ("counted", "closed", "nowhere")] == [[4, 1, 1], [1, 1, 0], [1, 0, 1]]
+
+
+async def test_a_rewrite_does_not_leave_its_target(world):
+    files = rule("files.test", ("ImplementationSpecific", "/files(.*)", "a"))
+    await world.apply(ingress("files", files, annotations={"rewrite-target": "/public/$1"}))
+    paths = "/files../admin", "/files%2e%2e/admin", "/files..", "/files..a/b..", "/files/a/../b"
+    assert [await world.who(f"http://files.test{path}") for path in paths] == [400, 400, 400, "a", "a"]
+
+
+async def test_a_client_cannot_have_the_next_proxy_drop_the_gateways_headers(world):
+    await world.apply(ingress("hops"))
+    for headers in ({"connection": "x-real-ip"}, {"connection": "Upgrade, x-real-ip", "upgrade": "other"}):
+        seen = (await world.request("http://hops.test/", headers=headers)).json()["headers"]
+        assert seen.get("connection") == ("upgrade" if "upgrade" in headers else None)

@@ -40,6 +40,8 @@ end
 
 local function rewrite_target(txn, request, template)
   local path, query = rewritten(txn, request, template)
+  -- "/files(.*)" captures "../admin" of the normal path /files../admin, which would lead out of the target's directory.
+  if ("/" .. path .. "/"):find("/../", 1, true) and not template:find("/..", 1, true) then return 400 end
   local origin = txn.sf:url():match("^%a+://[^/?]*") or ""
   assert(txn.http:req_set_uri(origin .. (path:sub(1, 1) == "/" and "" or "/") .. path .. query), "the rewritten URL is too long")
 end
@@ -100,7 +102,7 @@ local STEPS = {
   { "rewrite", function(txn, request, rewrite)
     if rewrite.hostname then txn.http:req_set_header("host", rewrite.hostname) end
     if rewrite.path then assert(txn.http:req_set_path(responses.modified_path(request, rewrite.path)), "the new path is too long") end
-    if rewrite.template then rewrite_target(txn, request, rewrite.template) end
+    if rewrite.template then return rewrite_target(txn, request, rewrite.template) end
   end },
   { "requestHeaders", function(txn, _, filter) responses.modify(txn.http, "req", filter) end },
   { "mirrors", function(txn, request, mirrors)
