@@ -1,5 +1,6 @@
 """The resources of Ingress and the Gateway API, and the names of moorings' own labels and annotations."""
 
+from moorings_core.ports.gateway import SERVED_PORTS
 from moorings_core.ports.objects import Object, Resource
 
 GROUP = "gateway.networking.k8s.io"
@@ -16,8 +17,6 @@ ROLES = Resource("rbac.authorization.k8s.io", "v1", "roles", "Role", True)
 PREFIX = "gateway.moorings.dev/"
 FRAGMENT = f"{PREFIX}fragment"
 """The type of the Secrets that hold fragments"""
-SERVED_PORTS = f"{PREFIX}served-ports"
-"""Annotation of a Node: the node ports on which its data plane listens, separated by commas"""
 
 
 def served_ports(node: Object) -> set[int]:

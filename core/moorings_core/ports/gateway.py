@@ -21,8 +21,10 @@ LOCAL_CA = "local-ca"
 """The ConfigMap in NAMESPACE with the certificate of the CA that issues for labs, if the backend has one"""
 RUN_DIRECTORY = "gateway"
 """Below a node's `run`: the files of the data plane. While it exists, `none` calls `clean_up(directory)` of each backend that has one"""
+SERVED_PORTS = "gateway.moorings.dev/served-ports"
+"""Annotation of a Node: the node ports on which its data plane listens, separated by commas"""
 Parameters = Mapping[str, Any]
-"""Of a backend. `nodeSelector` and `nodePorts` mean the same for all that have them"""
+"""Of a backend. `nodeSelector`, `nodePorts`, `address` and `serviceAnnotations` mean the same for all that have them"""
 
 
 def selects(parameters: Parameters, labels: Mapping[str, str]) -> bool:
@@ -64,6 +66,9 @@ class SwappableNode(Component, Protocol):
 
     async def probe(self) -> None:
         """During `run`: send a request through the data plane."""
+
+    async def drained(self) -> None:
+        """During `run`: wait, for a bounded time, until no new connections come to the ports that only the standby choice has."""
 
     async def try_out(self) -> None:
         """Instead of `run`, in a context with a loopback address: start the data plane and send a request through it."""

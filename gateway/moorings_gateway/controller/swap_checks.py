@@ -10,10 +10,9 @@ from moorings_core.client.paging import pages_of
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SECRETS, SERVICES
 from moorings_core.component_helpers.node_conditions import is_ready
 from moorings_core.ports.client import Client
-from moorings_core.ports.dns import SERVICE_NAME
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.gateway import INGRESS_SERVICE, NAMESPACE, Parameters, selects
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, key_of
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.values.names import label_key
 from moorings_gateway import model
@@ -23,7 +22,9 @@ from moorings_gateway.resources import FRAGMENT, served_ports
 from . import pem
 from .conditions import status_of
 from .load_balancer import MANAGED_BY
-from .ownership import NODE_PORTS, PARAMETERS, digest_of
+from .ownership import NODE_PORTS, PARAMETERS, digest_of, owner_of
+from .provenance import is_genuine
+from .shard_work import SLICES
 
 DESCRIBE = f"kubectl describe service -n {NAMESPACE} {INGRESS_SERVICE}"
 
@@ -52,13 +53,24 @@ async def awaited(client: Client, parameters: Parameters, nodes: Sequence[Object
     addresses = [parse_address(entry.get("ip", "")) for entry in (status_of(services[0]).get("loadBalancer") or {}).get("ingress") or ()]
     if (address := parameters.get("address")) and parse_address(address) not in addresses:
         return f"the load balancer to get the address {address} (see `{DESCRIBE}`)"
+    return await _unrouted(client, parameters, nodes, services[0])
+
+
+async def _unrouted(client: Client, parameters: Parameters, nodes: Sequence[Object], service: Object) -> str:
+    unselected = {node["metadata"]["name"] for node in nodes if not selects(parameters, node["metadata"].get("labels") or {})}
     listed = set()
-    async for piece in pages_of(client, ENDPOINT_SLICES, NAMESPACE, labels="=".join(MANAGED_BY)):
-        if piece["metadata"]["labels"].get(SERVICE_NAME) == INGRESS_SERVICE:
-            ready = (endpoint for endpoint in piece["endpoints"] if endpoint["conditions"]["ready"])
-            listed |= {(endpoint["nodeName"], piece["ports"][0]["port"]) for endpoint in ready}
+    async for piece in pages_of(client, ENDPOINT_SLICES, labels="=".join(MANAGED_BY)):
+        owner = owner_of(piece) if piece["metadata"].get("annotations") else None
+        if owner is None or owner.reconciler != SLICES or not is_genuine(ENDPOINT_SLICES, piece):
+            continue
+        ready = {endpoint.get("nodeName") for endpoint in piece.get("endpoints") or () if endpoint.get("conditions", {}).get("ready")}
+        numbers = [port.get("port") for port in piece.get("ports") or ()]
+        if ready & unselected or any(number not in port_range(parameters) for number in numbers):
+            return f"the EndpointSlice {key_of(piece)} to leave the former nodes and ports"
+        if owner.key == key_of(service):
+            listed |= {(name, number) for name in ready for number in numbers}
     for node in filter(served_ports, _serving(nodes, parameters)):
-        if any((node["metadata"]["name"], port["targetPort"]) not in listed for port in services[0]["spec"]["ports"]):
+        if any((node["metadata"]["name"], port["targetPort"]) not in listed for port in service["spec"]["ports"]):
             return f"{node['metadata']['name']} to become an endpoint (see `{DESCRIBE}`)"
     return ""
 

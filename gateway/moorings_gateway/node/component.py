@@ -16,15 +16,15 @@ from moorings_core.client.shared_informer import SharedInformer
 from moorings_core.log import get_logger
 from moorings_core.monitoring import metrics
 from moorings_core.ports.errors import MooringsError
-from moorings_core.ports.gateway import Parameters, SwappableNode, selects
+from moorings_core.ports.gateway import SERVED_PORTS, Parameters, SwappableNode, selects
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object
 from moorings_core.supervise import until
 from moorings_gateway import model
 from moorings_gateway.parameters import port_range
-from moorings_gateway.resources import SERVED_PORTS
 from moorings_gateway.routing_table import Changes, RoutingTable
 
+from .arrivals import until_quiet
 from .data_plane import DataPlane, HandsOver, internal_ranges
 from .endpoints import Endpoints
 from .feed import SYNC_SECONDS, Feed
@@ -94,6 +94,13 @@ class GatewayNode:
         """Send requests through the running data plane. Raises ProbeFailed."""
         if self._feed and self._is_selected_by(self._parameters):
             await probe(self._feed, self._context.addresses[0], self._parameters)
+
+    async def drained(self) -> None:
+        """Wait until load balancers and service proxies have left the ports that close next."""
+        frontends = self._feed.frontends.values() if self._feed else ()
+        staying = {frontend["nodePort"] for frontend in frontends} if self._is_selected_by(self._parameters) else set()
+        if closing := {port for frontend in frontends for port in model.node_ports(frontend)} - staying:
+            await until_quiet(closing)
 
     async def try_out(self) -> None:
         """Start the data plane with all routes and send requests through it. Raises ProbeFailed, and what the data plane raises."""

@@ -4,14 +4,18 @@ import asyncio
 
 import pytest
 
+from moorings_core import problems
+from moorings_core.api.bootstrap import create_missing
 from moorings_core.client.events import EventRecorder
-from moorings_core.client.resources import EVENTS, LEASES, NODES
+from moorings_core.client.resources import CONFIG_MAPS, EVENTS, LEASES, NODES
 from moorings_core.kubelet import node_events
 from moorings_core.kubelet import node_status as nodes
 from moorings_core.kubelet.node_status import NodeFacts, NodeStatus
 from moorings_core.ports.cluster import Timing
 from moorings_core.ports.runtime import Conditions, RuntimeUnreachable
-from moorings_testing import until
+from moorings_core.swaps.stored_file import edit_file
+from moorings_testing import config_map, until
+from moorings_testing.contracts.node_client import NodeClient
 
 
 class Runtime:
@@ -192,3 +196,14 @@ async def test_an_agent_serves_a_node_that_an_administrator_creates_again(client
     await status.report(ask=True)
     await status._renew_once()
     assert (await ready(client), len(await items(client, LEASES, "kube-node-lease"))) == ("True", 1)
+
+
+async def test_an_agent_starts_although_a_new_label_is_refused(api, status, tmp_path):
+    await create_missing(api.client, [(CONFIG_MAPS, config_map("moorings", namespace="kube-system"))])
+    await edit_file(api.client, lambda _: "gateway: {backend: haproxy, parameters: {nodeSelector: {edge: a}}}")
+    own = NodeClient(api, "n")
+    facts = NodeFacts("n", ("192.0.2.1",), {"edge": "a"}, tmp_path)
+    node = await NodeStatus(own, facts, Runtime(), Timing(), lambda: "", EventRecorder(own, "kubelet", "n")).register()
+    problem = problems.current()["labels"]
+    problems.clear("labels")
+    assert "edge" not in node["metadata"]["labels"] and "kubectl label" in problem

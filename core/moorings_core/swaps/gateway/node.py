@@ -19,8 +19,8 @@ from moorings_core.kernel import sysctl
 from moorings_core.log import get_logger
 from moorings_core.ports.backend import Component
 from moorings_core.ports.cluster import GatewayConfig
-from moorings_core.ports.errors import ApiError, first_cause, reason_of
-from moorings_core.ports.gateway import RUN_DIRECTORY, SwappableNode, selects
+from moorings_core.ports.errors import ApiError, MooringsError, first_cause, reason_of
+from moorings_core.ports.gateway import RUN_DIRECTORY, SERVED_PORTS, SwappableNode, selects
 from moorings_core.ports.node import NodeContext
 from moorings_core.supervise import supervise, until
 from moorings_core.swaps.backend_swap import SwapFailed
@@ -111,6 +111,8 @@ class GatewaySwap:
             await self._unless_failed(active.listening(assignment.active.parameters))
             if stage is Stage.VERIFY:
                 await self._unless_failed(active.probe())
+            if stage in (Stage.VERIFY, Stage.REVERT):
+                await active.drained()
         elif stage is Stage.VERIFY and self._failure:
             raise SwapFailed(self._failure)
 
@@ -122,6 +124,9 @@ class GatewaySwap:
         previous = self._swappable(self._directory)
         if previous and isinstance(component, SwappableNode):
             component.succeed(previous)
+        if self._journal.entries and choice.backend != "none":
+            with suppress(OSError):  # an older kernel
+                sysctl.ensure("net/ipv4/tcp_migrate_req", 1)
         await self._end_component()
         self._journal.add(directory, choice)
         self._components[directory] = component
@@ -146,11 +151,18 @@ class GatewaySwap:
                     self._components[directory] = await self._create(self._journal.entries[directory], directory)
             active = self._swappable(self._directory)
             if active and directory != TRIAL and self._swappable(directory):
-                with suppress(*(Exception,) * is_forced):
+                try:
                     await self._unless_failed(active.listening(self._journal.entries[self._directory].parameters))
-                with suppress(FileNotFoundError):
-                    sysctl.ensure("net/ipv4/tcp_migrate_req", 1)
+                except MooringsError:
+                    if not is_forced:
+                        raise
+            if self._choice and self._choice.backend == "none":
+                await self._clear_served_ports()
             await self._withdraw(directory)
+
+    async def _clear_served_ports(self) -> None:
+        with suppress(ApiError, OSError):  # the next gateway rewrites them
+            await self._context.client.patch(NODES, self._context.name, "", {"metadata": {"annotations": {SERVED_PORTS: None}}})
 
     async def _withdraw(self, directory: str) -> None:
         backend = self._journal.entries[directory].backend

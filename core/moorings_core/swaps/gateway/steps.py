@@ -14,9 +14,11 @@ from moorings_core.swaps.directives import Stage
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import Steps
 
+from .address_trial import end_trial, try_address
+
 POLL_SECONDS = 0.25
 DRAIN_SECONDS = 3.0
-"""For service proxies and load balancers to follow the EndpointSlices; they don't report that"""
+"""For service proxies and load balancers to follow the EndpointSlices; nodes see that only while there is traffic"""
 REVERT_SECONDS = 30.0
 
 
@@ -35,6 +37,11 @@ class GatewaySteps(Steps):
             await run.note(f"{run.target.backend} has no hand-over: requests may fail while it starts, and none verifies it")
         if run.target.backend != "none" and (await run.config(run.target)).cloud.backend == "none":
             await run.note("the cluster has no cloud, so Ingresses and Gateways get no address: see `moorings swap cloud`")
+
+    async def prepare(self, run: SwapRun) -> None:
+        """Try the address and the data planes, and open the target's ports."""
+        await try_address(run)
+        await super().prepare(run)
 
     async def verify(self, run: SwapRun) -> None:
         """Wait for the controller, then send a request through each node."""
@@ -56,6 +63,7 @@ class GatewaySteps(Steps):
             await _drain(run)
             await run.remember(reverted=True)
         await super().roll_back(run)
+        await end_trial(run)
 
 
 async def _controller(run: SwapRun, choice: Choice) -> SwappableController | None:

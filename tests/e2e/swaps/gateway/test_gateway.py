@@ -125,12 +125,14 @@ def test_a_bad_choice_is_refused_or_rolled_back(shop):
         ):
             with pytest.raises(SwapRefused, match=message):
                 swap(shop, backend, **parameters)
+        with pytest.raises(SwapTimeout, match=r"192\.0\.2\.1"):
+            swap(shop, "haproxy", seconds=8, address="192.0.2.1")
     with pytest.raises(SwapRefused, match=r"404.*taken back"):
         swap(shop, "skiff", fault="in-service")
-    with pytest.raises(SwapTimeout, match=r"192\.0\.2\.1"):
-        swap(shop, "haproxy", seconds=20, address="192.0.2.1")
     shop.wait_for("the shop", lambda: seen_by_pod(shop))
     assert (address(shop), listeners(shop, "node-1")) == (before, [28000, 28001])
+    swap(shop, "haproxy", address=places.layout(shop).address(222))
+    assert address(shop).endswith(".222") and len(shop.get("services", *SERVICE[2:])["items"]) == 1
 
 
 @pytest.mark.parametrize("victim", ["agent", "server"])

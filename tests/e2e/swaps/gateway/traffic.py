@@ -64,8 +64,8 @@ def without_failure(address):
     started = time.monotonic()
     with _in_thread(clients.run):
         yield
-    print(f"{dict(clients.counts)} in {time.monotonic() - started:.0f} s")
-    assert not clients.failures, f"{len(clients.failures)} failed: {Counter(clients.failures)}"
+    print(f"{dict(clients.counts)} in {time.monotonic() - started:.0f} s; failed: {dict(Counter(clients.failures))}")
+    assert not clients.failures
     assert clients.counts.keys() == {"kept", "new", "idle", "websocket"}
 
 
