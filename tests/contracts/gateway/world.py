@@ -184,9 +184,10 @@ async def started(**parameters):
         for name in ("a", "b", "mark"):
             await world.service(name)
         stack.push_async_callback(_end_haproxy, directory)
-        node = component.GatewayNode(world.context, world.parameters, world.data_plane)
-        for each in (world.controller, node):
-            stack.push_async_callback(_cancel, asyncio.create_task(each.run()))
+        world.node = component.GatewayNode(world.context, world.parameters, world.data_plane)
+        world.tasks = [asyncio.create_task(part.run()) for part in (world.controller, world.node)]
+        for task in world.tasks:
+            stack.push_async_callback(_cancel, task)
         await until(lambda: _listens(world.https), "HAProxy listens", timeout=30)
         await world.settled()
         yield world
