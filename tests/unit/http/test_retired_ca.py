@@ -7,7 +7,7 @@ from contextlib import suppress
 import pytest
 import uvloop
 
-from moorings_core.http.http2.frames import PREFACE
+from moorings_core.http.http2.bounded import PREFACE
 from moorings_core.http.message import Response
 from moorings_core.http.server import HttpServer
 from moorings_core.http.tls import serving_context
