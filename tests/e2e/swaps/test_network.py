@@ -182,6 +182,21 @@ def test_an_agent_is_killed_in_each_stage(net, spec):
     assert "mtu 1400" in inside(net.pods[1], "ip", "link", "show", "eth0")
 
 
+def test_pods_are_not_cut_off_while_their_agent_is_away_for_longer_than_its_lease(net):
+    agent = places.agent_pid(net.lab, "node-2")
+
+    def resume(status):
+        if status.get("waitingFor") == "node-2 to be Ready again":
+            os.kill(agent, signal.SIGCONT)
+
+    with net.lossless():
+        os.kill(agent, signal.SIGSTOP)
+        try:
+            assert net.swap(progress=resume, parameters={"port": 4789})["nodes"] == "3/3"
+        finally:
+            os.kill(agent, signal.SIGCONT)
+
+
 def test_an_agent_is_killed_in_each_stage_of_a_rollback(net):
     progress, stages = in_each_stage(lambda stage: kill_agent(net))
     with net.dropping(POD_SOURCES), net.lossless(), pytest.raises(SwapRefused, match="does not pass over routed"):

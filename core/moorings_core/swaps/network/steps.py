@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import asyncio
 import secrets
 import time
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import replace
+from datetime import datetime
+from typing import Any
 
 from moorings_core.component_helpers.node_conditions import is_ready
 from moorings_core.pod_network.announcements import view_of
@@ -22,6 +25,8 @@ from .probe_results import ROUND, UNPROBED, ProbeResult
 
 FAILING_ROUNDS = 3
 """A restarting agent leaves probes unanswered in two rounds at most: the second one waits for its report"""
+RETURN_SECONDS = 30.0
+"""How long a node that is no longer Ready is still awaited"""
 ADVICE = "Check the firewalls, source address checks and MTU between these nodes"
 
 
@@ -80,6 +85,19 @@ class NetworkSteps(Steps):
         is_needed = (any(name in view_of(other).sends for other in run.nodes.items.values()) for name in leftovers)
         return Report() if all(is_needed) else None
 
+    async def on_nodes(self, run: SwapRun, stage: Stage, detail: Mapping[str, Any] | None = None) -> Mapping[str, Report]:
+        """Also wait for nodes that were Ready a moment ago: if only the agent is restarting, the next stage would cut its pods off."""
+        while True:
+            reports = await super().on_nodes(run, stage, detail)
+            awaited = [key.name for key, node in run.nodes.items.items() if key.name not in reports and _may_return(node)]
+            if not awaited or stage in (Stage.CHECK, Stage.RETIRE, Stage.DISCARD) or run.options.get("force"):
+                return reports
+            await run.waiting_for(f"{some(awaited)} to be Ready again")
+            while all((node := run.nodes.get(name)) and _may_return(node) for name in awaited):
+                await asyncio.sleep(0.2)
+                if any(is_ready(run.nodes.get(name) or {}) for name in awaited):
+                    break
+
     async def _probe(self, run: SwapRun, stage: Stage) -> Mapping[str, ProbeResult]:
         """Repeat rounds until one has no loss. A peer that has not reported the round itself is down, and does not count."""
         started = time.monotonic()
@@ -94,3 +112,9 @@ class NetworkSteps(Steps):
             lasting = [f"{pair} ({loss})" for pair, loss in losses.items() if streaks[pair] >= FAILING_ROUNDS]
             if lasting and time.monotonic() - started >= min(run.timeout / 2, max(result.settling for result in results.values())):
                 raise SwapFailed(f"pod traffic does not pass over {run.target.backend}: {some(lasting)}. {ADVICE}")
+
+
+def _may_return(node: Object) -> bool:
+    conditions = (node.get("status") or {}).get("conditions") or ()
+    since = next((condition.get("lastTransitionTime") for condition in conditions if condition["type"] == "Ready"), None)
+    return bool(since and view_of(node).sends and abs(time.time() - datetime.fromisoformat(since).timestamp()) < RETURN_SECONDS)
