@@ -9,6 +9,7 @@ from tests.unit.volumes.move_world import storage_class
 
 from moorings_core.api.bootstrap import create_missing, with_stored_storage
 from moorings_core.client.resources import CONFIG_MAPS, CSI_DRIVERS, STORAGE_CLASSES
+from moorings_core.component_helpers.csi_names import CAPACITY_DRIVER
 from moorings_core.component_helpers.storage_class import MADE_WITH, is_default
 from moorings_core.config.storage_choice import kept_drivers
 from moorings_core.ports.cluster import StorageConfig
@@ -16,9 +17,10 @@ from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.requests import SwapRefused, run_swap
 from moorings_core.swaps.storage.class_objects import as_manifest
 from moorings_core.swaps.storage.drift import differences, made_with
+from moorings_core.swaps.storage.new_drivers import has_capacities
 from moorings_core.swaps.storage.steps import StorageSteps
 from moorings_core.swaps.stored_file import edit_file
-from moorings_testing import volume
+from moorings_testing import node, volume
 
 from .world import swap_world
 
@@ -134,6 +136,14 @@ def test_a_volume_is_judged_by_its_note_or_else_by_its_class_and_file_system(fs_
     annotations = {} if note is None else {MADE_WITH: json.dumps(note)}
     judged = {"metadata": {"annotations": annotations}, "spec": {"csi": {"fsType": fs_type}}}
     assert made_with(judged, {"parameters": {"fsType": "xfs", "thin": "true"}}) == expected
+
+
+@pytest.mark.parametrize("publisher", [IMAGE, "hostpath.csi.moorings.dev"])
+def test_only_a_capacity_from_the_new_driver_ends_the_wait(publisher):
+    ready = node("n1")
+    ready["status"]["nodeInfo"] = {"kubeletVersion": "v1.37.2+moorings.0.2.0"}
+    capacity = {"metadata": {"labels": {CAPACITY_DRIVER: publisher}}, "storageClassName": "local-next", "nodeTopology": {}}
+    assert has_capacities(storage_class("local-next", provisioner=IMAGE), [capacity], [ready]) is (publisher == IMAGE)
 
 
 class Killed(BaseException):

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Iterable
 
 from moorings_core.client.resources import CSI_DRIVERS, CSI_NODES, CSI_STORAGE_CAPACITIES, NODES
+from moorings_core.component_helpers.csi_names import CAPACITY_DRIVER
 from moorings_core.component_helpers.csi_nodes import capacity_test, drivers_by_node
 from moorings_core.config.storage_choice import ERROR, Drivers
 from moorings_core.controllers import conditions
@@ -45,13 +47,22 @@ async def capacities_published(client: Client, storage_class: Object, timeout: f
         return
     try:
         async with asyncio.timeout(timeout):
-            while True:
-                has_capacity = capacity_test(await listed(client, CSI_STORAGE_CAPACITIES), storage_class["metadata"]["name"])
-                if all(has_capacity(node.get("labels") or {}) for node in (await _ready_nodes(client)).values()):
-                    return
+            while not has_capacities(
+                storage_class, await listed(client, CSI_STORAGE_CAPACITIES), await listed(client, NODES, labels=REAL_NODES)
+            ):
                 await asyncio.sleep(POLL_SECONDS)
     except TimeoutError:
         raise SwapTimeout(f"{storage_class['provisioner']} has not said how much room it has after {timeout:g}s") from None
+
+
+def has_capacities(storage_class: Object, capacities: Iterable[Object], nodes: Iterable[Object]) -> bool:
+    """Whether every Ready node has a capacity from the driver of a class. Those of an earlier class of its name may linger."""
+    driver = storage_class["provisioner"]
+    own = [capacity for capacity in capacities if (capacity["metadata"].get("labels") or {}).get(CAPACITY_DRIVER, driver) == driver]
+    has_capacity = capacity_test(own, storage_class["metadata"]["name"])
+    return all(
+        has_capacity(node["metadata"].get("labels") or {}) for node in nodes if has_agent(node) and conditions.is_true(node, "Ready")
+    )
 
 
 async def _ready_nodes(client: Client) -> dict[str, Object]:

@@ -6,9 +6,10 @@ import asyncio
 from collections.abc import Sequence
 
 from moorings_core.api.bootstrap import create_missing
-from moorings_core.client.resources import BACKEND_SWAPS, EVENTS, PERSISTENT_VOLUME_CLAIMS
+from moorings_core.client.resources import BACKEND_SWAPS, CSI_DRIVERS, CSI_STORAGE_CAPACITIES, EVENTS, PERSISTENT_VOLUME_CLAIMS
 from moorings_core.component_helpers.volume_matching import size
 from moorings_core.component_helpers.volume_moves import annotation
+from moorings_core.controllers.framework import View
 from moorings_core.controllers.volumes.moves.preflight import Refused
 from moorings_core.controllers.volumes.pv_claim_binder import SELECTED_NODE
 from moorings_core.ports.objects import Key, Object, key_of
@@ -58,8 +59,7 @@ async def _plan_moves(run: SwapRun, plan: SwapPlan, claims: Sequence[Key]) -> li
     trial = await put_helper(run.client, plan.change.wanted | policies, "next")
     name = trial["metadata"]["name"]
     await run.waiting_for(f"{plan.provisioner} to publish its capacity")
-    await new_drivers.capacities_published(run.client, trial, None)
-    view = await read_view(run.client)
+    view = await _view_with_capacities(run, trial)
     try:
         idle = [key for key in claims if not moves.unfinished(view, key)]
         planned = await asyncio.to_thread(moves.plan, view, idle, move_spec(run) | {"storageClassName": name})
@@ -68,6 +68,17 @@ async def _plan_moves(run: SwapRun, plan: SwapPlan, claims: Sequence[Key]) -> li
         reasons = str(refusal).removeprefix(moves.UNCHANGED).strip()
         raise SwapFailed(reasons.replace(name, f"{plan.name} on {plan.target.backend}")) from None
     return planned
+
+
+async def _view_with_capacities(run: SwapRun, trial: Object) -> View:
+    """A missing capacity would count as no room, and one that was just seen is withdrawn if its driver restarts."""
+    while True:
+        await new_drivers.capacities_published(run.client, trial, None)
+        view = await read_view(run.client)
+        is_tracked = (view.get(CSI_DRIVERS, trial["provisioner"]) or {"spec": {}})["spec"].get("storageCapacity")
+        if not is_tracked or new_drivers.has_capacities(trial, view.all(CSI_STORAGE_CAPACITIES), run.nodes.items.values()):
+            return view
+        await asyncio.sleep(POLL_SECONDS)
 
 
 def _claim_like(run: SwapRun, move: moves.PlannedMove) -> Object:
