@@ -295,7 +295,11 @@ def _of_interest(node: Object) -> tuple[object, ...]:
 
 
 def _volumes_of_driver(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
-    """A driver that has come to attach nothing leaves attachments behind."""
+    """A driver that has come to attach nothing leaves attachments behind; one that has come to attach needs them for running pods."""
+    if new is not None and _attaches(new) and (old is None or not _attaches(old)):
+        for volume in view.all(PERSISTENT_VOLUMES):
+            if (volume["spec"].get("csi") or {}).get("driver") == new["metadata"]["name"]:
+                yield "", volume["metadata"]["name"]
     if new is not None and not _attaches(new) and _attaches(old):
         for attachment in view.by_index(VOLUME_ATTACHMENTS, "driver", new["metadata"]["name"]):
             yield _key(view, _attached_volume(attachment), attachment["spec"]["nodeName"])
