@@ -24,6 +24,8 @@ def test_valid_cron_schedules(schedule):
         ("* * 0 * *", "beginning of range (0) below minimum (1): 0"),
         ("* 5-3 * * *", "beginning of range (5) beyond end of range (3): 5-3"),
         ("*/0 * * * *", "step of range should be a positive number: */0"),
+        ("*/00 * * * *", "step of range should be a positive number: */00"),
+        ("² * * * *", "failed to parse int from ²"),
         ("x * * * *", "failed to parse int from x"),
     ],
 )
