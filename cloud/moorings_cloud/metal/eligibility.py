@@ -13,6 +13,7 @@ from typing import TypeVar
 
 from moorings_cloud.excluded_nodes import is_excluded
 from moorings_core.addresses import parse_address
+from moorings_core.component_helpers import conditions
 from moorings_core.ports.objects import Key, Object, key_of
 
 SERVICE_NAME = "kubernetes.io/service-name"
@@ -25,8 +26,7 @@ def is_usable(node: Object) -> bool:
     """Whether a node may announce anything."""
     if is_excluded(node):
         return False
-    conditions = (node.get("status") or {}).get("conditions") or ()
-    return any(each.get("type") == "Ready" and each.get("status") == "True" for each in conditions)
+    return conditions.is_ready(node)
 
 
 def slim(node: Object) -> Object:

@@ -6,6 +6,7 @@ from dataclasses import replace
 from functools import cached_property
 
 from moorings_core.client.resources import PODS
+from moorings_core.component_helpers.conditions import is_ready
 from moorings_core.ports.errors import ApiError, Conflict, Forbidden, ServerTimeout, TooManyRequests
 from moorings_core.ports.objects import Key, Object, Resource
 from moorings_core.ports.store import PutRecord
@@ -50,7 +51,7 @@ class Evictions:
                 if not exact:
                     raise
         budget, exact = self._budget(pod), False
-        if budget is not None and not _is_ready(pod):
+        if budget is not None and not is_ready(pod):
             exact = _lets_unready_go(budget)
         if budget is not None and not exact:
             await self._decrement(budgets, budget, key.name, context)
@@ -119,11 +120,6 @@ def _needs_no_budget(pod: Object) -> bool:
     """Whether a pod can go without a budget: it is finished, pending or being deleted."""
     phase = (pod.get("status") or {}).get("phase")
     return phase in ("Succeeded", "Failed", "Pending") or "deletionTimestamp" in pod["metadata"]
-
-
-def _is_ready(pod: Object) -> bool:
-    conditions = (pod.get("status") or {}).get("conditions") or ()
-    return any(c["type"] == "Ready" and c["status"] == "True" for c in conditions)
 
 
 def _lets_unready_go(budget: Object) -> bool:

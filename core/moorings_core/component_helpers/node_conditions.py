@@ -4,10 +4,7 @@ from __future__ import annotations
 
 from moorings_core.ports.objects import Object
 
-
-def is_ready(node: Object) -> bool:
-    """Whether a Node has the condition Ready."""
-    return any(c["type"] == "Ready" and c["status"] == "True" for c in (node.get("status") or {}).get("conditions") or ())
+from .conditions import is_ready as is_ready
 
 
 def takes_pods(node: Object) -> bool:

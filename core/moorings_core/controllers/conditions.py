@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from moorings_core.component_helpers.conditions import is_true as is_true
 from moorings_core.ports.objects import Object
 
 
@@ -18,12 +19,6 @@ def pick(conditions: Sequence[Object], kind: str) -> Object | None:
         if condition.get("type") == kind:
             return condition
     return None
-
-
-def is_true(obj: Object, kind: str) -> bool:
-    """Whether the object has the condition with status True."""
-    condition = find(obj, kind)
-    return condition is not None and condition.get("status") == "True"
 
 
 def put(conditions: Sequence[Object], new: Object) -> list[Object]:

@@ -7,6 +7,7 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from datetime import datetime
 
+from moorings_core.component_helpers.conditions import is_ready as is_ready
 from moorings_core.ports.objects import Object
 
 from . import conditions, timestamps
@@ -40,11 +41,6 @@ def is_terminating(pod: Object) -> bool:
 def is_active(pod: Object) -> bool:
     """Whether it counts as a replica."""
     return not is_finished(pod) and not is_terminating(pod)
-
-
-def is_ready(pod: Object) -> bool:
-    """Whether its Ready condition is True."""
-    return conditions.is_true(pod, "Ready")
 
 
 def is_available(pod: Object, min_ready: int, now: datetime) -> bool:

@@ -17,6 +17,7 @@ from collections.abc import Callable, Mapping, Sequence
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import CSI_NODES, NODES
 from moorings_core.client.shared_informer import SharedInformer
+from moorings_core.component_helpers.conditions import is_ready
 from moorings_core.kubelet.csi.csi_driver_lister import CsiDriverLister
 from moorings_core.kubelet.csi.driver_registration import Driver, PluginWatcher
 from moorings_core.ports.client import Client
@@ -102,7 +103,7 @@ class DriverAssignment:
     def _may_lead(self, name: str, driver: Driver) -> bool:
         """Whether a node is alive, with the same driver in the same place."""
         csi_node, node = self._csi_nodes.get(name), self._nodes.get(name)
-        if csi_node is None or node is None or not _is_ready(node):
+        if csi_node is None or node is None or not is_ready(node):
             return False
         labels: Mapping[str, str] = node["metadata"].get("labels") or {}
         registered = any(d["name"] == driver.name for d in csi_node["spec"].get("drivers") or ())
@@ -125,14 +126,9 @@ class _Candidates:
         return not self._before and (self._own in self._rest or not self._rest)
 
 
-def _is_ready(node: Object | None) -> bool:
-    conditions = (node or {}).get("status", {}).get("conditions") or ()
-    return any(c["type"] == "Ready" and c["status"] == "True" for c in conditions)
-
-
 def _place(node: Object | None) -> tuple[object, ...]:
     """Return the parts of a node that decide on leadership."""
-    return (_is_ready(node), node["metadata"].get("labels")) if node is not None else ()
+    return (is_ready(node), node["metadata"].get("labels")) if node is not None else ()
 
 
 def is_reachable(volume: Object, topology: Mapping[str, str]) -> bool:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
+from moorings_core.component_helpers.conditions import is_ready
 from moorings_core.component_helpers.sidecars import sidecars
 from moorings_core.kernel.inbound_traffic import Connection
 from moorings_core.ports.objects import Object
@@ -26,8 +27,7 @@ def time_limit(timeout: float, grace: float) -> float:
 
 def served_ports(pod: Object, services: Iterable[Object]) -> dict[str, list[Port]]:
     """Return the pod's ports by the name of each Service of its namespace that sends to it, and would stop when it ends."""
-    conditions = (pod.get("status") or {}).get("conditions") or ()
-    if not any(c["type"] == "Ready" and c["status"] == "True" for c in conditions):
+    if not is_ready(pod):
         return {}
     found = {service["metadata"]["name"]: _ports(pod, service) for service in services if _follows(service, pod)}
     return {name: ports for name, ports in found.items() if ports}

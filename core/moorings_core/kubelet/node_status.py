@@ -19,6 +19,7 @@ from pathlib import Path
 from moorings_core import problems, release
 from moorings_core.client.events import EventRecorder, EventType
 from moorings_core.client.resources import LEASES, NODES
+from moorings_core.component_helpers.conditions import is_ready
 from moorings_core.component_helpers.node_features import RESIZE_INITIAL, RESIZE_POD, RESTART_ALL
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
@@ -198,7 +199,7 @@ class NodeStatus:
                 await self.report(ask=ask)
             except (ApiError, OSError, TimeoutError, RuntimeFailure) as error:
                 log.warning("node status update failed", error=str(error))
-            await asyncio.sleep((CALM_SECONDS if _ready(self._written) else CHECK_SECONDS) * self._timing.polling)
+            await asyncio.sleep((CALM_SECONDS if is_ready({"status": self._written}) else CHECK_SECONDS) * self._timing.polling)
 
     async def _known(self) -> Object:
         """Return the status that the API has of this node. Raises NotFound."""
@@ -287,10 +288,6 @@ def _condition(kind: str, value: bool, reason: str, text: str, known: Object | N
     status = "True" if value else "False"
     changed = known["lastTransitionTime"] if known is not None and known["status"] == status else now
     return {"type": kind, "status": status, "reason": reason, "message": text, "lastHeartbeatTime": now, "lastTransitionTime": changed}
-
-
-def _ready(status: Object) -> bool:
-    return any(c["type"] == "Ready" and c["status"] == "True" for c in status.get("conditions", ()))
 
 
 def _says(known: Object, wanted: Object) -> bool:

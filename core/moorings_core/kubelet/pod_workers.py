@@ -22,6 +22,7 @@ from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.keyed_worker import KeyedWorker
 from moorings_core.client.resources import NODES, PODS, SERVICES
+from moorings_core.component_helpers.conditions import is_ready
 from moorings_core.component_helpers.volume_moves import is_mover
 from moorings_core.log import RepeatFilter, get_logger
 from moorings_core.monitoring.metrics import register_source
@@ -371,8 +372,7 @@ class PodWorkers:
 
     async def _is_node_ready(self) -> bool:
         """Whether the API has this node as ready. Raises ApiError."""
-        status = (await self._client.get(NODES, self._settings.node)).get("status") or {}
-        return any(c["type"] == "Ready" and c["status"] == "True" for c in status.get("conditions") or ())
+        return is_ready(await self._client.get(NODES, self._settings.node))
 
     def _is_admitted(self, pod: Object) -> bool:
         """Whether the pod was admitted, also before a restart of the agent."""

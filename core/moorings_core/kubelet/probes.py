@@ -13,6 +13,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, replace
 
 from moorings_core.client.events import EventRecorder
+from moorings_core.component_helpers.conditions import is_ready
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.objects import Object
 
@@ -51,7 +52,7 @@ def reported(pod: Object, container_id: str) -> ProbeView:
     mine = next((c for c in known if (c.get("containerID") or "").endswith(f"://{container_id}")), None)
     if mine is None:
         return ProbeView()
-    ready = any(c["type"] == "Ready" and c["status"] == "True" for c in status.get("conditions") or ())
+    ready = is_ready({"status": status})
     return ProbeView(started=bool(mine.get("started")), ready=ready and bool(mine.get("ready")))
 
 

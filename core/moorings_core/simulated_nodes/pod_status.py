@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from moorings_core.component_helpers.conditions import is_true as is_true
 from moorings_core.ports.objects import Object
 
 OURS = ("PodReadyToStartContainers", "Initialized", "Ready", "ContainersReady")
@@ -55,14 +56,6 @@ def gates_are_open(pod: Object) -> bool:
     """Whether the conditions of all readiness gates are true."""
     gates = pod["spec"].get("readinessGates")
     return not gates or all(is_true(pod, gate["conditionType"]) for gate in gates)
-
-
-def is_true(obj: Object, condition: str) -> bool:
-    """Whether an object has a condition with the status True."""
-    for each in (obj.get("status") or {}).get("conditions") or ():
-        if each["type"] == condition:
-            return bool(each["status"] == "True")
-    return False
 
 
 def _with_conditions(pod: Object, phase: str, reasons: Sequence[str], now: str) -> Object:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import datetime
 
+from moorings_core.component_helpers.conditions import is_ready
 from moorings_core.component_helpers.sidecars import sidecars
 from moorings_core.ports.objects import Object
 from moorings_core.scheme.printer_column import NONE, format_age
@@ -17,7 +18,7 @@ def pod_status(pod: Object) -> str:
     if gates:
         word = "SchedulingGated"
     initial = _initial_word(spec, status.get("initContainerStatuses", ()))
-    word = initial or _running_word(status.get("containerStatuses", ()), word, _is_ready(status))
+    word = initial or _running_word(status.get("containerStatuses", ()), word, is_ready({"status": status}))
     if "deletionTimestamp" in pod["metadata"]:
         return "Unknown" if status.get("reason") == "NodeLost" else _terminating(word, status)
     return word
@@ -67,10 +68,6 @@ def _ended(terminated: Object) -> str:
     if terminated.get("signal"):
         return f"Signal:{terminated['signal']}"
     return f"ExitCode:{terminated.get('exitCode', 0)}"
-
-
-def _is_ready(status: Object) -> bool:
-    return any(c["type"] == "Ready" and c["status"] == "True" for c in status.get("conditions", ()))
 
 
 def _counted(pod: Object) -> list[Object]:
