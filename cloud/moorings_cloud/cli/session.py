@@ -11,7 +11,7 @@ from moorings_cloud.controller.component import CloudController
 from moorings_core.client.http import HttpClient
 from moorings_core.client.kubeconfig import Credentials
 from moorings_core.client.resources import CONFIG_MAPS, NODES
-from moorings_core.config import load_file, load_text
+from moorings_core.config import cluster_map, load_file, load_text
 from moorings_core.config.backends import create
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
@@ -44,7 +44,9 @@ def controller_without_cluster(file: Path) -> CloudController:
 
 
 async def _cluster_file(client: Client) -> ClusterConfig:
-    return load_text((await client.get(CONFIG_MAPS, "moorings", "kube-system"))["data"]["cluster.yaml"], "configmap kube-system/moorings")
+    return load_text(
+        (await client.get(CONFIG_MAPS, cluster_map.NAME, cluster_map.NAMESPACE))["data"][cluster_map.FILE], "configmap kube-system/moorings"
+    )
 
 
 def _made(client: Client, config: ClusterConfig) -> CloudController:

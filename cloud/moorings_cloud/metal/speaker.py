@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import CONFIG_MAPS, ENDPOINT_SLICES, NODES, SERVICES
+from moorings_core.config import cluster_map
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.node import NodeContext
@@ -85,7 +86,9 @@ class Speaker:
         """Return what heartbeats are signed with: the cluster's own, which nodes and administrators read."""
         while True:
             try:
-                return str((await self._context.client.get(CONFIG_MAPS, "moorings", "kube-system"))["metadata"]["uid"]).encode()
+                return str(
+                    (await self._context.client.get(CONFIG_MAPS, cluster_map.NAME, cluster_map.NAMESPACE))["metadata"]["uid"]
+                ).encode()
             except NotFound:
                 return b""
             except (ApiError, OSError, TimeoutError) as error:

@@ -6,7 +6,7 @@ import asyncio
 
 from moorings_core.client.cluster_file_informer import cluster_file_informer
 from moorings_core.client.resources import NODES
-from moorings_core.config.cloud_choice import NAME, NAMESPACE
+from moorings_core.config.cluster_map import NAME, NAMESPACE
 from moorings_core.kubelet.token_manager import TokenManager
 from moorings_core.log import get_logger
 from moorings_core.pki.trust_bundle import REACHED, RETIRE, SERVE, TrustBundle

@@ -20,7 +20,7 @@ from moorings_core.client.events import EventRecorder
 from moorings_core.client.http import HttpClient
 from moorings_core.client.problem_reports import publish_problems, write_node_condition
 from moorings_core.client.resources import CONFIG_MAPS
-from moorings_core.config import load_text
+from moorings_core.config import cluster_map, load_text
 from moorings_core.config.addons import on_nodes, run_addon
 from moorings_core.config.backends import BrokenBackend, create
 from moorings_core.config.parameters import declaration
@@ -172,8 +172,8 @@ async def read_config(client: Client) -> ClusterConfig:
     waiting = RepeatFilter(log.info)
     while True:
         try:
-            found = await client.get(CONFIG_MAPS, "moorings", "kube-system")
-            text = insert_passwords(found["data"]["cluster.yaml"], await read_passwords(client))
+            found = await client.get(CONFIG_MAPS, cluster_map.NAME, cluster_map.NAMESPACE)
+            text = insert_passwords(found["data"][cluster_map.FILE], await read_passwords(client))
             return load_text(text, "configmap kube-system/moorings")
         except (ApiError, OSError, TimeoutError) as error:
             waiting("waiting for the API", error=str(error))

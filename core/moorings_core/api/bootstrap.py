@@ -37,7 +37,7 @@ def objects(config: ClusterConfig, text: str, address: str, port: int) -> list[t
     shown, passwords = extract_passwords(text)
     if passwords:
         made.append((SECRETS, secret_of(passwords)))
-    cluster_file = _object("v1", "ConfigMap", "moorings", "kube-system") | {"data": {"cluster.yaml": shown}}
+    cluster_file = _object("v1", "ConfigMap", cluster_map.NAME, cluster_map.NAMESPACE) | {"data": {cluster_map.FILE: shown}}
     made.append((Resource(*_CORE, "configmaps", "ConfigMap", True), cluster_file))
     if not config.network.allocate_node_cidrs:  # nodes may update it, but not create it
         made.append((Resource(*_CORE, "configmaps", "ConfigMap", True), _object("v1", "ConfigMap", CLAIMS, "kube-system")))

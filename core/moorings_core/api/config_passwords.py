@@ -11,6 +11,7 @@ import base64
 from collections.abc import Mapping
 
 from moorings_core.client.resources import CONFIG_MAPS, NODES, SECRETS
+from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.config.passwords import extract_passwords
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
@@ -20,7 +21,6 @@ from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import REAL_NODES
 
 log = get_logger(__name__)
-NAMESPACE, NAME, FILE = "kube-system", "moorings", "cluster.yaml"
 POLL_SECONDS = 2.0
 
 

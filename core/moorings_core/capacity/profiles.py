@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from moorings_core.client.resources import CONFIG_MAPS
+from moorings_core.config import cluster_map
 from moorings_core.config.cluster_file import parse
 from moorings_core.config.yaml_reader import parse_document
 from moorings_core.ports.client import Client
@@ -26,12 +27,12 @@ async def of_cluster(client: Client, given: str | None) -> tuple[Sequence[Profil
 
 async def _of_cluster_file(client: Client) -> tuple[Configuration, list[str]]:
     try:
-        found = (await client.list(CONFIG_MAPS, "kube-system", fields="metadata.name=moorings")).items
+        found = (await client.list(CONFIG_MAPS, cluster_map.NAMESPACE, fields=f"metadata.name={cluster_map.NAME}")).items
     except Forbidden:
         found = []
     if not found:
         return Configuration(), [f"The cluster's scheduler configuration can't be read, {ASSUMED}"]
-    source = parse(parse_document(found[0]["data"]["cluster.yaml"], "cluster.yaml")).server.scheduler
+    source = parse(parse_document(found[0]["data"][cluster_map.FILE], "cluster.yaml")).server.scheduler
     if isinstance(source, str) and source not in ("", PACKING.name):
         return Configuration(), [f"The scheduler's configuration is the file {source} on the server, {ASSUMED}"]
     return configuration(source), []

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from moorings_core.config.cloud_choice import NAME, NAMESPACE
+from moorings_core.config.cluster_map import NAME, NAMESPACE
 from moorings_core.ports.client import Client
 
 from .informer import Informer

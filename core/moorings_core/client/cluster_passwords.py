@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 
+from moorings_core.config import cluster_map
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Forbidden, NotFound
 
@@ -13,7 +14,7 @@ from .resources import SECRETS
 async def read_passwords(client: Client) -> dict[str, str]:
     """Return the passwords by name; a server of an earlier release has them in the file itself. Raises ApiError."""
     try:
-        secret = await client.get(SECRETS, "moorings", "kube-system")
+        secret = await client.get(SECRETS, cluster_map.NAME, cluster_map.NAMESPACE)
     except (NotFound, Forbidden):
         return {}
     return {name: base64.b64decode(value).decode() for name, value in (secret.get("data") or {}).items()}

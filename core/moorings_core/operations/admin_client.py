@@ -9,6 +9,7 @@ from typing import TypeVar
 
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import CONFIG_MAPS
+from moorings_core.config import cluster_map
 from moorings_core.config.cluster_file import parse
 from moorings_core.config.yaml_reader import parse_document
 from moorings_core.ports.cluster import ClusterConfig
@@ -41,5 +42,5 @@ async def connected(kubeconfig: Path, work: Callable[[HttpClient], Awaitable[T]]
 
 async def cluster_config(client: HttpClient) -> ClusterConfig:
     """Return the cluster file as the API has it, without its passwords. Raises ApiError, ConfigError."""
-    found = await client.get(CONFIG_MAPS, "moorings", "kube-system")
-    return parse(parse_document(found["data"]["cluster.yaml"], "cluster.yaml"))
+    found = await client.get(CONFIG_MAPS, cluster_map.NAME, cluster_map.NAMESPACE)
+    return parse(parse_document(found["data"][cluster_map.FILE], "cluster.yaml"))

@@ -10,6 +10,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from moorings_core.api.context import User
+from moorings_core.config.cluster_map import NAME
 from moorings_core.ports.network import CLAIMS
 from moorings_core.ports.objects import Object, Resource
 
@@ -17,7 +18,6 @@ from .attributes import RBAC, Attributes, forbidden
 from .authorizer import UnionAuthorizer
 from .node_authorizer import node_of
 
-NAMESPACE, NAME = "kube-system", "moorings"
 RESOURCES = frozenset({("", "configmaps"), ("", "secrets"), ("coordination.k8s.io", "leases")})
 PROTECTED_NAMES = frozenset({("configmaps", NAME), ("secrets", NAME), ("secrets", "moorings-ca-rotation")})
 SERVER_LABEL = "apiserver.kubernetes.io/identity"

@@ -5,10 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from moorings_core.api.watch_cache import WatchCache
+from moorings_core.config.cluster_map import NAME, NAMESPACE
 from moorings_core.ports.objects import Key
 
 from .attributes import Attributes, Authorizer, Decision
-from .cluster_file_guard import NAME, NAMESPACE
 from .node_authorizer import node_of
 
 

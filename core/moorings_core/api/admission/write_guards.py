@@ -16,6 +16,7 @@ from moorings_core.api.access.rbac import RbacAuthorizer
 from moorings_core.api.context import MASTERS, Guard
 from moorings_core.api.request_info import RequestInfo
 from moorings_core.api.watch_cache import WatchCache
+from moorings_core.config import cluster_map
 from moorings_core.ports.errors import Forbidden
 from moorings_core.ports.objects import Object, Resource
 
@@ -51,7 +52,7 @@ class WriteGuards:
             guards.append(ExternalIpGuard(self.cache))
         if target.group == CERTIFICATES and target.plural in (REQUESTS, BUNDLES):
             guards.append(CertificateSigningGuard(self.access, user))
-        in_system = target.namespace == cluster_file_guard.NAMESPACE
+        in_system = target.namespace == cluster_map.NAMESPACE
         if in_system and (target.group, target.plural) in cluster_file_guard.RESOURCES and MASTERS not in user.groups:
             guards.append(cluster_file_guard.ClusterFileGuard(self.access, user))
         if (target.group, target.plural) in (backend_swap_guard.SWAPS, backend_swap_guard.DEFINITIONS) and MASTERS not in user.groups:

@@ -21,6 +21,7 @@ from moorings_core.client.informer import Informer
 from moorings_core.client.paging import PAGE, pages_of
 from moorings_core.client.resources import CONFIG_MAPS, NODES, PODS, SECRETS
 from moorings_core.component_helpers.node_conditions import is_ready
+from moorings_core.config import cluster_map
 from moorings_core.operations.admin_client import connected
 from moorings_core.operations.status.cluster_findings import some, version_of
 from moorings_core.pki import ca_rotation
@@ -132,7 +133,7 @@ class CaRotationDriver:
         self._record, self._version = rotation, written["metadata"]["resourceVersion"]
         self._require_none("servers", await self._wait_for_servers(rotation.serial))
         data = TrustBundle(rotation.serial, rotation.phase, rotation.bundle(rotation.serving)).as_data()
-        await self._ask(lambda client: client.patch(CONFIG_MAPS, "moorings", NAMESPACE, {"data": data}))
+        await self._ask(lambda client: client.patch(CONFIG_MAPS, cluster_map.NAME, cluster_map.NAMESPACE, {"data": data}))
         self._require_none("nodes", await self._ask(lambda client: nodes_behind(client, rotation.serial, self._wait)))
         say(f"phase {rotation.phase}: reached by all servers and nodes that run")
 

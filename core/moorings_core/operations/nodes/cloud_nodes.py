@@ -18,7 +18,7 @@ from moorings_core.client import drain, kubeconfig
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import CONFIG_MAPS, NAMESPACES, NODES
 from moorings_core.component_helpers.node_conditions import takes_pods
-from moorings_core.config import backends, load_text
+from moorings_core.config import backends, cluster_map, load_text
 from moorings_core.pki.authority import Authority
 from moorings_core.pki.node_credentials import NodeCredentials
 from moorings_core.ports.cloud import MachineRequest, Machines, MakesMachines
@@ -115,7 +115,7 @@ async def _connected(data: Path) -> AsyncIterator[_Cluster]:
         raise CloudNodeError(f"{pki}/ca.key does not exist: run this where `moorings server` has run, or give its --data")
     client = HttpClient.from_kubeconfig(pki / "admin.kubeconfig")
     try:
-        text = (await client.get(CONFIG_MAPS, "moorings", "kube-system"))["data"]["cluster.yaml"]
+        text = (await client.get(CONFIG_MAPS, cluster_map.NAME, cluster_map.NAMESPACE))["data"][cluster_map.FILE]
         config = load_text(text, "configmap kube-system/moorings")
         uid = str((await client.get(NAMESPACES, "kube-system"))["metadata"]["uid"])
         chosen = config.cloud

@@ -10,6 +10,7 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import API_SERVER_LEASES, CONFIG_MAPS, EVENTS, LEASES, NODES
+from moorings_core.config import cluster_map
 from moorings_core.operations.admin_client import cluster_config
 from moorings_core.ports.errors import MooringsError, ServerTimeout, ServiceUnavailable
 from moorings_core.ports.simulation import REAL_NODES
@@ -38,7 +39,7 @@ async def cluster_status(client: HttpClient, *, is_lab: bool = False) -> list[Fi
 async def _read(client: HttpClient, server: str, now: datetime, *, is_lab: bool) -> list[Finding]:
     config = await cluster_config(client)
     readiness = (await client.raw("GET", "/readyz", {"verbose": "true"})).body.decode(errors="replace")
-    config_map = await client.get(CONFIG_MAPS, "moorings", "kube-system")
+    config_map = await client.get(CONFIG_MAPS, cluster_map.NAME, cluster_map.NAMESPACE)
     store = json.loads((config_map["metadata"].get("annotations") or {}).get(IN_USE, "{}"))
     samples = await _metrics(client)
     ends = {file: value for name, file, value in samples if name == CERTIFICATES}

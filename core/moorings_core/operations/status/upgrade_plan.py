@@ -9,7 +9,7 @@ from moorings_core.api.identity_lease import list_live_leases
 from moorings_core.client.http import HttpClient
 from moorings_core.client.paging import pages_of
 from moorings_core.client.resources import CONFIG_MAPS, NODES, PODS, VOLUME_MOVES
-from moorings_core.config import ConfigError, installation, load_file
+from moorings_core.config import ConfigError, cluster_map, installation, load_file
 from moorings_core.config.validation import validate
 from moorings_core.operations.admin_client import cluster_config
 from moorings_core.ports.cluster import ClusterConfig
@@ -25,7 +25,7 @@ from .cluster_findings import Finding
 
 async def upgrade_plan(data: Path, client: HttpClient) -> list[Finding]:
     """Return what an upgrade changes, and what is in its way."""
-    config_map = await client.get(CONFIG_MAPS, "moorings", "kube-system")
+    config_map = await client.get(CONFIG_MAPS, cluster_map.NAME, cluster_map.NAMESPACE)
     servers, nodes = await list_live_leases(client), [node async for node in pages_of(client, NODES, labels=REAL_NODES)]
     found = [*upgrade_findings.versions(servers, nodes), *upgrade_findings.formats(servers)]
     try:
@@ -35,7 +35,7 @@ async def upgrade_plan(data: Path, client: HttpClient) -> list[Finding]:
     pods = [pod async for pod in pages_of(client, PODS) if (pod["spec"].get("securityContext") or {}).get("sysctls")]
     return [
         *found,
-        *await asyncio.to_thread(_validate, config_map["data"]["cluster.yaml"]),
+        *await asyncio.to_thread(_validate, config_map["data"][cluster_map.FILE]),
         *await _open_store(config, data),
         *upgrade_findings.changes(config, nodes, pods),
         *upgrade_findings.under_way(config_map, nodes, await _moves(client)),

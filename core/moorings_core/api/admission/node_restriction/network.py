@@ -11,6 +11,7 @@ from collections.abc import Iterable, Mapping
 
 from moorings_core.api.access.node_view import MutableFields, NodeView
 from moorings_core.bounded_cache import memoize
+from moorings_core.config import cluster_map
 from moorings_core.config.cluster_file import load_text
 from moorings_core.ports import dns
 from moorings_core.ports.errors import MooringsError
@@ -18,7 +19,6 @@ from moorings_core.ports.network import CLAIMS, RANGES
 from moorings_core.ports.objects import Object
 
 SYSTEM = "kube-system"
-CONFIG, CONFIG_KEY = "moorings", "cluster.yaml"
 ELECTION, ELECTED = "metal-", "moorings.dev/service"
 """How names of Leases for the address of a Service begin, the Service's UID follows; and the annotation that names it"""
 LEADING = ("externalIPs", "externalName", "selector", "loadBalancerIP", "healthCheckNodePort")
@@ -73,7 +73,7 @@ def config_map(view: NodeView, operation: str, subresource: str, new: Object, ol
 
 def _taken(view: NodeView, added: Iterable[str], others: Mapping[str, str]) -> str:
     """Return why a node can't claim ranges: they have to be within the pod CIDRs, and no other node's."""
-    text = (view.find("", "configmaps", CONFIG, SYSTEM).get("data") or {}).get(CONFIG_KEY, "")
+    text = (view.find("", "configmaps", cluster_map.NAME, cluster_map.NAMESPACE).get("data") or {}).get(cluster_map.FILE, "")
     whole = [_span(cidr) for cidr in _pod_cidrs(text)]
     known = [span for line in others.values() for span in map(_span, _ranges(line))]
     for cidr in added:
