@@ -6,7 +6,7 @@ Source: upstream's quota evaluators (pods, services, persistentvolumeclaims, res
 from __future__ import annotations
 
 import datetime
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import dataclass
 from fractions import Fraction
 
@@ -84,20 +84,6 @@ def kinds_of_quota(names: Iterable[str], known: Iterable[Kind]) -> list[Kind]:
     """Return the known kinds that a quota with these resources counts."""
     wanted = list(names)
     return [kind for kind in known if kind not in IGNORED and matching_resources(kind, wanted)]
-
-
-def recalculate_usage(spec: Object, objects: Mapping[Kind, Iterable[Object]]) -> ResourceList:
-    """Return the usage of a quota's resources by all objects of a namespace."""
-    hard, used = list(spec.get("hard") or ()), dict[str, Quantity]()
-    for kind, found in objects.items():
-        names = matching_resources(kind, hard)
-        used = add_resources(dict.fromkeys(names, ZERO), used)
-        usage = evaluator_of(kind).usage
-        for obj in found:
-            if in_scopes(kind, spec, obj):
-                taken = usage(obj)
-                used = add_resources(used, {name: taken[name] for name in names if name in taken})
-    return used
 
 
 def missing_requests(pod: Object, names: Iterable[str]) -> str:

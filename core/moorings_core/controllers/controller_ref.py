@@ -144,12 +144,6 @@ def selector_of(owner: Object) -> LabelSelector:
     return from_label_selector(selector or None)
 
 
-def owner_key(obj: Object) -> WorkKey:
-    """Return the key of an object."""
-    metadata = obj["metadata"]
-    return Key(metadata.get("namespace", ""), metadata["name"])
-
-
 def own_key(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     """The mapping of a Watch on the controller's own resource: the changed object's key."""
     changed = new if new is not None else old

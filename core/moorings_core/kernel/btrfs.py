@@ -121,12 +121,6 @@ def groups(directory: Path) -> set[int]:
     return {int(p.name[2:]) for p in found.glob("0_*") if int(p.name[2:]) >= FIRST_OBJECT}
 
 
-def is_inconsistent(directory: Path) -> bool:
-    """Whether the quota accounting is inconsistent: limits are not enforced then."""
-    with opened(directory) as descriptor:
-        return (_qgroups(descriptor) / "inconsistent").read_text().strip() != "0"
-
-
 def group_of(path: Path) -> int:
     """Return the id of a subvolume's qgroup."""
     with opened(path) as descriptor:

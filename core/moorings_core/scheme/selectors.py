@@ -220,12 +220,6 @@ def field_reader(resource: Resource, name: str) -> Callable[[Object], str]:
     return _FIELDS[resource.group, resource.plural][name]
 
 
-def field_values(resource: Resource, obj: Object) -> Mapping[str, str]:
-    """Return the selectable fields of an object."""
-    readers = _METADATA | _FIELDS.get((resource.group, resource.plural), {})
-    return {name: read(obj) for name, read in readers.items()}
-
-
 def _expression(expression: Object) -> Requirement:
     operator, values = expression["operator"], frozenset(expression.get("values") or ())
     if operator not in ("In", "NotIn", "Exists", "DoesNotExist"):

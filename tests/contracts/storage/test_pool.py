@@ -394,7 +394,8 @@ class TestBtrfs:
             pool.volumes.delete(gone.id)
             with pytest.raises(OSError, match="quota"):
                 fill(pool.pool.attach(kept) / "data", 20 * MIB)
-            assert not btrfs.is_inconsistent(pool.root)
+            with btrfs.opened(pool.root) as descriptor:
+                assert (btrfs._qgroups(descriptor) / "inconsistent").read_text().strip() == "0"
 
     def test_copies_have_the_limit_of_their_own_size_whatever_their_source_had(self, pool):
         volume = pool.volumes.create(request("a", 16 * MIB))

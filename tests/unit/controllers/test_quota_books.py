@@ -20,6 +20,17 @@ from .simulator import Api, World, merge, unavailable
 KIND = ("", "pods")
 
 
+def full_count(spec, pods):
+    """Return a quota's usage, counted from scratch."""
+    names = quota_evaluators.matching_resources(KIND, list(spec.get("hard") or ()))
+    used = parse_resources(dict.fromkeys(names, "0"))
+    for counted in pods:
+        if quota_evaluators.in_scopes(KIND, spec, counted):
+            usage = quota_evaluators.evaluator_of(KIND).usage(counted)
+            used = add_resources(used, {name: usage[name] for name in names if name in usage})
+    return used
+
+
 class Charging(Api):
     """Charges quotas for new pods as admission does, and counts lists."""
 
@@ -38,13 +49,13 @@ class Charging(Api):
         containers = [{"name": "c", "resources": {"requests": {"cpu": cpu}}}]
         pod = self.create(PODS, {"metadata": {"generateName": "p", "namespace": "d"}, "spec": {"containers": containers, **spec}})
         for quota in self.all(RESOURCE_QUOTAS):
-            used = add_resources(parse_resources(quota["status"]["used"]), quota_evaluators.recalculate_usage(quota["spec"], {KIND: [pod]}))
+            used = add_resources(parse_resources(quota["status"]["used"]), full_count(quota["spec"], [pod]))
             self.update(RESOURCE_QUOTAS, merge(quota, {"status": {"used": format_resources(used)}}), "status")
         return pod
 
     def excess(self):
         """Return by how much each figure of each quota is above a full count."""
-        counted = [(q, quota_evaluators.recalculate_usage(q["spec"], {KIND: self.all(PODS)})) for q in self.all(RESOURCE_QUOTAS)]
+        counted = [(q, full_count(q["spec"], self.all(PODS))) for q in self.all(RESOURCE_QUOTAS)]
         return {parse_resources(q["status"]["used"])[name].value - each.value for q, used in counted for name, each in used.items()}
 
 

@@ -5,7 +5,7 @@ import re
 import pytest
 
 from moorings_core.client.resources import EVENTS, NODES, PODS
-from moorings_core.scheme.selectors import check_fields, field_values, from_label_selector, parse_fields, parse_labels
+from moorings_core.scheme.selectors import check_fields, field_reader, from_label_selector, parse_fields, parse_labels
 
 LABELS = {"app": "web", "tier": "front", "rank": "7"}
 
@@ -82,11 +82,12 @@ def test_label_selector_objects():
 
 def test_selectable_fields():
     pod = {"metadata": {"name": "a", "namespace": "b"}, "spec": {"nodeName": "n"}, "status": {"phase": "Running"}}
+    fields = {name: field_reader(PODS, name)(pod) for name in ("metadata.name", "spec.nodeName", "status.phase")}
     selector = parse_fields("spec.nodeName=n,status.phase!=Failed")
-    assert selector.matches(field_values(PODS, pod))
+    assert selector.matches(fields)
     assert selector.requires("spec.nodeName") == "n"
-    assert not parse_fields("metadata.name=other").matches(field_values(PODS, pod))
-    assert field_values(NODES, {"metadata": {"name": "n"}})["spec.unschedulable"] == "false"
+    assert not parse_fields("metadata.name=other").matches(fields)
+    assert field_reader(NODES, "spec.unschedulable")({"metadata": {"name": "n"}}) == "false"
 
 
 def test_an_unsupported_field_is_named():

@@ -9,7 +9,7 @@ import struct
 from dataclasses import dataclass
 
 from . import wire
-from .messages import ABSENT, Request
+from .messages import Request
 from .wire import attribute, attributes, nested, string, text, u32
 
 NEWQDISC, DELQDISC, GETQDISC = 36, 37, 38
@@ -33,11 +33,6 @@ def put_bucket(index: int, bucket: TokenBucket, queue: int) -> Request:
     options += attribute(4, struct.pack("=Q", bucket.rate)) if bucket.rate > 0xFFFFFFFF else b""
     body = TCMSG.pack(0, index, HANDLE, ROOT, 0) + text(1, "tbf") + nested(2, options)
     return Request(f"put token bucket on {index}", NEWQDISC, wire.F_CREATE | wire.F_REPLACE, body)
-
-
-def delete_bucket(index: int) -> Request:
-    """Remove the token bucket of a link."""
-    return Request(f"delete token bucket of {index}", DELQDISC, 0, TCMSG.pack(0, index, HANDLE, ROOT, 0), ABSENT)
 
 
 def bucket(body: bytes) -> tuple[int, int] | None:
