@@ -55,6 +55,8 @@ METAL = Declaration(
         Parameter("metallb", parameter_types.TRUE_OR_FALSE, "serve MetalLB's kinds (metallb.io)", "false", parameter_types.flag),
     ),
     meaning="addresses for LoadBalancer Services, announced by ARP, neighbour discovery and BGP",
+    address_pools="pools",
+    election_leases="metal-",
 )
 
 
@@ -186,5 +188,7 @@ LIBVIRT = Declaration(
         *METAL.parameters,
     ),
     meaning="virtual machines of libvirt as nodes, and addresses for LoadBalancer Services from pools",
+    address_pools=METAL.address_pools,
+    election_leases=METAL.election_leases,
     initializes_nodes=True,
 )

@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 from moorings_core.ports import dns
 from moorings_core.ports.cluster import ClusterConfig
 
-from .parameters import Problem
+from .parameters import Problem, declarations
 
 Network = IPv4Network | IPv6Network
 NODE_PREFIX_V6 = 64
@@ -124,13 +124,17 @@ def _reached(routes: Mapping[str, Sequence[Network]], own: Mapping[str, Sequence
 
 def _pools(config: ClusterConfig, ranges: Sequence[Network]) -> Iterator[Problem]:
     """Yield load balancer pools that overlap the cluster's own ranges."""
-    pools = config.cloud.parameters.get("pools") if config.cloud.backend == "metal" else None
+    declared = declarations("cloud").get(config.cloud.backend)
+    if declared is None or not declared.address_pools:
+        return
+    pools = config.cloud.parameters.get(declared.address_pools)
     for i, pool in enumerate(pools if isinstance(pools, list) else ()):
         texts = pool.get("addresses") if isinstance(pool, Mapping) else [pool]
         for text in texts if isinstance(texts, list) else ():
             if other := next((found for part in _parts(text) if (found := _overlap(part, ranges))), None):
                 yield Problem(
-                    f"cloud.parameters.pools[{i}]", f"{text} overlaps {other}, which is the cluster's own: give balancers their own range"
+                    f"cloud.parameters.{declared.address_pools}[{i}]",
+                    f"{text} overlaps {other}, which is the cluster's own: give balancers their own range",
                 )
 
 

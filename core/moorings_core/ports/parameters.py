@@ -50,6 +50,8 @@ class Declaration:
     takes_driver_name: a storage backend that registers under the name in its parameter `driver`.
     lab_defaults: of a gateway: the parameters that it has in a lab unless the cluster file says otherwise.
     routed_outside_if: of a network: the parameter with which it needs the cloud's routes to the nodes' pod ranges.
+    address_pools: of a cloud: the parameter that lists its pools of addresses, which should not overlap the cluster's ranges.
+    election_leases: of a cloud: a prefix; nodes may take the Leases in kube-system that are named by it and a Service's UID.
     """
 
     parameters: Sequence[Parameter] = ()
@@ -62,3 +64,5 @@ class Declaration:
     lab_defaults: Object = field(default_factory=dict)
     routed_outside_if: str = ""
     takes_driver_name: bool = False
+    address_pools: str = ""
+    election_leases: str = ""

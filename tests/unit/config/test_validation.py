@@ -122,6 +122,12 @@ def test_files_of_earlier_releases_are_accepted(document):
     assert validate(document, "cluster.yaml").config == load_text(document)
 
 
+@pytest.mark.parametrize("cloud", ["metal", "libvirt"])
+def test_a_pool_inside_the_service_range_is_a_warning(cloud):
+    config = load_text(f"services: {{CIDRs: [10.77.0.0/16]}}\ncloud: {{backend: {cloud}, parameters: {{pools: [10.77.9.0/28]}}}}")
+    assert [problem.path for problem in check(config, 3).warnings] == ["cloud.parameters.pools[0]"]
+
+
 def test_ranges_that_overlap_other_networks_are_a_warning():
     config = load_text("network: {podCIDRs: [10.64.0.0/16]}\ncloud: {backend: metal, parameters: {pools: [10.64.9.1-10.64.9.9]}}")
     routes = {"eth0": [ip_network("10.64.8.0/24")]}

@@ -13,14 +13,15 @@ from moorings_core.api.access.node_view import MutableFields, NodeView
 from moorings_core.bounded_cache import memoize
 from moorings_core.config import cluster_map
 from moorings_core.config.cluster_file import load_text
+from moorings_core.config.parameters import declarations
 from moorings_core.ports import dns
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.network import CLAIMS, RANGES
 from moorings_core.ports.objects import Object
 
 SYSTEM = "kube-system"
-ELECTION, ELECTED = "metal-", "moorings.dev/service"
-"""How names of Leases for the address of a Service begin, the Service's UID follows; and the annotation that names it"""
+ELECTED = "moorings.dev/service"
+"""The annotation that names the Service of a Lease"""
 LEADING = ("externalIPs", "externalName", "selector", "loadBalancerIP", "healthCheckNodePort")
 """Fields by which a Service could send clients elsewhere than to its ClusterIP and the slices of the nodes"""
 LEASE = MutableFields(spec=("holderIdentity", "leaseDurationSeconds", "acquireTime", "renewTime", "leaseTransitions"))
@@ -98,6 +99,12 @@ def announced_ranges(view: NodeView, new: Object, old: Object) -> str:
     return ""
 
 
+@functools.cache
+def election_prefixes() -> tuple[str, ...]:
+    """Return how the names of election Leases begin, for all installed clouds: during a swap, two of them run."""
+    return tuple({declared.election_leases for declared in declarations("cloud").values() if declared and declared.election_leases})
+
+
 def election(view: NodeView, operation: str, new: Object, old: Object) -> str:
     """Return why a node may not write a Lease that elects the node which announces the address of a Service."""
     metadata, holder = (new or old)["metadata"], (new.get("spec") or {}).get("holderIdentity")
@@ -107,7 +114,7 @@ def election(view: NodeView, operation: str, new: Object, old: Object) -> str:
         return "" if LEASE.covers(new, old) else "may only update the spec of leases"
     namespace, _, name = (metadata.get("annotations") or {}).get(ELECTED, "").partition("/")
     found = view.find("", "services", name, namespace)
-    if found and metadata.get("name") == f"{ELECTION}{found['metadata']['uid']}":
+    if found and metadata.get("name") in (prefix + found["metadata"]["uid"] for prefix in election_prefixes()):
         return ""
     return f"may only create leases for existing Services, named by the annotation {ELECTED}"
 

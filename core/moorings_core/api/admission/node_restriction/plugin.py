@@ -200,7 +200,7 @@ class NodeRestriction:
     def _lease(self, operation: str, subresource: str, new: Object, old: Object) -> str:
         metadata = (new or old)["metadata"]
         namespace, name = metadata.get("namespace", ""), metadata.get("name", "")
-        if namespace == network.SYSTEM and name.startswith(network.ELECTION):
+        if namespace == network.SYSTEM and name.startswith(network.election_prefixes()):
             return network.election(self._view, operation, new, old)
         if namespace != LEASES:
             return f'can only access leases in the "{LEASES}" system namespace'
