@@ -6,10 +6,10 @@ import time
 from collections.abc import Mapping
 from pathlib import Path
 
-from moorings_core.cli.admin_connection import connected
 from moorings_core.config.cluster_map import FILE as FILE
 from moorings_core.config.cluster_map import NAME as NAME
 from moorings_core.config.cluster_map import NAMESPACE as NAMESPACE
+from moorings_core.operations.admin_client import connected
 from moorings_core.operations.swapping import present_choice
 from moorings_core.ports.client import Client
 from moorings_core.swaps.backend_swap import Spec

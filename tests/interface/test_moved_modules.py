@@ -1,0 +1,60 @@
+"""Old import paths lead to the modules of today."""
+
+import pkgutil
+import subprocess
+import sys
+from importlib import import_module
+from pathlib import Path
+
+import pytest
+
+from moorings_core.moved_modules import MOVED
+from tests.interface.snapshot import ROOT
+
+DELETED = {"moorings_proxy.ebpf.stale_flows"}
+"""Internal modules without a successor"""
+
+
+def test_an_old_name_is_the_same_module_and_hides_no_file():
+    for old, new in MOVED.items():
+        assert import_module(old) is import_module(new)
+        assert import_module(new).__spec__.name == new
+        assert not list(ROOT.glob(f"*/{old.replace('.', '/')}.py"))
+
+
+def test_the_modules_of_a_moved_package_are_loaded_once():
+    assert import_module("moorings_core.cli.cis_checks.check") is import_module("moorings_core.operations.cis.check")
+    with pytest.raises(ModuleNotFoundError):
+        import_module("moorings_core.cli.cis_checks.absent")
+
+
+def test_names_that_left_a_module_still_import():
+    assert pkgutil.resolve_name("moorings_core.cli.server:serve") is pkgutil.resolve_name("moorings_core.server.main:serve")
+    assert callable(pkgutil.resolve_name("moorings_core.cli.backup:read_store"))
+    assert not hasattr(import_module("moorings_core.cli.server"), "absent")
+
+
+def test_an_old_name_runs_as_a_program_with_its_arguments(tmp_path):
+    missing = tmp_path / "init.json"
+    result = subprocess.run([sys.executable, "-m", "moorings_labs.node_init", missing], capture_output=True, text=True, timeout=60)
+    assert f"No such file or directory: '{missing}'" in result.stderr
+
+
+@pytest.mark.slow
+def test_every_module_of_the_last_release_imports():
+    """Of 94d2a0b only the recorded modules are kept: 06c70b10 had already renamed its internal ones."""
+    listing = subprocess.run(["git", "ls-tree", "-r", "--name-only", "06c70b10"], cwd=ROOT, capture_output=True, text=True)
+    if listing.returncode:
+        pytest.skip("needs the repository's history: git fetch --unshallow")
+    names = [".".join(Path(file).with_suffix("").parts[1:]) for file in listing.stdout.split() if file.endswith(".py")]
+    modules = [name.removesuffix(".__init__") for name in names if name.startswith("moorings_") and not name.endswith("__main__")]
+    assert len(modules) > 1000
+    assert {module for module in modules if not _imports(module)} == DELETED
+
+
+def _imports(module):
+    try:
+        import_module(module)
+    except ModuleNotFoundError as error:
+        return error.name == "libvirt"  # an extra
+    return True
