@@ -35,9 +35,11 @@ def test_names_that_left_a_module_still_import():
 
 
 def test_an_old_name_runs_as_a_program_with_its_arguments(tmp_path):
-    missing = tmp_path / "init.json"
-    result = subprocess.run([sys.executable, "-m", "moorings_labs.node_init", missing], capture_output=True, text=True, timeout=60)
-    assert f"No such file or directory: '{missing}'" in result.stderr
+    """A running server of 06c70b10 starts this module for each backup."""
+    command = [sys.executable, "-m", "moorings_core.cli.scheduled_backup", tmp_path / "absent"]
+    result = subprocess.run(command, input=f"server: {{backups: {{to: {tmp_path}}}}}", capture_output=True, text=True, timeout=60)
+    assert result.returncode == 1
+    assert str(tmp_path / "absent") in result.stderr and "Traceback" not in result.stderr
 
 
 @pytest.mark.slow
