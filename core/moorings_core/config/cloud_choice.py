@@ -11,9 +11,11 @@ from typing import Any
 from moorings_core.ports.cluster import CloudConfig
 from moorings_core.ports.objects import Object
 
+from .cluster_map import FILE as FILE
+from .cluster_map import NAME as NAME
+from .cluster_map import NAMESPACE as NAMESPACE
 from .passwords import take_passwords
 
-NAMESPACE, NAME, FILE = "kube-system", "moorings", "cluster.yaml"
 IN_USE = "moorings.dev/cloud"
 """Annotation: the cloud in use, as JSON; absent in a cluster whose cloud was never swapped"""
 LEAVING = "moorings.dev/cloud-leaving"

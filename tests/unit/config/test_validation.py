@@ -29,7 +29,7 @@ WRONG = [
     ("network: {backend: Routed}", 1, "network.backend", "did you mean 'routed'?"),
     ("network:\n  backend: “routed”", 2, "network.backend", 'write "routed"'),
     ("network: {backend: calico}", 1, "network.backend", "installed: external, none, routed, underlay, vxlan"),
-    ("services: {backend: iptables}", 1, "services.backend", "installed: ebpf, ipvs, nftables"),
+    ("services: {backend: iptables}", 1, "services.backend", "installed: ebpf, external, ipvs, nftables"),
     ("network: {podCIDR: 10.1.0.0/16}", 1, "network.podCIDR", "did you mean 'podCIDRs'?"),
     ("network: {podCIDRs: 10.1.0.0/16}", 1, "network.podCIDRs", "write it as a list, [10.1.0.0/16]"),
     ("network: {podCIDRs: [10.1.0.1/16]}", 1, "network.podCIDRs[0]", "did you mean 10.1.0.0/16?"),

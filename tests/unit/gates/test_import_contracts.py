@@ -32,8 +32,8 @@ def package(tree, name):
 
 @pytest.mark.parametrize("violations", [{}, FORBIDDEN], ids=["kept", "broken"])
 def test_backends_and_click_stay_in_their_place(tmp_path, violations):
-    for real in ROOT.glob("*/moorings_*"):
-        package(tmp_path, real.name)
+    for real in ROOT.glob("*/moorings_*/*/__init__.py"):
+        package(tmp_path, ".".join(real.parts[-3:-1]))
     for importer, imported in (ALLOWED | violations).items():
         package(tmp_path, importer).write_text(f"import {imported}\n")
         if imported != "click":
