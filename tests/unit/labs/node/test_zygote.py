@@ -12,7 +12,7 @@ def test_the_imports_leave_no_thread_descriptor_or_random_state_that_nodes_would
     script = """
 import gc, os, random
 before = os.listdir("/proc/self/fd")
-from moorings_labs import node_zygote
+from moorings_labs.node import node_zygote
 node_zygote.preload()
 gc.unfreeze()
 generators = [each for each in gc.get_objects() if type(each) is random.Random and each is not random.random.__self__]
