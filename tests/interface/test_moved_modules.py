@@ -11,7 +11,12 @@ import pytest
 from moorings_core.moved_modules import MOVED
 from tests.interface.snapshot import ROOT
 
-DELETED = {"moorings_proxy.ebpf.stale_flows"}
+DELETED = {
+    "moorings_core.http.http2.frames",
+    "moorings_core.http.http2.hpack",
+    "moorings_core.http.http2.huffman",
+    "moorings_proxy.ebpf.stale_flows",
+}
 """Internal modules without a successor"""
 
 

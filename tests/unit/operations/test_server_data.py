@@ -7,7 +7,6 @@ from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
-from tests.server_data import make_data
 
 from moorings_core.api.identity_lease import ADDRESS
 from moorings_core.cli import group
@@ -21,6 +20,7 @@ from moorings_core.store.memory import MemoryStore
 from moorings_core.store.sqlite import SqliteStore
 from moorings_core.store.swap import SwappableStore
 from moorings_core.store.verification import BadCopy
+from tests.server_data import make_data
 
 
 def moorings(words):
