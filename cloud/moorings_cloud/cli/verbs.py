@@ -109,6 +109,8 @@ async def _reasons(cloud: Cloud, left: Survey) -> dict[str, str]:
     """Return by stack what Services say of load balancers that could not be made."""
     found, condition = dict[str, str](), ready_condition(cloud.provider.name)
     for service in (await cloud.client.list(SERVICES)).items:
+        if not wants_load_balancer(service, classes_of(cloud.provider)):
+            continue  # its condition dates from before the deletion
         conditions = {each["type"]: each for each in service["status"].get("conditions") or ()}
         if stack_of(service) in left.steps and conditions.get(condition, {}).get("status") == "False":
             found[stack_of(service)] = conditions[condition]["message"]
