@@ -10,6 +10,8 @@ import pytest
 from moorings_labs.lab import find_lab
 from moorings_labs.node.node_processes import program_of
 from tests.e2e.check.running import check, not_ok
+from tests.e2e.lab import places
+from tests.e2e.lab.loads import load
 from tests.e2e.own_lab import own_lab
 
 from . import reference_cni
@@ -205,3 +207,24 @@ def test_a_cluster_without_a_plugin_gets_ours_and_then_a_chain(cluster):
     assert backlog() == "517"
     reboot(cluster, "node-1")
     assert cluster.wait_for("the pod after the reboot", backlog, 60) == "517"
+
+
+@pytest.mark.parametrize("cluster", [("vxlan", 2)], indirect=True)
+def test_a_service_with_a_budget_loses_no_request_in_either_direction(cluster):
+    workload = WORKLOAD.replace("KIND", "Deployment").replace("NAME", "web").replace("Seconds: 1", "Seconds: 5")
+    cluster.apply(workload.replace("command:", "readinessProbe: {tcpSocket: {port: 80}, periodSeconds: 1, timeoutSeconds: 5}, command:"))
+    cluster.kubectl("scale", "deployment/web", "--replicas=2")
+    cluster.kubectl("rollout", "status", "deployment/web")
+    cluster.kubectl("create", "pdb", "web", "--selector=app=web", "--min-available=1")
+    cluster.kubectl("expose", "deployment/web", "--port=80")
+    url = f"http://{cluster.get('service', 'web')['spec']['clusterIP']}:80/hosts"
+    with load(places.node(cluster, "node-1"), 25, url) as first, load(places.node(cluster, "node-2"), 25, url) as second:
+        start_swap(cluster, "out", backend="external")
+        until(cluster, "out", waiting_for="the other CNI plugin")
+        reference_cni.add_routes(cluster)
+        reference_cni.install(cluster)
+        until(cluster, "out", phase="Completed")
+        cluster.moorings("swap", "network", "vxlan", timeout=400)
+    for report in (first, second):
+        assert report["failures"] == []
+        assert report["answered"] == report["requests"] > 100
