@@ -63,7 +63,7 @@ async def _run_pod(context: Context, claim: Object, driver: str, role: str, scri
 
 def _placement(nodes: tuple[str, ...]) -> Object:
     real = [{"key": SIMULATED, "operator": "DoesNotExist"}, {"key": "kubernetes.io/os", "operator": "NotIn", "values": ["windows"]}]
-    named = [{"matchFields": [{"key": "metadata.name", "operator": "In", "values": [node]}]} for node in nodes]
+    named: list[Object] = [{"matchFields": [{"key": "metadata.name", "operator": "In", "values": [node]}]} for node in nodes]
     required = {"nodeSelectorTerms": named or [{"matchExpressions": real}]}
     tolerations = [{"operator": "Exists"}] if nodes else []
     return {"affinity": {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": required}}, "tolerations": tolerations}
