@@ -1,7 +1,6 @@
 """ARP filter: keeps the kernel from answering ARP requests for addresses that are only routed to this node.
 
-For a route of type local the kernel answers on every link, so every node would claim the address of each load balancer: clients
-would come to whichever was quicker. Whoever announces such an address (the cloud backend metal, a router) answers by itself.
+For a route of type local the kernel answers on every link, so every node would claim each ClusterIP.
 kube-proxy has the sysctl arp_ignore for this (strictARP), which holds for all addresses of the machine; a table holds for these alone.
 Source: Linux net/ipv4/arp.c, arp_process.
 """

@@ -4,9 +4,9 @@ The tables are those of the nftables backend under another name, but where that 
 packet. Virtual servers are keyed by mark, so the choice between a service's views (policies Cluster and Local, inside and outside)
 is made here, and one virtual server stands for all addresses of a service's port. To come there a packet must be for this
 node: its address is routed so (see `routes`). Ports with session affinity are served by nftables' maps as ever: a virtual server
-that is keyed by a mark can be sticky, but then it does not translate the port. So are external IPs: one may be another machine's
-address, and a local route would cut this node off from all ports of that machine. And so is UDP: IPVS keeps the client's port, so it
-can't tell apart the answers of an endpoint that one socket reaches through two Services.
+that is keyed by a mark can be sticky, but then it does not translate the port. So are external IPs and load balancers' addresses:
+one may be another machine's address, and a local route would cut this node off from all ports of that machine. And so is UDP: IPVS keeps
+the client's port, so it can't tell apart the answers of an endpoint that one socket reaches through two Services.
 """
 
 from __future__ import annotations
@@ -148,7 +148,7 @@ class IpvsRenderer(SlotRenderer):
         return super().run()
 
     def serve(self, prefix: str, key: bytes, port: ServicePort, view: Collection[bytes], local: bool) -> None:
-        """Mark packets to a key; UDP, sticky ports and external IPs are translated by nftables."""
+        """Mark packets to a key; UDP, sticky ports and external addresses are translated by nftables."""
         if self._is_translated(prefix, key, port):
             super().serve(prefix, key, port, view, local)
         else:
@@ -162,7 +162,8 @@ class IpvsRenderer(SlotRenderer):
             self._mark(prefix, "in_marks", key, port, view, False)
 
     def _is_translated(self, prefix: str, key: bytes, port: ServicePort) -> bool:
-        external = (self.layout.address(address) for address in self.entry.external_ips if self.layout.mine(address))
+        addresses = (*self.entry.external_ips, *self.entry.load_balancer_ips)
+        external = (self.layout.address(address) for address in addresses if self.layout.mine(address))
         return bool(self.entry.affinity) or port.protocol == "UDP" or (not prefix and key[: self.layout.length] in external)
 
     def _mark(self, prefix: str, name: str, key: bytes, port: ServicePort, view: Collection[bytes], local: bool) -> None:
@@ -173,7 +174,7 @@ class IpvsRenderer(SlotRenderer):
 
 
 def routed(entry: ServiceEntry, settings: ProxySettings) -> set[str]:
-    """Return the addresses of a Service that have to be routed to this node one by one: neither in a range that is, nor its own."""
+    """Return the ClusterIPs of a Service that have to be routed to this node one by one: neither in a range that is, nor its own."""
     ranges = [ip_network(cidr, strict=False) for cidr in settings.service_cidrs]
-    every = {*entry.cluster_ips, *entry.load_balancer_ips} - set(settings.node_addresses)
+    every = set(entry.cluster_ips) - set(settings.node_addresses)
     return {text for text in every if not any(ip_address(text) in network for network in ranges)}

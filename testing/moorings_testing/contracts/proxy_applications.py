@@ -87,6 +87,16 @@ class Applications(ProxyWorld):
                 assert (await off(lab.tcp, where, address, 80)).startswith("p1 ")
                 assert (await off(lab.tcp, where, address, 8080)).startswith("world ")
 
+    async def test_other_ports_of_a_load_balancers_address_stay_reachable(self, lab: Lab, pods: Pods, proxy: Proxy) -> None:
+        """A load balancer may have listeners that no Service defines, and some controllers publish the addresses of nodes."""
+        lab.serve("world")
+        await proxy.sync({WEB: entry(*pods[0][1:], load_balancer_ips=(WORLD, WORLD6))})
+        for where in ("p3", "node"):
+            for address in (WORLD, WORLD6):
+                for ask in (lab.tcp, lab.udp):
+                    assert (await off(ask, where, address, 80)).startswith("p1 ")
+                    assert (await off(ask, where, address, 8080)).startswith("world ")
+
     async def test_the_nodes_address_as_external_ip_leaves_node_ports_alone(self, lab: Lab, pods: Pods, proxy: Proxy) -> None:
         """Other Services' NodePorts are still masqueraded, without which endpoints on other nodes can't answer."""
         other = ServiceEntry((port_80(pods[1][1]),), (OTHER_VIP,), external_ips=(NODE, NODE6))
