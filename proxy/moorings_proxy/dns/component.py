@@ -115,7 +115,8 @@ class _Run:
         )
         config = context.config
         networks = [ipaddress.ip_network(c, strict=False) for c in (*config.services.cidrs, *config.network.pod_cidrs)]
-        zone = Zone(config.services.dns.domain.rstrip(".").lower(), InformerCluster(self._services, self._slices), networks)
+        pod_networks = networks[len(config.services.cidrs) :]
+        zone = Zone(config.services.dns.domain.rstrip(".").lower(), InformerCluster(self._services, self._slices), networks, pod_networks)
         self._resolver = Resolver(zone, Forwarder(upstreams))
         cluster = (*config.services.cidrs, *config.network.pod_cidrs)
         self._clients = ClientAcl("DNS", "services.dns.allowQueriesFrom", cluster, self._is_node, open_socket)

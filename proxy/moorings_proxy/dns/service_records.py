@@ -66,6 +66,8 @@ class Zone:
     domain: str
     cluster: Cluster
     networks: Sequence[Network] = field(default_factory=tuple)
+    pod_networks: Sequence[Network] = ()
+    """Addresses in them get reverse names only from the namespace of their pod"""
 
     def lookup(self, name: str, kind: int) -> LookupResult | None:
         """Return the answer, None when the name is not ours. name is in lower case, without the last dot."""
@@ -222,8 +224,15 @@ class Zone:
         service = self.cluster.service(metadata["namespace"], service_name)
         if service is None or _cluster_ips(service):
             return []
+        if any(ipaddress.ip_address(address) in network for network in self.pod_networks) and not _lists_own_pods(service, piece):
+            return []
         root = f"{service_name}.{metadata['namespace']}.svc.{self.domain}"
         return [f"{host}.{root}" for host, a, _ in _hosts([piece]) if a == address]
+
+
+def _lists_own_pods(service: Object, piece: Object) -> bool:
+    """Whether the controller keeps a slice up to date. The API server guards its label: api/admission/controller_slices.py."""
+    return bool(service["spec"].get("selector")) and piece["metadata"]["labels"].get(dns.MANAGED_BY) == dns.SLICE_CONTROLLER
 
 
 def _cluster_ips(service: Object) -> list[str]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from moorings_core.ports.dns import SERVICE_NAME
+from moorings_core.ports.dns import MANAGED_BY, SERVICE_NAME, SLICE_CONTROLLER
 from moorings_core.ports.objects import Object
 
 SPEC = ("type", "externalName", "clusterIP", "clusterIPs")
@@ -12,8 +12,10 @@ PORT = ("name", "port", "protocol")
 
 
 def trim_service(service: Object) -> Object:
-    """Trim a Service."""
+    """Trim a Service. A headless one keeps its selector while the controller follows it."""
     spec = {k: v for k, v in service["spec"].items() if k in SPEC and v}
+    if spec.get("clusterIP") == "None" and service["spec"].get("selector") and not service["metadata"].get("deletionTimestamp"):
+        spec["selector"] = service["spec"]["selector"]
     return {"metadata": _identity(service), "spec": spec | {"ports": _ports(service["spec"])}}
 
 
@@ -23,8 +25,10 @@ def trim_slice(whole: str) -> Callable[[Object], Object]:
     def kept(piece: Object) -> Object:
         if piece["metadata"]["name"] == whole:
             return piece
-        name = (piece["metadata"].get("labels") or {}).get(SERVICE_NAME)
-        metadata = _identity(piece) | ({"labels": {SERVICE_NAME: name}} if name else {})
+        labels = piece["metadata"].get("labels") or {}
+        name = labels.get(SERVICE_NAME)
+        manager = {MANAGED_BY: SLICE_CONTROLLER} if labels.get(MANAGED_BY) == SLICE_CONTROLLER else {}
+        metadata = _identity(piece) | ({"labels": {SERVICE_NAME: name} | manager} if name else {})
         endpoints = [_endpoint(endpoint) for endpoint in piece.get("endpoints") or ()]
         return {"metadata": metadata, "addressType": piece.get("addressType"), "ports": _ports(piece), "endpoints": endpoints}
 

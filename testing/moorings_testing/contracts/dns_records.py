@@ -81,7 +81,10 @@ class Records(DnsWorld):
         Its name is its hostname; without one the server chooses it. The port is the endpoint's own, since nothing translates it.
         """
         addresses = "10.64.1.5", "10.64.1.6"
-        cluster.create(*headless("db", endpoint(addresses[0], hostname="db-0"), endpoint(addresses[1]), endpoint("10.64.1.7", ready=False)))
+        endpoints = endpoint(addresses[0], hostname="db-0"), endpoint(addresses[1]), endpoint("10.64.1.7", ready=False)
+        database, piece = headless("db", *endpoints, selector={"app": "db"})
+        piece["metadata"]["labels"][dns.MANAGED_BY] = dns.SLICE_CONTROLLER
+        cluster.create(database, piece)
         cluster.expect(DB, "A", *addresses)
         for question, port in ((f"_http._tcp.{DB}", "8080"), (f"_queries._udp.{DB}", "53")):
             targets = {target: number for number, target in map(str.split, cluster.ask(question, "SRV").values("SRV"))}

@@ -1,5 +1,6 @@
 """Cluster DNS as pods see it, and as the nodes serve it."""
 
+import json
 import os
 import re
 import signal
@@ -120,6 +121,36 @@ def found(answer: str) -> set[str]:
 
 def reverse(address: str) -> str:
     return ".".join(reversed(address.split("."))) + ".in-addr.arpa"
+
+
+def test_a_tenant_cannot_give_a_reverse_name_to_a_pod_of_another_namespace(lab, namespace):
+    other = f"{namespace}-other"
+    lab.kubectl("create", "namespace", other)
+    lab.apply(places.web("shop", shop="node-1"), other)
+    lab.kubectl("create", "service", "clusterip", "crew", "--clusterip=None", "-n", namespace)
+    lab.kubectl("create", "role", "slices", "--verb=create,get,patch", "--resource=endpointslices", "-n", namespace)
+    lab.kubectl("create", "rolebinding", "slices", "--role=slices", "--user=tenant", "-n", namespace)
+    lab.wait_ready("shop", namespace=other)
+    address = lab.pod_ip("shop", other)
+    tenant = ("--as=tenant", "-n", namespace)
+    piece = {
+        "apiVersion": "discovery.k8s.io/v1",
+        "kind": "EndpointSlice",
+        "metadata": {"name": "mine", "labels": {"kubernetes.io/service-name": "crew"}},
+        "addressType": "IPv4",
+        "endpoints": [{"addresses": [address]}, {"addresses": ["192.0.2.7"], "hostname": "printer"}],
+    }
+    lab.kubectl(*tenant, "create", "-f", "-", stdin=json.dumps(piece))
+
+    def look(name: str, kind: str) -> str:
+        return lab.exec("shop", "nslookup", f"-type={kind}", name, namespace=other, check=False).stdout
+
+    lab.wait_for("the slice is served", lambda: address in found(look(f"crew.{namespace}.svc.{DOMAIN}", "a")))
+    assert "name = printer.crew." in look(reverse("192.0.2.7"), "ptr")
+    assert "NXDOMAIN" in look(reverse(address), "ptr")
+    label = "endpointslice.kubernetes.io/managed-by=endpointslice-controller.k8s.io"
+    assert "in all namespaces" in lab.kubectl(*tenant, "label", "endpointslice", "mine", label, check=False).stderr
+    lab.kubectl("delete", "namespace", other, "--wait=false")
 
 
 def test_every_node_answers_from_its_own_server(lab, namespace):

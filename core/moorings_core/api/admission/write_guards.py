@@ -22,6 +22,7 @@ from moorings_core.ports.objects import Object, Resource
 
 from .certificate_signing import BUNDLES, REQUESTS, CertificateSigningGuard
 from .certificate_signing import GROUP as CERTIFICATES
+from .controller_slices import SLICES, ControllerSliceGuard
 from .egress_addresses import EgressAddressGuard
 from .external_ips import ExternalIpGuard
 from .node_restriction import NodeRestriction
@@ -50,6 +51,8 @@ class WriteGuards:
             guards.append(EgressAddressGuard(self.access, user))
         if (target.group, target.plural) == ("", "services") and MASTERS not in user.groups:
             guards.append(ExternalIpGuard(self.cache))
+        if (target.group, target.plural) == SLICES and MASTERS not in user.groups:
+            guards.append(ControllerSliceGuard(self.access, user))
         if target.group == CERTIFICATES and target.plural in (REQUESTS, BUNDLES):
             guards.append(CertificateSigningGuard(self.access, user))
         in_system = target.namespace == cluster_map.NAMESPACE
