@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import time
 from collections.abc import Collection, Mapping
 from typing import NoReturn, Protocol
 
@@ -10,6 +11,7 @@ from moorings_core import problems
 from moorings_core.backoff import Backoff
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import first_cause, reason_of
+from moorings_core.supervise import STABLE_SECONDS
 
 from .follower import Assignment, SwapFollower
 
@@ -59,22 +61,29 @@ async def _next_assignment(follower: SwapFollower, present: Assignment) -> Assig
 
 
 async def _keep(follower: SwapFollower, port: NodeBackends, component: str, assignment: Assignment) -> None:
+    """Only `apply` can fail a swap: the backend that has ended may be the one that the swap replaces."""
     delay = RETRY_FIRST
     while True:
+        started = time.monotonic()
         try:
-            await follower.report(assignment, detail=await port.apply(assignment))
+            detail = await port.apply(assignment)
+        except Exception as error:  # a backend of any package: whatever it raises must not end the one that serves
+            reason = reason_of(first_cause(error))
+            await follower.report(assignment, reason)
+        else:
+            await follower.report(assignment, detail=detail)
             problems.clear(component, "backend")
             if not port.tasks():
                 return
-            if not (await asyncio.wait(port.tasks(), timeout=RETRY_MOST, return_when=asyncio.FIRST_COMPLETED))[0]:
-                delay = RETRY_FIRST
-            ended, _ = await asyncio.wait(port.tasks(), return_when=asyncio.FIRST_COMPLETED)
-            ended.pop().result()
-            reason = "it ended by itself"
-        except Exception as error:  # a backend of any package: whatever it raises must not end the one that serves
-            reason = reason_of(first_cause(error))
+            reason = await _first_failure(port.tasks())
+        delay = RETRY_FIRST if time.monotonic() - started > STABLE_SECONDS else Backoff(RETRY_FIRST, RETRY_MOST).after(delay)
         log.warning("backend failed, retrying", component=component, error=reason, retry=delay)
         problems.report(component, reason, "backend")
-        await follower.report(assignment, reason)
         await asyncio.sleep(delay)
-        delay = Backoff(RETRY_FIRST, RETRY_MOST).after(delay)
+
+
+async def _first_failure(tasks: Collection[asyncio.Task[None]]) -> str:
+    ended, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+    task = ended.pop()
+    error = None if task.cancelled() else task.exception()
+    return reason_of(first_cause(error)) if error else "it ended by itself"

@@ -5,8 +5,10 @@ from __future__ import annotations
 import asyncio
 import json
 import os
+import signal
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 
 from moorings_core.client.http import HttpClient
@@ -14,6 +16,8 @@ from moorings_core.swaps.backend_swap import Status
 from moorings_core.swaps.requests import run_swap
 from moorings_labs import pytest_plugin
 from moorings_labs.cluster import Cluster
+from moorings_labs.faults import processes
+from moorings_labs.lab import find_lab
 from tests.e2e.lab import places
 from tests.e2e.lab.loads import load
 
@@ -58,13 +62,13 @@ def workload(lab: Cluster) -> list[places.Place]:
 
 @contextmanager
 def lossless_traffic(lab: Cluster) -> Iterator[None]:
-    """1,000 requests a second over new and lasting connections, streams, and DNS queries that are sent only once."""
+    """Up to 1,000 requests a second over new and lasting connections, streams, and DNS queries that are sent only once."""
     client, *servers = workload(lab)
     node_port = f"{places.node(lab, 'node-2').address}:{NODE_PORT}"
     urls = [f"{kind}://{target}" for kind in ("new", "keep", "keep", "keep", "echo") for target in (f"{WEB_IP}:7", node_port)]
     with places.echoing(servers), load(client, 1000, *urls, f"lookup://{DNS_IP}/{WEB_NAME}") as report:
         yield
-    print(f"{report['answered']} of {report['requests']} requests, the slowest in {report['slowest']:.2f} s")
+    print(f"{report['answered']} of {report['requests']} requests, the slowest in {report['slowest']:.2f} s", *report["failures"][:5])
     assert report["failures"][:5] == []
     assert [stream["error"] for stream in report["streams"].values()] == ["", ""]
 
@@ -80,14 +84,17 @@ def refusal(lab: Cluster, *words: str) -> str:
     return result.stderr
 
 
-def swap_with_kills(lab: Cluster, port: str, backend: str) -> None:
-    """Complete a swap, with kill -9 of the agent of node-2 whenever it enters a phase."""
+def swap_with_kills(lab: Cluster, port: str, backend: str, node: str = "node-2") -> None:
+    """Complete a swap, with kill -9 of a node's agent or of the server for each phase that the client sees."""
+    process = partial(processes.process_of, find_lab(lab.name), node, "server" if node == "server" else "agent")
     phases = set()
 
     def kill(status: Status) -> None:
         if status.get("phase") in {"Checking", "Preparing", "Switching", "Verifying", "Retiring"} - phases:
             phases.add(status["phase"])
-            places.kill_agent(lab, "node-2")
+            before = process()
+            os.kill(before, signal.SIGKILL)
+            processes.wait_until(lambda: process() != before, f"{node} has not restarted")
 
     async def swap() -> None:
         client = HttpClient.from_kubeconfig(lab.kubeconfig)
@@ -97,4 +104,5 @@ def swap_with_kills(lab: Cluster, port: str, backend: str) -> None:
             await client.close()
 
     asyncio.run(swap())
-    assert "Retiring" in phases
+    assert phases
+    lab.wait_for("the server answers", lambda: lab.kubectl("get", "--raw", "/readyz").stdout, 60)

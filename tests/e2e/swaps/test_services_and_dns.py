@@ -116,8 +116,8 @@ def test_dns_settings_swap_without_a_restart_and_unusable_ones_are_refused(clust
     assert agents(cluster) == before
 
 
-def test_a_swap_completes_although_an_agent_is_killed_in_each_phase(cluster):
+def test_a_swap_completes_although_an_agent_or_the_server_is_killed(cluster):
     with lossless_traffic(cluster):
-        for backend, table in (("ebpf", "moorings_ebpf"), ("nftables", "moorings_proxy")):
-            swap_with_kills(cluster, "services", backend)
+        for backend, table, victim in (("ebpf", "moorings_ebpf", "node-2"), ("nftables", "moorings_proxy", "server")):
+            swap_with_kills(cluster, "services", backend, victim)
             assert [proxy_tables(cluster, node) for node in NODES] == [{table}] * 2

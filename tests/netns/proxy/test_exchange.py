@@ -103,9 +103,9 @@ async def populate(client, *addresses: str) -> None:
 
 
 @contextlib.asynccontextmanager
-async def exchanging(client, lab, cgroup: str = ""):
+async def exchanging(client, lab, cgroup: str = "", directory: Path | None = None):
     root = tempfile.TemporaryDirectory()
-    context = NodeContext("n1", ("172.30.0.2",), client, CONFIG, Path(root.name), Path("/nowhere"), cgroup)
+    context = NodeContext("n1", ("172.30.0.2",), client, CONFIG, directory or Path(root.name), Path("/nowhere"), cgroup)
 
     def make(name: str) -> ProxyComponent:
         return ProxyComponent(context, lambda settings: MADE[name](replace(settings, netns=lab.node)))
@@ -243,3 +243,13 @@ async def test_a_backend_that_never_serves_is_given_up_for_the_next_choice(lab, 
         assert traffic.lost == [] and traffic.answered
         while "table ip moorings_endless" in await tables(lab):
             await asyncio.sleep(0.1)
+
+
+async def test_an_agent_that_was_off_during_a_swap_removes_the_old_backend(lab, client, tmp_path) -> None:
+    await populate(client, lab.pod()[1])
+    async with exchanging(client, lab, directory=tmp_path):
+        await says(client, BACKEND, "nftables")
+    await client.update(CONFIG_MAPS, config_map("second"))
+    async with exchanging(client, lab, directory=tmp_path):
+        await says(client, BACKEND, "second")
+        assert {name.split()[-1] for name in await tables(lab)} == {"moorings_second"}

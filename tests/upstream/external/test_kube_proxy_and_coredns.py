@@ -101,3 +101,21 @@ def test_a_cluster_is_born_without_proxy_and_dns(tmp_path):
             swap_with_kills(lab, "dns", "builtin")
             swap_with_kills(lab, "services", "external")
         assert [proxy_tables(lab, node) for node in NODES] == [{"kube-proxy"}] * 2
+
+
+def test_a_dns_handover_that_fails_its_verification_is_rolled_back_in_both_directions(tmp_path):
+    def service():
+        return lab.get("service", "kube-dns", "-n", "kube-system")["spec"], dns_endpoints(lab)
+
+    firewall = f"table ip site {{ chain out {{ type filter hook output priority raw; ip daddr {DNS_IP} drop; }}; }}"
+    with services_lab(tmp_path, cluster_file()) as lab:
+        deploy(lab, tmp_path, "coredns")
+        with lossless_traffic(lab):
+            for backend in ("external", "builtin"):
+                before = service()
+                lab.node("node-2", "nft", firewall)
+                assert f"node-2: the DNS server at {DNS_IP}" in refusal(lab, "dns", backend)
+                assert service() == before
+                lab.node("node-2", "nft", "delete table ip site")
+                swap_with_kills(lab, "dns", backend, "server")
+                assert service() != before

@@ -91,7 +91,7 @@ class DnsSwap:
             role = EndpointRole.READY if choice is assignment.active else EndpointRole.DRAINING
             server = await self._serve(self._context_of(assignment, choice), role)
             if directive and directive.stage is not Stage.CHECK:
-                servers.append(await self._published(server))
+                servers += await self._target_addresses(server, choice == directive.target)
         if directive is None:
             return {}
         if directive.stage is Stage.CHECK:
@@ -138,8 +138,18 @@ class DnsSwap:
                 return
             await asyncio.sleep(LINGER_SECONDS)
 
-    async def _published(self, server: _Server) -> Upstream:
-        """Wait until the node's slice shows the server's role, and return its address. Raises what ends the server."""
+    async def _target_addresses(self, server: _Server, is_target: bool) -> list[Upstream]:
+        """Wait for the server's slice. Raises what has ended a target; a broken source does not hold up its replacement."""
+        address = await self._published(server)
+        if not is_target:
+            return []
+        if address is None:
+            server.task.result()
+            raise SwapFailed(f"the DNS backend {server.backend} ended by itself")
+        return [address]
+
+    async def _published(self, server: _Server) -> Upstream | None:
+        """Wait until the node's slice shows the server's role, and return its address; None if the server has ended."""
         fields = f"metadata.name={dns.slice_name(self._context.name)}"
         while not server.task.done():
             with suppress(ApiError, OSError):
@@ -148,8 +158,7 @@ class DnsSwap:
                         if endpoint.get("conditions") == server.role.conditions:
                             return endpoint["addresses"][0], piece["ports"][0]["port"]
             await asyncio.wait([server.task], timeout=POLL_SECONDS)
-        server.task.result()
-        raise SwapFailed(f"the DNS backend {server.backend} ended by itself")
+        return None
 
     def _context_of(self, assignment: Assignment, choice: Choice) -> NodeContext:
         config = self._context.config

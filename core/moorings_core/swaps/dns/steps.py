@@ -62,13 +62,14 @@ class DnsSteps(Steps):
         await self.on_nodes(run, stage, {"probe": not run.options.get("force"), "servers": servers})
 
     async def _activate(self, run: SwapRun, stage: Stage, choice: Choice) -> None:
+        """The nodes' servers are never ready under the policy Cluster, where one agent's restart would cost queries of all nodes."""
         service = KubeDns(run.client)
+        if _is_handover(run) and not _is_external(choice):
+            await service.patch({"internalTrafficPolicy": "Local"})
         reports = await self.on_nodes(run, stage)
         if _is_external(choice):
             await service.delete_node_slices(keep=reports)  # with the policy Cluster, all pods would query a node that is off
             await service.patch({"internalTrafficPolicy": "Cluster"})
-        elif _is_handover(run):
-            await service.patch({"internalTrafficPolicy": "Local"})
 
     async def _keep_only(self, run: SwapRun, stage: Stage, choice: Choice) -> None:
         service = KubeDns(run.client)
