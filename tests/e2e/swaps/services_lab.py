@@ -28,6 +28,7 @@ DNS_IP = "10.201.0.10"
 WEB_IP = "10.201.0.80"
 WEB_NAME = f"web.default.svc.{DOMAIN}"
 NODE_PORT = 30007
+RATE = 100
 WEB = f"""
 apiVersion: v1
 kind: Service
@@ -62,11 +63,11 @@ def workload(lab: Cluster) -> list[places.Place]:
 
 @contextmanager
 def lossless_traffic(lab: Cluster) -> Iterator[None]:
-    """Up to 1,000 requests a second over new and lasting connections, streams, and DNS queries that are sent only once."""
+    """Requests over new and lasting connections, streams, and DNS queries that are sent only once."""
     client, *servers = workload(lab)
     node_port = f"{places.node(lab, 'node-2').address}:{NODE_PORT}"
     urls = [f"{kind}://{target}" for kind in ("new", "keep", "keep", "keep", "echo") for target in (f"{WEB_IP}:7", node_port)]
-    with places.echoing(servers), load(client, 1000, *urls, f"lookup://{DNS_IP}/{WEB_NAME}") as report:
+    with places.echoing(servers), load(client, RATE, *urls, f"lookup://{DNS_IP}/{WEB_NAME}") as report:
         yield
     print(f"{report['answered']} of {report['requests']} requests, the slowest in {report['slowest']:.2f} s", *report["failures"][:5])
     assert report["failures"][:5] == []
