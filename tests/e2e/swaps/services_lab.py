@@ -39,7 +39,7 @@ spec: {{type: NodePort, clusterIP: {WEB_IP}, selector: {{app: web}}, ports: [{{p
 
 def cluster_file(proxy: str = "nftables", dns: str = "builtin") -> str:
     """The default timers: an agent's restart is not the loss of its node."""
-    services = {"backend": proxy, "CIDRs": ["10.201.0.0/20"], "dns": {"backend": dns, "domain": DOMAIN, "upstreams": ["127.0.0.1:5300"]}}
+    services = {"backend": proxy, "CIDRs": ["10.201.0.0/20"], "dns": {"backend": dns, "domain": DOMAIN, "upstreams": ["127.0.0.1"]}}
     lab = {"profile": "default", "nodes": [{"name": "server", "roles": ["server"]}, {"count": 2}]}
     return json.dumps({"network": {"podCIDRs": [PODS]}, "services": services, "lab": lab})
 
