@@ -161,7 +161,7 @@ def test_it_ends_at_once_when_it_is_asked_to_or_cannot_serve(tmp_path) -> None:
             with node.proxy("--backend", "iptables") as refused:
                 assert refused.wait(20) == 2
             said = (tmp_path / "log").read_text()
-            assert "no proxy backend 'iptables'; installed: ebpf, ipvs, nftables" in said and "Traceback" not in said
+            assert "no proxy backend 'iptables'; installed: ebpf, external, ipvs, nftables" in said and "Traceback" not in said
             with node.proxy() as waiting:
                 node.until(lambda: "waiting for the Node" in (tmp_path / "log").read_text())
                 waiting.terminate()
