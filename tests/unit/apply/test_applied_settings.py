@@ -2,9 +2,11 @@
 
 import pytest
 
+from moorings_core.api.identity_lease import IdentityLease
 from moorings_core.ports.errors import MooringsError
 from moorings_core.restarts.settings import OF_SERVERS, config_of
 from moorings_core.server.applied_settings import FILE, AppliedSettings
+from moorings_core.server.restarts import ServerRestarts
 
 OLD = "server: {audit: {keep: 1}}"
 NEW = "server: {audit: {keep: 2}}"
@@ -55,3 +57,9 @@ def test_no_restart_after_an_edit_that_a_fallback_would_not_undo(file, edit):
     with pytest.raises(MooringsError, match=file.name):
         running.propose(NEW, OF_SERVERS)
     assert not (file.parent / FILE).exists()
+
+
+def test_no_restart_while_a_file_of_the_present_settings_is_missing(file):
+    config = config_of(f"server: {{audit: {{policy: {file.parent / 'deleted.yaml'}}}}}")
+    restarts = ServerRestarts(None, IdentityLease(None, "one", "192.0.2.1"), config, start(file))
+    assert [problem.path for problem in restarts.unusable(config, ["server.podSecurity.warn"])] == ["server.audit.policy"]
