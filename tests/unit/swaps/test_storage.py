@@ -8,8 +8,8 @@ from tests.unit.volumes.move_scenes import Scene
 from tests.unit.volumes.move_world import storage_class
 
 from moorings_core.api.bootstrap import create_missing, with_stored_storage
-from moorings_core.client.resources import CONFIG_MAPS, CSI_DRIVERS, STORAGE_CLASSES
-from moorings_core.component_helpers.csi_names import CAPACITY_DRIVER
+from moorings_core.client.resources import CONFIG_MAPS, CSI_DRIVERS, CSI_STORAGE_CAPACITIES, STORAGE_CLASSES
+from moorings_core.component_helpers.csi_names import CAPACITY_DRIVER, CAPACITY_MANAGER
 from moorings_core.component_helpers.storage_class import MADE_WITH, is_default
 from moorings_core.config.storage_choice import kept_drivers
 from moorings_core.ports.cluster import StorageConfig
@@ -144,6 +144,14 @@ def test_only_a_capacity_from_the_new_driver_ends_the_wait(publisher):
     ready["status"]["nodeInfo"] = {"kubeletVersion": "v1.37.2+moorings.0.2.0"}
     capacity = {"metadata": {"labels": {CAPACITY_DRIVER: publisher}}, "storageClassName": "local-next", "nodeTopology": {}}
     assert has_capacities(storage_class("local-next", provisioner=IMAGE), [capacity], [ready]) is (publisher == IMAGE)
+
+
+async def test_a_capacity_that_a_killed_agent_left_of_a_trial_is_deleted(world):
+    for name in ("local", "local-next"):
+        metadata = {"name": name, "namespace": "kube-system", "labels": dict(CAPACITY_MANAGER)}
+        await world.client.create(CSI_STORAGE_CAPACITIES, {"metadata": metadata, "storageClassName": name})
+    await swap(world, "local")
+    assert [capacity["storageClassName"] for capacity in (await world.client.list(CSI_STORAGE_CAPACITIES)).items] == ["local"]
 
 
 class Killed(BaseException):

@@ -6,7 +6,15 @@ import asyncio
 from collections.abc import Sequence
 
 from moorings_core.api.bootstrap import create_missing
-from moorings_core.client.resources import BACKEND_SWAPS, CSI_DRIVERS, CSI_STORAGE_CAPACITIES, EVENTS, PERSISTENT_VOLUME_CLAIMS
+from moorings_core.client.resources import (
+    BACKEND_SWAPS,
+    CSI_DRIVERS,
+    CSI_STORAGE_CAPACITIES,
+    EVENTS,
+    PERSISTENT_VOLUME_CLAIMS,
+    STORAGE_CLASSES,
+)
+from moorings_core.component_helpers.csi_names import CAPACITY_MANAGER
 from moorings_core.component_helpers.volume_matching import size
 from moorings_core.component_helpers.volume_moves import annotation
 from moorings_core.controllers.framework import View
@@ -19,7 +27,7 @@ from moorings_core.swaps.run import SwapRun
 from . import moves, new_drivers
 from .class_moves import move_spec
 from .class_objects import delete_exactly, delete_helper, find, put_helper
-from .cluster_view import read_view
+from .cluster_view import listed, read_view
 from .drift import stale_claims
 from .leftovers import await_deletions
 from .swap_plan import SwapPlan
@@ -52,6 +60,15 @@ async def clean_up(run: SwapRun) -> None:
         await asyncio.sleep(POLL_SECONDS)
     await await_deletions(run.client, f"{run.section.name}-next")
     await delete_helper(run.client, run.section.name, "next")
+    await _delete_capacities(run, f"{run.section.name}-next")
+
+
+async def _delete_capacities(run: SwapRun, name: str) -> None:
+    """An agent that dies now forgets what it has published for the deleted class, and the next trial would read that."""
+    if await find(run.client, STORAGE_CLASSES, name) is None:
+        for capacity in await listed(run.client, CSI_STORAGE_CAPACITIES):
+            if capacity["storageClassName"] == name and CAPACITY_MANAGER.items() <= (capacity["metadata"].get("labels") or {}).items():
+                await delete_exactly(run.client, CSI_STORAGE_CAPACITIES, capacity)
 
 
 async def _plan_moves(run: SwapRun, plan: SwapPlan, claims: Sequence[Key]) -> list[moves.PlannedMove]:
