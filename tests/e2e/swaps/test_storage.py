@@ -4,6 +4,7 @@ import asyncio
 import itertools
 import os
 import signal
+import sys
 
 import pytest
 
@@ -50,7 +51,7 @@ def db(storage_lab, tmp_path):
     lab.kubectl("delete", f"namespace/{writers.namespace}", "--timeout=90s")
     lab.kubectl("delete", "backendswaps", "--all")
     lab.moorings("volume", "forget", "--all")
-    lab.wait_for("all volumes are deleted", lambda: not lab.get("pv")["items"])
+    lab.wait_for("all volumes are deleted", lambda: not lab.get("pv")["items"], timeout=90)
     swap(lab, options={"remove": True})
     assert not lab.get("storageclasses")["items"]
     lab.wait_for("the drivers end", lambda: not drivers(lab), timeout=60)
@@ -185,7 +186,9 @@ def test_a_pool_grows_and_its_driver_changes_without_a_restart_of_the_writer(db,
         refused = command(lab, backend, "-p", parameter, check=False)
         assert (refused.returncode, message in refused.stderr) == (1, True), refused.stderr
 
-    command(lab, backend, "-p", "poolSize=2Gi", "-p", "attach=true", "-p", "attachLimit=7")
+    swap(lab, parameters={"attach": True})
+    lab.wait_for("the volume in use is attached", lambda: lab.get("volumeattachments")["items"])
+    command(lab, backend, "-p", "poolSize=2Gi", "-p", "attachLimit=7")
     assert lab.get("csinode", "node-1")["spec"]["drivers"][0]["allocatable"] == {"count": 7}
     lab.kubectl("scale", "statefulset", "db", "--replicas=2", "-n", db.namespace)
     db.goes_on("db-1")
@@ -197,6 +200,18 @@ def test_a_pool_grows_and_its_driver_changes_without_a_restart_of_the_writer(db,
     command(lab, backend, "-p", "poolSize=1300Mi", "-p", "attach-")
     lab.wait_for("the smaller pool shows", lambda: capacities() == ["100Mi"])
     command(lab, backend, "-p", "storageCapacity=false")
-    lab.wait_for("capacities and attachments go", lambda: not capacities() and not lab.get("volumeattachments")["items"])
+    lab.wait_for("the capacities go", lambda: not capacities())
+    assert lab.get("csidriver", f"{backend}.csi.moorings.dev")["spec"]["attachRequired"] is False
     assert db.has_every_record("db-0") and db.has_every_record("db-1")
     assert [pod["status"]["containerStatuses"][0]["restartCount"] for pod in db.get("pods")["items"]] == [0, 0]
+
+
+def test_volumes_move_between_two_drivers_of_the_backend_external(db):
+    def parameters(pool):
+        options = ["--pool", pool, "--endpoint", "unix://{socket}", "--root", "{root}", "--node-id", "{node}"]
+        return {"driver": f"{pool}.csi.moorings.dev", "command": [sys.executable, "-m", "moorings_core.cli", "csi", *options]}
+
+    swap(db.lab, backend="external", parameters=parameters("hostpath"))
+    db.start()
+    swap(db.lab, parameters=parameters("image"))
+    assert (db.backend(), db.has_every_record(), drivers(db.lab)) == ("image", True, {"hostpath", "image"})
