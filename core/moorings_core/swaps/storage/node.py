@@ -112,7 +112,7 @@ class StorageDrivers:
     def _refusal(self, backend: str, detail: Mapping[str, Any]) -> str:
         try:
             check("storage", backend, detail["parameters"])
-            successor = create("storage", backend, self._context, detail["parameters"]) if detail["reconfigures"] else None
+            successor: object = create("storage", backend, self._context, detail["parameters"]) if detail["reconfigures"] else None
             if isinstance(successor, Reconfigurable):
                 successor.check_takeover()
         except Exception as error:  # a backend's faulty check must not end the running drivers
