@@ -25,7 +25,6 @@ BUILT_IN = {
     "token": ("moorings_core.cli.token", "Create, list and delete the tokens with which nodes join."),
     "cluster": ("moorings_core.cli.cluster", "Show what needs attention in a running cluster."),
     "check": ("moorings_core.cli.check", "Test a cluster's network and storage with real pods."),
-    "volume": ("moorings_core.cli.volume", "Move volumes to other classes, nodes and zones while their pods run."),
     "cis": ("moorings_core.cli.cis", "Check the security of a running cluster."),
     "what-if": ("moorings_core.cli.what_if", "Show where pods would go if workloads or nodes were added or taken away."),
     "simulate": ("moorings_core.cli.simulate", "Replay a trace of jobs and machines in virtual time."),

@@ -116,9 +116,12 @@ class CriRuntime:
                 raise
             systemd = has_systemd_cgroups(found.info.get("config", ""))
         cni, cdi = cni_directories(found.info.get("cniconfig", "")), has_cdi(*await self.version(), found.info.get("config", ""))
-        return Features(
-            systemd, found.features.supplemental_groups_policy, recursive, cni, cdi, cni_network(found.info.get("cniconfig", ""))
-        )
+        return Features(systemd, found.features.supplemental_groups_policy, recursive, cni, cdi)
+
+    async def cni_network(self) -> str:
+        """Return the name of the CNI configuration that it has read, or ""."""
+        status = await self._call("Status", cri.StatusRequest(verbose=True), cri.StatusResponse)
+        return cni_network(status.info.get("cniconfig", ""))
 
     async def conditions(self) -> Conditions:
         """Return whether pods can run."""

@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from types import MappingProxyType
-from typing import Literal, NamedTuple, Protocol
+from typing import Literal, NamedTuple, Protocol, runtime_checkable
 
 from .errors import MooringsError
 from .released import accept_released_order
@@ -297,8 +297,14 @@ class Features(NamedTuple):
     """None where the runtime does not say"""
     cdi: bool = False
     """Whether it gives containers their `cdi_devices`"""
-    cni_network: str = ""
-    """The name of the CNI configuration that it has read, if it says"""
+
+
+@runtime_checkable
+class NamesCniNetwork(Protocol):
+    """A runtime that can say which CNI configuration it has read."""
+
+    async def cni_network(self) -> str:
+        """Return the configuration's name, or ""."""
 
 
 class Runtime(Protocol):

@@ -20,7 +20,7 @@ from moorings_core.ports.backend import EXTERNAL_NAMES, Preflight
 from moorings_core.ports.errors import ApiError, MooringsError, reason_of
 from moorings_core.ports.network import ACCEPTS, CNI_NETWORK, ERROR, SENDS, ExternalNetwork, NetworkError, YieldingNetwork
 from moorings_core.ports.node import NodeContext
-from moorings_core.ports.runtime import Runtime
+from moorings_core.ports.runtime import NamesCniNetwork, Runtime
 from moorings_core.swaps.choice import Choice
 from moorings_core.swaps.directives import Directive, Stage
 from moorings_core.swaps.follower import Assignment, SwapFollower
@@ -164,12 +164,12 @@ class NodeNetwork:
             await self._until_reloaded(to_external=to_external)
 
     async def _until_reloaded(self, *, to_external: bool) -> None:
-        if self._context.cni is None:
+        if self._context.cni is None or not isinstance(self._runtime, NamesCniNetwork):
             await asyncio.sleep(BLIND_RELOAD_SECONDS)
             return
         try:
             async with asyncio.timeout(RELOAD_SECONDS):
-                while ((await self._runtime.features()).cni_network == CNI_NETWORK) == to_external:
+                while (await self._runtime.cni_network() == CNI_NETWORK) == to_external:
                     await asyncio.sleep(POLL_SECONDS)
         except TimeoutError:
             raise NetworkError(f"the container runtime has not read the new CNI configuration in {RELOAD_SECONDS} s") from None
