@@ -61,7 +61,7 @@ def up(
     begun: list[str] = []
     with ended_by_signals():
         try:
-            lab = asyncio.run(lab_lifecycle.up(name, text, wait, unnamed=unnamed, publish=publish, begun=begun.append, compare=bool(file)))
+            lab = asyncio.run(lab_lifecycle.up(name, text, wait, unnamed=unnamed, publish=publish, begun=begun.append))
         except BaseException:
             if begun and not retain and layout.load(name) is not None:
                 _undo(name)

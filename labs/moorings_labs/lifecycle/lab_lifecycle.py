@@ -66,13 +66,11 @@ async def up(
     unnamed: bool = False,
     publish: Sequence[PublishedPort] = (),
     begun: Callable[[str], None] | None = None,
-    compare: bool = False,
 ) -> Lab:
     """Create or complete a lab; return when every node is Ready. Raises LabError, BadName, BadPort, PortTaken, ConfigError, UnknownBackend.
 
     unnamed: verbs without a name are to mean this lab. publish: ports of the machine, in addition to those of the cluster file.
     begun: is called with the name of a lab that was not there, before anything of it is made.
-    compare: apply the file to an existing lab even if it is the one that was applied last.
     """
     text = with_lab(text)
     config = load_text(text)
@@ -108,7 +106,7 @@ async def up(
         with step("nodes ready"):
             await ready(lab, {plan.node.name for plan in lab.plans if plan.is_node}, timeout)
         is_new_file = with_pools(text, lab.layout) != lab.layout.cluster_file.read_text() or lab.layout.former_cluster_file.exists()
-        if is_new_file or (compare and state is not None):
+        if is_new_file:
             await _change(lab, with_pools(text, lab.layout), timeout)
             lab = find_lab(name)
         if lab.config.lab.simulated and "controllers" in lab.config.server.run:

@@ -28,18 +28,19 @@ from moorings_labs.lab import Lab
 from moorings_labs.layout import Layout
 from moorings_labs.node import node_processes
 
+from .kept_swaps import with_swaps_kept
 from .simulated_nodes import remove_simulated
 
 
 def planned_changes(layout: Layout, text: str) -> Sequence[PlannedChange]:
     """Return how a file differs from the last one that was applied to a lab, which need not run."""
     state = layouts.load(layout.name)
-    return change_plan.plan(_last_applied(layout), load_text(text), layout.name, dict(state.nodes) if state else ())
+    return change_plan.plan(load_text(_last_applied(layout)), load_text(text), layout.name, dict(state.nodes) if state else ())
 
 
-def _last_applied(layout: Layout) -> ClusterConfig:
+def _last_applied(layout: Layout) -> str:
     former = layout.former_cluster_file  # left by an interrupted command of an earlier release
-    return load_text((former if former.exists() else layout.cluster_file).read_text())
+    return (former if former.exists() else layout.cluster_file).read_text()
 
 
 class LabSite(Site):
@@ -50,12 +51,12 @@ class LabSite(Site):
     def __init__(self, lab: Lab, text: str) -> None:
         super().__init__(lab.layout.kubeconfig, text)
         self.lab = lab
-        self.applied = _last_applied(lab.layout).lab
+        self.applied = load_text(_last_applied(lab.layout)).lab
         self.wanted = load_text(text)
 
     def text_beside(self, stored: str) -> str:
-        """Return the file to store."""
-        return self.text
+        """Return the file to store: `up` keeps what swaps have changed, unless the file changes the same field."""
+        return with_swaps_kept(self.text, _last_applied(self.lab.layout), stored)
 
     async def changes(self, client: Client, stored: ClusterConfig, wanted: ClusterConfig) -> Sequence[PlannedChange]:
         """Return the fields that change; the labels that either file names are read from the Nodes."""

@@ -59,6 +59,10 @@ class WholeLabSite(LabSite):
         self._way_out = egress.plan(self.wanted, self._recorded.variables, open_by_default=lab.state.open_by_default)
         self.applied = replace(self.applied, nodes=tuple(node for node in self.applied.nodes if node.name in dict(lab.state.nodes)))
 
+    def text_beside(self, stored: str) -> str:
+        """Return the file to store: `apply` undoes what swaps have changed."""
+        return self.text
+
     async def changes(self, client: Client, stored: ClusterConfig, wanted: ClusterConfig) -> Sequence[PlannedChange]:
         """Return the fields that change, with nodes that come and go."""
         changes = change_plan.with_members(await super().changes(client, stored, wanted))

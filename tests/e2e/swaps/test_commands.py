@@ -64,8 +64,8 @@ def test_parameters_change_one_by_one_and_the_file_takes_them_back(own, file):
     assert stored(own)["network"] == {"backend": "vxlan", "mtu": 1300, "parameters": {"vni": 7, "port": 4790}}
     swap = own.moorings("swap", "network", "vxlan", "-p", "vni-", "--mtu", "auto", "--no-wait").stdout.strip()
     own.kubectl("wait", swap, "--for=jsonpath={.status.phase}=Completed", "--timeout=60s")
-    own.moorings("up")
-    assert stored(own)["network"] == {"backend": "vxlan", "parameters": {"port": 4790}}, "without a file, `up` applies nothing"
+    own.moorings("up", file())
+    assert stored(own)["network"] == {"backend": "vxlan", "parameters": {"port": 4790}}, "`up` keeps what swaps have changed"
 
     own.kubectl("label", "node", "node-1", "zone=b", "--overwrite")
     own.kubectl("delete", "storageclass", "local")
@@ -74,7 +74,7 @@ def test_parameters_change_one_by_one_and_the_file_takes_them_back(own, file):
         "lab.nodes[node-1].labels.zone: b -> a",
         "storage[local]: StorageClass local is missing",
     ]
-    own.moorings("up", file())
+    own.moorings("apply", "-f", file())
     assert own.moorings("diff", file()).stdout == ""
     assert own.get("storageclass", "local")
 
