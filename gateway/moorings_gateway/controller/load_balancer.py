@@ -140,8 +140,11 @@ def _slices(view: View, found: Object, port: Object, shard: int) -> Iterator[Obj
 
 
 def _conditions(node: Object) -> Object:
-    """A node on standby fails load balancers' health checks, but serves what still reaches it. Source: KEP-1669"""
-    return {"ready": node["reachable"]} if node["active"] else {"ready": False, "serving": node["reachable"], "terminating": True}
+    """A node on standby or without heartbeats fails load balancers' health checks, but serves what still reaches it.
+
+    Its data plane needs neither agent nor server, whose stall must not make service proxies refuse clients. Source: KEP-1669
+    """
+    return {"ready": True} if node["active"] and node["reachable"] else {"ready": False, "serving": True, "terminating": True}
 
 
 def _owner(obj: Object) -> Object:

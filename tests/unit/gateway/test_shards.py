@@ -93,3 +93,13 @@ async def test_what_a_node_says_of_itself_is_not_trusted(api):
     async with running(api, **SELECTED):
         await api.create(broken, serving("n1"))
         await until(state)
+
+
+async def test_a_node_without_heartbeats_stays_as_the_last_resort(api):
+    silent = serving("n0")
+    silent["status"]["conditions"] = [{"type": "Ready", "status": "Unknown"}]
+    async with running(api, **SELECTED):
+        await api.create(silent)
+        await has(api, {"n0"})
+    (piece,) = (await api.client.list(ENDPOINT_SLICES, NAMESPACE)).items
+    assert piece["endpoints"][0]["conditions"] == {"ready": False, "serving": True, "terminating": True}

@@ -25,6 +25,7 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(600)]
 FILE = """
 cloud: {backend: metal}
 lab:
+  profile: default  # with fast timers, a busy machine loses its nodes while a process restarts
   nodes: [{name: server, roles: [server]}, {name: node-1, labels: {edge: a}}, {name: node-2, labels: {edge: b}}]
 """
 NODES = "node-1", "node-2"

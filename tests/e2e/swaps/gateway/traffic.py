@@ -9,8 +9,6 @@ import time
 from collections import Counter
 from contextlib import closing, contextmanager, suppress
 
-import uvloop
-
 from moorings_core.kernel.namespaces import call_in
 
 PORT = 7000
@@ -37,7 +35,7 @@ async def _answer(reader, writer):
 @contextmanager
 def _in_thread(main):
     done = threading.Event()
-    thread = threading.Thread(target=lambda: uvloop.run(main(done)))
+    thread = threading.Thread(target=lambda: asyncio.run(main(done)))
     thread.start()
     try:
         yield
