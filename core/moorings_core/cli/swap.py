@@ -72,7 +72,7 @@ def _drain_option(default: float, meaning: str) -> Callable[[Verb], Verb]:
 
 @_swap_verb("network", 60.0)
 @click.option("--mtu", metavar="BYTES|auto", help="the MTU of pods, also of running ones")
-@click.option("--force", is_flag=True, help="skip the probes of a transport; with external: restart pods that have no controller")
+@click.option("--force", is_flag=True, help="skip the probes; with external: accept bare pods, and networks that can't reach each other")
 @click.option("--drain", type=click.IntRange(1, 86400), help="seconds to drain one node in a swap to or from external  [default: 300]")
 def network(mtu: str | None, force: bool, drain: int | None) -> Spec:
     """Swap the network backend without losing packets. Example: moorings swap network underlay -p outside=true"""

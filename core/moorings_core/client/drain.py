@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import Conflict, MooringsError, NotFound, TooManyRequests
+from moorings_core.ports.errors import ApiError, Conflict, MooringsError, NotFound, TooManyRequests
 from moorings_core.ports.objects import Object
 
 from .resources import NODES, PERSISTENT_VOLUMES, PODS
@@ -128,6 +128,12 @@ async def _refused(client: Client, pod: Object) -> str:
     except TooManyRequests as error:
         causes = (error.details or {}).get("causes", ())
         return " ".join(cause["message"] for cause in causes) or str(error)
+    except ApiError as error:
+        # 500: the pod has several budgets, or a webhook is down. A pod of a terminating namespace goes without an eviction.
+        is_terminating = any(cause.get("reason") == "NamespaceTerminating" for cause in (error.details or {}).get("causes", ()))
+        if error.code < 500 and not is_terminating:
+            raise
+        return "" if await _is_gone(client, pod) else str(error)
     return ""
 
 

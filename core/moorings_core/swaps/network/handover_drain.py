@@ -5,6 +5,7 @@ from __future__ import annotations
 from moorings_core.client import drain
 from moorings_core.client.paging import pages_of
 from moorings_core.client.resources import NODES, PODS
+from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object
 from moorings_core.swaps.directives import has_agent
 from moorings_core.swaps.node_barrier import some
@@ -25,11 +26,24 @@ async def unmanaged_pods(run: SwapRun) -> list[str]:
     ]
 
 
+async def pods_with_scratch_data(run: SwapRun) -> list[str]:
+    """Return the pods that lose an emptyDir by their eviction."""
+    pods = [
+        pod
+        async for pod in pages_of(run.client, PODS)
+        if _is_wired(pod) and _has_controller(pod) and any("emptyDir" in volume for volume in pod["spec"].get("volumes") or ())
+    ]
+    return [drain.pod_name(pod) for pod in drain.plan("", pods, ()).movable]
+
+
 async def empty(run: SwapRun, name: str) -> str:
     """Cordon a node and evict the pods that can move; return which have stayed and why, or "". The agent restarts all others."""
-    node = await run.client.get(NODES, name)
-    if not node["spec"].get("unschedulable"):
-        await _set_cordon(run, node, run.uid)
+    try:
+        node = await run.client.get(NODES, name)
+        if not node["spec"].get("unschedulable"):
+            await _set_cordon(run, node, run.uid)
+    except NotFound:
+        return ""
     seconds = run.options.get("drainSeconds") or DRAIN_SECONDS
     await run.extend(seconds + run.timeout)
     await run.waiting_for(f"pods to leave {name}")

@@ -6,6 +6,7 @@ import asyncio
 
 from moorings_core.component_helpers.node_conditions import is_ready
 from moorings_core.ports.backend import EXTERNAL_NAMES
+from moorings_core.ports.errors import NotFound
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.directives import MAX_ERROR, Report, Stage, has_agent, report_of
 from moorings_core.swaps.node_barrier import some
@@ -17,6 +18,10 @@ from .handover import ALL_NODES, MISSING, UP_TO
 from .pod_probes import POLL_SECONDS, probe, remove_probes
 
 RING_NODES = 8
+SPLIT_ADVICE = (
+    "Have the other plugin take addresses from each node's spec.podCIDRs, "
+    "or use --force to accept that moved and unmoved pods can't reach each other during the swap"
+)
 
 
 class HandoverSteps(Steps):
@@ -31,6 +36,8 @@ class HandoverSteps(Steps):
         if not _is_rescue(run):
             await self.on_nodes(run, Stage.CHECK)
         await run.note("nodes are drained one at a time, and every pod on the pod network restarts")
+        if pods := await handover_drain.pods_with_scratch_data(run):
+            await run.note(f"the drain deletes the emptyDir volumes of {some(pods)}")
         if run.target.backend in EXTERNAL_NAMES:
             await run.note("NetworkPolicies, host ports, masquerading and the metadata block become the job of the other plugin")
 
@@ -49,7 +56,14 @@ class HandoverSteps(Steps):
     async def switch(self, run: SwapRun) -> None:
         """Move the nodes, then change the cluster file."""
         while remaining := [name for name in _nodes(run) if name > run.state.get("done", "") and name not in run.state["absent"]]:
-            await self._move(run, remaining[0])
+            name = remaining[0]
+            try:
+                await self._move(run, name)
+            except (SwapFailed, NotFound):
+                if run.nodes.get(name):  # an autoscaler deletes a node that the drain has emptied
+                    raise
+                await run.note(f"{name} was deleted during the swap")
+            await run.remember(done=name)
         if run.state["absent"]:
             await run.note(f"not Ready, so their pods are restarted without a drain: {some(run.state['absent'])}")
         await run.remember(**{UP_TO: ALL_NODES}, done=ALL_NODES)
@@ -85,13 +99,17 @@ class HandoverSteps(Steps):
                 raise SwapFailed(f"{name} can't be drained: {staying}")
             await run.remember(**{UP_TO: name})
         while name not in await self.on_nodes(run, Stage.PREPARE, {UP_TO: name}):
+            if not run.nodes.get(name):
+                raise SwapFailed(f"{name} was deleted")
             await run.waiting_for(f"{name} to be Ready")
             await asyncio.sleep(1)
         partner = max((other for other in ready_nodes(run) if other < name), default=name)
         await probe(run, {name: partner}, run.target.backend)
+        unmoved = [other for other in ready_nodes(run) if other > name]
+        if partner == name and unmoved and not run.options.get("force"):
+            await probe(run, {unmoved[0]: name}, "both networks", SPLIT_ADVICE)
         await handover_drain.uncordon(run, name)
         await run.note(f"{name} uses {run.target.backend}; a new pod there reached one on {partner}")
-        await run.remember(done=name)
 
     async def _move_back(self, run: SwapRun, name: str) -> None:
         # Pods on a broken network may never satisfy their budget, and the cluster must not stay split.

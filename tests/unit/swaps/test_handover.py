@@ -1,0 +1,115 @@
+"""A swap to a foreign CNI plugin in a cluster that changes or resists. The test plays the nodes, which end probe pods as it says."""
+
+import asyncio
+from contextlib import suppress
+
+import pytest
+
+from moorings_core.client.resources import NODES, PODS
+from moorings_core.ports.errors import ApiError, NotFound
+from moorings_core.swaps.network import pod_probes
+from moorings_core.swaps.network.dispatch import AnyNetworkSteps
+from moorings_core.swaps.requests import SwapRefused, run_swap
+from moorings_testing import pod, until
+
+from .world import swap_world
+
+EXTERNAL = {"port": "network", "backend": "external", "timeoutSeconds": 10}
+ADDRESSES = {"n1": "10.1.0.2", "n2": "10.2.0.2"}
+
+
+async def run_probe(world, probe):
+    name = probe["metadata"]["name"]
+    node = probe["spec"]["nodeName"]
+    script = probe["spec"]["containers"][0]["command"][-1]
+    if "deletionTimestamp" in probe["metadata"]:
+        await world.client.delete(PODS, name, "kube-system", grace=0)
+    elif probe["status"]["phase"] == "Pending":
+        is_lost = any(source == node and ADDRESSES[target] in script for source, target in world.broken_paths)
+        phase = "Running" if script == pod_probes.SERVER else "Failed" if is_lost else "Succeeded"
+        status = {"phase": phase, "podIP": ADDRESSES[node], "podIPs": [{"ip": ADDRESSES[node]}]}
+        await world.client.patch(PODS, name, "kube-system", {"status": status}, subresource="status")
+
+
+async def run_probes(world):
+    while True:
+        for probe in (await world.client.list(PODS, "kube-system")).items:
+            with suppress(NotFound):
+                await run_probe(world, probe)
+        await asyncio.sleep(0.02)
+
+
+@pytest.fixture
+async def world(monkeypatch):
+    monkeypatch.setattr(pod_probes, "POLL_SECONDS", 0.02)
+    async with swap_world() as world:
+        world.steps["network"] = AnyNetworkSteps()
+        world.broken_paths = []
+        world.tasks["kubelets"] = asyncio.create_task(run_probes(world))
+        yield world
+
+
+async def swap(world, **spec):
+    return await asyncio.wait_for(run_swap(world.client, EXTERNAL | spec), 15)
+
+
+async def add_workload(world, node, *budgets):
+    workload = pod("web")
+    owner = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web", "uid": "1", "controller": True}
+    workload["metadata"] |= {"labels": {"app": "web"}, "ownerReferences": [owner]}
+    workload["spec"] |= {"nodeName": node, "volumes": [{"name": "scratch", "emptyDir": {}}]}
+    await world.api.create(workload)
+    await world.client.patch(PODS, "web", "default", {"status": {"phase": "Running"}}, subresource="status")
+    for name in budgets:
+        metadata = {"name": name, "namespace": "default"}
+        spec = {"minAvailable": 1, "selector": {"matchLabels": {"app": "web"}}}
+        await world.api.create({"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": metadata, "spec": spec})
+
+
+async def cordoned(world):
+    return [node["metadata"]["name"] for node in (await world.client.list(NODES)).items if node["spec"].get("unschedulable")]
+
+
+async def test_a_pod_with_two_budgets_ends_the_swap(world):
+    await add_workload(world, "n1", "one", "two")
+    with pytest.raises(SwapRefused, match=r"default/web .*more than one PodDisruptionBudget"):
+        await swap(world, options={"drainSeconds": 1})
+    assert not await cordoned(world)
+
+
+async def test_a_webhook_that_is_down_ends_the_swap(world, monkeypatch):
+    create = world.client.create
+
+    async def without_pods(resource, *arguments, **options):
+        if resource == PODS:
+            raise ApiError("failed calling webhook")
+        return await create(resource, *arguments, **options)
+
+    monkeypatch.setattr(world.client, "create", without_pods)
+    monkeypatch.setattr(pod_probes, "START_SECONDS", 0.1)
+    with pytest.raises(SwapRefused, match="failed calling webhook"):
+        await swap(world)
+    assert not await cordoned(world)
+
+
+async def test_a_node_that_is_deleted_during_its_drain_is_left_out(world):
+    await add_workload(world, "n1", "one")
+    swapping = asyncio.create_task(swap(world))
+    await until(lambda: cordoned(world), "the drain", timeout=10)
+    await world.stop("n1")
+    await world.client.delete(NODES, "n1")
+    await world.client.delete(PODS, "web", "default", grace=0)
+    assert (await swapping)["phase"] == "Completed"
+
+
+async def test_the_cluster_is_split_only_by_force(world):
+    world.broken_paths.append(("n2", "n1"))
+    with pytest.raises(SwapRefused, match=r"both networks: n2 -> n1 .*--force"):
+        await swap(world)
+    with pytest.raises(SwapRefused, match="over external: n2 -> n1"):
+        await swap(world, options={"force": True})
+
+
+async def test_a_dry_run_names_the_pods_that_lose_scratch_data(world):
+    await add_workload(world, "n1")
+    assert any("emptyDir" in note and "default/web" in note for note in (await swap(world, dryRun=True))["notes"])
