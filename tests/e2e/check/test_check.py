@@ -133,6 +133,12 @@ def test_a_firewall_on_one_node(cluster, name, match, hop):
     assert "node-2" in only_failure(report, name)["cause"]
 
 
+def test_a_namespace_with_a_limit_range(cluster):
+    limits = {"type": "Container", "min": {"cpu": "10m"}, "max": {"cpu": "500m"}, "defaultRequest": {"cpu": "10m"}}
+    with existing(cluster, "v1", "LimitRange", "tenant", spec={"limits": [limits]}):
+        assert not not_ok(check(cluster, "-n", "default", "--only=pods", "--only=volume"))
+
+
 def test_a_policy_without_effect(cluster):
     with existing(cluster, "networking.k8s.io/v1", "NetworkPolicy", "open", spec={"podSelector": {}, "ingress": [{}]}):
         report = check(cluster, "--settle=3", "--only=policy", "-n", "default")

@@ -2,21 +2,22 @@
 
 from __future__ import annotations
 
+from collections.abc import Awaitable
 from dataclasses import replace
 
 from moorings_core.client.resources import NETWORK_POLICIES
 
 from .context import Context
-from .probes import direct_hop
+from .probes import Probe, direct_hop
 from .results import Failed, Skipped
 from .waiting import attempts
 
 
-async def check_policy(context: Context) -> str:
+async def check_policy(context: Context, starting: Awaitable[Probe]) -> str:
     """Two probes reach a pod; with a policy for one of them, only that one does."""
     prober = context.prober
     workspace = context.workspace
-    guarded = await prober.start("guarded", context.probes[-1].node)
+    guarded = await starting
     allowed = direct_hop(context.probes[0], guarded)
     denied = direct_hop(context.probes[1], guarded)
     if await prober.broken([allowed, denied]):

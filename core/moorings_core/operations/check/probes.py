@@ -82,7 +82,7 @@ class Prober:
         """Return a probe that runs on a node."""
         token = f"{role}.{self._workspace.id}"
         spec = probe_spec(self._settings.image, f"{SERVE} || exit; {SERVE_BYTES} {STAY}", token, node)
-        pod = await self.until_phase(await self._workspace.create(PODS, role, spec), "Running")
+        pod = await self.until_phase(await self.create_pod(role, spec), "Running")
         if pod["status"]["phase"] != "Running":
             raise Failed(await self.start_failure(pod, "the node's runtime or CNI plugin fails, or --image is not a busybox"))
         name = pod["metadata"]["name"]
@@ -91,6 +91,16 @@ class Prober:
         return Probe(
             name, role, token, node, pod["status"]["hostIP"], addresses, int(mtu) if mtu.isdecimal() else 0, (*resolv_conf.split(),)
         )
+
+    async def create_pod(self, role: str, spec: Object) -> Object:
+        """Create a pod. If a LimitRange refuses its resources, it takes that range's defaults."""
+        try:
+            return await self._workspace.create(PODS, role, spec)
+        except Forbidden as error:
+            if " per Container is " not in str(error):  # upstream's plugin/pkg/admission/limitranger
+                raise
+        containers = [container | {"resources": {}} for container in spec["containers"]]
+        return await self._workspace.create(PODS, role, spec | {"containers": containers})
 
     async def until_phase(self, pod: Object, phase: str) -> Object:
         """Return a pod when it has reached a phase, has failed, or time is up."""

@@ -14,21 +14,11 @@ from moorings_core.ports.objects import Object
 from . import dns, exposure, pod_network, policy, services, survey, volumes
 from .cleanup import clean_up
 from .context import Context
-from .probes import Prober
+from .probes import Probe, Prober
 from .results import CannotCheck, Failed, Failure, Result, Settings, Skipped
 from .waiting import together
 from .workspace import Workspace
 
-NETWORK_CHECKS: dict[str, Callable[[Context], Awaitable[str]]] = {
-    "pods": pod_network.check_pods,
-    "mtu": pod_network.check_mtu,
-    "service": services.check_service,
-    "nodeport": services.check_node_port,
-    "dns": dns.check_dns,
-    "policy": policy.check_policy,
-    "loadbalancer": exposure.check_load_balancer,
-    "ingress": exposure.check_ingress,
-}
 MAX_CLASSES = 16
 CLEANUP_SECONDS = 30.0
 """The least wait for an object to go, however short --timeout is"""
@@ -81,13 +71,32 @@ async def _remove(workspace: Workspace, timeout: float) -> str:
 
 
 async def _check_network(context: Context, nodes: Sequence[survey.Node], chosen: list[str]) -> list[Result]:
-    names = [name for name in NETWORK_CHECKS if name in context.settings.checks]
+    guarded: list[asyncio.Task[Probe]] = []
+    checks: dict[str, Callable[[Context], Awaitable[str]]] = {
+        "pods": pod_network.check_pods,
+        "mtu": pod_network.check_mtu,
+        "service": services.check_service,
+        "nodeport": services.check_node_port,
+        "dns": dns.check_dns,
+        "policy": lambda context: policy.check_policy(context, guarded[0]),
+        "loadbalancer": exposure.check_load_balancer,
+        "ingress": exposure.check_ingress,
+    }
+    names = [name for name in checks if name in context.settings.checks]
     if not names:
         return []
-    started = await _result("nodes", _start_probes(context, nodes, chosen))
-    if len(context.probes) < 2:
-        return [started, *(Result(name, "skipped", "fewer than two probe pods run") for name in names)]
-    return [started, *await together(_result(name, NETWORK_CHECKS[name](context)) for name in names)]
+    # The policy's check takes longest, so its pod starts with the others.
+    if chosen and "policy" in names:
+        guarded.append(asyncio.create_task(context.prober.start("guarded", chosen[-1])))
+    try:
+        started = await _result("nodes", _start_probes(context, nodes, chosen))
+        if len(context.probes) < 2:
+            return [started, *(Result(name, "skipped", "fewer than two probe pods run") for name in names)]
+        return [started, *await together(_result(name, checks[name](context)) for name in names)]
+    finally:
+        for task in guarded:
+            task.cancel()
+        await asyncio.gather(*guarded, return_exceptions=True)
 
 
 async def _start_probes(context: Context, nodes: Sequence[survey.Node], chosen: list[str]) -> str:

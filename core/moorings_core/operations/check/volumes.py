@@ -50,7 +50,7 @@ async def _run_pod(context: Context, claim: Object, driver: str, role: str, scri
     spec = probe_spec(context.settings.image, script, context.workspace.name)
     spec["volumes"].append({"name": "data", "persistentVolumeClaim": {"claimName": claim["metadata"]["name"]}})
     spec["containers"][0]["volumeMounts"].append({"name": "data", "mountPath": "/data"})
-    pod = await context.workspace.create(PODS, role, spec | _placement(context.settings.nodes))
+    pod = await context.prober.create_pod(role, spec | _placement(context.settings.nodes))
     pod = await context.prober.until_phase(pod, "Succeeded")
     if any("terminated" in entry["state"] for entry in pod["status"].get("containerStatuses") or ()):
         return pod
