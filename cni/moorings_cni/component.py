@@ -131,9 +131,10 @@ class CniComponent:
     def check_sharing(self) -> None:
         """Raise NetworkError unless this node alone routes fixed pod ranges, which a swap with another plugin relies on."""
         for name in ("bgp", "outside", "blockSize"):
-            if self._parameters.get(name):
+            if _is_in_effect(self._configs[0], name):
                 raise NetworkError(f"a network with the parameter {name} can't be swapped to or from external")
         self._require_chained(self._parameters)
+        self._require_tunnel(self._configs[0])
 
     def share_node(self, *, wires_pods: bool) -> None:
         """Keep out of another plugin's way, and have the runtime call either this one or that one. Raises OSError."""
@@ -152,12 +153,19 @@ class CniComponent:
         if absent := install.absent_plugins(self._bin, [plugin["type"] for plugin in parameters.get("chained") or ()]):
             raise NetworkError(f"network.parameters.chained: install {', '.join(absent)} in {self._bin} first")
 
+    def _require_tunnel(self, config: NetworkConfig) -> None:
+        if config.backend == "vxlan":
+            tunnel_device.require_name(str(config.parameters.get("device", tunnel_device.DEVICE)))
+            over_ipv6 = ":" in uplink.find(self._addresses).local[0]
+            tunnel_device.require_free(tunnel_device.configured(config.parameters), over_ipv6=over_ipv6)
+
     def check_change(self, source: NetworkConfig, target: NetworkConfig) -> None:
         """Raise NetworkError if running pods can't follow a change."""
         for name in FIXED_PARAMETERS:
             if (source.parameters.get(name) or None) != (target.parameters.get(name) or None):
                 raise NetworkError(f"network.parameters.{name} can't be changed under running pods")
         self._require_chained(target.parameters)
+        self._require_tunnel(target)
         mtu = self.pod_mtu(target)
         if mtu < IPV6_MINIMUM and any(":" in cidr for cidr in target.pod_cidrs):
             raise NetworkError(f"pods would get an MTU of {mtu}, and IPv6 needs at least {IPV6_MINIMUM}")
@@ -290,7 +298,7 @@ class CniComponent:
 
     def _cluster_ranges(self, cidrs: Sequence[str]) -> list[str]:
         """Return the pod CIDRs in which the default route leads to nothing."""
-        if any(config.parameters.get("outside") or config.backend not in ROUTING_TRANSPORTS for config in self._configs):
+        if any(_is_in_effect(config, "outside") or config.backend not in ROUTING_TRANSPORTS for config in self._configs):
             return []
         return self._peers.of_nodes.ranges_of_pods_only(cidrs, [*self._context.addresses, *self._parameters.get("noMasquerade", ())])
 
@@ -334,6 +342,12 @@ class CniComponent:
             return None
         parameters = self._parameters if parameters is None else parameters
         return backend.transport(self._context, parameters) if isinstance(backend, NetworkBackend) else None
+
+
+def _is_in_effect(config: NetworkConfig, parameter: str) -> bool:
+    """A swap keeps the parameters of the transport before, which our other transports ignore."""
+    owner = {"bgp": "routed", "outside": "underlay"}.get(parameter, config.backend)
+    return bool(config.parameters.get(parameter)) and (owner == config.backend or config.backend not in ROUTING_TRANSPORTS)
 
 
 def _trimmed(namespace: Object) -> Object:

@@ -96,6 +96,8 @@ class TransportKeeper:
         """Transports whose last call has failed for more than single peers"""
         self._refused: set[str] = set()
         """Transports for which a step of a swap has failed since the last comparison"""
+        self._half_made: set[str] = set()
+        """Transports that have failed to accept, and may have left a part of themselves in the kernel"""
         self._started = self._swept = False
         self._events = EventRecorder(context.client, "moorings-network", context.name)
         self._agreed = PeerCache(context.name, context.addresses)
@@ -306,7 +308,10 @@ class TransportKeeper:
                 self._actual.sends = step.send
             else:
                 sends |= frozenset(filter(None, (self._actual.sends,)))
-        for name in sorted(step.withdraw | self._leftovers(step)):
+        self._half_made = (self._half_made | failed) - self._actual.accepts
+        abandoned = self._half_made - step.announce_accepts
+        self._half_made -= abandoned
+        for name in sorted(step.withdraw | abandoned | self._leftovers(step)):
             if await self._try(name, lambda transport: transport.withdraw()):
                 log.info("transport withdrawn", transport=name)
                 self._actual.accepts.discard(name)

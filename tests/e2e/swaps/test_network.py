@@ -94,6 +94,26 @@ def test_port_vni_and_device_are_swapped(net):
     net.lab.wait_for("one guard", lambda: net.on("node-2", "nft", "list table inet moorings_net").count("goto from_node") == 1)
 
 
+@pytest.mark.parametrize(
+    ("other", "reason"), [("id 1", "device other uses"), ("external", "device other uses"), ("id 9 gbp", "taken back")]
+)
+def test_a_port_of_another_program_is_left_alone(net, other, reason):
+    net.swap("routed")
+    net.on("node-2", *f"ip link add other up type vxlan dstport 4790 {other}".split())
+    try:
+        with pytest.raises(SwapRefused, match=reason):
+            net.swap("vxlan", parameters={"port": 4790, "vni": 1})
+        assert len(net.tunnels("node-2")) == 1
+        net.lab.wait_for("no rules for the port", lambda: "dport 4790" not in net.on("node-2", "nft", "list", "ruleset"))
+    finally:
+        net.on("node-2", "ip", "link", "delete", "other")
+
+
+def test_the_name_of_another_interface_is_refused(net):
+    with pytest.raises(SwapRefused, match="eth0 belongs to another program"):
+        net.swap(parameters={"device": "eth0"})
+
+
 def test_no_masquerade_applies_to_running_pods(net):
     net.swap(parameters={"noMasquerade": ["198.51.100.0/24"]})
     assert "198.51.100.0/24" in net.on("node-3", "nft", "list set inet moorings_net inside4")
