@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 
 from moorings_core import problems
+from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import BACKEND_SWAPS, CONFIG_MAPS
 from moorings_core.config import ConfigError
@@ -59,6 +60,7 @@ class FileEdits:
             self._tried = None
             await self._say(config_map, wanted, "")
         elif shown != self._tried and await self._is_settled(config_map):
+            wanted = section.with_passwords(wanted, await read_passwords(self._client))
             self._tried = shown
             try:
                 await run_swap(self._client, Spec(port=section.port, backend=wanted.backend, parameters=wanted.parameters, replace=True))

@@ -8,7 +8,7 @@ from heapq import nsmallest
 from moorings_core.component_helpers.node_conditions import is_ready
 from moorings_core.ports.objects import Object
 
-from .directives import Directive, Report, follows_directives, report_of
+from .directives import Directive, Report, Stage, follows_directives, report_of
 
 MAX_NODE_STATES = 100
 """Nodes that a status lists; those that hold up the swap come first"""
@@ -45,6 +45,8 @@ class NodeBarrier:
             report = self._earlier_release(new) if is_ready(new) and not follows_directives(new) else None
         if report is None:
             (self.waiting if is_ready(new) else self.absent).add(name)
+        elif report.error and self._directive.stage in (Stage.RETIRE, Stage.DISCARD) and _is_unreachable(new):
+            self.absent.add(name)  # it can't take its error back, and cleans up when it starts
         elif report.error:
             self.errors[name] = report.error
         else:
@@ -72,6 +74,11 @@ class NodeBarrier:
         for names, state in ((self.waiting, f"{stage}: waiting"), (self.absent, ABSENT), (self.done.keys(), f"{stage}: done")):
             states |= dict.fromkeys(nsmallest(MAX_NODE_STATES - len(states), names), state)
         return states
+
+
+def _is_unreachable(node: Object) -> bool:
+    conditions = (node.get("status") or {}).get("conditions") or ()
+    return any((condition.get("type"), condition.get("status")) == ("Ready", "Unknown") for condition in conditions)
 
 
 def some(names: Collection[str], separator: str = ", ") -> str:

@@ -12,14 +12,13 @@ from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import CONFIG_MAPS, NODES
-from moorings_core.config import ConfigError
 from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound, first_cause, reason_of
 from moorings_core.ports.simulation import REAL_NODES
 
 from . import passwords, stored_file
-from .backend_swap import CANCELLED, STEP_FAILED, TIMED_OUT, Phase, Status, SwapFailed, section_of, target_of
+from .backend_swap import CANCELLED, STEP_FAILED, TIMED_OUT, Phase, Status, section_of, target_of
 from .choice import Choice
 from .directives import annotation
 from .record import SwapRecord, time_in
@@ -104,10 +103,13 @@ class SwapLeader:
             in_use = self._steps.in_use(config_map) if isinstance(self._steps, ServerSteps) else stored
             source = section.with_passwords(in_use, secret)
             target = target_of(self._record.spec, section.split_passwords(source)[0])
-            target = section.with_passwords(target, section.split_passwords(source)[1] | passwords.of_side(name, "target", secret))
+            kept = {} if self._record.spec.get("replace") else section.split_passwords(source)[1]
+            target = section.with_passwords(target, kept | passwords.of_side(name, "target", secret))
             target = await asyncio.to_thread(checked_target, section, section.write(text, source), target)
-        except (SwapFailed, ConfigError, NotFound) as error:
-            await self._enter(Phase.REFUSED, {"reason": STEP_FAILED, "message": str(error)[:MAX_MESSAGE]})
+        except Exception as error:  # validation calls backends of any package, and a swap that can't begin would block its queue
+            if isinstance(error, ApiError) and not isinstance(error, NotFound):
+                raise
+            await self._enter(Phase.REFUSED, {"reason": STEP_FAILED, "message": reason_of(error)[:MAX_MESSAGE]})
             return
         source, of_source = section.split_passwords(source)
         target, of_target = section.split_passwords(target)

@@ -25,7 +25,7 @@ def with_swaps_kept(text: str, last_applied: str, stored: str) -> str:
         )
         if live.backend != new.backend and section.port not in ("network", "services") and new.parameters != old.parameters:
             choice = replace(new, settings=choice.settings)  # the changed parameters are those of the file's backend
-        if section.split_passwords(choice)[0] != section.split_passwords(new)[0]:
+        if choice != new:
             result = section.write(result, choice)
     return result
 

@@ -21,3 +21,9 @@ BTRFS = "storage: [{name: local, backend: btrfs, default: true}]"
 )
 def test_only_fields_that_the_file_changes_replace_the_stored_ones(text, stored, expected):
     assert load_text(with_swaps_kept(text, "", stored)) == load_text(expected)
+
+
+def test_a_password_that_a_swap_has_changed_stays():
+    text = "network: {backend: routed, parameters: {bgp: {asn: 64512, peers: [{address: 192.0.2.1, asn: 64513, password: old}]}}}"
+    stored = text.replace("old", "new")
+    assert load_text(with_swaps_kept(text, text, stored)) == load_text(stored)

@@ -1,8 +1,10 @@
 """Phases, queue, rollback and passwords of the swap controller."""
 
+import asyncio
 import json
 
 import pytest
+from tests.packages import importable, install
 
 from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.resources import BACKEND_SWAPS, CONFIG_MAPS, NODES
@@ -195,3 +197,32 @@ async def test_history_is_bounded_but_swaps_that_users_named_stay(world, monkeyp
         return {swap["metadata"]["name"] for swap in (await world.client.list(BACKEND_SWAPS)).items} == {"mine", last["metadata"]["name"]}
 
     await until(is_pruned)
+
+
+async def test_a_password_stays_in_a_patch_and_goes_in_a_replacement(world):
+    def spec(**password):
+        return ROUTED | {"parameters": {"bgp": {"asn": 64512, "peers": [{"address": "10.1.0.1", "asn": 64513, **password}]}}}
+
+    key = "network.parameters.bgp.peers.10.1.0.1.password"
+    await run_swap(world.client, spec(password="hush"))
+    await run_swap(world.client, spec())
+    assert (await read_passwords(world.client))[key] == "hush"
+    await run_swap(world.client, spec() | {"replace": True})
+    assert key not in await read_passwords(world.client)
+    assert world.assignments["n1", "network"].active.parameters == spec()["parameters"]
+
+
+async def test_a_backend_whose_validation_crashes_does_not_block_the_queue(world, tmp_path):
+    source = "from moorings_core.ports.parameters import *\ndeclared = Declaration([Parameter('size', 'text', '', check=str.strip)])"
+    install(tmp_path, "brittle", source, "[moorings.cloud]\nbrittle = brittle\n[moorings.cloud.parameters]\nbrittle = brittle:declared\n")
+    with importable(tmp_path), pytest.raises(SwapRefused, match=r"strip.*nothing was changed"):
+        await asyncio.wait_for(run_swap(world.client, {"port": "cloud", "backend": "brittle", "parameters": {"size": 5}}), 10)
+    await run_swap(world.client, ROUTED)
+
+
+async def test_a_node_that_is_switched_off_after_an_error_does_not_hold_up_retiring(world):
+    world.answers["n2", "network", "retire"] = "busy"
+    swap = await create_swap(world.client, ROUTED)
+    await watch_swap(world.client, swap, until=lambda status: status.get("waitingFor") == "n2: busy")
+    await world.set_status("n2", conditions=NOT_READY)
+    assert (await asyncio.wait_for(watch_swap(world.client, swap), 10))["nodeStates"]["n2"] == "not Ready"

@@ -59,8 +59,8 @@ async def make_plan(client: Client, site: Site) -> Plan:
     """Compare a site's file with its cluster. Raises ApiError, ConfigError."""
     swaps = await _list_swaps(client)  # before the file: a swap that ends in between is then seen in one of the two
     config_map = await client.get(CONFIG_MAPS, NAME, NAMESPACE)
-    stored_text = (config_map.get("data") or {}).get(FILE, "")
-    stored = config_of(insert_passwords(stored_text, await read_passwords(client)))
+    stored_text = insert_passwords((config_map.get("data") or {}).get(FILE, ""), await read_passwords(client))
+    stored = config_of(stored_text)
     text = site.text_beside(stored_text)
     wanted = config_of(text)
     changes = await site.changes(client, stored, wanted)
