@@ -86,6 +86,7 @@ AWS = Declaration(
         Parameter("endpoint", "URL", "where the API is, such as a private endpoint", "AWS' own", parameter_types.text),
     ),
     meaning="network load balancers, nodes and routes of AWS",
+    located_by=("region",),
     initializes_nodes=True,
 )
 
@@ -151,6 +152,7 @@ GCE = Declaration(
         Parameter("endpoint", "URL", "the API's, such as a private endpoint", "Google's own", _matches("a URL", r"https?://[^\s/]+/?")),
     ),
     meaning="load balancers, machines and routes of Google Compute Engine",
+    located_by=("project", "region"),
     initializes_nodes=True,
 )
 

@@ -52,6 +52,7 @@ class Declaration:
     routed_outside_if: of a network: the parameter with which it needs the cloud's routes to the nodes' pod ranges.
     address_pools: of a cloud: the parameter that lists its pools of addresses, which should not overlap the cluster's ranges.
     election_leases: of a cloud: a prefix; nodes may take the Leases in kube-system that are named by it and a Service's UID.
+    located_by: of a cloud: the parameters that say where its resources are. With other values it would not find them.
     """
 
     parameters: Sequence[Parameter] = ()
@@ -66,3 +67,4 @@ class Declaration:
     takes_driver_name: bool = False
     address_pools: str = ""
     election_leases: str = ""
+    located_by: Sequence[str] = ()

@@ -14,6 +14,7 @@ from moorings_cloud.controller.services import FINALIZER
 from moorings_cloud.engine.errors import QuotaExceeded
 from moorings_core.api.apiextensions import backend_swap_crd
 from moorings_core.client.cloud_view import ADDRESSES, addresses_by_cloud, seen_by
+from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import BACKEND_SWAPS, CONFIG_MAPS, SERVICES
 from moorings_core.config import load_text, with_cloud
@@ -34,8 +35,10 @@ from moorings_cloud.controller.component import CloudController
 from moorings_cloud.controller.context import Timing
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.server import ServerContext
+from moorings_core.ports.parameters import Declaration, Parameter
 
 CLOUDS = {}
+REGIONAL = Declaration([Parameter("region", "text", "")], located_by=["region"])
 
 class Backend:
     def __init__(self, name):
@@ -292,3 +295,34 @@ async def test_other_parameters_take_effect_and_start_from_the_servers_own_file(
         await api.create(balanced("two"))
         await run_swap(api.client, {"port": "cloud", "parameters": {"pools": ["192.0.2.10/31"]}})
         assert (await given(api), await given(api, "two")) == (["192.0.2.10"], ["192.0.2.11"])
+
+
+async def test_the_region_changes_only_while_no_load_balancer_would_be_left_behind(api, clouds, tmp_path):
+    directory = tmp_path / "declared"
+    directory.mkdir()
+    install(directory, "regions", "", "[moorings.cloud.parameters]\nnorth = skies:REGIONAL\n")
+    text = with_cloud("", "north", {"region": "typo"})
+    await api.create(config_map("moorings", "kube-system", data={"cluster.yaml": text}))
+    with importable(directory):
+        async with served(api, text):
+            await run_swap(api.client, {"port": "cloud", "parameters": {"region": "one"}})
+            await api.create(balanced())
+            await given(api)
+            with pytest.raises(SwapRefused, match="default/web would be left behind in one"):
+                await run_swap(api.client, {"port": "cloud", "parameters": {"region": "two"}})
+
+
+async def test_an_edit_of_the_stored_file_keeps_the_passwords_in_the_secret(api, clouds):
+    text = "cloud: {backend: north}"
+    key = "cloud.parameters.peers.192.0.2.1.password"
+    peers = [{"address": "192.0.2.1"}]
+    await api.create(config_map("moorings", "kube-system", data={"cluster.yaml": text}))
+    async with served(api, text):
+        await run_swap(api.client, {"port": "cloud", "parameters": {"peers": [peers[0] | {"password": "hush"}]}})
+        await choose(api, "north", {"peers": peers, "zone": "b"})
+
+        async def have_both_completed():
+            return [swap.get("status", {}).get("phase") for swap in (await api.client.list(BACKEND_SWAPS)).items] == ["Completed"] * 2
+
+        await until(have_both_completed)
+        assert (await read_passwords(api.client))[key] == "hush"

@@ -6,15 +6,17 @@ import asyncio
 import json
 from collections.abc import Mapping
 
-from moorings_core.client.cloud_view import addresses_by_cloud
+from moorings_core.client.cloud_view import addresses_by_cloud, ingress_of
 from moorings_core.client.resources import CONFIG_MAPS, SERVICES
 from moorings_core.config.cloud_choice import DRAIN, ERROR, IN_USE, LEAVING, CloudChoice, read_choice, written, written_list
 from moorings_core.config.cluster_map import NAME, NAMESPACE
+from moorings_core.config.parameters import declaration
 from moorings_core.ports.cloud import ChecksAccess
 from moorings_core.ports.cluster import CloudConfig
 from moorings_core.ports.objects import Object, key_of
 from moorings_core.ports.server import ServerContext
 from moorings_core.swaps import stored_file
+from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Choice
 from moorings_core.swaps.directives import Report, Stage
 from moorings_core.swaps.node_barrier import some
@@ -60,6 +62,7 @@ class CloudSteps(ServerSteps):
 
     async def check(self, run: SwapRun) -> None:
         """Refuse a cloud that can't be created or does not answer."""
+        await self._require_same_location(run.source, run.target)
         component = await self._component(cloud_of(run.target))
         if isinstance(component, ChecksAccess):
             await run.waiting_for(f"an answer of {run.target.backend}")
@@ -95,6 +98,19 @@ class CloudSteps(ServerSteps):
         await super().roll_back(run)
         await self._until_alone(run)
         await unmark(self._client)  # a preparation may have ended between its two writes
+
+    async def _require_same_location(self, source: Choice, target: Choice) -> None:
+        """A backend runs only once, so nothing would serve or delete the load balancers in its old location."""
+        declared = declaration("cloud", source.backend) if source.backend == target.backend else None
+        given = source.parameters.keys() & target.parameters.keys() & set(declared.located_by if declared else ())
+        changed = sorted(name for name in given if source.parameters[name] != target.parameters[name])
+        if not changed:
+            return
+        if served := [str(key_of(service)) for service in (await self._client.list(SERVICES)).items if ingress_of(service)]:
+            raise SwapFailed(
+                f"cloud.parameters.{changed[0]} can't change: the load balancers of {some(served)} would be left behind in "
+                f"{source.parameters[changed[0]]}. Swap to the cloud `none` first, which deletes them"
+            )
 
     async def _use(self, cloud: CloudConfig, run: SwapRun) -> None:
         choice = await self._choice()
