@@ -49,6 +49,11 @@ class StoreSteps(ServerSteps):
     def _choice(self) -> Choice:
         return Choice(self._active.backend, self._active.parameters)
 
+    @property
+    def _how_to_edit(self) -> str:
+        place = self._data / active_store.FILE if self._active.is_swapped else "--config"
+        return f"edit the parameters in each server's {place}, restart it, and repeat this command"
+
     def in_use(self, config_map: Object) -> Choice:
         """Return the store that this server has open."""
         return self._choice
@@ -69,7 +74,10 @@ class StoreSteps(ServerSteps):
                 if self._store.durable and not target.durable:
                     raise SwapFailed(f"the store {run.target.backend} forgets everything when the server ends; choose a durable one")
                 if (await target.list("", limit=1)).records:
-                    raise SwapFailed("the new store is not empty: choose another location (etcd: another prefix)")
+                    advice = (
+                        f". To reach the same store in another way, {self._how_to_edit}" if run.source.backend == run.target.backend else ""
+                    )
+                    raise SwapFailed(f"the new store is not empty: choose another location (etcd: another prefix){advice}")
             finally:
                 await target.close()
 
