@@ -1,5 +1,14 @@
 """Declared parameters of the container runtimes (`runtime.parameters`)."""
 
-from moorings_core.ports.parameters import Declaration
+from moorings_core.ports.parameters import Declaration, Parameter
 
-CRI = Declaration(meaning="containerd or CRI-O by the Container Runtime Interface")
+
+def _sysctls(value: object) -> str:
+    is_valid = value is None or (isinstance(value, list) and all(isinstance(name, str) for name in value))
+    return "" if is_valid else f"expected a list such as [net.core.somaxconn, kernel.msg*], got {value!r}"
+
+
+CRI = Declaration(
+    (Parameter("allowedUnsafeSysctls", "list of names", "sysctls that pods may set besides Kubernetes' safe ones", "", _sysctls),),
+    meaning="containerd or CRI-O by the Container Runtime Interface",
+)

@@ -188,3 +188,9 @@ def test_the_json_schema_has_every_field_of_the_cluster_file():
     assert made["properties"]["network"]["properties"]["podCIDRs"]["items"]["type"] == "string"
     assert made["properties"]["lab"]["properties"]["nodes"]["items"]["properties"]["roles"]["items"] == {"enum": ["server", "node"]}
     assert made["properties"]["server"]["properties"]["oidc"]["items"]["required"] == ["issuer", "clientID"]
+
+
+def test_unsafe_sysctls_can_be_allowed_as_a_list():
+    validate("runtime: {parameters: {allowedUnsafeSysctls: [net.core.somaxconn, kernel.msg*]}}", "cluster.yaml")
+    with pytest.raises(ConfigError, match="allowedUnsafeSysctls: expected a list"):
+        validate("runtime: {parameters: {allowedUnsafeSysctls: net.core.somaxconn}}", "cluster.yaml")
