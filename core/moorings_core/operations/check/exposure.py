@@ -73,10 +73,11 @@ async def _reach(context: Context, kind: str, address: str, host: str, cause: st
     server = context.server
     destination = f"{kind} {address} -> pod on {server.node}"
     sources = context.probes[1:]
-    if await context.prober.broken([direct_hop(probe, server) for probe in sources]):
-        raise Skipped(f"it has the address {address}, but the pod network behind it is broken")
     causes = {http_hop(probe, destination, url_of(address, SERVICE_PORT), server, host): cause for probe in sources}
-    await context.require(causes, context.settings.timeout)
+    if await context.prober.broken(list(causes), 0):
+        if await context.prober.broken([direct_hop(probe, server) for probe in sources]):
+            raise Skipped(f"it has the address {address}, but the pod network behind it is broken")
+        await context.require(causes, context.settings.timeout)
     if not context.settings.from_here:
         return f"{address} from pods only"
     async for _ in attempts(context.settings.timeout):

@@ -33,13 +33,14 @@ async def check_mtu(context: Context) -> str:
     paths = _paths(context)
     if not all(probe.mtu for probe in context.probes):
         raise Skipped("pods do not show the MTU of eth0")
-    if await context.prober.broken([_bytes_hop(*path, 1, "1 byte") for path in paths]):
-        raise Skipped("small packets do not pass either")
     hops = [_bytes_hop(*path, BULK_BYTES, "a bulk transfer") for path in paths]
     for source, server, address in paths:
         mtu = min(source.mtu, server.mtu)
         hops.append(_bytes_hop(source, server, address, mtu - TCP_HEADER - (40 if ":" in address else 20), f"a packet of {mtu} bytes"))
-    if broken := await context.prober.broken(hops):
+    doubtful = list(await context.prober.broken(hops, 0))
+    if doubtful and await context.prober.broken([_bytes_hop(*path, 1, "1 byte") for path in paths]):
+        raise Skipped("small packets do not pass either")
+    if broken := await context.prober.broken(doubtful):
         cause = "the pods' MTU is larger than the path between the nodes carries: lower it (network.mtu), or raise that of the links"
         raise Failed(*(hop.failure(f"small packets pass; of {hop.expected} bytes came {answer}", cause) for hop, answer in broken.items()))
     return f"packets of {min(probe.mtu for probe in context.probes)} bytes on {len(paths)} paths"

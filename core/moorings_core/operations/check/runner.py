@@ -40,7 +40,7 @@ async def run_checks(client: HttpClient, settings: Settings, say: Callable[[str]
         say(f"checking in namespace {workspace.namespace} with {settings.image}")
         # First, because leftovers may hold the last address of a pool.
         leftovers = await together(_result("leftovers", _remove(other, patience)) for other in await workspace.abandoned())
-        network, storage = await together([_check_network(context, nodes, chosen), _check_storage(context, classes)])
+        network, storage = await together([_check_network(context, nodes, chosen), _check_storage(context, classes, chosen)])
     except asyncio.CancelledError:
         say("interrupted, cleaning up; interrupt again to leave that to a later check")
         raise
@@ -131,12 +131,14 @@ async def _storage_classes(client: HttpClient, settings: Settings) -> list[Objec
     return [classes[name] for name in sorted(set(settings.storage_classes) or classes)]
 
 
-async def _check_storage(context: Context, classes: Sequence[Object]) -> list[Result]:
+async def _check_storage(context: Context, classes: Sequence[Object], chosen: Sequence[str]) -> list[Result]:
     if not classes:
         return [Result("volume", "skipped", "the cluster has no StorageClass")] if "volume" in context.settings.checks else []
     with_free_volumes = asyncio.ensure_future(volumes.classes_with_free_volumes(context.client))
 
     async def check(number: int, storage_class: Object) -> str:
+        if not chosen:
+            raise Skipped("no node takes pods: name one with --node")
         if number >= MAX_CLASSES:
             raise Skipped(f"a run takes {MAX_CLASSES} classes: name this one with --storage-class")
         has_free_volumes = storage_class["metadata"]["name"] in await with_free_volumes
