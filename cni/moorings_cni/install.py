@@ -96,7 +96,10 @@ def conflist(chained: Sequence[Mapping[str, Any]] = ()) -> str:
 
     A runtime picks the newest version without asking the plugins (libcni, ConfListFromBytes), so a chain stays at 1.0.0.
     """
-    plugin = {"type": PLUGIN, "capabilities": dict.fromkeys(CAPABILITIES, True)}
+    capabilities = dict.fromkeys(CAPABILITIES, True)
+    if any(entry["type"] == "bandwidth" for entry in chained):  # it fails on a link that has a qdisc already
+        del capabilities["bandwidth"]
+    plugin = {"type": PLUGIN, "capabilities": capabilities}
     versions = ["0.4.0", "1.0.0"] if chained else ["0.4.0", "1.0.0", "1.1.0"]
     body = {"cniVersion": "1.0.0", "cniVersions": versions, "name": CNI_NETWORK, "plugins": [plugin, *chained]}
     return json.dumps(body, indent=2) + "\n"
