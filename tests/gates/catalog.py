@@ -58,7 +58,7 @@ SUITES = (
     Suite("e2e", "swaps", "e2e/swaps", parts=3),
     Suite("e2e", "hosts", "e2e/hosts", parts=3),
     Suite("e2e", "egress", "e2e/egress"),
-    Suite("e2e", "check", "e2e/check", parts=2),
+    Suite("e2e", "check", "e2e/check"),
     Suite("install", "all", "e2e/install", parts=2),
     Suite("e2e", "others", "e2e", parts=3),
     Suite("upgrades", "lab", command="python -m tests.upgrades", setup="quick"),

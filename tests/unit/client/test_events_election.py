@@ -72,7 +72,7 @@ async def test_a_backlog_is_written_in_batches_and_whole(api):
         for number in range(300):
             about = {**POD, "metadata": {"name": f"p{number // 2}", "namespace": "default"}}
             recorder.event(about, "Normal", "Scheduled", "there")
-        await recorder.flush()
+        await recorder.flush(timeout=30)
     assert [each["count"] for each in (await api.client.list(EVENTS, "default")).items] == [2] * 150
 
 
