@@ -94,7 +94,7 @@ def proxy(force: bool) -> Spec:
 @click.option("--resolv-conf", metavar="PATH", help="the file on each node that names such servers")
 @click.option("--allow-queries-from", multiple=True, metavar="CIDR", help="a range outside the cluster whose queries are answered")
 @click.option("--allow-metrics-from", multiple=True, metavar="CIDR", help="a range outside the cluster that may read the metrics")
-@click.option("--force", is_flag=True, help="don't query the new DNS server or its upstreams")
+@click.option("--force", is_flag=True, help="don't query the new DNS server or its upstreams, and accept pods that lose DNS")
 def dns(
     upstream: tuple[str, ...],
     resolv_conf: str | None,

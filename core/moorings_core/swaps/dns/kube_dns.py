@@ -8,10 +8,10 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Collection, Mapping
 from contextlib import suppress
+from dataclasses import dataclass
 
 from moorings_core.client.resources import ENDPOINT_SLICES, ENDPOINTS, PODS, SERVICES
 from moorings_core.component_helpers.node_conditions import is_ready
-from moorings_core.config.resolv_conf import Upstream
 from moorings_core.ports import dns
 from moorings_core.ports.client import Client
 from moorings_core.ports.dns import MANAGED_BY, NAME, NAMESPACE, SERVICE_NAME, SLICE_CONTROLLER, EndpointRole
@@ -24,7 +24,16 @@ SELECTOR = {"k8s-app": NAME}
 DRAINING = "swap.moorings"
 MIRRORING_CONTROLLER = "endpointslicemirroring-controller.k8s.io"
 POLL_SECONDS = 0.1
-MAX_PROBED = 8
+
+
+@dataclass(frozen=True, slots=True)
+class PodServer:
+    """A Ready pod of the external DNS, and where it listens."""
+
+    pod: Object
+    address: str
+    port: int
+    named_ports: Mapping[str, int]
 
 
 class KubeDns:
@@ -45,8 +54,8 @@ class KubeDns:
         """Change the Service's spec."""
         await self._client.patch(SERVICES, NAME, NAMESPACE, {"spec": spec})
 
-    async def pod_servers(self) -> list[Upstream]:
-        """Return where some Ready pods of the external DNS listen, whether or not the Service selects them yet."""
+    async def pod_servers(self) -> list[PodServer]:
+        """Return the Ready pods of the external DNS, whether or not the Service selects them yet."""
         spec = await self.spec()
         labels = ",".join(f"{key}={value}" for key, value in (spec.get("selector") or SELECTOR).items())
         target = next((port["targetPort"] for port in spec["ports"] if port["port"] == dns.PORT), dns.PORT)
@@ -55,10 +64,11 @@ class KubeDns:
             ports = {
                 port.get("name"): port["containerPort"] for container in pod["spec"]["containers"] for port in container.get("ports", ())
             }
-            servers.append((pod["status"]["podIP"], ports.get(target, dns.PORT) if isinstance(target, str) else target))
+            number = ports.get(target, dns.PORT) if isinstance(target, str) else target
+            servers.append(PodServer(pod, pod["status"]["podIP"], number, ports))
         if not servers:
             raise SwapFailed(f"no Ready pod in {NAMESPACE} has the label {labels}: deploy CoreDNS or its replacement first")
-        return sorted(servers)[:MAX_PROBED]
+        return servers
 
     async def select_pods(self) -> None:
         """Return when the external DNS has a ready endpoint in the Service."""

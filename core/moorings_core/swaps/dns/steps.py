@@ -9,11 +9,14 @@ from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Choice
 from moorings_core.swaps.directives import Stage
+from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import Steps
 
+from .egress_policies import blocked_pods
 from .kube_dns import KubeDns
 
+MAX_PROBED = 8
 DRAIN_SECONDS = 5.0
 """How long the old servers keep their flows: as long as a pod's resolver waits for an answer. Source: resolv.conf(5)"""
 
@@ -29,6 +32,8 @@ class DnsSteps(Steps):
             if not _is_external(run.target) and ports != set(dns.PORTS):
                 raise SwapFailed(f"name the ports 53 of the Service {dns.NAMESPACE}/{dns.NAME} `dns` (UDP) and `dns-tcp` (TCP) first")
             await run.remember(hadSelector=bool(spec.get("selector")))
+        if _is_external(run.target):
+            await _check_external(run)
         await self._probe(run, Stage.CHECK)
 
     async def prepare(self, run: SwapRun) -> None:
@@ -59,7 +64,8 @@ class DnsSteps(Steps):
 
     async def _probe(self, run: SwapRun, stage: Stage) -> None:
         servers = await KubeDns(run.client).pod_servers() if _is_external(run.target) else []
-        await self.on_nodes(run, stage, {"probe": not run.options.get("force"), "servers": servers})
+        addresses = sorted((server.address, server.port) for server in servers)[:MAX_PROBED]
+        await self.on_nodes(run, stage, {"probe": not run.options.get("force"), "servers": addresses})
 
     async def _activate(self, run: SwapRun, stage: Stage, choice: Choice) -> None:
         """The nodes' servers are never ready under the policy Cluster, where one agent's restart would cost queries of all nodes."""
@@ -84,6 +90,17 @@ class DnsSteps(Steps):
         await self.on_nodes(run, stage)
         if _is_external(choice):
             await service.delete_node_slices()
+
+
+async def _check_external(run: SwapRun) -> None:
+    if _is_handover(run) and (pods := await blocked_pods(run.client, await KubeDns(run.client).pod_servers())):
+        problem = f"NetworkPolicies keep {some(pods)} from the external DNS"
+        if not run.options.get("force"):
+            raise SwapFailed(f"{problem}: allow egress to its pods as docs/services.md shows, or force the swap")
+        await run.note(problem)
+    # resolvConf stays in effect, for pods with dnsPolicy Default.
+    if ignored := [f"services.dns.{name}" for name, value in run.target.settings.items() if value and name != "resolvConf"]:
+        await run.note(f"an external DNS ignores {some(ignored)}: set the same in its own configuration")
 
 
 def _is_external(choice: Choice) -> bool:

@@ -1,0 +1,73 @@
+"""What a swap to an external DNS refuses or points out before it changes anything."""
+
+import pytest
+
+from moorings_core.client.resources import BACKEND_SWAPS, NETWORK_POLICIES, SERVICES
+from moorings_core.ports import dns
+from moorings_core.swaps.dns.egress_policies import blocked_pods
+from moorings_core.swaps.dns.kube_dns import KubeDns
+from moorings_core.swaps.dns.steps import DnsSteps
+from moorings_core.swaps.requests import SwapRefused, run_swap
+from moorings_testing import pod
+
+from .world import swap_world
+
+SWAP = {"port": "dns", "backend": "external", "dryRun": True}
+LABELS = {"k8s-app": "kube-dns"}
+SYSTEM = {"matchLabels": {"kubernetes.io/metadata.name": "kube-system"}}
+UDP = {"protocol": "UDP"}
+ALLOWING = [
+    {},
+    {"ports": [UDP]},
+    {"ports": [UDP | {"port": "dns"}]},
+    {"ports": [UDP | {"port": 50, "endPort": 60}], "to": [{"namespaceSelector": {}}]},
+    {"ports": [UDP | {"port": 53}], "to": [{"namespaceSelector": SYSTEM, "podSelector": {"matchLabels": LABELS}}]},
+    {"to": [{"ipBlock": {"cidr": "10.64.0.0/16"}}]},
+]
+BLOCKING = [
+    {"ports": [{"port": 53}]},
+    {"ports": [UDP | {"port": 123}, UDP | {"port": "ntp"}]},
+    {"to": [{"podSelector": {"matchLabels": LABELS}}]},
+    {"to": [{"namespaceSelector": {"matchLabels": {"name": "kube-system"}}}]},
+    {"to": [{"ipBlock": {"cidr": "10.96.0.10/32"}}, {"ipBlock": {"cidr": "::/0"}}]},
+    {"to": [{"ipBlock": {"cidr": "0.0.0.0/0", "except": ["10.0.0.0/8"]}}]},
+]
+
+
+@pytest.fixture
+async def world():
+    async with swap_world("services: {dns: {upstreams: [192.0.2.53]}}") as world:
+        world.steps["dns"] = DnsSteps()
+        server = pod("coredns", "kube-system", labels=LABELS, ready=True, ip="10.64.0.2")
+        server["spec"]["containers"][0]["ports"] = [UDP | {"name": "dns", "containerPort": 53}]
+        await world.api.create(server, pod("shop"), pod("outside", dnsPolicy="Default"), pod("job", phase="Succeeded"))
+        await world.client.create(SERVICES, dns.service("10.96.0.0/16"))
+        yield world
+
+
+async def isolate(world, name, *rules):
+    spec = {"podSelector": {}, "policyTypes": ["Egress"], "egress": list(rules)}
+    await world.client.create(NETWORK_POLICIES, {"metadata": {"name": name, "namespace": "default"}, "spec": spec})
+
+
+async def test_pods_that_would_lose_dns_refuse_the_swap_unless_it_is_forced(world):
+    await isolate(world, "deny")
+    with pytest.raises(SwapRefused, match=r"NetworkPolicies keep default/shop from.*nothing was changed"):
+        await run_swap(world.client, SWAP)
+    await run_swap(world.client, SWAP | {"options": {"force": True}})
+
+
+async def test_one_rule_has_to_allow_both_port_and_peer(world):
+    servers = await KubeDns(world.client).pod_servers()
+    await isolate(world, "deny", *BLOCKING)
+    assert await blocked_pods(world.client, servers) == ["default/shop"]
+    for rule in ALLOWING:
+        await isolate(world, "allow", rule)
+        assert await blocked_pods(world.client, servers) == [], rule
+        await world.client.delete(NETWORK_POLICIES, "allow", "default")
+
+
+async def test_settings_that_lose_their_effect_are_named(world):
+    await run_swap(world.client, SWAP)
+    (swap,) = (await world.client.list(BACKEND_SWAPS)).items
+    assert "ignores services.dns.upstreams:" in swap["status"]["notes"][0]
