@@ -24,7 +24,9 @@ data:
   Corefile: |
     .:53 {
         errors
-        health
+        health {
+            lameduck 5s
+        }
         ready
         kubernetes cluster.local in-addr.arpa ip6.arpa {
             pods insecure
@@ -33,6 +35,7 @@ data:
         prometheus :9153
         forward . /etc/resolv.conf
         cache 30
+        loop
         loadbalance
     }
 ---
@@ -48,10 +51,13 @@ spec:
       serviceAccountName: coredns
       priorityClassName: system-cluster-critical
       dnsPolicy: Default
+      topologySpreadConstraints:
+      - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {k8s-app: kube-dns}}}
       containers:
       - name: coredns
         image: registry.k8s.io/coredns/coredns:v1.15.0
         command: [/coredns, -conf, /etc/coredns/Corefile]
+        ports: [{name: dns, containerPort: 53, protocol: UDP}, {name: dns-tcp, containerPort: 53}]
         readinessProbe: {httpGet: {path: /ready, port: 8181}, periodSeconds: 2}
         securityContext:
           allowPrivilegeEscalation: false
