@@ -15,12 +15,15 @@ from functools import partial
 
 from moorings_core.log import get_logger
 from moorings_core.ports.objects import Object
+from moorings_core.ports.proxy import HEALTH_PORT
 
 from .healthcheck import ProxyHealth
 from .http_pages import PLAIN, Page, listen
 
 log = get_logger(__name__)
-PORT, STATUS_PORT, LOOPBACK = 10256, 10249, "127.0.0.1"
+PORT = HEALTH_PORT
+STATUS_PORT = 10249
+LOOPBACK = "127.0.0.1"
 FAMILIES = ("IPv4", "IPv6")
 Health = Callable[[bool], tuple[int, bytes]]
 """Returns code and body, by whether only the proxy's own health is asked for."""

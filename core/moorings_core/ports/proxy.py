@@ -21,6 +21,8 @@ PROXY_NAME = "service.kubernetes.io/service-proxy-name"
 """Label of a Service that default proxies ignore. A backend serves it only if the value is PROBE_PROXY"""
 PROBE_PROXY = "moorings-swap-probe"
 """Hides the probe Service of a swap from an external proxy"""
+HEALTH_PORT = 10256
+"""Where load balancers ask whether a node takes traffic"""
 SKIPPED_BY = "moorings.dev/skipped-by-proxy"
 """Label that hides the probe Service of a swap from the backend that it names"""
 

@@ -20,6 +20,8 @@ KEY = Key(NAMESPACE, "_probe")
 SECONDS = 10.0
 RETRY_SECONDS = 0.1
 MAX_ANSWER = 4096
+IN_A_ROW = 16
+"""Requests that must pass: another program of root can share a port by SO_REUSEPORT, and then gets half of the connections"""
 
 
 class ProbeFailed(MooringsError):
@@ -64,8 +66,11 @@ async def _expect(token: bytes, address: str, port: int, host: str, *, is_secure
         async with asyncio.timeout(SECONDS):
             while True:
                 try:
-                    response = await _request(address, port, host, is_secure=is_secure, is_balancer=is_balancer)
-                    if token in response:
+                    for _ in range(IN_A_ROW):
+                        response = await _request(address, port, host, is_secure=is_secure, is_balancer=is_balancer)
+                        if token not in response:
+                            break
+                    else:
                         return
                     result = response.partition(b"\r\n")[0][:100].decode(errors="replace") or "the connection was closed"
                 except OSError as error:

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import re
 from contextlib import suppress
 
 from moorings_core.config.backends import create, load
 from moorings_core.ports.gateway import SwappableController, moves_listeners
+from moorings_core.ports.proxy import HEALTH_PORT
 from moorings_core.ports.server import ServerContext
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Choice
@@ -32,6 +34,7 @@ class GatewaySteps(Steps):
         controller = await _controller(run, run.target)
         if controller and (refusal := await controller.refusal(run.source.parameters)):
             raise SwapFailed(refusal)
+        await _check_ports(run)
         await super().check(run)
         if run.target.backend != "none" and controller is None:
             await run.note(f"{run.target.backend} has no hand-over: requests may fail while it starts, and none verifies it")
@@ -64,6 +67,20 @@ class GatewaySteps(Steps):
             await run.remember(reverted=True)
         await super().roll_back(run)
         await end_trial(run)
+
+
+async def _check_ports(run: SwapRun) -> None:
+    """Binding shows no conflict with the service proxy, which translates its ports or listens with SO_REUSEPORT."""
+    ports = run.target.parameters.get("nodePorts")
+    bounds = re.fullmatch(r"([0-9]+)-([0-9]+)", str(ports))
+    if bounds is None or ports == run.source.parameters.get("nodePorts"):
+        return
+    low, high = map(int, bounds.groups())
+    first, last = (await run.config(run.target)).services.node_ports
+    if low <= last and first <= high:
+        raise SwapFailed(f"gateway.parameters.nodePorts overlaps services.nodePorts ({first}-{last}): choose another range")
+    if low <= HEALTH_PORT <= high:
+        raise SwapFailed(f"gateway.parameters.nodePorts contains the service proxy's health port {HEALTH_PORT}: choose another range")
 
 
 async def _controller(run: SwapRun, choice: Choice) -> SwappableController | None:
