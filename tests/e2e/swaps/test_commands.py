@@ -74,7 +74,7 @@ def test_parameters_change_one_by_one_and_the_file_takes_them_back(own, file):
         "lab.nodes[node-1].labels.zone: b -> a",
         "storage[local]: StorageClass local is missing",
     ]
-    own.moorings("apply", "-f", file())
+    own.moorings("apply", file())
     assert own.moorings("diff", file()).stdout == ""
     assert own.get("storageclass", "local")
 

@@ -63,7 +63,7 @@ def without_failure(address):
     with _in_thread(clients.run):
         yield
     print(f"{dict(clients.counts)} in {time.monotonic() - started:.0f} s; failed: {dict(Counter(clients.failures))}")
-    assert not clients.failures
+    assert not clients.failures, Counter(clients.failures)
     assert clients.counts.keys() == {"kept", "new", "idle", "websocket"}
 
 
