@@ -9,9 +9,10 @@ from typing import Any
 
 from moorings_core.ports.objects import Object
 
+from .backend_swap import SwapFailed
 from .choice import Choice
 from .directives import Report, Stage, has_agent
-from .run import SwapRun
+from .run import NO_READY_NODE, SwapRun
 
 
 class Steps:
@@ -24,6 +25,8 @@ class Steps:
 
     timeout = 60.0
     """Seconds from the check to the end of the verification, unless the swap says otherwise"""
+    needs_node = False
+    """Whether only nodes can confirm the target, so that a cluster without any refuses the swap"""
 
     def between(self, source: Choice, target: Choice) -> Steps:
         """Return the steps for a pair of choices, where a port has several ways to swap."""
@@ -73,7 +76,10 @@ class Steps:
     async def on_nodes(self, run: SwapRun, stage: Stage, detail: Mapping[str, Any] | None = None) -> Mapping[str, Report]:
         """Have this port's nodes do a stage. Raises SwapFailed."""
         earlier_release = partial(self.earlier_release, run, stage)
-        return await run.on_nodes(stage, detail=detail, takes_part=self.takes_part, earlier_release=earlier_release)
+        reports = await run.on_nodes(stage, detail=detail, takes_part=self.takes_part, earlier_release=earlier_release)
+        if stage is Stage.CHECK and self.needs_node and not reports:
+            raise SwapFailed(NO_READY_NODE)
+        return reports
 
 
 class ServerSteps(Steps, ABC):

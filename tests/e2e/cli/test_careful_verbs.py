@@ -146,7 +146,8 @@ def test_a_swap_that_no_node_can_confirm_is_refused(own):
     own.moorings("node", "remove", "node-1", "--force")
     try:
         assert own.get("nodes")["items"] == []
-        assert "no node is Ready" in refusal(own, "swap", "services", "ipvs")
+        for words in ("services ipvs", "network routed", "dns builtin --upstream 192.0.2.53"):
+            assert "no node is Ready" in refusal(own, "swap", *words.split())
     finally:
         own.moorings("node", "add", "node-1")
     assert "on all nodes" in own.moorings("swap", "services", "nftables").stdout

@@ -24,6 +24,8 @@ DRAIN_SECONDS = 5.0
 class DnsSteps(Steps):
     """Settings change on the nodes alone. A handover to or from an external DNS also changes the Service kube-dns."""
 
+    needs_node = True
+
     async def check(self, run: SwapRun) -> None:
         """Refuse settings that a node can't use, and an external DNS that does not answer every node."""
         if _is_handover(run):

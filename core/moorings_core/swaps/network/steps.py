@@ -35,6 +35,7 @@ class NetworkSteps(Steps):
 
     timeout = 120.0
     """Allows for a node that dies during the swap, or for a cloud's routes"""
+    needs_node = True
 
     async def check(self, run: SwapRun) -> None:
         """Refuse what a node can't do."""

@@ -17,6 +17,8 @@ from .probe_service import create_probe, delete_probe
 class ServicesSteps(Steps):
     """Both proxies serve from prepare until retire."""
 
+    needs_node = True
+
     async def verify(self, run: SwapRun) -> None:
         """Have each node connect to a Service through the new proxy."""
         if run.options.get("force"):
