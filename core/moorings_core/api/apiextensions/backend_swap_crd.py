@@ -36,8 +36,13 @@ def objects() -> Iterator[tuple[Resource, Object]]:
 
 def _spec() -> Object:
     options = {
-        "drainSeconds": about(SECONDS, "Cloud: how long a Service keeps its old address after the new one works."),
-        "force": about(BOOLEAN, "Pods without a controller are restarted, too."),
+        "drainSeconds": about(
+            SECONDS,
+            "Cloud, gateway, DNS: how long the old addresses or ports still serve. External network: the limit for draining one node.",
+        ),
+        "force": about(
+            BOOLEAN, "Network, services, DNS: skip the probes. Storage, external network: also stop pods that have no controller."
+        ),
         "keepSeconds": about(INTEGER | {"minimum": 0, "maximum": 1 << 32}, "Storage: how long the old volumes are kept."),
         "readAll": about(BOOLEAN, "Storage: default true. False trusts changed block tracking."),
         "remove": about(BOOLEAN, "Storage: the class is removed."),
