@@ -22,9 +22,9 @@ from .backend_swap import CANCELLED, STEP_FAILED, TIMED_OUT, Phase, Status, sect
 from .choice import Choice
 from .directives import annotation
 from .record import SwapRecord, time_in
-from .run import SwapRun
+from .run import MAX_NOTES, SwapRun
 from .steps import ServerSteps, Steps
-from .validation import checked_target
+from .validation import checked_target, new_warnings
 
 log = get_logger(__name__)
 CLEANUP_SECONDS = 120.0
@@ -105,7 +105,9 @@ class SwapLeader:
             target = target_of(self._record.spec, section.split_passwords(source)[0])
             kept = {} if self._record.spec.get("replace") else section.split_passwords(source)[1]
             target = section.with_passwords(target, kept | passwords.of_side(name, "target", secret))
-            target = await asyncio.to_thread(checked_target, section, section.write(text, source), target)
+            text = section.write(text, source)
+            target = await asyncio.to_thread(checked_target, section, text, target)
+            warnings = await asyncio.to_thread(new_warnings, section, text, target)
         except Exception as error:  # validation calls backends of any package, and a swap that can't begin would block its queue
             if isinstance(error, ApiError) and not isinstance(error, NotFound):
                 raise
@@ -116,6 +118,8 @@ class SwapLeader:
         if of_source or of_target:
             await write_passwords(self._client, passwords.keyed(name, "source", of_source) | passwords.keyed(name, "target", of_target))
         status = Status(startTime=time_in(0), deadline=time_in(self._timeout), source=source.to_json(), target=target.to_json())
+        if warnings:
+            status["notes"] = warnings[:MAX_NOTES]
         if stored != in_use:
             status["state"] = {"stored": section.split_passwords(stored)[0].to_json()}
         await self._enter(Phase.CHECKING, status)

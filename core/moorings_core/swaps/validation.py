@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 
-from moorings_core.config import ConfigError
+from moorings_core.config import ConfigError, cidr_checks, load_text
 from moorings_core.config.validation import validate
 from moorings_core.limits import MAX_SWAP_CHOICE_BYTES
 
@@ -23,6 +23,15 @@ def checked_target(section: Section, text: str, target: Choice) -> Choice:
     if errors := _errors(changed) - _errors(text):
         raise SwapFailed("; ".join(sorted(errors)))
     return section.read(changed)
+
+
+def new_warnings(section: Section, text: str, target: Choice) -> list[str]:
+    """Return the warnings about address ranges that the target adds. Blocks. Raises ConfigError."""
+    return sorted(_warnings(section.write(text, target)) - _warnings(text))
+
+
+def _warnings(text: str) -> set[str]:
+    return {f"warning: {problem.path}: {problem.text}" for problem in cidr_checks.check(load_text(text), nodes=1).warnings}
 
 
 def _errors(text: str) -> set[str]:

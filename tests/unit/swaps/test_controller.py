@@ -126,6 +126,13 @@ async def test_a_node_that_goes_down_is_passed_over_and_catches_up(world):
     await until(lambda: world.assignments["n2", "network"].active.backend == "routed" if ("n2", "network") in world.assignments else False)
 
 
+async def test_a_dry_run_warns_of_a_pool_in_the_pod_range(world):
+    spec = {"port": "cloud", "backend": "metal", "dryRun": True}
+    (note,) = (await run_swap(world.client, spec | {"parameters": {"pools": ["10.64.9.0/28"]}}))["notes"]
+    assert note.startswith("warning: cloud.parameters.pools[0]: 10.64.9.0/28 overlaps 10.64.0.0/")
+    assert "notes" not in await run_swap(world.client, spec | {"parameters": {"pools": ["192.0.2.0/28"]}})
+
+
 async def test_silence_confirms_nothing(world):
     for name in ("n1", "n2"):
         await world.stop(name)
