@@ -18,6 +18,7 @@ from moorings_core.addresses import Network, parse_network
 from moorings_core.kernel.nftables import SetSpec
 from moorings_core.kernel.rtnetlink.monitor import POD_LINKS
 from moorings_core.ports.network import Attachment, NetworkError, PortMapping
+from moorings_core.ports.proxy import SNAT_MARK
 
 TABLE = "moorings_net"
 INET = 1
@@ -169,9 +170,12 @@ These rules are in the same table as the others so that an older release removes
 RELAY_RULE = (
     f"add rule inet {TABLE} relayed ct status dnat iif < {POD_LINKS} oif < {POD_LINKS} oif != 1 {{ip}} daddr {{pods}} "
     "{ip} saddr != @own{version} {ip} daddr != @own{version} snat {ip} to {node} fully-random\n"
+    f"add rule inet {TABLE} relayed ct status dnat iif >= {POD_LINKS} meta mark & {SNAT_MARK} != 0 {{ip}} daddr {{pods}} "
+    f"meta mark set meta mark ^ {SNAT_MARK} snat {{ip}} to {{node}} fully-random\n"
 )
 """Gives the node's address to Service traffic that it relays to another node's pod, before a proxy would masquerade it.
 
+Only the proxy knows which connections of the node's own pods it masquerades, so it marks them.
 The kernel drops a masqueraded connection when its outgoing interface changes, as it does in a swap. It keeps one with plain SNAT.
 Source: Linux net/netfilter/nf_nat_core.c, nf_nat_inet_fn (oif_changed).
 """

@@ -25,6 +25,11 @@ HEALTH_PORT = 10256
 """Where load balancers ask whether a node takes traffic"""
 SKIPPED_BY = "moorings.dev/skipped-by-proxy"
 """Label that hides the probe Service of a swap from the backend that it names"""
+SNAT_MARK = 0x1000
+"""Bit of the packet mark: the proxy is about to masquerade a pod's connection, and the pod network may choose the source address first.
+
+It is set in the postrouting hook before priority srcnat - 1. Whoever translates the source clears it.
+"""
 
 
 class ProxyError(MooringsError):

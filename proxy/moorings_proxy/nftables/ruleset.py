@@ -17,7 +17,8 @@ from socket import AF_INET, AF_INET6, inet_pton
 from typing import Literal
 
 from moorings_core.kernel.nftables import Batch, ChainSpec, SetSpec, expressions, goto, wire
-from moorings_core.ports.proxy import ProxySettings
+from moorings_core.kernel.rtnetlink.monitor import POD_LINKS
+from moorings_core.ports.proxy import SNAT_MARK, ProxySettings
 
 Kind = Literal["set", "map", "verdicts"]
 TABLE = "moorings_proxy"
@@ -27,7 +28,8 @@ AFFINITY_SIZE = 65536
 MARKED, MASK = 0x4D000000, 0xFF000000
 """Packets with such a mark are led on by virtual servers (backend ipvs): tables of the nftables backend let them pass."""
 IS_MARKED = f"meta mark & {MASK:#x} == {MARKED:#x}"
-RAW_CHAINS = ("masquerading", "remember", "remember-inside", "remember-every")
+POD_TO_OTHER_NODE = f"ct status dnat iif >= {POD_LINKS} oif < {POD_LINKS}"
+RAW_CHAINS = ("masquerading", "offer-snat", "remember", "remember-inside", "remember-every")
 """Constant too, but nft's text can't put `ct original proto-dst` into a concatenation."""
 
 
@@ -95,7 +97,7 @@ class Ruleset:
         """Return the rules of a chain that is not in the text: RAW_CHAINS or `chain_name(...)`."""
         if chain in RAW_CHAINS:
             return {
-                "masquerading": self._masquerading, "remember": self._remembering,
+                "masquerading": self._masquerading, "offer-snat": self._offering_snat, "remember": self._remembering,
                 "remember-inside": self._remembering_inside, "remember-every": self._remembering_every,
             }[chain]()  # fmt: skip
         kind, _, number = chain.rpartition("-")
@@ -176,6 +178,17 @@ class Ruleset:
             [*self._original(node_port=True), expressions.member("np_masq", 0), masquerade],
             [*self._original(node_port=True), expressions.member("np_local", 0), *local, masquerade],
             [*self._original(node_port=True), expressions.member("np_local", 0), *hairpin, masquerade],
+        ]
+
+    def _offering_snat(self) -> list[list[bytes]]:
+        """Return rules that set SNAT_MARK on those of a pod's connections to other nodes that `_masquerading` matches."""
+        mark = expressions.immediate(goto("mark-snat"))
+        back = expressions.immediate(wire.verdict(wire.VERDICT_RETURN))
+        return [
+            [*self._original()[:1], expressions.member("cluster_ips", 0), back],
+            [*self._original(), expressions.member("masq", 0), mark],
+            [*self._original(), expressions.member("external", 0), back],
+            [*self._original(node_port=True), expressions.member("np_masq", 0), mark],
         ]
 
     def _source_is_destination(self) -> list[bytes]:
@@ -379,8 +392,17 @@ CHAINS: dict[str, tuple[str, tuple[str, ...]]] = {
     "remember": ("", ()),
     "remember-inside": ("", ()),
     "remember-every": ("", ()),
-    "remember-forward": ("type filter hook postrouting priority srcnat - 10;", ("ct state new ct status dnat jump remember",)),
+    "remember-forward": ("type filter hook postrouting priority srcnat - 10;", (
+        "ct state new ct status dnat jump remember",
+        # Only an unconfirmed packet passes the NAT chains, which clear the mark.
+        f"ct status & confirmed == 0 {POD_TO_OTHER_NODE} jump offer-snat",
+    )),
     "remember-input": ("type filter hook input priority 0;", ("ct state new ct status dnat jump remember",)),
     "masquerading": ("", ()),
-    "nat-postrouting": ("type nat hook postrouting priority srcnat;", ("ct status dnat jump masquerading",)),
+    "offer-snat": ("", ()),
+    "mark-snat": ("", (f"meta mark set meta mark | {SNAT_MARK}",)),
+    "nat-postrouting": ("type nat hook postrouting priority srcnat;", (
+        f"{POD_TO_OTHER_NODE} meta mark & {SNAT_MARK} != 0 meta mark set meta mark ^ {SNAT_MARK}",
+        "ct status dnat jump masquerading",
+    )),
 }  # fmt: skip

@@ -46,7 +46,7 @@ class NetworkLab:
         relay = f"{places.node(self.lab, 'node-2').address}:{NODE_PORT}"
         clients = [
             (one, [f"{kind}://{two.address}:7777" for kind in ("new", "keep", stream, "udp")]),
-            (two, [f"{kind}://{one.address}:7777" for kind in ("new", "echo", "udp")]),
+            (two, [f"{kind}://{one.address}:7777" for kind in ("new", "echo", "udp")] + [f"echo://{relay}"]),
             (places.node(self.lab, "server"), [f"{kind}://{relay}" for kind in ("new", "keep", "echo")]),
         ]
         with places.echoing([one, two]), ExitStack() as stack:
