@@ -18,6 +18,7 @@ from .feed import Feed
 KEY = Key(NAMESPACE, "_probe")
 """No object can have this name"""
 SECONDS = 10.0
+"""Without progress; a busy data plane may need longer for all requests together"""
 RETRY_SECONDS = 0.1
 MAX_ANSWER = 4096
 IN_A_ROW = 16
@@ -62,14 +63,18 @@ def _fragment(host: str) -> Fragment:
 async def _expect(token: bytes, address: str, port: int, host: str, *, is_secure: bool, is_balancer: bool) -> None:
     """A data plane may apply a rule some time after its `sync`, and one that was told to stop may still listen."""
     result = "no answer"
+    longest_streak = 0
     with suppress(TimeoutError):
-        async with asyncio.timeout(SECONDS):
+        async with asyncio.timeout(SECONDS) as deadline:
             while True:
                 try:
-                    for _ in range(IN_A_ROW):
+                    for streak in range(1, IN_A_ROW + 1):
                         response = await _request(address, port, host, is_secure=is_secure, is_balancer=is_balancer)
                         if token not in response:
                             break
+                        if streak > longest_streak:
+                            longest_streak = streak
+                            deadline.reschedule(asyncio.get_running_loop().time() + SECONDS)
                     else:
                         return
                     result = response.partition(b"\r\n")[0][:100].decode(errors="replace") or "the connection was closed"
