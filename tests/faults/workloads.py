@@ -23,7 +23,9 @@ def web(name: str, node: str, app: str, *, claim: str = "") -> Object:
     mounts = {"volumeMounts": [{"name": "data", "mountPath": "/data"}]} if claim else {}
     volumes = {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": claim}}]} if claim else {}
     place = {"nodeSelector": {"kubernetes.io/hostname": node}, "tolerations": [{"operator": "Exists"}]}
-    return pod(name, container(script=SERVE, **mounts), labels={"app": app}, terminationGracePeriodSeconds=0, **place, **volumes)
+    # A BestEffort pod gets no CPU time beside a busy agent, and its requests would time out.
+    server = container(script=SERVE, resources={"requests": {"cpu": "250m"}}, **mounts)
+    return pod(name, server, labels={"app": app}, terminationGracePeriodSeconds=0, **place, **volumes)
 
 
 def standing() -> list[Object]:

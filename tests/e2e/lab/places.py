@@ -37,7 +37,7 @@ spec:
     image: moorings.dev/busybox:1
     command: [sh, -c, "mkdir /www && hostname > /www/name && exec httpd -f -p 8080 -h /www"]
     ports: [{{containerPort: 8080, name: web}}]
-    readinessProbe: {{httpGet: {{path: /name, port: web}}, periodSeconds: 1}}
+    readinessProbe: {{httpGet: {{path: /name, port: web}}, periodSeconds: 1, timeoutSeconds: 10}}
 ---
 """
 

@@ -103,6 +103,8 @@ def test_random_swaps_with_kills_lose_nothing(lab, etcd, tmp_path):
     service = f"{lab.get('service', 'echo')['spec']['clusterIP']}:7777"
     balancer = f"{address_of(lab, 'service')}:7777"
     from_pod = [f"keep://{service}"] * 8 + [f"new://{service}", f"echo://{service}", f"echo://{server.address}:7777"]
+    nameserver = lab.get("service", "kube-dns", "-n", "kube-system")["spec"]["clusterIP"]
+    from_pod += [f"echo://{balancer}", f"dns://{nameserver}/echo.default.svc.cluster.local"]
     from_outside = [f"pages://{address_of(lab, 'ingress')}:80/name", f"new://{balancer}", f"keep://{balancer}", f"echo://{balancer}"]
     with (
         places.echoing([server]),
@@ -116,6 +118,6 @@ def test_random_swaps_with_kills_lose_nothing(lab, etcd, tmp_path):
     print(lab.kubectl("events", "--all-namespaces", "--types=Warning").stdout)
     assert surprises == []
     assert len(inner["failures"] + outer["failures"]) == 0
-    assert [stream["error"] for report in (inner, outer) for stream in report["streams"].values()] == [""] * 3
+    assert [stream["error"] for report in (inner, outer) for stream in report["streams"].values()] == [""] * 4
     assert database.has_every_record()
     lab.moorings("check")

@@ -155,6 +155,9 @@ def test_a_kill_in_each_phase_fails_no_request(shop, victim):
             print(f"{victim} killed in {killed}")
             assert len(set(killed)) >= 3, "a client that reconnects may miss a short phase, but not most"
             shop.wait_for("one data plane", lambda: all(len(listeners(shop, node)) == 2 for node in NODES))
+            # The last kill may come after the swap has ended.
+            shop.wait_for("the server answers", lambda: shop.kubectl("get", "--raw", "/readyz", check=False).stdout == "ok", 120)
+        print(shop.kubectl("events", "--all-namespaces", "--types=Warning").stdout)
 
 
 def server_pids(lab):
