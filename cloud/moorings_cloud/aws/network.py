@@ -11,7 +11,7 @@ from moorings_cloud.engine.errors import InvalidConfiguration
 from .client import Api
 from .facts import Facts, Machine, facts_of, machine_of, subnets_of
 from .reads import Shared
-from .tags import cluster_tag
+from .tags import cluster_tag, of_pairs
 
 MOST_VALUES = 190
 """EC2 refuses more than 200 filter values in a call (FilterLimitExceeded); the VPC and the states are values, too"""
@@ -40,6 +40,16 @@ class Network:
     def machines(self) -> dict[str, Machine]:
         """Return the VPC's machines by id."""
         return {each["InstanceId"]: machine_of(each) for each in self.instances.get()}
+
+    def foreign_machines(self) -> set[str]:
+        """Return the ids of machines whose tags, with those of their security groups, name only other clusters."""
+        tags_by_group = {group["GroupId"]: of_pairs(group.get("Tags")) for group in self.groups.get()}
+        foreign = set()
+        for instance in self.instances.get():
+            keys = set(of_pairs(instance.get("Tags"))).union(*(tags_by_group.get(group, ()) for group in machine_of(instance).groups))
+            if cluster_tag(self._name) not in keys and any(key.startswith(cluster_tag("")) for key in keys):
+                foreign.add(instance["InstanceId"])
+        return foreign
 
     def machine(self, wanted: str) -> Machine:
         """Return a machine. Raises InvalidConfiguration where the VPC has none with that id."""

@@ -54,8 +54,9 @@ class Prefixes:
         self._api, self._network, self._ranges = api, network, pod_ranges
 
     def list(self) -> Sequence[Observed]:
-        """Return the prefixes of all instances that have some."""
-        found = [self._observed(each) for each in self._network.machines().values()]
+        """Return the prefixes of all instances that have some, except those of other clusters."""
+        foreign = self._network.foreign_machines() if self._ranges else set()
+        found = [self._observed(machine) for machine in self._network.machines().values() if machine.id not in foreign]
         return [each for each in found if each.spec["prefixes"]]
 
     def find(self, name: str) -> Observed | None:

@@ -37,7 +37,7 @@ def _pod_ranges(node: Object) -> list[str]:
 
 
 class Routes:
-    """Routes by "TABLE/RANGE". Those within the cluster's pod ranges are its own: routes have no tags."""
+    """Routes by "TABLE/RANGE". They have no tags: a cluster owns those in its pod ranges, unless they lead to another's machine."""
 
     mutable = frozenset({"instance", "forwards"})
 
@@ -49,7 +49,8 @@ class Routes:
         tables = self._network.tables.get()
         mine = [each for each in tables if cluster_tag(self._name) in of_pairs(each.get("Tags"))] or (tables if len(tables) == 1 else [])
         machines = self._network.machines() if mine else {}
-        found = [self._observed(table, route, machines) for table in mine for route in table.get("Routes") or ()]
+        foreign = self._network.foreign_machines() if mine and self._ranges else set()
+        found = [self._observed(table, route, machines, foreign) for table in mine for route in table.get("Routes") or ()]
         return [each for each in found if each.owned]
 
     def find(self, name: str) -> Observed | None:
@@ -58,7 +59,7 @@ class Routes:
         for found in self._api.call("ec2", "describe_route_tables", RouteTableIds=[table])["RouteTables"]:
             for route in found.get("Routes") or ():
                 if _destination(route) == cidr:
-                    return self._observed(found, route, self._network.machines())
+                    return self._observed(found, route, self._network.machines(), self._network.foreign_machines())
         return None
 
     def create(self, resource: Resource, token: str) -> Observed:
@@ -91,12 +92,12 @@ class Routes:
             self._network.tables.changed()
         return Observed(resource.type, resource.name, resource.stack, resource.spec, {"id": resource.name})
 
-    def _observed(self, table: Mapping[str, Any], route: Mapping[str, Any], machines: Mapping[str, Machine]) -> Observed:
+    def _observed(self, table: Mapping[str, Any], route: Mapping[str, Any], machines: Mapping[str, Machine], foreign: set[str]) -> Observed:
         """Return a route. One whose instance is gone leads nowhere, and is to be replaced."""
         cidr, interface = _destination(route), route.get("NetworkInterfaceId")
         gone = route.get("State") == "blackhole"
         instance = route.get("InstanceId") or next((each.id for each in machines.values() if interface and each.interface == interface), "")
-        owned = bool(instance or gone) and is_within(cidr, self._ranges)
+        owned = bool(instance or gone) and instance not in foreign and is_within(cidr, self._ranges)
         spec = {"instance": "" if gone else instance, "forwards": instance in machines and machines[instance].forwards}
         name = f"{table['RouteTableId']}/{cidr}"
         return Observed("route", name, STACK, spec, {"id": name}, owned)

@@ -99,6 +99,28 @@ async def test_a_users_routes_route_table_and_nat_gateway_stay(account, start):
     assert set(cluster.writes) == {"modify_network_interface_attribute", "create_route", "delete_route"}
 
 
+@pytest.mark.parametrize("routes", ["auto", "prefixes"])
+@pytest.mark.parametrize("tagged", ["instance", "group"])
+async def test_another_clusters_machine_keeps_its_share_of_the_pod_range(account, start, routes, tagged):
+    ec2 = account.ec2
+    subnet = ec2.describe_subnets()["Subnets"][0]
+    group = ec2.create_security_group(GroupName="other", Description="other", VpcId=subnet["VpcId"])["GroupId"]
+    (instance,) = account.double.add_instances(["other"])
+    ec2.modify_instance_attribute(InstanceId=instance, Groups=[group])
+    ec2.create_tags(Resources=[group if tagged == "group" else instance], Tags=[{"Key": "kubernetes.io/cluster/other", "Value": "owned"}])
+    nodes = account.nodes([instance])
+    if routes == "prefixes":
+        nodes[0]["spec"]["podCIDRs"] = ["172.31.8.0/27"]
+    common = {"routes": routes, "podRanges": nodes[0]["spec"]["podCIDRs"], "vpc": subnet["VpcId"]}
+    other = await start("uid-2", clusterName="other", **common)
+    await other.stacks.apply("routes", other.provider.routes(nodes, other.view()))
+    cluster = await start(**common)
+    await delete_all(cluster.stacks)
+    assert cluster.writes == []
+    await delete_all((await start("uid-2", clusterName="other", **common)).stacks)
+    assert (await start("uid-2", clusterName="other", **common)).stacks.plan("routes", other.provider.routes(nodes, other.view()))
+
+
 @pytest.fixture
 def gce():
     with GceDouble() as double:
