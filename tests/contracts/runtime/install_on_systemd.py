@@ -1,4 +1,4 @@
-"""Runs on the systemd machine: installs a server and a node as users do, restarts the agent, shuts down, and prints the result."""
+"""Runs on the systemd machine: installs a server and a node as users do, restarts both, shuts down, and prints the result."""
 
 import json
 import sys
@@ -36,6 +36,18 @@ def run_pod(name: str, out: str, seconds: int, **more: str) -> None:
     kubectl("wait", "-n", "kube-system", f"pod/{name}", "--for=condition=Ready", f"--timeout={SECONDS}s")
 
 
+def apply_settings(root: str) -> None:
+    """Have `apply` restart both programs, which systemd must take neither for a failure nor for a shutdown."""
+    file = Path(root, "wanted.yaml")
+    file.write_text(CLUSTER.replace("kubelet: {", "server: {podSecurity: {enforce: privileged}}\nkubelet: {seccompDefault: true, "))
+    show = ["systemctl", "show", "--property=MainPID,NRestarts,ActiveState", "moorings-server", "moorings-agent"]
+    units = run(show).stdout
+    command = [sys.executable, "-m", "moorings_core.cli", "apply", "-f", str(file), "--kubeconfig", ADMIN, "--timeout", str(SECONDS)]
+    progress = run(command, timeout=SECONDS).stderr
+    assert progress.count(": back") == 2, progress
+    assert run(show).stdout == units
+
+
 def main(socket: str, root: str) -> None:
     for words in ("link add eth0 type veth peer name eth1", "link set lo up", "link set eth0 up", "link set eth1 up"):
         run(["ip", *words.split()])
@@ -50,6 +62,7 @@ def main(socket: str, root: str) -> None:
     )
     run_pod("p", root, 0, priorityClassName="system-node-critical")
     run(["systemctl", "restart", "moorings-agent"], timeout=SECONDS)
+    apply_settings(root)
     run_pod("q", root, 5)
     found = {
         "enabled": run(["systemctl", "is-enabled", "moorings-server", "moorings-agent"]).stdout.split(),

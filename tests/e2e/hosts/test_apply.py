@@ -13,6 +13,7 @@ from moorings_core.restarts.messages import CHECK, RESTART
 from moorings_core.server.applied_settings import FILE
 from moorings_labs.cluster import CommandFailed, run
 from moorings_testing import until
+from tests.e2e.check.running import not_ok, report_of, start_check
 
 from .hosts import POD
 from .three_servers import SERVERS, ThreeServers
@@ -95,6 +96,13 @@ async def test_processes_restart_one_at_a_time_and_keep_their_settings(cluster):
     cluster.hosts.kubectl_until("ok", "--server", f"https://{SERVERS['s2']}:6443", "get", "--raw", "/readyz")
     assert admits_privileged_pods(cluster, "s2"), "although its --config is unchanged"
     assert moorings(cluster, "apply", **wanted).stdout == "the cluster is as the file says\n"
+
+
+def test_swap_and_check_need_only_a_kubeconfig(cluster):
+    cluster.moorings("swap", "network", "routed", "--kubeconfig", str(cluster.admin("s2")))
+    report = report_of(start_check(cluster.admin("s3"), "--image=moorings.dev/busybox:1"))
+    assert set(not_ok(report).values()) == {"skipped"}, report
+    assert {"nodes", "service", "nodeport", "dns", "policy"} <= report.keys() - not_ok(report).keys()
 
 
 def test_paths_are_judged_by_the_machine_that_uses_them(cluster):
