@@ -41,12 +41,12 @@ def _comes_and_goes(api: FakeApi, number: int) -> Iterator[None]:
     yield
 
 
-def _varied(trim: Callable[..., Object], protocol: str, affinity: str, obj: Object, *rest_: object) -> Object:
+def _varied(trim: Callable[..., Object], protocol: str, affinity: str, obj: Object, *rest_: object, **options: object) -> Object:
     """Trim a Service or a slice of another protocol and affinity."""
     if "spec" not in obj:
-        return trim(obj | {"ports": [port | {"protocol": protocol} for port in obj["ports"]]}, *rest_)
+        return trim(obj | {"ports": [port | {"protocol": protocol} for port in obj["ports"]]}, *rest_, **options)
     ports = [port | {"protocol": protocol} for port in obj["spec"]["ports"]]
-    return trim(obj | {"spec": obj["spec"] | {"ports": ports, "sessionAffinity": affinity}})
+    return trim(obj | {"spec": obj["spec"] | {"ports": ports, "sessionAffinity": affinity}}, **options)
 
 
 async def _at_once(function: Callable, *arguments: object, **options: object) -> object:

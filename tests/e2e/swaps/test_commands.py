@@ -37,7 +37,8 @@ def stored(lab):
 
 def hang_up_at(lab, mark, *words):
     """Close a command's terminal as soon as it has said something; return the rest of what it says."""
-    with subprocess.Popen([sys.executable, "-m", "moorings_core.cli", *words, lab.name], stderr=subprocess.PIPE, text=True) as command:
+    arguments = ["env", "--default-signal=HUP", sys.executable, "-m", "moorings_core.cli", *words, lab.name]  # also under nohup
+    with subprocess.Popen(arguments, stderr=subprocess.PIPE, text=True) as command:
         assert any(mark in line for line in command.stderr)
         command.send_signal(signal.SIGHUP)
         rest = command.stderr.read()

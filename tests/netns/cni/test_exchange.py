@@ -163,6 +163,7 @@ def test_a_node_joins_and_one_is_removed_in_the_middle(fabric):
     net.nodes.append(three.start())
     net.settled("routed")
     c = three.pod().add()
+    until(lambda: "10.64.3.0" in one.sh("ip", "route") and "10.64.1.0" in three.sh("ip", "route"), what="the nodes know each other")
     server = Echo(c.path)
     try:
         assert ask_tcp(a.path, c.ip) == a.ip

@@ -56,7 +56,7 @@ def test_tokens_hold_from_the_phase_before_until_the_last(pki):
     tokens, accepted = [], []
     for rotation in phases(pki):
         signer = TokenSigner(files_for(rotation, pki, NOW)["sa.key"], "us")
-        tokens.append(signer.sign({"sub": "me", "exp": NOW.timestamp() + 600}))
+        tokens.append(signer.sign({"sub": "me", "exp": datetime.now(UTC).timestamp() + 600}))
         accepted.append([is_valid(signer, token) for token in tokens])
     assert accepted == [[True], [True, True], [True, True, True], [False, True, True, True]]
 
