@@ -18,6 +18,8 @@ OF_SERVERS = (
     "lab.simulated",
     "lab.simulation",
 )
+WRITTEN_IN = {"lab.simulated": "lab.nodes"}
+"""Sections that have another path in the file than in a diff"""
 Settings = Mapping[str, object]
 """Sections by their paths, as the file spells them; None for one that it lacks"""
 
@@ -42,7 +44,7 @@ def settings_of(text: str, sections: Collection[str]) -> Settings:
     tree = yaml.safe_load(text) or {}
     settings = {}
     for section in sections:
-        parent, _, name = section.rpartition(".")
+        parent, _, name = WRITTEN_IN.get(section, section).rpartition(".")
         settings[section] = (tree.get(parent) or {} if parent else tree).get(name)
     return settings
 
@@ -56,7 +58,7 @@ def with_settings(text: str, settings: Settings) -> str:
     for section, value in settings.items():
         if value == present[section]:
             continue  # an empty `lab` would switch on a lab's timers
-        parent, _, name = section.rpartition(".")
+        parent, _, name = WRITTEN_IN.get(section, section).rpartition(".")
         place = tree
         if parent:
             place = tree[parent] = tree.get(parent) or {}
