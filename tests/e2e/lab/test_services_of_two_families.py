@@ -109,7 +109,7 @@ def _ranges(lab, node: str) -> str:
 def test_a_proxy_that_this_kernel_is_not_made_for_is_refused_with_the_reason_and_nothing_changes(lab) -> None:
     if not _lacks_ipvs(lab):
         pytest.skip("this kernel has IP virtual servers: nothing is refused")
-    for backend, word in (("ipvs", ": ipvs: "), ("carrier-pigeon", "nftables")):
+    for backend, word in (("ipvs", "has no IP virtual servers"), ("carrier-pigeon", "nftables")):
         with pytest.raises(CommandFailed) as refused:
             lab.moorings("swap", "proxy", backend)
         assert word in refused.value.done.stderr

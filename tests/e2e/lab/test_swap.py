@@ -72,7 +72,7 @@ def swap_under_load(lab, world: matrix.World, backend: str) -> None:
         assert all(counts["asked"] == counts["answered"] > 0 for counts in report["datagrams"].values()), report["datagrams"]
 
 
-def test_a_swap_that_fails_on_one_node_is_rolled_back_everywhere(lab, namespace):
+def test_a_swap_that_cannot_work_on_one_node_changes_none(lab, namespace):
     lab.apply(places.web("stays", here="node-1", there="node-3"), namespace)
     here, there = places.pods(lab, namespace, "here", "there")
     # A device of that name that is none of ours: node-3 cannot go back to vxlan.
@@ -82,8 +82,8 @@ def test_a_swap_that_fails_on_one_node_is_rolled_back_everywhere(lab, namespace)
         with places.echoing([there]), load(here, RATE, f"http://{there.address}:8080/name", f"echo://{there.address}:7777") as report:
             with pytest.raises(CommandFailed) as refused:
                 lab.moorings("swap", "network", "vxlan")
-            assert "node-3: vxlan: interface moorings.vx is there already" in refused.value.done.stderr
-            assert "taken back" in refused.value.done.stderr
+            assert "node-3: interface moorings.vx belongs to another program" in refused.value.done.stderr
+            assert "nothing was changed" in refused.value.done.stderr
             lab.wait_for("every node to be as before", lambda: {marks(n) for n in nodes(lab)} == {("routed", "routed", None)})
         assert report["failures"] == [] and all(s["error"] == "" for s in report["streams"].values())
         lab.wait_for("no device of the refused one", lambda: "moorings.vx" not in lab.node("node-1", "ip", "-o", "link"))

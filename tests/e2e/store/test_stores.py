@@ -97,7 +97,7 @@ def test_a_failed_store_swap_reports_the_reason_and_the_server_continues(server,
     etcd.start()
     assert (refused.returncode, "etcd: " in refused.stderr) == (1, True)
     assert "nothing was changed" in refused.stderr
-    assert moorings(*swap, "etcd", "-p", "endpoint=x", check=False).stderr.startswith("moorings: server.store.parameters.endpoint: ")
+    assert "\nmoorings: server.store.parameters.endpoint: " in moorings(*swap, "etcd", "-p", "endpoint=x", check=False).stderr
     assert moorings(*swap, "oracle", check=False).returncode == 2
     assert "forgets everything when the server ends" in moorings(*swap, "memory", check=False).stderr
     server.apply(config_map("goes-on"))
