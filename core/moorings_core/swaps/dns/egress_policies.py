@@ -48,7 +48,7 @@ def _allows(policy: Object, server: PodServer, dns_namespace: Object) -> bool:
 
 def _is_port(entry: Object, server: PodServer) -> bool:
     port = entry.get("port", server.port)
-    first = server.named_ports.get(port, 0) if isinstance(port, str) else port
+    first: int = server.named_ports.get(port, 0) if isinstance(port, str) else port
     return bool(entry.get("protocol") == "UDP" and first <= server.port <= entry.get("endPort", first))
 
 
