@@ -83,7 +83,7 @@ class Server:
         command = [KUBECTL, "--kubeconfig", str(config or self.data / "pki/admin.kubeconfig"), *words]
         environment = {**os.environ, "HOME": str(self.root)}
         done = subprocess.run(command, input=stdin, capture_output=True, text=True, env=environment, timeout=60, check=False)
-        assert done.returncode == 0 or not check, f"{' '.join(words)}: {done.stderr}\n{self.log[-3000:]}"
+        assert done.returncode == 0 or not check, f"{words}: {done.stderr}\n{self.log[-3000:]}"
         return done
 
     def get(self, *words: str) -> Any:

@@ -146,8 +146,9 @@ def test_a_swap_that_no_node_can_confirm_is_refused(own):
     own.moorings("node", "remove", "node-1", "--force")
     try:
         assert own.get("nodes")["items"] == []
-        for words in ("services ipvs", "network routed", "dns builtin --upstream 192.0.2.53"):
+        for words in ("services ipvs", "network routed"):
             assert "no node is Ready" in refusal(own, "swap", *words.split())
+        assert "not verified" in own.moorings("swap", "dns", "builtin").stderr
     finally:
         own.moorings("node", "add", "node-1")
     assert "on all nodes" in own.moorings("swap", "services", "nftables").stdout

@@ -11,6 +11,7 @@ import pytest
 
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.swaps.requests import SwapRefused
+from tests.e2e.access.test_backend_swaps import MANIFESTS
 from tests.e2e.lab import places
 from tests.e2e.own_lab import own_lab
 from tests.traffic import ask_tcp
@@ -68,6 +69,12 @@ def test_a_doomed_swap_names_the_pair_and_costs_no_request(net, dropped, spec, l
     (tunnel,) = net.tunnels("node-1")
     assert "dstport 8472" in tunnel and "moorings.vx" in net.route()
     assert "mtu 1450" in inside(net.pods[0], "ip", "link", "show", "eth0")
+
+
+def test_the_manuals_manifest_swaps_by_kubectl(net):
+    net.lab.apply(json.dumps(MANIFESTS["BackendSwap"]))
+    net.lab.kubectl("wait", "backendswap/to-routed", "--for=jsonpath={.status.phase}=Completed", "--timeout=50s")
+    assert net.tunnels("node-1") == []
 
 
 def test_a_forced_swap_is_not_probed_and_a_broken_network_can_be_left(net):

@@ -24,8 +24,6 @@ DRAIN_SECONDS = 5.0
 class DnsSteps(Steps):
     """Settings change on the nodes alone. A handover to or from an external DNS also changes the Service kube-dns."""
 
-    needs_node = True
-
     async def check(self, run: SwapRun) -> None:
         """Refuse settings that a node can't use, and an external DNS that does not answer every node."""
         if _is_handover(run):
@@ -37,6 +35,8 @@ class DnsSteps(Steps):
         if _is_external(run.target):
             await _check_external(run)
         await self._probe(run, Stage.CHECK)
+        if not run.nodes.items:
+            await run.note("not verified: the cluster has no nodes yet")
 
     async def prepare(self, run: SwapRun) -> None:
         """Give the Service endpoints of both servers."""
