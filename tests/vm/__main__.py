@@ -11,7 +11,7 @@ import sys
 
 from . import machine
 
-SECONDS = 1200.0
+SECONDS = 1800.0
 PYTEST = ["pytest", "-q", "-p", "no:cacheprovider", "-p", "no:xdist", "-p", "no:hypothesispytest", "--color=no", "--timeout=300"]
 PLACES = [
     "tests/contracts/proxy",

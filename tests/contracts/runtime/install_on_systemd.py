@@ -62,8 +62,8 @@ def main(socket: str, root: str) -> None:
     )
     run_pod("p", root, 0, priorityClassName="system-node-critical")
     run(["systemctl", "restart", "moorings-agent"], timeout=SECONDS)
-    apply_settings(root)
     run_pod("q", root, 5)
+    apply_settings(root)
     found = {
         "enabled": run(["systemctl", "is-enabled", "moorings-server", "moorings-agent"]).stdout.split(),
         "label": kubectl("get", "node", "n", "-o", "jsonpath={.metadata.labels.is}"),

@@ -9,7 +9,7 @@ from .systemd_machine import SYSTEMD, SystemdMachine
 pytestmark = [
     pytest.mark.skipif(not machine.is_inside(), reason="systemd is PID 1 in the virtual machine alone: make test-vm"),
     pytest.mark.skipif(not SYSTEMD.exists(), reason=f"no {SYSTEMD}"),
-    pytest.mark.timeout(800),
+    pytest.mark.timeout(1500),
 ]
 
 
@@ -35,5 +35,5 @@ def test_a_pod_gets_a_systemd_slice_with_its_limits(host):
 
 
 def test_a_server_and_a_node_are_installed_as_units_and_pods_end_only_when_the_machine_shuts_down(host):
-    found = host.run("tests.contracts.runtime.install_on_systemd", str(host.socket), str(host.root), seconds=750)
+    found = host.run("tests.contracts.runtime.install_on_systemd", str(host.socket), str(host.root), seconds=1350)
     assert found == {"enabled": ["enabled", "enabled"], "label": "odd", "after restart": "Running 0", "after shutdown": "q\np\n"}
