@@ -24,6 +24,7 @@ from moorings_core.ports.objects import Object, key_of
 from moorings_gateway.haproxy.slot_kinds import PLAIN
 from moorings_gateway.haproxy.slots import Slots
 from moorings_gateway.node import component as gateway
+from moorings_gateway.node.endpoints import trim_slice
 from moorings_gateway.routing_table import Changes, Host, Location
 
 from . import changes, cluster
@@ -116,7 +117,7 @@ async def _layer2(api: FakeApi, measure: Measure) -> None:
 
 async def _gateway(api: FakeApi, measure: Measure) -> None:
     add_slices(api)
-    slices, endpoints = Informer(api, ENDPOINT_SLICES, transform=gateway.trim_slice), gateway.Endpoints(["IPv4"])
+    slices, endpoints = Informer(api, ENDPOINT_SLICES, transform=trim_slice), gateway.Endpoints(["IPv4"])
     slots = Slots()
     for key in api.objects[SERVICES]:
         slots.acquire({"service": str(key), "port": "", "protocol": "http"}, PLAIN)
@@ -138,7 +139,7 @@ async def _udp_relay(api: FakeApi, measure: Measure) -> None:
     table = SimpleNamespace(frontends={"f": {"nodePort": 0, "listeners": [{"protocol": "UDP"}]}}, rules=lambda _: [{"backends": [backend]}])
 
     def put(number: int, first: int) -> set[str]:
-        piece = gateway.trim_slice(endpoint_slice("all", number, range(first, first + 60)))
+        piece = trim_slice(endpoint_slice("all", number, range(first, first + 60)))
         return endpoints.update(key_of(piece), piece)
 
     def exchanged(api: FakeApi, number: int) -> Iterator[None]:
