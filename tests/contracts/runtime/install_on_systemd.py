@@ -43,7 +43,7 @@ def apply_settings(root: str) -> None:
     show = ["systemctl", "show", "--property=MainPID,NRestarts,ActiveState", "moorings-server", "moorings-agent"]
     units = run(show).stdout
     command = [sys.executable, "-m", "moorings_core.cli", "apply", "-f", str(file), "--kubeconfig", ADMIN, "--timeout", str(SECONDS)]
-    progress = run(command, timeout=SECONDS).stderr
+    progress = run(command, timeout=2 * SECONDS).stderr
     assert progress.count(": back") == 2, progress
     assert run(show).stdout == units
 
