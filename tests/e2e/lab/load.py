@@ -25,6 +25,7 @@ from datetime import datetime, timedelta
 from itertools import cycle
 from urllib.parse import urlsplit
 
+SO_RCVBUFFORCE = 33
 TIMEOUT = 10.0
 """Seconds for an answer on a busy machine. A lost packet is not hidden by it: datagrams are sent once and all counted."""
 STREAM_PAUSE = 0.005
@@ -131,6 +132,8 @@ async def ask(url, counts):
     transport, protocol = await loop.create_datagram_endpoint(
         lambda: Datagrams(counts, parts.scheme == "dns"), remote_addr=(parts.hostname, port)
     )
+    # A restarted server answers all waiting queries at once, and a default buffer holds only about 250 answers.
+    transport.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 4 << 20)
     try:
         while True:
             number = counts["asked"] % 60000 + 8000

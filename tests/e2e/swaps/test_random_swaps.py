@@ -119,5 +119,7 @@ def test_random_swaps_with_kills_lose_nothing(lab, etcd, tmp_path):
     assert surprises == []
     assert len(inner["failures"] + outer["failures"]) == 0
     assert [stream["error"] for report in (inner, outer) for stream in report["streams"].values()] == [""] * 4
+    (queries,) = inner["datagrams"].values()
+    assert queries["asked"] - queries["answered"] <= COUNT // 3, "a killed agent loses only a query that it has read"
     assert database.has_every_record()
     lab.moorings("check")
