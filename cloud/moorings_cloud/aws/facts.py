@@ -112,7 +112,7 @@ def choose_subnets(facts: Facts, name: str, *, internal: bool, wanted: Sequence[
     if wanted:
         return _named_subnets(facts, wanted)
     role = INTERNAL_ROLE if internal else PUBLIC_ROLE
-    mine = [each for each in facts.subnets if each.regular and not _of_another_cluster(each.tags, name)]
+    mine = [each for each in facts.subnets if each.regular and not of_another_cluster(each.tags, name)]
     tagged = [each for each in mine if each.tags.get(role, "0") in ("", "1")]
     chosen: dict[str, Subnet] = {}
     for each in sorted(tagged or mine, key=lambda each: (cluster_tag(name) not in each.tags, each.id)):
@@ -136,7 +136,8 @@ def _named_subnets(facts: Facts, wanted: Sequence[str]) -> list[Subnet]:
     return found
 
 
-def _of_another_cluster(tags: Tags, name: str) -> bool:
+def of_another_cluster(tags: Iterable[str], name: str) -> bool:
+    """Whether the keys of tags name clusters, but not this one."""
     others = [key for key in tags if key.startswith(cluster_tag(""))]
     return bool(others) and cluster_tag(name) not in others
 

@@ -9,7 +9,7 @@ from typing import Any
 from moorings_cloud.engine.errors import InvalidConfiguration
 
 from .client import Api
-from .facts import Facts, Machine, facts_of, machine_of, subnets_of
+from .facts import Facts, Machine, facts_of, machine_of, of_another_cluster, subnets_of
 from .reads import Shared
 from .tags import cluster_tag, of_pairs
 
@@ -47,7 +47,7 @@ class Network:
         foreign = set()
         for instance in self.instances.get():
             keys = set(of_pairs(instance.get("Tags"))).union(*(tags_by_group.get(group, ()) for group in machine_of(instance).groups))
-            if cluster_tag(self._name) not in keys and any(key.startswith(cluster_tag("")) for key in keys):
+            if of_another_cluster(keys, self._name):
                 foreign.add(instance["InstanceId"])
         return foreign
 
