@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import json
 
-from moorings_core.config import ConfigError, cidr_checks, load_text
+from moorings_core.config import ConfigError, cidr_checks
+from moorings_core.config.cluster_file import parse
 from moorings_core.config.validation import validate
+from moorings_core.config.yaml_reader import parse_document
 from moorings_core.limits import MAX_SWAP_CHOICE_BYTES
 
 from .backend_swap import SwapFailed
@@ -31,7 +33,8 @@ def new_warnings(section: Section, text: str, target: Choice) -> list[str]:
 
 
 def _warnings(text: str) -> set[str]:
-    return {f"warning: {problem.path}: {problem.text}" for problem in cidr_checks.check(load_text(text), nodes=1).warnings}
+    config = parse(parse_document(text, "cluster.yaml"))  # the source may no longer be installed
+    return {f"warning: {problem.path}: {problem.text}" for problem in cidr_checks.check(config, nodes=1).warnings}
 
 
 def _errors(text: str) -> set[str]:

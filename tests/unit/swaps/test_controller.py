@@ -133,6 +133,12 @@ async def test_a_dry_run_warns_of_a_pool_in_the_pod_range(world):
     assert "notes" not in await run_swap(world.client, spec | {"parameters": {"pools": ["192.0.2.0/28"]}})
 
 
+async def test_a_backend_that_is_no_longer_installed_can_be_left(world):
+    await edit_file(world.client, lambda text: "network: {backend: uninstalled}")
+    status = await run_swap(world.client, ROUTED)
+    assert (status["source"], status["phase"]) == ({"backend": "uninstalled"}, "Completed")
+
+
 async def test_silence_confirms_nothing(world):
     for name in ("n1", "n2"):
         await world.stop(name)
