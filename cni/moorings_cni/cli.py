@@ -120,7 +120,8 @@ def policy() -> None:
 @click.option("-n", "--namespace", default="default", show_default=True, help="namespace of pods given without one")
 @click.option("--protocol", type=click.Choice(["TCP", "UDP", "SCTP"], case_sensitive=False), default="TCP", show_default=True)
 @KUBECONFIG
-def trace(source: str, target: str, port: str, namespace: str, protocol: str, kubeconfig: Path) -> None:
+@click.option("--name", metavar="LAB", help="use this lab instead of the kubeconfig")
+def trace(source: str, target: str, port: str, namespace: str, protocol: str, kubeconfig: Path, name: str | None = None) -> None:
     """Show which policies allow or deny a connection from SOURCE to PORT of TARGET, and the packet counters of their nodes.
 
     SOURCE and TARGET are pods (NAMESPACE/NAME or NAME) or addresses; PORT is the container port, as a number or a name.
@@ -130,8 +131,12 @@ def trace(source: str, target: str, port: str, namespace: str, protocol: str, ku
     """
     import asyncio
 
+    from moorings_core.config.kubeconfig_choice import kubeconfig_of
+
     from .network_policy.trace import run
 
+    if name is not None:
+        kubeconfig = kubeconfig_of(name, None)
     lines, allowed = asyncio.run(run(kubeconfig.expanduser(), source, target, port, namespace, protocol.upper()))
     click.echo("\n".join(lines))
     raise SystemExit(0 if allowed else 1)
