@@ -24,6 +24,7 @@ from typing import Any
 
 import pytest
 
+from .bundled import cluster_files
 from .cluster import Cluster, CommandFailed, run
 from .host import kubectl_program
 
@@ -121,12 +122,12 @@ def finish(name: str, watchdog: Watchdog) -> None:
 
 
 def text_of(source: Source) -> str:
-    """Return the text of a cluster file that is given as text, path or dict. Raises OSError."""
+    """Return the text of a cluster file that is given as text, path, an example's name or dict. Raises OSError."""
     if isinstance(source, Mapping):
         import yaml
 
         return str(yaml.safe_dump(dict(source), sort_keys=False))
-    return Path(source).read_text() if isinstance(source, os.PathLike) or os.path.isfile(source) else source
+    return source if isinstance(source, str) and cluster_files.is_yaml(source) else cluster_files.find(source).read_text()
 
 
 def take_down(name: str) -> None:
@@ -156,7 +157,7 @@ def lab(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
     if "namespace" in request.fixturenames:  # a test that only gives the kubeconfig to its own client needs no kubectl
         kubectl_program.require()
     given = request.config.getoption("--lab-file")
-    file = Path(str(given)) if given else tmp_path_factory.mktemp("lab") / "cluster.yaml"
+    file = cluster_files.find(str(given)) if given else tmp_path_factory.mktemp("lab") / "cluster.yaml"
     if not given:
         file.write_text(DEFAULT)
     name = f"t{os.getpid()}"

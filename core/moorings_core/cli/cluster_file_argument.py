@@ -10,7 +10,7 @@ import click
 
 
 class ClusterFile(click.Path):
-    """A path, or the name of a topology that comes with moorings where there is no such file."""
+    """A file, a directory with a cluster.yaml, or the name of a lab that comes with moorings where there is no such file."""
 
     def __init__(self) -> None:
         super().__init__(exists=True, dir_okay=False, allow_dash=True, path_type=Path)
@@ -18,11 +18,16 @@ class ClusterFile(click.Path):
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
         """Return the file's path. Raises BadParameter."""
         from moorings_core.config.kubeconfig_choice import bundled_cluster_files
+        from moorings_core.suggestions import nearest
 
         known = bundled_cluster_files()
-        if not os.path.exists(value) and str(value) in known:
+        if os.path.isdir(value) and os.path.isfile(file := Path(value, "cluster.yaml")):
+            return file
+        if not os.path.isfile(value) and str(value) in known:
             return known[str(value)]
         try:
             return super().convert(value, param, ctx)
         except click.BadParameter as error:
-            raise click.BadParameter(f"{error.message} Files that come with moorings: {', '.join(known)}.", ctx, param) from error
+            suggestion = nearest(str(value), known)
+            hint = f" Did you mean {suggestion!r}?" if suggestion else ""
+            raise click.BadParameter(f"{error.message}{hint} Files that come with moorings: {', '.join(known)}.", ctx, param) from error

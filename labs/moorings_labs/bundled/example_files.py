@@ -9,8 +9,10 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from moorings_core.ports.errors import MooringsError
+from moorings_core.suggestions import nearest
 
 from .bundled_files import place
+from .cluster_files import FILE_NAME
 
 KINDS = {"examples": "example", "topologies": "topology"}
 SUMMARIES = {
@@ -45,15 +47,22 @@ class Example:
 
 def catalog() -> list[Example]:
     """Return the examples, then the topologies."""
-    paths = [(kind, path) for folder, kind in KINDS.items() for path in sorted(place(folder).iterdir())]
-    return [Example(path.stem, kind, SUMMARIES.get(path.stem, ""), path) for kind, path in paths]
+    paths = [(kind, path) for folder, kind in KINDS.items() for path in sorted(place(folder).glob("[!._]*"))]
+    return [Example(path.stem, kind, SUMMARIES.get(path.stem) or _first_comment(path / FILE_NAME), path) for kind, path in paths]
+
+
+def _first_comment(file: Path) -> str:
+    line = file.read_text().partition("\n")[0] if file.exists() else ""
+    return line[1:].strip(" .") if line.startswith("#") else ""
 
 
 def copy(name: str, directory: Path) -> Path:
     """Copy an example into a directory, completely or not at all; return the copy. Raises NoSuchExample, TargetExists, OSError."""
     sources = {example.name: example.path for example in catalog()}
     if name not in sources:
-        raise NoSuchExample(f"no example or topology {name!r}; there are: {', '.join(sources)}")
+        suggestion = nearest(name, sources)
+        hint = f" (did you mean {suggestion!r}?)" if suggestion else ""
+        raise NoSuchExample(f"no example or topology {name!r}{hint}; there are: {', '.join(sources)}")
     source = sources[name]
     target = directory / source.name
     if os.path.lexists(target):
@@ -62,7 +71,7 @@ def copy(name: str, directory: Path) -> Path:
     with tempfile.TemporaryDirectory(dir=directory, prefix=".moorings-") as scratch:
         draft = Path(scratch, source.name)
         if source.is_dir():
-            shutil.copytree(source, draft, copy_function=shutil.copyfile)
+            shutil.copytree(source, draft, copy_function=shutil.copy, ignore=shutil.ignore_patterns("__pycache__", ".*"))
         else:
             shutil.copyfile(source, draft)
         draft.rename(target)

@@ -21,6 +21,7 @@ def examples(name: str | None, directory: Path, output: str) -> None:
     """List the examples and topologies, or copy one.
 
     NAME is copied into DIRECTORY (default: the current one), and the copy's path is printed. Nothing is overwritten.
+    An example with a cluster.yaml is a lab with a test: run `pytest` on the copy, or start the lab with `moorings up -f NAME`.
 
     Example: moorings examples hello && kubectl apply -f hello
     """

@@ -99,9 +99,9 @@ def site(lab: str | None, text: str, source: str) -> Site:
 
 def topologies() -> dict[str, Path]:
     """Return the bundled cluster files by name."""
-    from moorings_labs.bundled.bundled_files import place
+    from moorings_labs.bundled import cluster_files
 
-    return {file.stem: file for file in sorted(place("topologies").glob("*.yaml"))}
+    return cluster_files.by_name()
 
 
 def node_of(text: str, name: str | None) -> tuple[str, str]:

@@ -21,7 +21,11 @@ if TYPE_CHECKING:
 
 @click.command()
 @click.option(
-    "-f", "--file", "file", type=ClusterFile(), help="cluster file, `-` for standard input, or `demo`; default: one server and three nodes"
+    "-f",
+    "--file",
+    "file",
+    type=ClusterFile(),
+    help="cluster file, `-` for standard input, or a name from `moorings examples`; default: one server and three nodes",
 )
 @with_lab_argument
 @WAIT
@@ -57,6 +61,8 @@ def up(
     name, unnamed = lab_argument.for_up(name, config.name)
     if file is None and layout.load(name) is not None:
         text = layout.find(name).cluster_file.read_text()  # a lab that is there stays as it is
+    elif file is None and name in lab_argument.topologies():
+        click.echo(f"note: this creates the default lab under the name {name}; the example is `moorings up -f {name}`", err=True)
     preflight.check(name, text, str(file or "cluster.yaml"))
     begun: list[str] = []
     with ended_by_signals():

@@ -86,6 +86,10 @@ def test_the_wheel_has_all_examples_and_topologies(user):
     assert set(user.run("moorings", "examples", "-o", "name").stdout.split()) == names
     assert user.run("moorings", "examples", "shop").stdout == "shop\n"
     assert (user.home / "shop/shop.yaml").read_text() == (ROOT / "labs/examples/shop/shop.yaml").read_text()
+    for cluster_file in ROOT.glob("labs/examples/*/cluster.yaml"):
+        example = cluster_file.parent
+        user.run("moorings", "examples", example.name)
+        assert {file.name for file in (user.home / example.name).iterdir()} == {file.name for file in example.glob("[!._]*")}
 
 
 def test_without_kubectl_the_demo_builds_no_lab(user):

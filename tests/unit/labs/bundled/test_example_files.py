@@ -6,7 +6,10 @@ from moorings_labs.bundled.example_files import SUMMARIES, NoSuchExample, Target
 
 
 def test_every_example_has_a_summary_and_a_name_of_its_own():
-    assert sorted(example.name for example in catalog()) == sorted(SUMMARIES)
+    names = [example.name for example in catalog()]
+    assert len(set(names)) == len(names)
+    assert set(SUMMARIES) <= set(names)
+    assert [example.name for example in catalog() if not example.summary] == []
 
 
 @pytest.mark.parametrize(("name", "file"), [("demo", "demo.yaml"), ("hello", "hello/hello.yaml")])
@@ -26,5 +29,5 @@ def test_a_dangling_link_is_not_replaced(tmp_path):
 
 
 def test_an_unknown_name_is_answered_with_the_known_ones(tmp_path):
-    with pytest.raises(NoSuchExample, match="there are: hello"):
+    with pytest.raises(NoSuchExample, match="there are: .*hello"):
         copy("../topologies", tmp_path)

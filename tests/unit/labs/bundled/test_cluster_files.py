@@ -1,0 +1,40 @@
+"""What `make_lab` and `-f` take for a cluster file."""
+
+from pathlib import Path
+
+import click
+import pytest
+
+from moorings_core.cli.cluster_file_argument import ClusterFile
+from moorings_labs.bundled.cluster_files import NoSuchClusterFile, by_name
+from moorings_labs.pytest_plugin import text_of
+
+
+@pytest.fixture(autouse=True)
+def empty_directory(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+@pytest.mark.parametrize("name", by_name())
+def test_a_bundled_lab_is_found_until_the_user_has_a_copy(name):
+    Path(name).mkdir()
+    assert text_of(name) == ClusterFile()(name).read_text() == by_name()[name].read_text()
+    Path(name, "cluster.yaml").write_text("# edited")
+    assert text_of(name) == ClusterFile()(name).read_text() == "# edited"
+
+
+@pytest.mark.parametrize("text", ["", "{}", "# nothing", "lab: {}", "lab:\n" + " " * 5000])
+def test_yaml_is_taken_as_it_is(text):
+    assert text_of(text) == text
+
+
+@pytest.mark.parametrize(("source", "suggestion"), [("dmeo", "demo"), ("rack.yml", "racks.yaml"), (Path("rack.yml"), "racks.yaml")])
+def test_a_typo_is_answered_with_the_nearest_name(source, suggestion):
+    Path("racks.yaml").touch()
+    with pytest.raises(NoSuchClusterFile, match=f"no cluster file /.*/{source}; did you mean '{suggestion}'"):
+        text_of(source)
+
+
+def test_the_command_line_suggests_a_name_too():
+    with pytest.raises(click.BadParameter, match="Did you mean 'demo'"):
+        ClusterFile()("dmeo")
