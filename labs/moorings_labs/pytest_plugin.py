@@ -3,6 +3,7 @@
     lab            a cluster for the whole session: one server, three nodes
     namespace      a Kubernetes namespace of that lab for one test, deleted afterwards
     make_lab       a function that makes further labs from a cluster file, removed after the test, with a leak check
+    lab_backends   the backends that the marker `lab_backends` has chosen for this run of the test, by port
 
 These labs are closed: they reach nothing beyond this machine unless their cluster file has `lab.egress: open`.
 With pytest-xdist each worker has its own session, and so makes a lab of its own: `--lab-reuse` shares one.
@@ -20,19 +21,26 @@ import tempfile
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, suppress
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pytest
+
+from moorings_core.ports.errors import MooringsError
 
 from .bundled import cluster_files
 from .cluster import Cluster, CommandFailed, run
 from .host import kubectl_program
+
+if TYPE_CHECKING:
+    from .pytest_support.backend_marker import Selection
 
 MOORINGS = [sys.executable, "-m", "moorings_core.cli"]
 UP_SECONDS, UNDO_SECONDS = 180.0, 90.0
 Source = str | os.PathLike[str] | Mapping[str, Any]
 """A cluster file: its text, its path, or its content as a dict"""
 counter = itertools.count()
+_SELECTIONS = pytest.StashKey["tuple[Selection, ...]"]()
+_KEPT_LABS = pytest.StashKey[list[str]]()
 DEFAULT = """
 cloud: {backend: metal}
 storage:
@@ -51,8 +59,37 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     """Add the options of labs."""
     group = parser.getgroup("moorings")
     group.addoption("--lab-reuse", metavar="NAME", help="run on this lab, which is up already, and leave it up; xdist's workers share it")
-    group.addoption("--lab-keep", action="store_true", help="leave the session's lab up")
+    group.addoption("--lab-keep", action="store_true", help="leave the session's lab and those of make_lab up")
     group.addoption("--lab-file", metavar="FILE", help="the cluster file of the session's lab")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    """Register the marker."""
+    config.addinivalue_line("markers", "lab_backends(**ports): run a lab test once for each combination, as in network=['vxlan', 'routed']")
+
+
+def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
+    """Repeat a test for each combination of its markers `lab_backends`; for each port, the marker closest to the test counts."""
+    markers = list(metafunc.definition.iter_markers("lab_backends"))
+    if not markers:
+        return
+    from .pytest_support import backend_marker
+
+    ports = {port: values for marker in reversed(markers) for port, values in marker.kwargs.items()}
+    try:
+        if not {"lab", "make_lab"} & set(metafunc.fixturenames):
+            raise backend_marker.BadMarker("it applies to the fixtures lab and make_lab, and the test uses neither")
+        combinations = backend_marker.combinations([word for marker in markers for word in marker.args], ports)
+    except MooringsError as error:
+        raise pytest.fail.Exception(f"{metafunc.definition.nodeid}: marker lab_backends: {error}", pytrace=False) from None
+    names = ["-".join(selection.choice.backend for selection in combination) for combination in combinations]
+    metafunc.parametrize("lab_backends", combinations, ids=names, indirect=True)
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: pytest.Config) -> None:
+    """Name the labs that are left up."""
+    for name in config.stash.get(_KEPT_LABS, []):
+        terminalreporter.write_line(f"lab {name} is still up: `moorings down {name}` removes it")
 
 
 class Watchdog:
@@ -101,7 +138,6 @@ def make(name: str, file: Path) -> Watchdog:
 def _environment(file: Path) -> dict[str, str]:
     """Return the environment of `up`, which closes the lab unless its file asks for a way out."""
     from moorings_core.config import load_file
-    from moorings_core.ports.errors import MooringsError
 
     from .egress import mode
 
@@ -142,18 +178,36 @@ def take_down(name: str) -> None:
         pytest.fail(f"lab {name} is down and has left: {'; '.join(left)}")
 
 
+def _require_root() -> None:
+    """CI services set CI, except for Jenkins and Azure Pipelines. There a skip would be a green job that has tested nothing."""
+    if os.geteuid() == 0:
+        return
+    reason = "labs need root: nodes are network, mount and process namespaces"
+    for variable in ("CI", "JENKINS_URL", "TF_BUILD"):
+        if os.environ.get(variable, "").lower() not in ("", "0", "false"):
+            pytest.fail(f"{reason}. {variable} is set, so the test is not skipped: run pytest with sudo, or deselect it", pytrace=False)
+    pytest.skip(reason)
+
+
+def _release(config: pytest.Config, name: str, watchdog: Watchdog) -> None:
+    if config.getoption("--lab-keep"):
+        watchdog.dismiss()
+        config.stash.setdefault(_KEPT_LABS, []).append(name)
+    else:
+        finish(name, watchdog)
+
+
 @pytest.fixture(scope="session")
 def lab(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     """Return the session's cluster; with pytest-xdist each worker makes its own, unless --lab-reuse names one."""
     from . import layout
 
+    _require_root()
     if reuse := request.config.getoption("--lab-reuse"):
         if layout.load(str(reuse)) is None:
             raise pytest.UsageError(f"--lab-reuse {reuse}: there is no such lab; `moorings list` shows those that are there")
         yield Cluster(str(reuse))
         return
-    if os.geteuid() != 0:
-        pytest.skip("labs need root: nodes are network, mount and process namespaces")
     if "namespace" in request.fixturenames:  # a test that only gives the kubeconfig to its own client needs no kubectl
         kubectl_program.require()
     given = request.config.getoption("--lab-file")
@@ -163,10 +217,22 @@ def lab(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
     name = f"t{os.getpid()}"
     watchdog = make(name, file)
     yield Cluster(name)
-    if request.config.getoption("--lab-keep"):
-        watchdog.dismiss()
-    else:
-        finish(name, watchdog)
+    _release(request.config, name, watchdog)
+
+
+@pytest.fixture(autouse=True)
+def lab_backends(request: pytest.FixtureRequest) -> Iterator[dict[str, str]]:
+    """Return the marker's backends by port. `lab` is swapped to them for the test, and `make_lab` creates its labs with them."""
+    selections: tuple[Selection, ...] = getattr(request, "param", ())
+    request.node.stash[_SELECTIONS] = selections
+    with ExitStack() as stack:
+        if selections and "lab" in request.fixturenames:
+            from .pytest_support import backend_marker
+
+            if request.config.getoption("--lab-reuse") and hasattr(request.config, "workerinput"):
+                pytest.fail("lab_backends would swap a lab that other workers are using: drop --lab-reuse or -n", pytrace=False)
+            stack.enter_context(backend_marker.swapped(request.getfixturevalue("lab"), selections))
+        yield {selection.port: selection.choice.backend for selection in selections}
 
 
 @pytest.fixture
@@ -180,15 +246,21 @@ def namespace(lab: Cluster) -> Iterator[str]:
 
 
 @pytest.fixture
-def make_lab(tmp_path: Path) -> Iterator[Callable[[Source], Cluster]]:
+def make_lab(tmp_path: Path, request: pytest.FixtureRequest, lab_backends: dict[str, str]) -> Iterator[Callable[[Source], Cluster]]:
     """Return a function that makes a lab from a cluster file: its text, its path, or a dict."""
 
     def build(source: Source = "", *, text: str = "") -> Cluster:
         name = f"t{os.getpid()}-{next(counter)}"
         file = tmp_path / f"{name}.yaml"
-        file.write_text(text or text_of(source))
-        made.callback(finish, name, make(name, file))
+        text = text or text_of(source)
+        if lab_backends:
+            from .pytest_support import backend_marker
+
+            text = backend_marker.with_backends(text, request.node.stash[_SELECTIONS])
+        file.write_text(text)
+        made.callback(_release, request.config, name, make(name, file))
         return Cluster(name)
 
+    _require_root()
     with ExitStack() as made:
         yield build
