@@ -53,7 +53,7 @@ def get(file: Path, words: Sequence[str]) -> Object | None:
     query = f"?{urlencode({'labelSelector': match['selector']})}" if match["selector"] else ""
     try:
         credentials = kubeconfig.load(file)
-        body = _read(credentials, resource.path(match["namespace"] or credentials.namespace, match["name"] or "") + query)
+        body = read(credentials, resource.path(match["namespace"] or credentials.namespace, match["name"] or "") + query)
     except (OSError, http.client.HTTPException, MooringsError):
         return None
     if body is None:
@@ -64,10 +64,10 @@ def get(file: Path, words: Sequence[str]) -> Object | None:
     return {"apiVersion": "v1", "items": items, "kind": "List", "metadata": {"resourceVersion": ""}}
 
 
-def _read(credentials: kubeconfig.Credentials, path: str) -> Object | None:
-    """Use a new connection each time, because tests restart servers and replace their certificates."""
+def read(credentials: kubeconfig.Credentials, path: str, timeout: float = TIMEOUT_SECONDS) -> Object | None:
+    """Return the answer to a GET, None if it is refused. Connects each time, because tests restart servers and replace their certificates."""
     address = urlsplit(credentials.server).netloc
-    with closing(http.client.HTTPSConnection(address, timeout=TIMEOUT_SECONDS, context=kubeconfig.tls_context(credentials))) as connection:
+    with closing(http.client.HTTPSConnection(address, timeout=timeout, context=kubeconfig.tls_context(credentials))) as connection:
         connection.request("GET", path, headers={"Accept": "application/json"})
         with connection.getresponse() as response:
             return dict(orjson.loads(response.read())) if response.status == http.client.OK else None

@@ -1,0 +1,181 @@
+"""What users name as a source or target, resolved to a network namespace.
+
+    node-1, client, spine-1      a device of the topology; it wins over a pod of that name
+    pod/web, shop/pod/web        a pod of the namespace `default`, or of `shop`
+    web                          a pod of `default`, else the only pod of that name
+    app=web, shop/pod/app=web    the running pods that a label selector matches, in `default` or in `shop`
+
+Only selectors need the API server.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+
+from moorings_core.client import resources
+from moorings_core.kernel.namespaces import is_netns
+from moorings_core.kernel.rtnetlink import connect
+from moorings_core.kernel.rtnetlink.objects import SCOPE_UNIVERSE
+from moorings_core.ports.errors import MooringsError
+from moorings_core.scheme.selectors import parse_labels
+from moorings_core.suggestions import nearest
+
+from .access import api_objects
+from .lab import Lab, LabError
+from .networking import egress_layout
+from .node import node_processes, sandboxes
+from .topology.model import Device
+
+MAX_TEXT = 1024
+POD = re.compile(r"(?:(?P<namespace>[a-z0-9-]+)/)?pods?/(?P<rest>.+)")
+SELECTOR_SIGNS = frozenset("=!(,")
+
+
+class NoSuchEndpoint(LabError):
+    """Nothing that runs in the lab has that name, or those labels."""
+
+    exit_code = 4
+
+
+class BadEndpoint(LabError):
+    """The text is malformed or ambiguous."""
+
+    exit_code = 2
+
+
+@dataclass(frozen=True, slots=True)
+class Endpoint:
+    """A device or a running pod."""
+
+    name: str
+    kind: str
+    """`pod`, or the kind of the device"""
+    netns: str
+    """the path of its network namespace, for `call_in` and nsenter; it does not exist while a node is off"""
+    node: str
+    """the device that it is, or that it runs on"""
+    addresses: tuple[str, ...]
+    """without prefix, IPv4 first"""
+    namespace: str = ""
+    """a pod's namespace in the cluster"""
+    host_network: bool = False
+    """whether it is a pod in its node's network namespace"""
+    pid: int = 0
+    """a process that lasts as long as it does: a pod's pause process or a node's PID 1; 0 without one"""
+    resolv_conf: Path | None = None
+    hosts_file: Path | None = None
+
+    def __str__(self) -> str:
+        """Return the text that resolves to this endpoint."""
+        return f"{self.namespace}/pod/{self.name}" if self.kind == "pod" else self.name
+
+
+def resolve(lab: Lab, text: str, namespace: str = "default") -> Endpoint:
+    """Return one endpoint that is powered on; of a selector's pods the first by name. Raises NoSuchEndpoint, BadEndpoint, LabError."""
+    endpoint = resolve_all(lab, text, namespace)[0]
+    if not is_netns(endpoint.netns):
+        raise LabError(f"{endpoint} is off: `moorings up {lab.state.name}` starts it")
+    return endpoint
+
+
+def resolve_all(lab: Lab, text: str, namespace: str = "default") -> list[Endpoint]:
+    """Return all that a text means, at least one; a node may be off. Raises as `resolve`."""
+    if not 0 < len(text) <= MAX_TEXT:
+        raise BadEndpoint(f"a node, host, router, pod/NAME or label selector has 1 to {MAX_TEXT} characters, not {len(text)}")
+    for device in lab.topology.devices:
+        if device.name == text:
+            return [_of_device(lab, device)]
+    if match := POD.fullmatch(text):
+        namespace = match["namespace"] or namespace
+        text = match["rest"]
+    if SELECTOR_SIGNS.isdisjoint(text):
+        return [_named(lab, text, namespace, is_bare=match is None)]
+    if selection := select(lab, text, namespace):
+        return selection
+    raise NoSuchEndpoint(f"no running pod in namespace {namespace} matches {text!r}; for another namespace write NAMESPACE/pod/{text}")
+
+
+def select(lab: Lab, selector: str, namespace: str = "default") -> list[Endpoint]:
+    """Return the running pods that a selector matches, terminating ones last. namespace "": all. Raises BadEndpoint, LabError."""
+    try:
+        parse_labels(selector)
+    except (MooringsError, ValueError) as error:
+        raise BadEndpoint(f"{selector!r} is not a label selector: {error}") from None
+    is_terminating = {
+        (pod["metadata"]["namespace"], pod["metadata"]["name"], pod["spec"].get("nodeName")): "deletionTimestamp" in pod["metadata"]
+        for pod in api_objects.list_of(lab, resources.PODS, namespace, selector)
+    }
+    matches = [pod for pod in pods(lab, namespace) if (pod.namespace, pod.name, pod.node) in is_terminating]
+    return sorted(matches, key=lambda pod: is_terminating[pod.namespace, pod.name, pod.node])
+
+
+def devices(lab: Lab) -> list[Endpoint]:
+    """Return all devices of the topology."""
+    return [_of_device(lab, device) for device in lab.topology.devices]
+
+
+def pods(lab: Lab, namespace: str = "", name: str = "") -> list[Endpoint]:
+    """Return the running pods in the order of their names; all, or those of a namespace or with a name."""
+    endpoints: list[Endpoint] = []
+    for node in (device for device in devices(lab) if device.kind == "node"):
+        for sandbox in sandboxes.running(lab.layout, node.name):
+            if namespace in ("", sandbox.namespace) and name in ("", sandbox.name):
+                with suppress(OSError):  # it has just ended
+                    endpoints.append(_of_sandbox(node, sandbox))
+    return sorted(endpoints, key=str)
+
+
+def _named(lab: Lab, name: str, namespace: str, *, is_bare: bool) -> Endpoint:
+    candidates = pods(lab, "" if is_bare else namespace, name)
+    matches = [pod for pod in candidates if pod.namespace == namespace] or candidates
+    if len(matches) > 1:
+        places = ", ".join(f"{pod} on {pod.node}" for pod in matches[:5])
+        raise BadEndpoint(f"several pods are named {name!r}: {places}. Write NAMESPACE/pod/NAME, or a label selector")
+    if not matches:
+        known = {endpoint.name: str(endpoint) for endpoint in (*pods(lab), *devices(lab))}
+        hint = f"did you mean {known[similar]}?" if (similar := nearest(name, known)) else "see `kubectl get pods -A -o wide`"
+        subject = f"node, host, router or running pod {name!r}" if is_bare else f"running pod {name!r} in namespace {namespace}"
+        raise NoSuchEndpoint(f"lab {lab.state.name} has no {subject}: {hint}")
+    return matches[0]
+
+
+def _of_device(lab: Lab, device: Device) -> Endpoint:
+    ends = [end for link in lab.topology.links_of(device.name) for end in link.ends if end.device == device.name]
+    pid = node_processes.first_process(lab.layout, device.name)
+    return Endpoint(
+        name=device.name,
+        kind=device.kind,
+        netns=f"/run/netns/{device.namespace}" if device.namespace else f"/proc/{os.getpid()}/ns/net",
+        node=device.name,
+        addresses=_ipv4_first([str(address).partition("/")[0] for end in ends for address in end.addresses]),
+        pid=pid,
+        resolv_conf=egress_layout.resolv_conf(lab.layout),
+        hosts_file=Path(f"/proc/{pid}/root/etc/hosts") if pid else None,
+    )
+
+
+def _of_sandbox(node: Endpoint, sandbox: sandboxes.Sandbox) -> Endpoint:
+    addresses = node.addresses
+    if sandbox.netns:
+        with connect(sandbox.netns) as connection:
+            addresses = _ipv4_first([str(entry.address.ip) for entry in connection.addresses() if entry.scope == SCOPE_UNIVERSE])
+    return Endpoint(
+        name=sandbox.name,
+        kind="pod",
+        netns=sandbox.netns or node.netns,
+        node=node.name,
+        addresses=addresses,
+        namespace=sandbox.namespace,
+        host_network=not sandbox.netns,
+        pid=sandbox.pid,
+        resolv_conf=sandbox.resolv_conf,
+        hosts_file=sandbox.hosts_file,
+    )
+
+
+def _ipv4_first(addresses: list[str]) -> tuple[str, ...]:
+    return tuple(sorted(dict.fromkeys(addresses), key=lambda address: ":" in address))
