@@ -29,5 +29,5 @@ def test_a_dangling_link_is_not_replaced(tmp_path):
 
 
 def test_an_unknown_name_is_answered_with_the_known_ones(tmp_path):
-    with pytest.raises(NoSuchExample, match="there are: .*hello"):
+    with pytest.raises(NoSuchExample, match=r"there are: .*hello"):
         copy("../topologies", tmp_path)
