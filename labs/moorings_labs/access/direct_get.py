@@ -65,7 +65,7 @@ def get(file: Path, words: Sequence[str]) -> Object | None:
 
 
 def read(credentials: kubeconfig.Credentials, path: str, timeout: float = TIMEOUT_SECONDS) -> Object | None:
-    """Return the answer to a GET, None if it is refused. Connects each time, because tests restart servers and replace their certificates."""
+    """Return the answer to a GET, None if it is refused. Connects each time: tests restart servers and replace their certificates."""
     address = urlsplit(credentials.server).netloc
     with closing(http.client.HTTPSConnection(address, timeout=timeout, context=kubeconfig.tls_context(credentials))) as connection:
         connection.request("GET", path, headers={"Accept": "application/json"})
