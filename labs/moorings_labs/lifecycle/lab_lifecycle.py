@@ -33,6 +33,7 @@ from moorings_labs.host import cgroups, leak_check, volume_loops
 from moorings_labs.image import golden_image
 from moorings_labs.lab import Lab, LabError, LabTimeout, find_lab, has_ipv6, need_server, no_such_lab
 from moorings_labs.layout import DAEMON, Layout
+from moorings_labs.links.shaper import Shaper
 from moorings_labs.networking import network
 from moorings_labs.networking.load_balancer_pool import with_pools
 from moorings_labs.node import node_files, node_namespaces, node_overrides, node_processes
@@ -159,6 +160,7 @@ async def down(name: str, *, dry_run: bool = False) -> None:
         groups = [path.name for parent in cgroups.directories(layout.cgroup) for path in parent.glob("*") if path.is_dir()]
         nodes = {*dict(state.nodes), *groups, port_publishing.FORWARDER, DAEMON}
         await asyncio.gather(*(node_processes.kill(layout, node, len(nodes)) for node in nodes))
+        await asyncio.to_thread(Shaper(layout.run).stop)
         await network.remove(layout, state)
         await asyncio.gather(*(asyncio.to_thread(volume_loops.release, node_root) for node_root in layout.root.glob("nodes/*")))
         await asyncio.gather(asyncio.to_thread(removal.remove_disks, layout), asyncio.to_thread(cgroups.remove, layout.cgroup, *nodes))

@@ -153,8 +153,11 @@ class Connection:
 
     def buckets(self) -> dict[int, int]:
         """Return link -> bytes a second of the token buckets at the roots of links."""
-        found = self._dump(qdiscs.GETQDISC, qdiscs.NEWQDISC, qdiscs.TCMSG.pack(0, 0, 0, 0, 0), qdiscs.bucket)
-        return dict(pair for pair in found if pair)
+        return dict(pair for pair in self.qdiscs(qdiscs.bucket) if pair)
+
+    def qdiscs(self, parse: Callable[[bytes], T]) -> list[T]:
+        """Return the qdiscs of all links."""
+        return self._dump(qdiscs.GETQDISC, qdiscs.NEWQDISC, qdiscs.TCMSG.pack(0, 0, 0, 0, 0), parse)
 
     def _dump(self, ask: int, answer: int, body: bytes, parse: Callable[[bytes], T]) -> list[T]:
         """Return a consistent dump: one that a change tore is repeated. Raises RtnetlinkError EINTR after many tries."""

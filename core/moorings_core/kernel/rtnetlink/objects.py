@@ -30,7 +30,7 @@ REMEMBERED_LINKS = 512
 class Link:
     """A network interface; vxlan holds vni, local, port and learning of a VXLAN device.
 
-    ipv4: those of ARP_IGNORE and ROUTE_LOCALNET that are not 0.
+    ipv4: those of ARP_IGNORE and ROUTE_LOCALNET that are not 0. master: the index of its bridge, 0 without.
     """
 
     index: int
@@ -43,6 +43,7 @@ class Link:
     alias: str = ""
     vxlan: Mapping[str, object] = field(default_factory=dict)
     ipv4: Mapping[int, int] = field(default_factory=dict)
+    master: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -116,7 +117,7 @@ def link(body: bytes) -> Link:
     return Link(
         index, string(parts.get(3, b"")), kind, mac_text(parts.get(1, b"")), number(parts.get(4, b"")),
         bool(flags & IFF_UP), bool(flags & IFF_LOWER_UP), string(parts.get(20, b"")),
-        _vxlan(attributes(info.get(2, b""))) if kind == "vxlan" else {}, _ipv4(parts.get(26, b"")),
+        _vxlan(attributes(info.get(2, b""))) if kind == "vxlan" else {}, _ipv4(parts.get(26, b"")), number(parts.get(10, b"")),
     )  # fmt: skip
 
 

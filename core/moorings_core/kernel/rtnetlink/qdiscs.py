@@ -26,12 +26,12 @@ class TokenBucket:
     burst: int
 
 
-def put_bucket(index: int, bucket: TokenBucket, queue: int) -> Request:
+def put_bucket(index: int, bucket: TokenBucket, queue: int, handle: int = HANDLE) -> Request:
     """Add or replace the token bucket of a link; queue: bytes that wait before more is dropped."""
     rate = struct.pack("=BBHhHI", 0, ETHERNET, 0, 0, 0, min(bucket.rate, 0xFFFFFFFF))
     options = attribute(1, rate + bytes(12) + struct.pack("=III", queue, 0, 0)) + u32(6, bucket.burst)
     options += attribute(4, struct.pack("=Q", bucket.rate)) if bucket.rate > 0xFFFFFFFF else b""
-    body = TCMSG.pack(0, index, HANDLE, ROOT, 0) + text(1, "tbf") + nested(2, options)
+    body = TCMSG.pack(0, index, handle, ROOT, 0) + text(1, "tbf") + nested(2, options)
     return Request(f"put token bucket on {index}", NEWQDISC, wire.F_CREATE | wire.F_REPLACE, body)
 
 

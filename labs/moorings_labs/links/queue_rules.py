@@ -1,0 +1,62 @@
+"""The rules that hand a direction's packets to the relay. They need iptables: kernels without netem may lack nft's `queue`, too.
+
+They are in the receiver's table `raw`. At the sender, waiting packets would count against their socket's buffer and hold unconfirmed
+conntrack entries. They have no --queue-bypass, so a link whose relay is dead carries nothing. Source: iptables-extensions(8).
+"""
+
+from __future__ import annotations
+
+import subprocess
+
+from moorings_core import programs
+from moorings_core.kernel import namespaces, sysctl
+
+from .directions import Direction
+from .ends import LinkError
+
+TIMEOUT_SECONDS = 60
+
+
+def missing(*, is_bridged: bool = True) -> str:
+    """Return what this machine lacks for the rules, or ""."""
+    if not all(map(programs.find, _programs())):
+        return "iptables is not installed (apt-get install iptables)"
+    if is_bridged and not (sysctl.ROOT / "net/bridge").exists():
+        return "br_netfilter is not loaded (modprobe br_netfilter)"
+    return ""
+
+
+def put(direction: Direction) -> None:
+    """Add the rules that are missing. Raises LinkError."""
+    for program in _programs():
+        if not _run(program, "--check", direction):
+            _run(program, "--append", direction)
+
+
+def remove(direction: Direction) -> None:
+    """Delete the rules that exist. They name the interface, and so outlast it. Raises LinkError."""
+    for program in _programs():
+        if _run(program, "--check", direction):
+            _run(program, "--delete", direction)
+
+
+def exist(direction: Direction) -> bool:
+    """Whether all rules are in place."""
+    return all(_run(program, "--check", direction) for program in _programs())
+
+
+def _programs() -> list[str]:
+    return ["iptables", "ip6tables"] if (sysctl.ROOT / "net/ipv6").exists() else ["iptables"]
+
+
+def _run(program: str, verb: str, direction: Direction) -> bool:
+    receiver = direction.receiver
+    match = ["--match", "physdev", "--physdev-in"] if direction.is_bridged else ["--in-interface"]
+    rule = [*match, receiver.interface, "--jump", "NFQUEUE", "--queue-num", str(direction.queue)]
+    command = [programs.find(program) or program, "--wait", "--table", "raw", verb, "PREROUTING", *rule]
+    result = namespaces.call_in(
+        receiver.netns, lambda: subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_SECONDS, check=False)
+    )
+    if result.returncode and verb != "--check":
+        raise LinkError(f"{receiver}: the kernel has no netem, and {program} refuses the relay's rule: {result.stderr.strip()}")
+    return result.returncode == 0

@@ -1,0 +1,177 @@
+"""Gives directions of links their properties, and notices when they have lost them."""
+
+from __future__ import annotations
+
+import fcntl
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+from pathlib import Path
+
+from moorings_core.kernel import namespaces, rtnetlink
+from moorings_core.kernel.rtnetlink import emulation
+from moorings_core.ports.links import LinkProperties
+
+from . import directions, netem, queue_rules, relay_client
+from .directions import Counters, Direction
+from .ends import End, LinkError, disable_offload
+
+
+def missing(*, is_bridged: bool = True) -> str:
+    """Return why this machine can't give links a rate, delay or loss, or ""."""
+    reason = "" if netem.is_available() else queue_rules.missing(is_bridged=is_bridged)
+    return reason and f"the kernel has no netem (sch_netem), and {reason}"
+
+
+class Shaper:
+    """The links of one lab. Methods block, and may be called from several threads and processes."""
+
+    def __init__(self, run: Path) -> None:
+        """run: the lab's directory of sockets."""
+        self._directory = run / "links"
+        self._death_note = self._directory / "relay.died"
+
+    def apply(self, sender: End, receiver: End, properties: LinkProperties) -> None:
+        """Give one direction of a veth exactly these properties. Raises LinkError, RtnetlinkError, OSError.
+
+        An MTU is the sender's, so give it to both directions. Default properties undo all but `disable_offload`, even if the link is gone.
+        """
+        is_plain = properties == LinkProperties()
+        if is_plain and not self._directory.exists():
+            return
+        with self._locked():
+            previous = directions.load(self._directory, directions.key_of(receiver))
+            if previous and (is_plain or not previous.exists()):
+                self._remove(previous)
+                previous = None
+            if not is_plain:
+                self._change(previous, _plan(sender, receiver, properties, previous))
+
+    def counters(self, sender: End, receiver: End) -> Counters:
+        """Return the counters of a direction: zeros unless it is shaped, and from zero again after the relay has died."""
+        direction = directions.load(self._directory, directions.key_of(receiver))
+        if direction and direction.is_relayed and relay_client.pid(self._directory):
+            return relay_client.follow(self._directory, direction.key)
+        return netem.counters(sender) or Counters()
+
+    def problems(self) -> list[str]:
+        """Return why links do not have their properties, or have not had them all the time since the last `repair`."""
+        if not self._directory.exists():
+            return []
+        with self._locked():
+            shaped = [entry for entry in directions.load_all(self._directory) if entry.properties.is_shaped and entry.exists()]
+            problems = [
+                f"the link from {direction.sender} to {direction.receiver} has lost its {replace(direction.properties, mtu=0)}: "
+                f"a program has deleted its {'rules in the table raw' if direction.is_relayed else 'qdisc'}"
+                for direction in shaped
+                if not (queue_rules.exist(direction) if direction.is_relayed else netem.counters(direction.sender))
+            ]
+            if self._death_note.exists() or self._is_relay_dead():
+                problems.append(f"the relay that shapes links has died, which cut them: see {self._directory / relay_client.LOG}")
+            return problems
+
+    def repair(self) -> None:
+        """Give all links their properties again, and forget those that are gone. Raises as `apply`."""
+        if not self._directory.exists():
+            return
+        with self._locked():
+            for direction in directions.load_all(self._directory):
+                if direction.exists():
+                    self._change(direction, direction)
+                else:
+                    self._remove(direction)
+            self._death_note.unlink(missing_ok=True)
+
+    def check(self) -> None:
+        """Raise LinkError if there are `problems`, after repairing them: they spoil one test, and not the next."""
+        if problems := self.problems():
+            self.repair()
+            raise LinkError("; ".join(problems))
+
+    def stop(self) -> None:
+        """End the relay, before the lab's namespaces are deleted. Raises LinkError."""
+        if self._directory.exists():
+            with self._locked():
+                relay_client.stop(self._directory)
+
+    def _change(self, previous: Direction | None, direction: Direction) -> None:
+        """Undo before the record is replaced, and do afterwards: the record then covers whatever an interrupted call leaves."""
+        if previous:
+            _undo(previous, keep=direction.properties)
+        if direction.is_relayed or (previous and previous.is_relayed):
+            self._ensure_relay()
+        directions.save(self._directory, direction)
+        disable_offload(direction.sender)
+        if direction.properties.mtu:
+            _set_mtu(direction.sender, direction.properties.mtu)
+        if relay_client.pid(self._directory):
+            relay_client.follow(self._directory, direction.key)
+        if direction.is_relayed:
+            if direction.is_bridged:
+                direction.receiver.configure(emulation.call_iptables(direction.receiver.require().master))
+            queue_rules.put(direction)
+        elif direction.properties.is_shaped:
+            netem.put(direction.sender, direction.properties)
+
+    def _remove(self, direction: Direction) -> None:
+        if direction.is_relayed and direction.exists():
+            self._ensure_relay()
+        _undo(direction, keep=LinkProperties())
+        directions.delete(self._directory, direction.key)
+        if relay_client.pid(self._directory):
+            relay_client.follow(self._directory, direction.key)
+
+    def _is_relay_dead(self) -> bool:
+        if relay_client.pid(self._directory):
+            return False
+        return any(direction.is_relayed and direction.exists() for direction in directions.load_all(self._directory))
+
+    def _ensure_relay(self) -> None:
+        if self._is_relay_dead():
+            self._death_note.touch()
+        if not relay_client.pid(self._directory):
+            relay_client.start(self._directory)
+
+    @contextmanager
+    def _locked(self) -> Iterator[None]:
+        self._directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+        with (self._directory / "lock").open("w") as file:
+            fcntl.flock(file, fcntl.LOCK_EX)
+            yield
+
+
+def _plan(sender: End, receiver: End, properties: LinkProperties, previous: Direction | None) -> Direction:
+    mtu = sender.require().mtu
+    link = receiver.require()
+    if properties.is_shaped:
+        for end in (sender, receiver):
+            if namespaces.identity(end.netns) == namespaces.identity(namespaces.own()):
+                raise LinkError(f"{end.interface} is an interface of this machine: only links within a lab have a rate, delay or loss")
+        if reason := missing(is_bridged=bool(link.master)):
+            raise LinkError(f"{sender} can't have {properties}: {reason}")
+    former_mtu = previous.former_mtu if previous and previous.former_mtu else mtu
+    return Direction(
+        key=directions.key_of(receiver),
+        sender=sender,
+        receiver=receiver,
+        properties=properties,
+        index=link.index,
+        former_mtu=former_mtu if properties.mtu else 0,
+        is_bridged=bool(link.master),
+        is_relayed=properties.is_shaped and not netem.is_available(),
+    )
+
+
+def _undo(direction: Direction, keep: LinkProperties) -> None:
+    if direction.is_relayed and not keep.is_shaped and direction.has_namespace():
+        queue_rules.remove(direction)
+    if not direction.exists():
+        return
+    if not keep.is_shaped:
+        netem.remove(direction.sender)
+    if direction.former_mtu and not keep.mtu:
+        _set_mtu(direction.sender, direction.former_mtu)
+
+
+def _set_mtu(end: End, mtu: int) -> None:
+    end.configure(rtnetlink.set_link(end.require().index, mtu=mtu))
