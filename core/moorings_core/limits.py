@@ -203,6 +203,19 @@ MAX_HEALTH_MESSAGE_BYTES = 1024
 MAX_CREDENTIAL_PROVIDER_BYTES = 1024 * 1024
 """What an image credential provider prints: a token of ECR has 2 KiB"""
 
+MAX_LAB_SWITCHES = 31
+"""With the routers' /24 they fill a /19"""
+MAX_LAB_ROUTERS = 48
+MAX_LAB_RACKS = 16
+MAX_LAB_SPINES = 4
+MAX_LAB_ROUTER_LINKS = 100
+"""Their /31s end where the addresses of load balancers begin"""
+MAX_LAB_ROUTERS_OF_SWITCH = 7
+"""Their addresses end where those of nodes begin"""
+MAX_LAB_SWITCHES_OF_DEVICE = 8
+MAX_LAB_LINKS = 500
+MAX_LAB_MANIFESTS = 32
+
 MAX_EVENTS = 20_000
 """Events that a cluster keeps; beyond them the oldest are deleted before their hour is over."""
 MAX_SWAP_CHOICE_BYTES = 32 * 1024

@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from moorings_core.config import load_text
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.simulation import CUT_OFF
+from moorings_core.ports.topology import SWITCH_LABEL
 
 from . import layout as layouts
 from .layout import Layout, State
 from .node import node_overrides, node_processes
 from .node.node_files import NodePlan
+from .topology.derivation import derive
+from .topology.model import Topology
 
 
 class LabError(MooringsError):
@@ -52,11 +55,18 @@ class Lab:
             raise NoSuchNode(f"{name} is simulated and has no machine; `kubectl annotate node {name} {CUT_OFF}=true` cuts it off")
         if found is None:
             raise NoSuchNode(f"lab {self.state.name} has no node {name!r}; it has {', '.join(n for n, _ in self.state.nodes)}")
+        if self.state.devices:
+            found = replace(found, labels={**found.labels, SWITCH_LABEL: found.switches[0]})
         addresses = dict(self.state.nodes)
         address = addresses[name]
         six = self.layout.address6(address) if has_ipv6(self.config) else ""
         advertise = six if ":" in self.config.services.cidrs[0] else address
         return NodePlan(self.layout, found, address, addresses[self.server], six, advertise, self.config.lab.is_crowded)
+
+    @property
+    def topology(self) -> Topology:
+        """Its devices and links, computed at each access."""
+        return derive(self.state, self.config)
 
     @property
     def plans(self) -> list[NodePlan]:

@@ -13,6 +13,7 @@ from pathlib import Path
 from moorings_core import atomic_files, release
 from moorings_core.ports.cluster import LabNode
 from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.topology import TopologyConfig
 
 ROOT = "MOORINGS_LAB_ROOT"
 PREFIX = "moor"
@@ -118,17 +119,23 @@ class Layout:
 
     @property
     def subnet(self) -> IPv4Network:
-        """The lab's underlay."""
+        """The subnet of the main switch."""
         return IPv4Network((self.address(0), 24))
 
-    def address(self, position: int) -> str:
-        """Return the address at a position: 1 the switch, 254 the machine, nodes from 10 on."""
+    def address(self, position: int, segment: int = 0) -> str:
+        """Return the address at a position in one of the lab's /24s: 1 the gateway, 254 the machine, nodes from 10 on."""
         base = FORMAT_1_RANGE.network_address if self.number <= SUBNETS else IPv4Address(0)
-        return str(base + (self.number << 8) + position)
+        return str(base + (self.number + segment << 8) + position)
 
     def address6(self, address: str) -> str:
         """Return the IPv6 address that goes with an IPv4 address of the lab; it is in a /64 of its own (RFC 4193)."""
-        return str(IPv6Address("fd6d:6f6f:7200::") + (self.number << 64) + int(address.rpartition(".")[2]))
+        segment, position = divmod(int(IPv4Address(address)) - int(self.subnet.network_address), 256)
+        return str(IPv6Address("fd6d:6f6f:7200::") + (self.number + segment << 64) + position)
+
+    def prefix6(self, prefix: str) -> str:
+        """As `address6`, for ADDRESS/LENGTH: a /24 becomes a /64, and a /31 a /127."""
+        address, _, length = prefix.partition("/")
+        return f"{self.address6(address)}/{int(length) + (40 if int(length) <= 24 else 96)}"
 
     def mac(self, address: str) -> str:
         """Return the MAC of the node with an address: the same after every power-off, so that neighbours keep what they know."""
@@ -154,6 +161,20 @@ class State:
     """whether no `up` has come to its end yet"""
     open_by_default: bool = False
     """whether the lab is open while its cluster file has no `lab.egress`"""
+    prefix_length: int = 24
+    devices: tuple[str, ...] = ()
+    """its routers and further switches"""
+
+    @property
+    def block(self) -> IPv4Network:
+        """The range of all its addresses."""
+        return Layout(self.name, self.number).subnet.supernet(new_prefix=self.prefix_length)
+
+    @property
+    def namespaces(self) -> list[str]:
+        """The names of all its network namespaces."""
+        layout = Layout(self.name, self.number)
+        return [layout.switch, *map(layout.namespace, (*self.devices, *dict(self.nodes)))]
 
     def save(self, layout: Layout) -> None:
         """Make the intent durable. A lab keeps format 1 until it has had a daemon, which an earlier release's `down` would not end."""
@@ -171,7 +192,9 @@ def load(name: str) -> State | None:
         release.require_format("lab", raw.get("format"), file)
         nodes = tuple((n, a) for n, a in raw["nodes"])
         flags = {flag: raw.get(flag, False) for flag in ("unnamed", "incomplete", "open_by_default")}
-        state = State(raw["name"], raw["number"], nodes, **flags)
+        state = State(
+            raw["name"], raw["number"], nodes, **flags, prefix_length=raw.get("prefix_length", 24), devices=tuple(raw.get("devices", ()))
+        )
     except (FileNotFoundError, NotADirectoryError):
         return None
     except PermissionError:
@@ -219,21 +242,30 @@ def find(name: str) -> Layout:
     return Layout(state.name, state.number)
 
 
-def choose(name: str, nodes: tuple[LabNode, ...], used: Collection[IPv4Network] = (), within: str = "") -> State:
+def choose(
+    name: str, nodes: tuple[LabNode, ...], used: Collection[IPv4Network] = (), within: str = "", topology: TopologyConfig | None = None
+) -> State:
     """Return the state of a new lab on a subnet that no other lab here has, nor anything else that uses networks of this machine.
 
     within: the range to take it from, instead of DEFAULT_RANGES. Raises NoSubnet, NameTaken.
     """
     labs = all_labs()
-    taken = [*(Layout(other.name, other.number).subnet for other in labs), *used]
+    taken = [*(other.block for other in labs), *used]
     if same := next((other.name for other in labs if Layout(other.name, 0).id == Layout(name, 0).id), None):
         raise NameTaken(f"lab {name!r} would have the id of lab {same!r}, {Layout(name, 0).id}: choose another name")
+    return place(name, nodes, taken, within, topology or TopologyConfig())
+
+
+def place(name: str, nodes: tuple[LabNode, ...], taken: Collection[IPv4Network], within: str, topology: TopologyConfig) -> State:
+    """Return the state of a new lab beside the ranges that are taken. Pure. Raises NoSubnet."""
+    taken = [*taken, *(IPv4Network(switch.subnet) for switch in topology.switches if switch.subnet)]
     if len(nodes) > MAX_NODES:
         raise NoSubnet(f"{len(nodes)} nodes do not fit into a lab's subnet: at most {MAX_NODES}")
     ranges = [IPv4Network(cidr) for cidr in ([within] if within else DEFAULT_RANGES)]
     for cidr in ranges:
-        for layout in _free_in(cidr, name, taken):
-            return State(name, layout.number, tuple((n.name, layout.address(FIRST_NODE + i)) for i, n in enumerate(nodes)))
+        for layout in _free_in(cidr, name, taken, topology.prefix_length):
+            addresses = tuple((n.name, layout.address(FIRST_NODE + i, topology.index_of(n.switches[0]))) for i, n in enumerate(nodes))
+            return State(name, layout.number, addresses, prefix_length=topology.prefix_length, devices=topology.device_names)
     obstacles = sorted({other for other in taken if any(other.overlaps(cidr) for cidr in ranges)}, key=lambda other: other.prefixlen)
     raise NoSubnet(
         f"no subnet of {', '.join(map(str, ranges))} is free: {', '.join(map(str, obstacles[:5]))} is in use by another lab, "
@@ -241,14 +273,14 @@ def choose(name: str, nodes: tuple[LabNode, ...], used: Collection[IPv4Network] 
     )
 
 
-def _free_in(cidr: IPv4Network, name: str, taken: Collection[IPv4Network]) -> Iterator[Layout]:
-    """Yield the free /24s of a range. The name decides which is first, so that a lab that is made again has the same addresses."""
+def _free_in(cidr: IPv4Network, name: str, taken: Collection[IPv4Network], length: int) -> Iterator[Layout]:
+    """Yield the free blocks of a range. The name decides which is first, so that a lab that is made again has the same addresses."""
     obstacles = [other for other in taken if other.overlaps(cidr)]
     if any(other.supernet_of(cidr) for other in obstacles):
         return
-    count = cidr.num_addresses >> 8
+    count = cidr.num_addresses >> 32 - length
     start = int(hashlib.sha256(name.encode()).hexdigest(), 16)
     for offset in range(count):
-        layout = Layout(name, (int(cidr.network_address) >> 8) + (start + offset) % count)
-        if not any(map(layout.subnet.overlaps, obstacles)):
+        layout = Layout(name, (int(cidr.network_address) >> 8) + ((start + offset) % count << 24 - length))
+        if not any(map(layout.subnet.supernet(new_prefix=length).overlaps, obstacles)):
             yield layout

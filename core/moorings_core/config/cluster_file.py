@@ -40,7 +40,7 @@ from moorings_core.ports.feature_gates import FEATURE_GATES
 from moorings_core.ports.simulation import SimulatedGroup
 from moorings_core.values.quantity import to_int
 
-from . import lab_network, published_ports, simulation_section
+from . import lab_manifests, lab_network, lab_topology, published_ports, simulation_section, topology_checks
 from .backends import UnknownBackend, installed
 from .errors import ConfigError
 from .kubelet_section import for_lab, kubelet
@@ -161,6 +161,8 @@ def _cluster(cursor: Cursor) -> ClusterConfig:
     config, fields = ClusterConfig(**values), cursor.fields()
     _check_names([s.name for s in config.storage], fields.get("storage"))
     _check_names([a.name for a in config.addons] + ["gateway"] * (config.gateway.backend != "none"), fields.get("addons"))
+    if "lab" in fields:
+        topology_checks.check(config, fields["lab"])
     _check_names([n.name for n in config.lab.nodes] + [n for each in config.lab.simulated for n in each.names], fields.get("lab"))
     if "lab" in fields and "podSecurity" not in (fields["server"].fields() if "server" in fields else {}):
         config = replace(config, server=replace(config.server, pod_security=OPEN))
@@ -252,7 +254,8 @@ def _numbered(group: LabGroup, numbers: Counter[str]) -> list[LabNode]:
 
 
 def _lab(nodes: Mapping[str, Any] | None = None, **others: Any) -> LabConfig:
-    return LabConfig(**(nodes or {}), **others)
+    topology = {field: others.pop(field) for field in lab_topology.FIELDS if field in others}
+    return lab_topology.with_topology(LabConfig(**(nodes or {}), **others), topology, DEFAULT_NODES)
 
 
 with_schema(_mtu, {"anyOf": [{"const": "auto"}, {"type": "integer", "minimum": 576, "maximum": 65535}]})
@@ -266,6 +269,7 @@ _LAB_NODE: dict[str, tuple[str, Parser[Any]]] = {
     "roles": ("roles", list_of(choice("server", "node"))),
     "cpu": ("cpu", number(0.05)),
     "memory": ("memory", _memory),
+    **lab_topology.NODE_FIELDS,
     "labels": ("labels", labels),
     "ports": ("ports", list_of(_published)),
 }
@@ -428,6 +432,8 @@ _LAB = record(
         "nodes": ("nodes", _lab_nodes),
         "simulation": ("simulation", simulation_section.simulation),
         **lab_network.FIELDS,
+        **lab_topology.FIELDS,
+        "manifests": ("manifests", lab_manifests.manifests),
     },
 )
 _ROOT: dict[str, tuple[str, Parser[Any]]] = {

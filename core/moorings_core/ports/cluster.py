@@ -6,8 +6,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from .links import LinkProperties
 from .released import accept_released_order
 from .simulation import SimulatedGroup, SimulationConfig
+from .topology import MAIN_SWITCH, TopologyConfig
 
 UNCROWDED_NODES = 16
 """A lab with more real nodes is crowded. Together they poll only as often as so many: polling takes an idle agent a hundredth of a core"""
@@ -278,6 +280,10 @@ class LabNode:
     memory: int = 0
     labels: Mapping[str, str] = field(default_factory=dict)
     ports: tuple[PublishedPort, ...] = ()
+    switches: tuple[str, ...] = (MAIN_SWITCH,)
+    """those of eth0, eth1 and so on"""
+    link: LinkProperties = field(default_factory=LinkProperties)
+    """of eth0"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -295,6 +301,8 @@ class LabConfig:
     subnet: str = ""
     egress: str = ""
     host_ports: tuple[int, ...] = (5000,)
+    topology: TopologyConfig = field(default_factory=TopologyConfig)
+    manifests: tuple[str, ...] = ()
 
     @property
     def crowd(self) -> int:
@@ -352,6 +360,11 @@ class ClusterConfig:
     timing: Timing = field(default_factory=Timing)
     kubelet: KubeletConfig = field(default_factory=KubeletConfig)
     gateway: GatewayConfig = field(default_factory=GatewayConfig)
+
+    @property
+    def has_lab_ipv6(self) -> bool:
+        """Whether a lab's devices have IPv6 addresses: it asks for them, or Services or pods have some."""
+        return self.lab.topology.ipv6 or any(":" in cidr for cidr in (*self.services.cidrs, *self.network.pod_cidrs))
 
 
 accept_released_order(ClusterConfig, 7, LabConfig, "lab", "timing")

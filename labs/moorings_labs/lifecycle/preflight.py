@@ -75,9 +75,9 @@ def choose(name: str, config: ClusterConfig, used: list[IPv4Network]) -> State:
     services = [IPv4Network(cidr) for cidr in config.services.cidrs if ":" not in cidr]
     pods = [IPv4Network(cidr) for cidr in config.network.pod_cidrs if ":" not in cidr]
     try:
-        return layouts.choose(name, nodes, [*used, *services, *pods], config.lab.subnet)
+        return layouts.choose(name, nodes, [*used, *services, *pods], config.lab.subnet, config.lab.topology)
     except layouts.NoSubnet:
         if config.lab.subnet:
             raise
         first = [part for part in node_ranges(config, 2 * len(nodes)) if isinstance(part, IPv4Network)]
-        return layouts.choose(name, nodes, [*used, *first])
+        return layouts.choose(name, nodes, [*used, *first], topology=config.lab.topology)

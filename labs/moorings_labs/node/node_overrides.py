@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import json
 from dataclasses import asdict, dataclass, replace
+from typing import Any
 
 from moorings_core import atomic_files
 from moorings_core.ports.cluster import ClusterConfig, LabNode
+from moorings_core.ports.links import LinkProperties
 from moorings_labs.layout import Layout
 
 
@@ -43,12 +45,23 @@ def load(layout: Layout) -> NodeOverrides:
     if not file.exists():
         return NodeOverrides()
     raw = json.loads(file.read_text())
-    return NodeOverrides(tuple(LabNode(**{**node, "roles": tuple(node["roles"])}) for node in raw["added"]), tuple(raw["removed"]))
+    return NodeOverrides(tuple(map(_node, raw["added"])), tuple(raw["removed"]))
+
+
+def _node(fields: dict[str, Any]) -> LabNode:
+    node = LabNode(**fields)
+    return replace(node, roles=tuple(node.roles), switches=tuple(node.switches), link=LinkProperties(**fields.get("link", {})))
+
+
+def _fields(node: LabNode) -> dict[str, Any]:
+    """Defaults are left out, since earlier releases refuse fields that they do not know."""
+    defaults = asdict(LabNode(""))
+    return {field: value for field, value in asdict(replace(node, ports=())).items() if field == "roles" or value != defaults[field]}
 
 
 def save(layout: Layout, members: NodeOverrides) -> None:
     """Keep it."""
-    added = [{field: value for field, value in asdict(node).items() if field != "ports"} for node in members.added]
+    added = list(map(_fields, members.added))
     atomic_files.write(layout.root / "members.json", json.dumps({"added": added, "removed": members.removed}).encode())
 
 

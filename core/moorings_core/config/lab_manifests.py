@@ -1,0 +1,35 @@
+"""The field `lab.manifests`: files that a new lab applies."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import yaml
+
+from moorings_core.limits import MAX_LAB_MANIFESTS
+
+from .yaml_reader import Cursor, list_of, parse_document, schema_of, text, with_schema
+
+
+def manifests(cursor: Cursor) -> tuple[str, ...]:
+    """Parse the list of paths."""
+    if len(cursor.items()) > MAX_LAB_MANIFESTS:
+        raise cursor.fail(f"expected at most {MAX_LAB_MANIFESTS} files or directories")
+    return list_of(text)(cursor)
+
+
+with_schema(manifests, schema_of(list_of(text)))
+
+
+def with_absolute_manifests(document: str, source: Path) -> str:
+    """Return a cluster file's text with paths that stay valid in a copy. Raises ConfigError for one that does not exist."""
+    root = parse_document(document, str(source)) if "manifests" in document else None
+    if root is None or (field := root.at("lab.manifests")).path != "lab.manifests":
+        return document
+    paths = [(source.parent / path).absolute() for path in manifests(field)]
+    for path, entry in zip(paths, field.items(), strict=True):
+        if not path.exists():
+            raise entry.fail(f"{path} does not exist")
+    tree = yaml.safe_load(document)
+    tree["lab"]["manifests"] = list(map(str, paths))
+    return yaml.safe_dump(tree, sort_keys=False)
