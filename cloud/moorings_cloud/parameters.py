@@ -44,7 +44,7 @@ METAL = Declaration(
         ),
         Parameter(
             "bgp",
-            "{asn, communities, localPref, peers: [{address, asn, password, hold, bfd, ebgpMultihop}]}",
+            "{asn, nodeASNs, communities, localPref, peers: [{address, asn, password, hold, bfd, ebgpMultihop, nodeSelector}]}",
             "routers that learn the addresses from bird2",
             "",
             _bgp,

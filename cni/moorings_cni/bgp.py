@@ -17,7 +17,7 @@ from moorings_core.bird import daemon, sessions
 from moorings_core.bird.sessions import BgpConfig, Part
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.rtnetlink import Route
-from moorings_core.ports.network import NetworkError
+from moorings_core.ports.network import NetworkError, Peer
 
 from . import routes
 
@@ -32,6 +32,13 @@ def parse_config(parameters: Mapping[str, Any]) -> BgpConfig | None:
     """Parse network.parameters.bgp; None when it is not set. Raises NetworkError for invalid values."""
     sessions.check_fields(FIELD, parameters.get("bgp"))
     return sessions.parse_config(FIELD, parameters.get("bgp"))
+
+
+def config_of(node: Peer, parameters: Mapping[str, Any]) -> BgpConfig | None:
+    """Return the AS number and routers of a node; None where it has no router. Raises NetworkError for invalid values."""
+    config = parse_config(parameters)
+    selected = config.for_node(node.labels) if config else None
+    return selected if selected and selected.routers else None
 
 
 def check(parameters: Mapping[str, Any]) -> None:

@@ -98,7 +98,13 @@ VXLAN = Declaration(
 ROUTED = Declaration(
     (
         *COMMON,
-        Parameter("bgp", "{asn, hold, peers: [{address, asn, password}]}", "routers that learn the pods' ranges from bird2", "", _bgp),
+        Parameter(
+            "bgp",
+            "{asn, nodeASNs, hold, peers: [{address, asn, password, nodeSelector}]}",
+            "routers that learn the pods' ranges from bird2",
+            "",
+            _bgp,
+        ),
     ),
     "routes between nodes, without tunnels",
     filters_pods=True,

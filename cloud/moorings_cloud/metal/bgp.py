@@ -12,7 +12,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections.abc import Callable, Collection, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from ipaddress import ip_address
 from pathlib import Path
@@ -29,7 +29,7 @@ from moorings_core.ports.network import NetworkError
 
 log = get_logger(__name__)
 FIELD = "cloud.parameters.bgp"
-FIELDS = ("asn", "hold", "communities", "localPref", "peers")
+FIELDS = ("asn", "nodeASNs", "hold", "communities", "localPref", "peers")
 KNOWN = {"no-export": "65535:65281", "no-advertise": "65535:65282"}
 """Communities by name. Source: RFC 1997"""
 COALESCE, CHECK, RETRY = 0.05, 5.0, 2.0
@@ -136,12 +136,26 @@ class BgpAnnouncer:
 
     def __init__(self, announcement: Announcement | None, addresses: Sequence[str], directory: Path, netns: str | None = None) -> None:
         """announcement None: nothing is announced any more; addresses: the node's; directory: where bird's files are."""
-        self._announcement, self._addresses, self._netns = announcement, addresses, netns
+        self._configured = announcement
+        self._announcement: Announcement | None = None
+        self._addresses = addresses
+        self._netns = netns
         self._bird = Bird(directory)
         self._announced: set[str] = set()
         self._neighbors: Mapping[str, Neighbor] = {}
         self._routes: dict[str, frozenset[Route]] = {}
         self._woken = asyncio.Event()
+        self.select_by({})
+
+    def select_by(self, labels: Mapping[str, str]) -> None:
+        """Take the AS number and the routers that the cluster file gives a node with these labels."""
+        if self._configured is None:
+            return
+        config = self._configured.config.for_node(labels)
+        announcement = replace(self._configured, config=config) if config.routers else None
+        if announcement != self._announcement:
+            self._announcement = announcement
+            self._woken.set()
 
     def peer_with(self, neighbors: Mapping[str, Neighbor]) -> None:
         """Set the routers besides those of the cluster file."""
@@ -200,7 +214,8 @@ class BgpAnnouncer:
             self._bird.withdraw(BALANCERS)
             return
         on_link = _on_link(self._addresses)
-        whole = part(self._announcement, tuple(self._announced), self._addresses, on_link) if self._announcement else Part()
+        announcement = self._announcement  # the event loop may replace it meanwhile
+        whole = part(announcement, tuple(self._announced), self._addresses, on_link) if announcement else Part()
         if neighbors := self._neighbors:
             daemon.check_installed("BGPPeer")
             routes = frozenset[Route]().union(*self._routes.values())

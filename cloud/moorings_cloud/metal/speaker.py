@@ -97,6 +97,8 @@ class Speaker:
 
     def _node_changed(self, old: Object | None, new: Object | None) -> None:
         self._saw(new)
+        if new and new["metadata"]["name"] == self._node:
+            self._bgp.select_by(new["metadata"].get("labels") or {})
         before = self._nodes.may_announce_any(self._node)
         counts = self._nodes.changed(old, new)
         if self._metallb and (counts or not (old and new) or old["metadata"].get("labels") != new["metadata"].get("labels")):

@@ -27,6 +27,7 @@ from moorings_core.ports.network import Peer, PeerChange
 from moorings_core.ports.node import NodeContext
 
 log = get_logger(__name__)
+OFF_LINK_ADVICE = "routed needs one L2, or bgp with a peer that selects this node"
 BGP_SETTLING_SECONDS = 30.0
 """For sessions to come up and routers to pass the ranges on"""
 
@@ -43,6 +44,7 @@ class Routed:
         self._standby: Mapping[str, Any] = {}
         self.settling_seconds = BGP_SETTLING_SECONDS if parameters.get("bgp") else 0.0
         self._under: Uplink | None = None
+        self._has_routers = bool(parameters.get("bgp"))
         self._problems = Problems()
         self._unadvertised: dict[Network, Route | None] = {}
         """The ranges beyond the link that no router advertises, each with the route of ours that stays until one does"""
@@ -71,7 +73,7 @@ class Routed:
         """Change the routes of some peers. Raises Unreachable while any peer is."""
         if self._under is None:
             return False
-        if bgp.parse_config(self._parameters) is None:
+        if not self._has_routers:
             await asyncio.to_thread(change_on_link, partial(desired_state, self._under), self._problems, change, carries)
         else:
             await asyncio.to_thread(self._change_with_bgp, self._under, change, carries)
@@ -84,7 +86,7 @@ class Routed:
     def _route_probes(self, own: Peer, targets: Mapping[str, Peer]) -> None:
         peers = list(targets.values())
         state, problems = desired_state(uplink.find(own.addresses), peers)
-        speaker = bgp.parse_config(self._parameters)
+        speaker = bgp.config_of(own, self._parameters)
         if speaker is None:
             Problems(problems).check()
         advertised = bgp.advertised(self._bird, speaker, _unrouted(peers, state)) if speaker else []
@@ -119,14 +121,15 @@ class Routed:
         return desired
 
     def _speak(self, own: Peer, under: Uplink) -> bool:
-        """Run BGP, if it is configured; return whether."""
-        speaker = bgp.parse_config(self._parameters)
-        standby = bgp.parse_config(self._standby)
+        """Run BGP, if a peer selects this node; return whether."""
+        speaker = bgp.config_of(own, self._parameters)
+        standby = bgp.config_of(own, self._standby)
         if first := speaker or standby:
             self._bird.ensure(PODS, bgp.part(first, own.pod_cidrs, self._cluster, under.on_link, standby), own.addresses)
         else:
             self._bird.withdraw(PODS)
-        return speaker is not None
+        self._has_routers = speaker is not None
+        return self._has_routers
 
     def _carry(self, own: Peer, peers: Sequence[Peer]) -> None:
         self._under = under = uplink.find(own.addresses)
@@ -185,7 +188,7 @@ def desired_state(under: Uplink, peers: Sequence[Peer], by_routers: Collection[N
             problems.append(f"node {peer.name} has no address of the family of its pod range {cidr}")
         else:
             on = ", ".join(str(a.network) for a in under.addresses if not a.is_link_local)
-            problems.append(f"node {peer.name} ({hop}) is not on the link of {under.link.name} ({on}): routed needs one L2, or bgp")
+            problems.append(f"node {peer.name} ({hop}) is not on the link of {under.link.name} ({on}): {OFF_LINK_ADVICE}")
     return State(tuple(found)), problems
 
 

@@ -21,6 +21,10 @@ RECOVERY = 15
 """Seconds for which a bird that starts in place of a dead one leaves its routes alone, while sessions come up"""
 
 
+class AsnConflict(NetworkError):
+    """Sessions with one router disagree about an AS number."""
+
+
 def router_id(addresses: Sequence[str]) -> str:
     """Return this node's BGP identifier: its IPv4 address, or a hash of its IPv6 address with 32 bits, which are never 0."""
     four = next((a for a in addresses if ":" not in a), None)
@@ -56,7 +60,7 @@ def _session(name: str, addresses: Sequence[str], shared: Sequence[Session]) -> 
     if not local:
         raise NetworkError(f"bgp: this node has no address of the family of router {peer.address}")
     if len({(each.asn, each.peer.asn) for each in shared}) > 1:
-        raise NetworkError(f"bgp: router {peer.address} is named twice, with other AS numbers")
+        raise AsnConflict(f"bgp: router {peer.address} is named twice, with other AS numbers")
     password = next((each.peer.password for each in shared if each.peer.password), "")
     bfd = min((each.peer.bfd for each in shared if each.peer.bfd), default=0)
     words = [f"local {local} as {first.asn}; neighbor {peer.address} as {peer.asn};"]

@@ -21,7 +21,7 @@ from moorings_core.kernel.open_file_limit import with_initial_limit
 from moorings_core.log import get_logger
 from moorings_core.ports.network import NetworkError
 
-from .configuration import configuration
+from .configuration import AsnConflict, configuration
 from .sessions import BgpPeer, Part, Session
 
 log = get_logger(__name__)
@@ -38,13 +38,24 @@ class Bird:
         self._file, self._control, self._pid = directory / "bird.conf", directory / "bird.ctl", directory / "bird.pid"
 
     def ensure(self, name: str, part: Part, addresses: Sequence[str]) -> None:
-        """Run bird with what a component wants, beside what others want; unchanged sessions stay up. Raises NetworkError."""
+        """Run bird with what a component wants, beside what others want; unchanged sessions stay up. Raises NetworkError.
+
+        Components that share a session learn of a new AS number one after the other. The first is refused, and its part is kept
+        as pending until the second agrees.
+        """
         with self._locked():
             state = self._read()
-            parts = {**state["parts"], name: part}
-            names = _names(state["names"], parts)
-            self._run_with(configuration(addresses, parts.values(), names))
-            self._write({"addresses": list(addresses), "names": names, "parts": {key: asdict(value) for key, value in parts.items()}})
+            pending = {key: value for key, value in state["pending"].items() if key != name}
+            try:
+                self._adopt(state, addresses, {**state["parts"], name: part}, pending)
+            except AsnConflict:
+                self._write({**state, "pending": {**pending, name: part}})
+                self._adopt(state, addresses, {**state["parts"], **pending, name: part}, {})
+
+    def _adopt(self, state: dict[str, Any], addresses: Sequence[str], parts: dict[str, Part], pending: dict[str, Part]) -> None:
+        names = _names(state["names"], parts)
+        self._run_with(configuration(addresses, parts.values(), names))
+        self._write({"addresses": list(addresses), "names": names, "parts": parts, "pending": pending})
 
     def withdraw(self, name: str) -> None:
         """End what a component wanted; bird stops with the last, and removes its routes. Raises NetworkError."""
@@ -53,12 +64,10 @@ class Bird:
         with self._locked():
             state = self._read()
             left = {key: value for key, value in state["parts"].items() if key != name}
-            if name not in state["parts"]:
+            if state["pending"].pop(name, None) is None and name not in state["parts"]:
                 return
             if left:
-                names = _names(state["names"], left)
-                self._run_with(configuration(state["addresses"], left.values(), names))
-                self._write({**state, "names": names, "parts": {key: asdict(value) for key, value in left.items()}})
+                self._adopt(state, state["addresses"], left, state["pending"])
             else:
                 if self._control.exists():
                     self._answers("down")
@@ -99,11 +108,11 @@ class Bird:
         try:
             state: dict[str, Any] = json.loads(self._state.read_bytes())
         except (OSError, ValueError):
-            return {"addresses": [], "names": {}, "parts": {PODS: Part()} if self._file.is_file() else {}}
-        return {**state, "parts": {name: _part(given) for name, given in state["parts"].items()}}
+            return {"addresses": [], "names": {}, "pending": {}, "parts": {PODS: Part()} if self._file.is_file() else {}}
+        return state | {key: {name: _part(given) for name, given in state.get(key, {}).items()} for key in ("parts", "pending")}
 
     def _write(self, state: dict[str, Any]) -> None:
-        text = json.dumps(state)
+        text = json.dumps(state, default=asdict)
         if not self._state.is_file() or self._state.read_text() != text:
             new = self._state.with_suffix(".new")
             new.touch(0o600)

@@ -1,6 +1,7 @@
 """BGP sessions as values, and how cluster files write them. Pure.
 
 bgp: {asn: 64512, hold: 9, peers: [{address: 192.0.2.1, asn: 64513, password: tide, bfd: true}]}
+bgp: {nodeASNs: [{nodeSelector: {rack: a}, asn: 65001}], peers: [{address: 192.0.2.1, asn: 64513, nodeSelector: {rack: a}}]}
 """
 
 from __future__ import annotations
@@ -11,12 +12,18 @@ from ipaddress import ip_address
 from typing import Any
 
 from moorings_core.ports.network import NetworkError
+from moorings_core.scheme.selectors import LabelSelector
+
+from . import node_selectors
 
 ASN, HOLD = 64512, 9
 BFD_INTERVAL = 100
 """Milliseconds between packets: a router is gone after three"""
-SHAPE = "{asn, hold, peers: [{address, asn, password}]}"
-PEER_FIELDS = ("address", "asn", "password", "hold", "bfd", "ebgpMultihop")
+SHAPE = "{asn, nodeASNs: [{nodeSelector, asn}], hold, peers: [{address, asn, password, nodeSelector}]}"
+MAX_ENTRIES = 1000
+FIELDS = ("asn", "nodeASNs", "hold", "peers")
+NODE_ASN_FIELDS = ("nodeSelector", "asn")
+PEER_FIELDS = ("address", "asn", "password", "hold", "bfd", "ebgpMultihop", "nodeSelector")
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,10 +43,20 @@ class BgpPeer:
 
 @dataclass(frozen=True, slots=True)
 class BgpConfig:
-    """The nodes' own AS number and their peers."""
+    """The nodes' own AS number and their peers.
+
+    selectors: by position in routers, the nodes that peer with it; default: all. node_asns: the first that selects a node replaces asn.
+    """
 
     routers: tuple[BgpPeer, ...]
     asn: int = ASN
+    selectors: Mapping[int, LabelSelector] = field(default_factory=dict)
+    node_asns: tuple[tuple[LabelSelector, int], ...] = ()
+
+    def for_node(self, labels: Mapping[str, str]) -> BgpConfig:
+        """Return the AS number and the routers, possibly none, of a node with these labels."""
+        routers = (router for index, router in enumerate(self.routers) if self.selectors.get(index, LabelSelector()).matches(labels))
+        return BgpConfig(tuple(routers), next((asn for selector, asn in self.node_asns if selector.matches(labels)), self.asn))
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,6 +85,9 @@ def parse_config(path: str, given: Any) -> BgpConfig | None:
     try:
         asn, hold = as_number(given.get("asn", ASN)), _hold(given.get("hold", HOLD))
         routers = tuple(_peer(peer, hold) for peer in given["peers"])
+        selectors = {index: _selector(f"peers[{index}]", peer) for index, peer in enumerate(given["peers"]) if "nodeSelector" in peer}
+        entries = enumerate(given.get("nodeASNs") or ())
+        node_asns = tuple((_selector(f"nodeASNs[{index}]", entry), as_number(entry["asn"])) for index, entry in entries)
     except KeyError as error:
         raise NetworkError(f"{path}: the field {error.args[0]} is missing; expected {SHAPE}") from None
     except (AttributeError, TypeError):
@@ -76,19 +96,33 @@ def parse_config(path: str, given: Any) -> BgpConfig | None:
         raise NetworkError(f"{path}: {error}") from None
     if not routers:
         raise NetworkError(f"{path}.peers: no router is named")
-    return BgpConfig(routers, asn)
+    if max(len(routers), len(node_asns)) > MAX_ENTRIES:
+        raise NetworkError(f"{path}: expected at most {MAX_ENTRIES} peers, and as many nodeASNs")
+    passwords: dict[str, str] = {}
+    for router in routers if selectors else ():
+        if passwords.setdefault(router.address, router.password) != router.password:  # their Secret keeps them by address
+            raise NetworkError(f"{path}.peers: all peers with the address {router.address} need the same password")
+    return BgpConfig(routers, asn, selectors, node_asns)
 
 
-def check_fields(path: str, given: object, known: Sequence[str] = ("asn", "hold", "peers")) -> None:
+def _selector(path: str, entry: Mapping[str, Any]) -> LabelSelector:
+    try:
+        return node_selectors.parse(entry["nodeSelector"])
+    except ValueError as error:
+        raise ValueError(f"{path}.nodeSelector: {error}") from None
+
+
+def check_fields(path: str, given: object, known: Sequence[str] = FIELDS) -> None:
     """Raise NetworkError for an unknown field of `bgp` or of a peer: with a misspelled `password`, the session would have none."""
     if not isinstance(given, Mapping):
         return
     for name in given:
         if name not in known:
             raise NetworkError(f"{path}: unknown field {name}; expected {', '.join(known)}")
-    peers = given.get("peers")
-    for index, peer in enumerate(peers if isinstance(peers, list) else ()):
-        check_fields(f"{path}.peers[{index}]", peer, PEER_FIELDS)
+    for name, fields in (("peers", PEER_FIELDS), ("nodeASNs", NODE_ASN_FIELDS)):
+        entries = given.get(name)
+        for index, entry in enumerate(entries if isinstance(entries, list) else ()):
+            check_fields(f"{path}.{name}[{index}]", entry, fields)
 
 
 def _peer(given: Mapping[str, Any], hold: int) -> BgpPeer:

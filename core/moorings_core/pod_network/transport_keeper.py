@@ -104,6 +104,8 @@ class TransportKeeper:
         self._announcements, self._reporter = Announcements(), FirstLiveNode(context.name)
         self.nodes.on_change(self._announcements.note)
         self.nodes.on_change(self._reporter.note)
+        self._labels: Mapping[str, str] = {}
+        self.nodes.on_change(self._note_labels)
         self.nodes.on_change(lambda old, new: self._wake.set() if self._agreed.notes(old, new) else None)
 
     def choose(self, active: NetworkConfig, standby: NetworkConfig | None = None) -> None:
@@ -150,6 +152,12 @@ class TransportKeeper:
         finally:
             monitor.close()
             problems.clear("network", "transport")
+
+    def _note_labels(self, old: Object | None, new: Object | None) -> None:
+        if new and new["metadata"]["name"] == self._context.name and (labels := new["metadata"].get("labels") or {}) != self._labels:
+            self._labels = labels
+            self._due = 0.0
+            self._wake.set()
 
     async def _listen(self, monitor: Monitor) -> None:
         while True:
@@ -233,7 +241,7 @@ class TransportKeeper:
 
     def _peers(self) -> tuple[Peer, Sequence[Peer]]:
         found = self._agreed.view()
-        return found.own, self._routed(found.peers) if self._routed else found.peers
+        return replace(found.own, labels=self._labels), self._routed(found.peers) if self._routed else found.peers
 
     def _report(self, news: Mapping[str, Sequence[str]]) -> None:
         """Log what is left out of Nodes; one agent, the first that is live, says it on the Node as well."""

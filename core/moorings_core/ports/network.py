@@ -166,6 +166,8 @@ class Peer:
     """It has never announced a transport, so it may have no tunnel end"""
     live: bool = True
     """Its agent renews its lease"""
+    labels: Mapping[str, str] = field(default_factory=dict)
+    """Only the own node has them; `accept` and `carry` are called when they change"""
 
 
 class PeerChange(NamedTuple):
