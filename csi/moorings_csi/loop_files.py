@@ -45,12 +45,10 @@ class LoopFiles:
         with temporary_file(self.directory, "probe") as file:
             try:
                 os.truncate(file, 1 << 20)
-                loop = loop_devices.attach(file, block_size=SECTOR)
-                direct = loop_devices.is_direct(loop.path)
-                loop_devices.detach(loop.backing)
+                with loop_devices.borrowed(file, block_size=SECTOR) as loop:
+                    return loop_devices.is_direct(loop.path)
             except OSError as error:
                 raise StorageError(f"loop devices do not work on {self.directory}: {error}") from error
-        return direct
 
     def probe_limits(self) -> bool:
         """Whether I/O can be limited. Raises StorageError where that was asked for and this machine cannot."""

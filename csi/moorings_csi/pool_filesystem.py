@@ -45,12 +45,12 @@ def prepare(root: Path, fs_type: str, size: int) -> None:
         if any(is_data_name(path.name) for path in root.glob("*/*")):
             raise FailedPrecondition(f"{root} has volumes that a new file system would hide: remove poolSize, or choose another root")
         _make(file, fs_type, size)
-    loop = loop_devices.attach(file)
-    try:
-        mounts.mount(loop.path, root, fs_type, OPTIONS[fs_type])
-    except OSError as error:
-        raise FailedPrecondition(f"{file} can't be mounted as {fs_type}: {error}; it was not touched") from error
-    loop_devices.set_autoclear(loop.path)
+    with loop_devices.borrowed(file) as loop:
+        try:
+            mounts.mount(loop.path, root, fs_type, OPTIONS[fs_type])
+        except OSError as error:
+            raise FailedPrecondition(f"{file} can't be mounted as {fs_type}: {error}; it was not touched") from error
+        loop_devices.set_autoclear(loop.path)  # for a device that was attached before
     log.info("file system of the pool mounted", root=str(root), type=fs_type)
 
 

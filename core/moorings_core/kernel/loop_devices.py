@@ -11,12 +11,12 @@ import os
 import struct
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from itertools import islice
 from pathlib import Path
 
-from . import filesystems
+from . import block_devices, filesystems
 
 LOOP_SET_CAPACITY, LOOP_CLR_FD, LOOP_GET_STATUS64, LOOP_CONFIGURE = 0x4C07, 0x4C01, 0x4C05, 0x4C0A
 LOOP_CTL_ADD, LOOP_CTL_GET_FREE, LOOP_SET_STATUS64 = 0x4C80, 0x4C82, 0x4C04
@@ -76,19 +76,24 @@ def _look(path: str, name: str) -> Loop | None:
 
 
 def _may_have(path: str, name: str) -> bool:
+    file = backing_path(path)
+    return bool(file) and (not name or file.endswith(f"/{name}"))
+
+
+def backing_path(path: str) -> str:
+    """Return the path of a device's file in the mount namespace that attached it; "" for a free device."""
     try:
-        descriptor = os.open(f"/sys/block/{os.path.basename(path)}/loop/backing_file", os.O_RDONLY | os.O_CLOEXEC)
-    except FileNotFoundError:  # not attached
-        return False
-    try:
-        file = os.fsdecode(os.read(descriptor, MAX_BACKING_NAME)).strip()
+        with filesystems.opened(f"/sys/block/{os.path.basename(path)}/loop/backing_file") as descriptor:
+            return os.fsdecode(os.read(descriptor, MAX_BACKING_NAME)).strip().removesuffix(" (deleted)")
     except OSError as error:
-        if error.errno != errno.ENODEV:  # detached meanwhile
+        if error.errno not in (errno.ENOENT, errno.ENODEV):  # ENODEV: detached meanwhile
             raise
-        return False
-    finally:
-        os.close(descriptor)
-    return not name or file.removesuffix(" (deleted)").endswith(f"/{name}")
+        return ""
+
+
+def of_number(number: int) -> Loop | None:
+    """Return the attached device with a number as stat(2) has it; None for any other."""
+    return _status(str(block_devices.of_number(number))) if os.major(number) == MAJOR else None
 
 
 def attach(
@@ -101,18 +106,40 @@ def attach(
     blocks on XFS and 512 for the same file before: a file system would fit one and not the other. name: see `find`.
     discard: take no device that `refuse_discard` was called for.
     """
-    backing = identity(file)
-    known = find(backing, name)
+    known = find(identity(file), name)
     if known is not None:
         return known
-    descriptor = filesystems.open_unstamped(file, os.O_RDONLY if read_only else os.O_RDWR)
+    flags = (READ_ONLY if read_only else 0) | (DIRECT_IO if direct_io else 0)
+    with _new_device(file, flags, block_size, discard=discard) as loop:
+        return loop
+
+
+@contextmanager
+def borrowed(file: Path, *, block_size: int = 0) -> Iterator[Loop]:
+    """Yield the device of a file. A new one goes with the block, also if the process is killed, or with a mount that was made in it."""
+    known = find(identity(file), file.name)
+    with ExitStack() as stack:
+        if known is not None:
+            with suppress(OSError):  # detached meanwhile
+                stack.enter_context(_opened(known.path))
+        if known is None or _status(known.path) != known:
+            known = stack.enter_context(_new_device(file, DIRECT_IO | AUTOCLEAR, block_size, discard=False))
+        yield known
+
+
+@contextmanager
+def _new_device(file: str | Path, flags: int, block_size: int, *, discard: bool) -> Iterator[Loop]:
+    """Attach a free device, and keep it open during the block."""
+    backing = identity(file)
+    descriptor = filesystems.open_unstamped(file, os.O_RDONLY if flags & READ_ONLY else os.O_RDWR)
     try:
-        flags = (READ_ONLY if read_only else 0) | (DIRECT_IO if direct_io else 0)
         for number in islice(_free_numbers(discard), ATTACH_TRIES):
             path = _node(number)
-            if _configure(path, descriptor, flags, block_size):
-                _last[backing] = path
-                return Loop(path, backing)
+            with _opened(path) as device:
+                if _configure(device, descriptor, flags, block_size):
+                    _last[backing] = path
+                    yield Loop(path, backing)
+                    return
     finally:
         os.close(descriptor)
     raise OSError(errno.EBUSY, "no free loop device", str(file))
@@ -126,17 +153,22 @@ def detach(backing: tuple[int, int], name: str = "") -> bool:
     known = find(backing, name)
     if known is None:
         return True
-    with _opened(known.path) as device:
-        try:
-            fcntl.ioctl(device, LOOP_CLR_FD, 0)
-        except OSError as error:
-            if error.errno not in (errno.ENXIO, errno.EBUSY):
-                raise
+    detach_device(known.path)
     _last.pop(backing, None)
     end = time.monotonic() + LOOK_SECONDS
     while (held := _look(known.path, name) == known) and time.monotonic() < end and not _is_mounted(known.path):
         time.sleep(POLL_SECONDS)
     return not held
+
+
+def detach_device(path: str) -> None:
+    """Detach a device now, or with its last user."""
+    try:
+        with _opened(path) as device:
+            fcntl.ioctl(device, LOOP_CLR_FD, 0)
+    except OSError as error:
+        if error.errno not in (errno.ENXIO, errno.EBUSY):
+            raise
 
 
 def _is_mounted(path: str) -> bool:
@@ -224,19 +256,18 @@ def _node(number: int) -> str:
     return path
 
 
-def _configure(path: str, descriptor: int, flags: int, block_size: int) -> bool:
+def _configure(device: int, descriptor: int, flags: int, block_size: int) -> bool:
     """Attach; return False when another process took the number first."""
     info = _INFO.pack(0, 0, 0, 0, 0, 0, 0, 0, flags, b"", b"", b"", 0, 0)
     argument = _CONFIG_HEAD.pack(descriptor, block_size) + info + _CONFIG_TAIL
-    with _opened(path) as device:
-        try:
-            fcntl.ioctl(device, LOOP_CONFIGURE, argument)
-        except OSError as error:
-            if error.errno == errno.EBUSY:
-                return False
-            if error.errno == errno.EINVAL and flags & DIRECT_IO:
-                return _configure(path, descriptor, flags & ~DIRECT_IO, block_size)
-            raise
+    try:
+        fcntl.ioctl(device, LOOP_CONFIGURE, argument)
+    except OSError as error:
+        if error.errno == errno.EBUSY:
+            return False
+        if error.errno == errno.EINVAL and flags & DIRECT_IO:
+            return _configure(device, descriptor, flags & ~DIRECT_IO, block_size)
+        raise
     return True
 
 
@@ -246,6 +277,8 @@ def _status(path: str) -> Loop | None:
             raw = fcntl.ioctl(device, LOOP_GET_STATUS64, bytes(_INFO.size))
     except OSError as error:
         if error.errno in (errno.ENXIO, errno.ENOENT):  # detached between the listing and now
+            return None
+        if error.errno == errno.EIO:  # its file is on a failed file system, which must not stop the search for others
             return None
         raise
     fields = _INFO.unpack(raw)
