@@ -11,6 +11,7 @@ from moorings_core.ports.simulation import CUT_OFF
 from moorings_core.ports.topology import SWITCH_LABEL
 
 from . import layout as layouts
+from .disks import mounting
 from .layout import Layout, State
 from .node import node_overrides, node_processes
 from .node.node_files import NodePlan
@@ -86,11 +87,12 @@ def has_ipv6(config: ClusterConfig) -> bool:
 
 
 def find_lab(name: str) -> Lab:
-    """Return a lab. Raises NoSuchLab."""
+    """Return a lab, with its nodes' files in place also after a reboot of the machine. Raises NoSuchLab."""
     state = layouts.load(name)
     if state is None:
         raise no_such_lab(name)
     layout = Layout(state.name, state.number)
+    mounting.mount_all(layout)
     return Lab(layout, state, node_overrides.apply(layout, load_text(layout.cluster_file.read_text(), str(layout.cluster_file))))
 
 

@@ -109,6 +109,10 @@ class Layout:
         """Return a node's own directory, which outlives its power."""
         return self.root / "nodes" / node
 
+    def disk_directory(self, node: str) -> Path:
+        """Return where a node with a disk has its image, and the files that must be usable when that fails."""
+        return self.root / "disks" / node
+
     def registries(self, node: str) -> Path:
         """Return the directory that says where the images of which registry come from, as containerd's hosts.toml do."""
         return self.node_root(node) / "registries"

@@ -77,6 +77,7 @@ def node() -> None:
 @LAB_OPTION
 @click.option("--cpu", type=click.FloatRange(0.05), help="CPU cores; default: all")
 @click.option("--memory", default="", help="memory, such as 1Gi; default: all")
+@click.option("--disk", default="", help="in a lab: a disk of its own, such as 2Gi; default: none")
 @click.option("--label", "labels", multiple=True, metavar="NAME=VALUE", help="label of the Node; may be repeated")
 @CLOUD
 @DATA
@@ -92,8 +93,10 @@ def add(
     data: Path,
     zone: str,
     wait: float,
+    disk: str = "",
 ) -> None:
     """Add a node to a running lab, or with --cloud to a cluster on hosts. Example: moorings node add --cpu 2 --memory 1Gi"""
+    from moorings_core.config import lab_disk
     from moorings_core.ports.cluster import LabNode
     from moorings_core.values.quantity import to_int
 
@@ -103,6 +106,12 @@ def add(
         most = to_int(memory) if memory else 0
     except ValueError as error:
         raise click.UsageError(f"--memory {memory}: expected an amount such as 512Mi or 1Gi") from error
+    if disk and cloud:
+        raise click.UsageError("--disk is for labs: give it or --cloud, not both")
+    try:
+        disk_size = lab_disk.parse_size(disk) if disk else 0
+    except ValueError as error:
+        raise click.UsageError(f"--disk {disk}: {error}") from error
     pairs = {key: value for key, _, value in (label.partition("=") for label in labels)}
     if cloud:
         from moorings_core.operations.nodes import cloud_nodes
@@ -111,7 +120,7 @@ def add(
             raise click.UsageError(f"--cpu {cpu:g}: a machine has whole CPUs")
         click.echo(asyncio.run(cloud_nodes.add(data, cloud_nodes.Wanted(node_name, int(cpu or 0), most, zone, pairs), wait)))
         return
-    _labs().add_node(name, LabNode(node_name, cpu=cpu or 0, memory=most, labels=pairs), wait)
+    _labs().add_node(name, LabNode(node_name, cpu=cpu or 0, memory=most, labels=pairs, disk=disk_size), wait)
 
 
 @node.command()

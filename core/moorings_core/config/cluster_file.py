@@ -40,7 +40,7 @@ from moorings_core.ports.feature_gates import FEATURE_GATES
 from moorings_core.ports.simulation import SimulatedGroup
 from moorings_core.values.quantity import to_int
 
-from . import lab_manifests, lab_network, lab_topology, published_ports, simulation_section, topology_checks
+from . import lab_disk, lab_manifests, lab_network, lab_topology, published_ports, simulation_section, topology_checks
 from .backends import UnknownBackend, installed
 from .errors import ConfigError
 from .kubelet_section import for_lab, kubelet
@@ -189,6 +189,13 @@ def _memory(cursor: Cursor) -> int:
         raise cursor.fail("expected an amount of memory such as 512Mi or 1Gi") from error
 
 
+def _disk(cursor: Cursor) -> int:
+    try:
+        return lab_disk.parse_size(str(cursor.value()))
+    except ValueError as error:
+        raise cursor.fail(str(error)) from error
+
+
 def _port_range(cursor: Cursor) -> tuple[int, int]:
     low, dash, high = str(cursor.value()).partition("-")
     if not (dash and low.isdigit() and high.isdigit() and 0 < int(low) <= int(high) < 65536):
@@ -260,6 +267,7 @@ def _lab(nodes: Mapping[str, Any] | None = None, **others: Any) -> LabConfig:
 
 with_schema(_mtu, {"anyOf": [{"const": "auto"}, {"type": "integer", "minimum": 576, "maximum": 65535}]})
 with_schema(_memory, {"type": ["string", "integer"], "examples": ["512Mi", "2Gi"]})
+with_schema(_disk, {"type": ["string", "integer"], "examples": ["2Gi"]})
 with_schema(_port_range, {"type": "string", "pattern": "^[0-9]+-[0-9]+$"})
 with_schema(_metadata, {"type": ["object", "null"], "properties": {"name": schema_of(name)}, "additionalProperties": False})
 _LAB_NODE: dict[str, tuple[str, Parser[Any]]] = {
@@ -270,6 +278,7 @@ _LAB_NODE: dict[str, tuple[str, Parser[Any]]] = {
     "cpu": ("cpu", number(0.05)),
     "memory": ("memory", _memory),
     **lab_topology.NODE_FIELDS,
+    "disk": ("disk", _disk),
     "labels": ("labels", labels),
     "ports": ("ports", list_of(_published)),
 }

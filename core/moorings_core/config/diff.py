@@ -15,7 +15,7 @@ from .passwords import FIELD as PASSWORD
 
 WORDS = {"cidrs": "CIDRs", "id": "ID", "gc": "GC"}
 """Parts of names that are not written as other words are"""
-DERIVED, AMOUNTS, NAMED = ("timing",), ("memory", "max_size", "container_log_max_size"), ("storage", "addons", "nodes")
+DERIVED, AMOUNTS, NAMED = ("timing",), ("memory", "disk", "max_size", "container_log_max_size"), ("storage", "addons", "nodes")
 
 
 class Change(NamedTuple):

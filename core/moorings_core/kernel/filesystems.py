@@ -16,6 +16,8 @@ from pathlib import Path
 
 FIFREEZE, FITHAW, FICLONE = 0xC0045877, 0xC0045878, 0x40049409
 FITRIM = 0xC0185879
+SHUTDOWN = 0x8004587D
+NO_LOG_FLUSH = 2
 XFS_GEOMETRY_V1, XFS_GROW_DATA = 0x80705864, 0x4010586E
 BTRFS_RESIZE, BTRFS_NAME_BYTES = 0x50009403, 4088
 EXT4_RESIZE = 0x40086610
@@ -144,6 +146,14 @@ def sync(path: str | Path) -> None:
     with opened(path) as descriptor:
         if _libc.syncfs(descriptor) != 0:
             raise OSError(ctypes.get_errno(), "syncfs", str(path))
+
+
+def shut_down(descriptor: int) -> None:
+    """Stop the whole file system of a descriptor without writing anything out; all I/O fails until it is mounted anew.
+
+    Source: ioctl_xfs_goingdown(2); ext4 has the same request.
+    """
+    fcntl.ioctl(descriptor, SHUTDOWN, struct.pack("=I", NO_LOG_FLUSH))
 
 
 def trim(mount_point: str | Path) -> None:

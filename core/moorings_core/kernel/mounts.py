@@ -6,6 +6,7 @@ Calls block while file systems are read: run them in a thread. Source: mount(2),
 from __future__ import annotations
 
 import ctypes
+import errno
 import os
 import re
 from collections.abc import Sequence
@@ -50,6 +51,8 @@ _MOVE_MOUNT = 429
 _AT_FDCWD = -100
 _CLONE_TREE = 0x8001
 """OPEN_TREE_CLONE | AT_RECURSIVE"""
+_CLONE_DESCRIPTOR = 0x1001
+"""OPEN_TREE_CLONE | AT_EMPTY_PATH"""
 _FROM_DESCRIPTOR = 4
 """MOVE_MOUNT_F_EMPTY_PATH"""
 _CLONE_FS = 0x200
@@ -166,25 +169,41 @@ def bind(source: str | Path, target: str | Path, *, read_only: bool = False, rec
 
 def bind_from(namespace: str, path: Path) -> None:
     """Mount at a path what another mount namespace has at and below it. Raises OSError."""
-
-    def checked(result: int) -> int:
-        if result < 0:
-            raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()), str(path))
-        return result
-
-    def clone() -> int:
-        checked(_libc.unshare(_CLONE_FS))  # setns(2) refuses a thread that shares its root with others
-        with open(namespace, "rb") as file:
-            checked(_libc.setns(file.fileno(), 0))
-        return checked(_libc.syscall(_OPEN_TREE, _AT_FDCWD, os.fsencode(path), _CLONE_TREE | os.O_CLOEXEC))
-
-    with ThreadPoolExecutor(1, "mntns") as thread:
-        tree = thread.submit(clone).result()
+    tree = _open_tree(namespace, _AT_FDCWD, str(path), _CLONE_TREE)
     try:
-        checked(_libc.syscall(_MOVE_MOUNT, tree, b"", _AT_FDCWD, os.fsencode(path), _FROM_DESCRIPTOR))
+        _checked(_libc.syscall(_MOVE_MOUNT, tree, b"", _AT_FDCWD, os.fsencode(path), _FROM_DESCRIPTOR), str(path))
     finally:
         os.close(tree)
     set_propagation(path, MountFlag.SLAVE | MountFlag.RECURSIVE)  # else an unmount here would reach the other namespace
+
+
+def clone(process: int, original: Mount) -> int:
+    """Return an O_PATH descriptor of a copy of a process' mount, in no namespace. Raises OSError if its path leads elsewhere by now."""
+    descriptor = os.open(f"/proc/{process}/root{original.path}", os.O_PATH | os.O_CLOEXEC)
+    try:
+        # Ids are reused, but not while the mount is open.
+        if _mount_id(f"/proc/self/fd/{descriptor}") != original.id or original not in mount_table(str(process)):
+            raise OSError(errno.ESTALE, f"no longer a mount of {original.source}", original.path)
+        return _open_tree(f"/proc/{process}/ns/mnt", descriptor, "", _CLONE_DESCRIPTOR)
+    finally:
+        os.close(descriptor)
+
+
+def _open_tree(namespace: str, directory: int, path: str, flags: int) -> int:
+    def inside() -> int:
+        _checked(_libc.unshare(_CLONE_FS), path)  # setns(2) refuses a thread that shares its root with others
+        with open(namespace, "rb") as file:
+            _checked(_libc.setns(file.fileno(), 0), path)
+        return _checked(_libc.syscall(_OPEN_TREE, directory, os.fsencode(path), flags | os.O_CLOEXEC), path)
+
+    with ThreadPoolExecutor(1, "mntns") as thread:
+        return thread.submit(inside).result()
+
+
+def _checked(result: int, path: str) -> int:
+    if result < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()), path)
+    return result
 
 
 def remount_bind(target: str | Path, options: Sequence[str]) -> None:

@@ -284,6 +284,8 @@ class LabNode:
     """those of eth0, eth1 and so on"""
     link: LinkProperties = field(default_factory=LinkProperties)
     """of eth0"""
+    disk: int = 0
+    """bytes of its own disk; 0: its directory is on the machine's file system"""
 
 
 @dataclass(frozen=True, slots=True)

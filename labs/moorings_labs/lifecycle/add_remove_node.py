@@ -15,6 +15,8 @@ from moorings_core.operations.nodes import node_removal
 from moorings_core.operations.nodes.node_names import check_node, next_name
 from moorings_core.ports.cluster import LabNode
 from moorings_core.terminal.progress import say, step
+from moorings_labs.disks import mounting, power
+from moorings_labs.disks.disk import Disk
 from moorings_labs.egress import control as egress
 from moorings_labs.host import volume_loops
 from moorings_labs.image import golden_image
@@ -74,7 +76,7 @@ async def remove(name: str, node: str, timeout: float, *, force: bool = False, d
         if len([n for n in lab.config.lab.nodes if "node" in n.roles]) == 1 and not force:
             raise LabError(f"{node} is the last node that pods of lab {name} can run on: --force removes it nevertheless")
         need_server(lab)
-        removal.require_no_mounts([plan.root.resolve(), lab.layout.node_run(node)])
+        removal.require_no_mounts([plan.root.resolve(), lab.layout.node_run(node)], [Disk(lab.layout, node)])
         client = HttpClient.from_kubeconfig(lab.layout.kubeconfig)
         try:
             if dry_run:
@@ -87,6 +89,7 @@ async def remove(name: str, node: str, timeout: float, *, force: bool = False, d
             for loss in losses:
                 say(f"  {loss}")
             with step(f"removing {node}"):
+                await power.cut(Disk(lab.layout, node))
                 await node_processes.power_off(lab.layout, node)  # first: an agent that starts registers the Node again
                 await node_removal.delete_node(client, node, timeout)
                 await _leave(lab, node)
@@ -97,6 +100,7 @@ async def remove(name: str, node: str, timeout: float, *, force: bool = False, d
 async def _join(lab: Lab, node: str, timeout: float) -> None:
     plan = lab.plan(node)
     with step(f"making {node}"):
+        await lab_lifecycle.provide_disk(plan)
         await network.make(lab.layout, lab.state, {node}, six=has_ipv6(lab.config))
         await egress.resume(lab, timeout)
         await asyncio.to_thread(certificates.make, lab.layout, lab.state, lab.config)
@@ -113,6 +117,7 @@ async def _leave(lab: Lab, node: str) -> None:
     await node_processes.power_off(layout, node)
     await network.remove_port(layout, dict(lab.state.nodes)[node])
     await network.remove_namespaces(layout.namespace(node))
+    await asyncio.to_thread(mounting.remove, Disk(layout, node))
     await asyncio.to_thread(volume_loops.release, root)
     for directory in (root, layout.node_run(node), layout.pki / node):
         if directory.exists():

@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from moorings_core.moved_modules import names_moved_to
+from moorings_labs.disks.disk import Disk
 from moorings_labs.host import snapshotter
 from moorings_labs.image import host_images, image_archive
 from moorings_labs.lab import Lab, LabError, LabTimeout
@@ -57,6 +58,7 @@ async def _import(plan: NodePlan, archive: Path) -> None:
             raise LabTimeout(f"node {plan.node.name}: importing {archive.name} did not end within {bound:.0f}s") from None
     if done.returncode != 0:
         raise LabError(f"node {plan.node.name}: importing {archive.name} failed: {done.stderr.decode(errors='replace').strip()}")
+    await asyncio.to_thread(Disk(plan.layout, plan.node.name).sync)  # containerd does not sync the layers that it unpacks
 
 
 __getattr__ = names_moved_to("moorings_labs.cli.image_arguments")

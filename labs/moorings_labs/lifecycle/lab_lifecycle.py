@@ -26,6 +26,8 @@ from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.terminal.progress import say, step
 from moorings_labs import layout as layouts
 from moorings_labs.access import api_port, kubeconfig_contexts, port_publishing, reachability
+from moorings_labs.disks import mounting, power
+from moorings_labs.disks.disk import Disk, disks_of
 from moorings_labs.egress import control as egress
 from moorings_labs.egress import settings as egress_settings
 from moorings_labs.egress.mode import is_forced_closed
@@ -91,6 +93,7 @@ async def up(
         changed = replace(lab, config=node_overrides.apply(lab.layout, config))
         port_publishing.probe(lab.layout, port_publishing.ports_of_lab(lab.layout, changed.config.lab.nodes, publish))
         port_publishing.save(lab.layout, publish)
+        await asyncio.gather(*(provide_disk(plan) for plan in lab.plans if plan.node.disk))
         with step("network"):
             await network.make(lab.layout, lab.state, dict(lab.state.nodes), six=has_ipv6(config))
             reachability.require_route(lab)
@@ -159,9 +162,11 @@ async def down(name: str, *, dry_run: bool = False) -> None:
             say(f"the context {kubeconfig_contexts.name_of(name)} stays in {path}: {problem}")
         groups = [path.name for parent in cgroups.directories(layout.cgroup) for path in parent.glob("*") if path.is_dir()]
         nodes = {*dict(state.nodes), *groups, port_publishing.FORWARDER, DAEMON}
+        await asyncio.gather(*(power.cut(disk, len(nodes)) for disk in disks_of(layout)))
         await asyncio.gather(*(node_processes.kill(layout, node, len(nodes)) for node in nodes))
         await asyncio.to_thread(Shaper(layout.run).stop)
         await network.remove(layout, state)
+        await asyncio.gather(*(asyncio.to_thread(mounting.remove, disk) for disk in disks_of(layout)))
         await asyncio.gather(*(asyncio.to_thread(volume_loops.release, node_root) for node_root in layout.root.glob("nodes/*")))
         await asyncio.gather(asyncio.to_thread(removal.remove_disks, layout), asyncio.to_thread(cgroups.remove, layout.cgroup, *nodes))
         removal.require_released(layout, state)
@@ -169,12 +174,19 @@ async def down(name: str, *, dry_run: bool = False) -> None:
 
 
 async def power_off(lab: Lab, node: str) -> None:
-    """Power a node off abruptly: its processes are killed and its network state is lost; its disk is kept. Raises LabError."""
+    """Power a node off abruptly: it loses its processes, its network state, and unsynced data on a disk of its own. Raises LabError."""
     plan = lab.plan(node)
     with locked(lab.state.name):
+        await power.cut(Disk(lab.layout, plan.node.name))
         await node_processes.power_off(lab.layout, plan.node.name)
         await network.remove_port(lab.layout, plan.address)  # connections that can't be closed keep the namespace for minutes
         await network.remove_namespaces(lab.layout.namespace(plan.node.name))
+        await provide_disk(plan)
+
+
+async def provide_disk(plan: NodePlan) -> None:
+    """Make or mount the disk of a node that has one. Raises DiskError."""
+    await asyncio.to_thread(mounting.provide, Disk(plan.layout, plan.node.name), plan.node.disk)
 
 
 async def shut_down(lab: Lab, node: str, timeout: float) -> None:
@@ -188,6 +200,7 @@ async def shut_down(lab: Lab, node: str, timeout: float) -> None:
                     await asyncio.sleep(POLL_SECONDS)
         except TimeoutError:
             raise LabTimeout(f"{name} is still ending its pods after {timeout:g}s. Next: moorings node poweroff {name}") from None
+    await asyncio.to_thread(power.write_out, Disk(lab.layout, name))
     await power_off(lab, node)
 
 
@@ -197,6 +210,7 @@ async def start(lab: Lab, node: str, timeout: float) -> None:
     if not plan.is_server:
         need_server(lab)
     with locked(lab.state.name):
+        await provide_disk(plan)
         await network.make(lab.layout, lab.state, {node}, six=has_ipv6(lab.config))
         await egress.resume(lab, timeout)
         await asyncio.to_thread(node_namespaces.start, plan)
@@ -307,3 +321,5 @@ def _make_disk(plan: NodePlan, prepared: Path) -> None:
     if plan.is_node:
         plan.root.mkdir(parents=True, exist_ok=True)
         golden_image.copy(prepared, plan.root / "containerd")
+    if plan.node.disk and not node_processes.pid_of(plan.layout, plan.node.name):
+        Disk(plan.layout, plan.node.name).sync()

@@ -13,6 +13,7 @@ from pathlib import Path
 
 from moorings_core.kernel.mounts import mount_table
 from moorings_core.ports.errors import MooringsError
+from moorings_labs.disks.disk import Disk, disks_of
 from moorings_labs.host import cgroups, leak_check
 from moorings_labs.lab import LabError
 from moorings_labs.layout import Layout, NameTaken, State, has_own_directory
@@ -45,7 +46,7 @@ def check(layout: Layout) -> None:
     if has_own_directory(layout.name) and root.is_symlink():
         raise NotRemoved(f"{root} is a link to {root.readlink()}: a lab is removed only from where it was made; put the directory back")
     real = root.resolve()
-    require_no_mounts([layout.run, *([real] if has_own_directory(layout.name) else _own(layout))])
+    require_no_mounts([layout.run, *([real] if has_own_directory(layout.name) else _own(layout))], disks_of(layout))
     other = leak_check.labs_under_other_roots().get(layout.id)
     if other is not None and not other.samefile(root):
         raise NotRemoved(f"a running lab in {other} has the same id, and would lose its processes and links: take that one down first")
@@ -65,10 +66,11 @@ def require_released(layout: Layout, state: State) -> None:
         raise LabError(f"lab {state.name} is partly removed: {left[0]} is still in use. Free it, then run `moorings down {state.name}`")
 
 
-def require_no_mounts(below: Sequence[Path]) -> None:
-    """Raise NotRemoved if something is mounted in directories that are to be deleted."""
+def require_no_mounts(below: Sequence[Path], disks: Sequence[Disk] = ()) -> None:
+    """Raise NotRemoved if something but nodes' own disks is mounted in directories that are to be deleted."""
+    own = {(str(disk.mount_point.resolve()), loop.path) for disk in disks if (loop := disk.loop())}
     for mount in mount_table():
-        if any(Path(mount.path).is_relative_to(place) for place in below):
+        if (mount.path, mount.source) not in own and any(Path(mount.path).is_relative_to(place) for place in below):
             raise NotRemoved(f"{mount.path} is a mount of {mount.source} in the lab's directory: first `umount {mount.path}`")
 
 

@@ -124,7 +124,8 @@ async def kill(layout: Layout, node: str, together: int = 1) -> None:
 
 
 def _pid_file(layout: Layout, node: str) -> Path:
-    return layout.node_root(node) / "pid"
+    beside_disk = layout.disk_directory(node)
+    return (beside_disk if beside_disk.exists() else layout.node_root(node)) / "pid"
 
 
 def _start_time(pid: int) -> str:

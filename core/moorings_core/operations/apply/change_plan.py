@@ -61,6 +61,7 @@ FIXED = (
     (r"lab\.subnet", "nodes have their addresses from it"),
     (r"lab\.profile", "all nodes' leases and timers follow it"),
     (r"lab\.nodes\[[^]]+\]\.roles", "the store is on the server's disk"),
+    (r"lab\.nodes\[[^]]+\]\.disk", "a node keeps the disk that it was made with"),
 )
 """Why fields can't change"""
 RESTARTS = {ApplyMethod.SERVER: OF_SERVERS, ApplyMethod.AGENTS: OF_AGENTS}
@@ -143,7 +144,7 @@ def _of_node(change: Change, lab: str) -> PlannedChange:
     node = node_of(change)
     verb = "remove" if change.new is None else "add"
     wanted = change.new or {}
-    options = [f"--{field} {wanted[field]}" for field in ("cpu", "memory") if wanted.get(field) not in (None, 0, "0")]
+    options = [f"--{field} {wanted[field]}" for field in ("cpu", "memory", "disk") if wanted.get(field) not in (None, 0, "0")]
     options += [f"--label {key}={value}" for key, value in (wanted.get("labels") or {}).items()]
     return PlannedChange(change, ApplyMethod.NEVER, f"first `{' '.join(['moorings node', verb, f'{lab}/{node}', *options])}`")
 
