@@ -6,24 +6,18 @@ Source: perf_event_open(2); include/trace/events/block.h; Documentation/block/st
 
 from __future__ import annotations
 
-import ctypes
 import errno
-import fcntl
 import mmap
 import os
-import platform
-import re
 import struct
 import threading
 from contextlib import ExitStack
 from pathlib import Path
 
-from .beneath import detached_mount
+from . import tracepoints
 from .block_devices import SECTOR
 
-PERF_EVENT_OPEN = {"x86_64": 298, "aarch64": 241, "riscv64": 241}
-TRACEPOINT, SAMPLE_RAW, DISABLED, FD_CLOEXEC, RECORD_SAMPLE = 2, 1 << 10, 1, 8, 9
-ENABLE, SET_FILTER = 0x2400, 0x40082406
+RECORD_SAMPLE = 9
 HEAD, TAIL, RAW = 1024, 1032, 12
 """Offsets: of data_head and data_tail in a ring's first page, and of a tracepoint's fields in a sample"""
 WRITTEN, DISCARDED = 6, 13
@@ -32,7 +26,6 @@ RING_BYTES, DRAIN_SECONDS = 1 << 20, 0.02
 """A ring holds 13,000 events, so that one processor may complete 600,000 writes a second"""
 MAX_RANGES = 4_000_000
 """Between two calls of `take`; with more the writes count as unknown"""
-_libc = ctypes.CDLL(None, use_errno=True)
 _HEADER = struct.Struct("=I2xH")
 
 
@@ -43,14 +36,16 @@ class WriteTrace:
         self._disk, self._first = _whole_disk(device)
         if (self._disk / "queue/iostats").read_text().strip() != "1":
             raise OSError(errno.EOPNOTSUPP, "the device counts no requests (queue/iostats)", str(self._disk))
-        number, self._sector_at, self._count_at = _tracepoint("block_rq_complete" if (self._disk / "mq").exists() else "block_bio_complete")
+        tracepoint = tracepoints.find("block/block_rq_complete" if (self._disk / "mq").exists() else "block/block_bio_complete")
+        self._sector_at = tracepoint.offsets["sector"]
+        self._count_at = tracepoint.offsets["nr_sector"]
         major, minor = map(int, (self._disk / "dev").read_text().split(":"))
         wanted = f'dev == {major << 20 | minor} && nr_sector > 0 && !(rwbs ~ "R*")'
         self._ranges: list[tuple[int, int]] = []
         self._sectors, self._has_overflowed = 0, False
         self._lock, self._closing = threading.Lock(), threading.Event()
         with ExitStack() as held:
-            self._rings = [_ring(held, number, processor, wanted) for processor in _processors()]
+            self._rings = [_ring(held, tracepoint, processor, wanted) for processor in tracepoints.processors()]
             self._counted = self._counters()
             self._held = held.pop_all()
         self._thread = threading.Thread(target=self._follow, name="block trace", daemon=True)
@@ -105,33 +100,10 @@ def _whole_disk(device: int) -> tuple[Path, int]:
     return (own.parent, int((own / "start").read_text())) if (own / "partition").exists() else (own, 0)
 
 
-def _tracepoint(name: str) -> tuple[int, int, int]:
-    """Return the id of a tracepoint, and the offsets of its fields sector and nr_sector."""
-    root = detached_mount("tracefs")
-    try:
-        text = Path(f"/proc/self/fd/{root}/events/block/{name}/format").read_text()
-    finally:
-        os.close(root)
-    offsets = {field: int(offset) for field, offset in re.findall(r"(\w+);\s+offset:(\d+);", text)}
-    return int(re.findall(r"^ID: (\d+)", text, re.MULTILINE)[0]), offsets["sector"], offsets["nr_sector"]
-
-
-def _processors() -> list[int]:
-    spans = [part.split("-") for part in Path("/sys/devices/system/cpu/online").read_text().strip().split(",")]
-    return [number for span in spans for number in range(int(span[0]), int(span[-1]) + 1)]
-
-
-def _ring(held: ExitStack, tracepoint: int, processor: int, wanted: str) -> mmap.mmap:
-    if platform.machine() not in PERF_EVENT_OPEN:
-        raise OSError(errno.ENOSYS, f"perf_event_open is not known on {platform.machine()}")
-    attributes = ctypes.create_string_buffer(struct.pack("=IIQQQQQ", TRACEPOINT, 128, tracepoint, 1, SAMPLE_RAW, 0, DISABLED), 128)
-    event = _libc.syscall(PERF_EVENT_OPEN[platform.machine()], attributes, -1, processor, -1, ctypes.c_ulong(FD_CLOEXEC))
-    if event < 0:
-        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()), "perf_event_open")
-    held.callback(os.close, event)
+def _ring(held: ExitStack, tracepoint: tracepoints.Tracepoint, processor: int, wanted: str) -> mmap.mmap:
+    event = held.enter_context(tracepoints.event(tracepoint, processor, samples=True))
     ring = held.enter_context(mmap.mmap(event, mmap.PAGESIZE + RING_BYTES))
-    fcntl.ioctl(event, SET_FILTER, wanted.encode() + b"\0")
-    fcntl.ioctl(event, ENABLE, 0)
+    tracepoints.enable(event, wanted)
     return ring
 
 

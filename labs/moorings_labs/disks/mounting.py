@@ -126,7 +126,5 @@ def _release(disk: Disk) -> None:
     deadline = time.monotonic() + RELEASE_SECONDS
     while loop := disk.loop():
         if time.monotonic() > deadline:
-            raise DiskError(
-                f"the disk of {disk.node} is still in use: end what `fuser -vm {loop.path}` lists, and try again"
-            )
+            raise DiskError(f"the disk of {disk.node} is still in use: end what `fuser -vm {loop.path}` lists, and try again")
         time.sleep(POLL_SECONDS)

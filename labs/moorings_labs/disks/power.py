@@ -9,11 +9,12 @@ from moorings_labs.node import node_processes
 
 from . import throttle, volumes
 from .disk import Disk
+from .watcher import Watcher
 
 
 def write_out(disk: Disk) -> None:
     """Sync a node's volumes and its disk, as an orderly shutdown does. One that has failed does not prevent that."""
-    for mount in volumes.mounted(disk).values():
+    for mount in volumes.mounted(disk):
         with suppress(OSError), volumes.opened(disk, mount) as descriptor:
             filesystems.sync(f"/proc/self/fd/{descriptor}")
     with suppress(OSError):
@@ -33,7 +34,7 @@ async def cut(disk: Disk, together: int = 1) -> None:
         with suppress(FileNotFoundError, ProcessLookupError):  # it has just died
             stack.enter_context(filesystems.opened(f"/proc/{first}/ns/mnt"))
         volume_roots = []
-        for mount in volumes.mounted(disk).values():
+        for mount in volumes.mounted(disk):
             with suppress(OSError):  # unmounted meanwhile, or failed
                 volume_roots.append(stack.enter_context(volumes.opened(disk, mount)))
         node_processes.send(first)
@@ -45,3 +46,5 @@ async def cut(disk: Disk, together: int = 1) -> None:
         await node_processes.kill(disk.layout, disk.node, together)
         filesystems.shut_down(root)
         volumes.detach(disk)
+    for fills in (False, True):
+        await Watcher(disk, fills).stop()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import os
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
@@ -42,14 +43,14 @@ def detach(disk: Disk) -> None:
             loop_devices.detach_device(path)
 
 
-def mounted(disk: Disk) -> dict[str, Mount]:
+def mounted(disk: Disk) -> list[Mount]:
     """Return the oldest mount of each device in the node; none if that is off."""
     paths = devices(disk)
     try:
         table = mounts.mount_table(str(node_processes.first_process(disk.layout, disk.node)))
     except OSError:
-        return {}
-    return {mount.source: mount for mount in reversed(table) if mount.source in paths and mount.root == "/"}
+        return []
+    return list({mount.source: mount for mount in reversed(table) if mount.source in paths and mount.root == "/"}.values())
 
 
 @contextmanager
@@ -61,6 +62,16 @@ def opened(disk: Disk, mount: Mount) -> Iterator[int]:
             yield descriptor
     finally:
         os.close(tree)
+
+
+def has_failed(disk: Disk, mount: Mount) -> bool:
+    """Whether the file system of one of `mounted` has given up after an error, and needs to be mounted anew."""
+    try:
+        with opened(disk, mount) as root, filesystems.opened(f"/proc/self/fd/{root}", os.O_TMPFILE | os.O_WRONLY) as file:
+            os.fsync(file)
+    except OSError as error:
+        return error.errno == errno.EIO or (error.errno == errno.EROFS and not mount.read_only)
+    return False
 
 
 def _is_on(disk: Disk, disk_number: int, path: str) -> bool:

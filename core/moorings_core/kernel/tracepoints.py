@@ -1,0 +1,86 @@
+"""The kernel's tracepoints as perf events, which end with the process. Source: perf_event_open(2); Documentation/trace/events.rst."""
+
+from __future__ import annotations
+
+import ctypes
+import errno
+import fcntl
+import os
+import platform
+import re
+import struct
+from collections.abc import Callable, Collection, Iterator
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+
+from .beneath import detached_mount
+from .filesystems import opened
+
+PERF_EVENT_OPEN = {"x86_64": 298, "aarch64": 241, "riscv64": 241}
+TRACEPOINT = 2
+SAMPLE_RAW = 1 << 10
+DISABLED = 1
+PID_CGROUP = 4
+FD_CLOEXEC = 8
+ENABLE = 0x2400
+SET_FILTER = 0x40082406
+_libc = ctypes.CDLL(None, use_errno=True)
+
+
+@dataclass(frozen=True, slots=True)
+class Tracepoint:
+    """offsets: of its fields in a sample."""
+
+    id: int
+    offsets: dict[str, int]
+
+
+def find(name: str) -> Tracepoint:
+    """Return a tracepoint by SYSTEM/EVENT. Raises OSError."""
+    root = detached_mount("tracefs")
+    try:
+        text = Path(f"/proc/self/fd/{root}/events/{name}/format").read_text()
+    finally:
+        os.close(root)
+    offsets = {field: int(offset) for field, offset in re.findall(r"(\w+);\s+offset:(\d+);", text)}
+    return Tracepoint(int(re.findall(r"^ID: (\d+)", text, re.MULTILINE)[0]), offsets)
+
+
+def processors() -> list[int]:
+    """Return the processors that are online; each needs an event of its own."""
+    spans = [part.split("-") for part in Path("/sys/devices/system/cpu/online").read_text().strip().split(",")]
+    return [number for span in spans for number in range(int(span[0]), int(span[-1]) + 1)]
+
+
+@contextmanager
+def event(tracepoint: Tracepoint, processor: int, *, samples: bool, cgroup: int = -1) -> Iterator[int]:
+    """Yield the descriptor of a disabled event. cgroup: a descriptor; only its processes and those below count. Raises OSError."""
+    if platform.machine() not in PERF_EVENT_OPEN:
+        raise OSError(errno.ENOSYS, f"perf_event_open is not known on {platform.machine()}")
+    fields = struct.pack("=IIQQQQQ", TRACEPOINT, 128, tracepoint.id, samples, SAMPLE_RAW * samples, 0, DISABLED)
+    flags = ctypes.c_ulong(FD_CLOEXEC | (PID_CGROUP if cgroup >= 0 else 0))
+    descriptor = _libc.syscall(PERF_EVENT_OPEN[platform.machine()], ctypes.create_string_buffer(fields, 128), cgroup, processor, -1, flags)
+    if descriptor < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()), "perf_event_open")
+    try:
+        yield descriptor
+    finally:
+        os.close(descriptor)
+
+
+def enable(descriptor: int, condition: str) -> None:
+    """Start an event, for what meets a filter. Raises OSError."""
+    fcntl.ioctl(descriptor, SET_FILTER, condition.encode() + b"\0")
+    fcntl.ioctl(descriptor, ENABLE, 0)
+
+
+@contextmanager
+def failed_calls(cgroup: Path, errors: Collection[int]) -> Iterator[Callable[[], int]]:
+    """Yield a function that tells how many system calls in a cgroup have failed with some errnos. Raises OSError."""
+    tracepoint = find("raw_syscalls/sys_exit")
+    with opened(cgroup) as group, ExitStack() as stack:
+        descriptors = [stack.enter_context(event(tracepoint, processor, samples=False, cgroup=group)) for processor in processors()]
+        for descriptor in descriptors:
+            enable(descriptor, " || ".join(f"ret == -{number}" for number in errors))
+        yield lambda: sum(struct.unpack("=Q", os.read(descriptor, 8))[0] for descriptor in descriptors)
