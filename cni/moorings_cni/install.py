@@ -13,6 +13,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from moorings_core import atomic_files
 from moorings_core.ports.network import CNI_NETWORK
 from moorings_core.ports.node import NodeContext
 
@@ -33,8 +34,13 @@ def executables(directory: Path, socket: Path, spool: Path) -> None:
     text = script(socket, spool)
     for name in (PLUGIN, IPAM, LOOPBACK):
         path = directory / name
-        if name != LOOPBACK or not os.path.lexists(path) or own_script(path):
+        if name != LOOPBACK or not os.path.lexists(path) or own_script(path) or _is_empty(path):
             write(path, text, 0o755)
+
+
+def _is_empty(path: Path) -> bool:
+    """What a power cut leaves of a file that was not synced; no pod starts with such a plugin."""
+    return not path.is_symlink() and path.is_file() and not path.stat().st_size
 
 
 def own_script(path: Path) -> str:
@@ -134,13 +140,12 @@ def interpreter() -> str:
 
 
 def write(path: Path, text: str, mode: int) -> None:
-    """Replace a file atomically unless it has that text already."""
+    """Replace a file atomically and durably unless it has that text already."""
     if path.is_file() and path.read_bytes() == text.encode() and path.stat().st_mode & 0o777 == mode:
         return
-    new = path.with_name(f".{path.name}.new")
-    new.write_text(text)
-    new.chmod(mode)
-    new.replace(path)
+    with atomic_files.replacing(path, mode) as file:
+        os.fchmod(file.fileno(), mode)  # whatever the umask
+        file.write(text.encode())
 
 
 def _literal(path: Path, quote: str) -> str:

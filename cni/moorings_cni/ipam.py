@@ -13,6 +13,7 @@ import threading
 from bisect import bisect_left
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import asdict
 from ipaddress import ip_address, ip_network
 
@@ -48,6 +49,8 @@ class Ipam:
         self._next = 1
         self._blocks: dict[int, Block] = {}
         self._all: list[int] = []
+        self._unrecorded: list[AttachmentKey] = []
+        """Releases that the disk has refused"""
         self.fresh = True
         self._recover()
 
@@ -244,6 +247,7 @@ class Ipam:
     def record(self, attachment: Attachment) -> int:
         """Record an attachment before its interface is created, or a change of it; return the position to pass to `sync`."""
         with self._lock:
+            self._record_releases()  # else the journal could give one slot to two pods
             position = self._journal.append(entry_of(attachment))
             self._known[attachment.key] = attachment
             self._reserved.pop(attachment.key, None)
@@ -262,9 +266,16 @@ class Ipam:
             if known:
                 if self.sticky and known.pod and not known.foreign:
                     self._remember(known)
-                self._journal.append({"delete": list(key)})
-                if self._journal.lines > COMPACT_AT + 2 * len(self._known):
-                    self._compact()
+                self._unrecorded.append(key)
+                with suppress(OSError):  # pods have to go to make room on a full disk; the next `record` reports it
+                    self._record_releases()
+                    if self._journal.lines > COMPACT_AT + 2 * len(self._known):
+                        self._compact()
+
+    def _record_releases(self) -> None:
+        while self._unrecorded:
+            self._journal.append({"delete": list(self._unrecorded[-1])})
+            self._unrecorded.pop()
 
 
 def _first_of_largest_namespace(pods: Collection[str]) -> str:

@@ -53,11 +53,11 @@ class Journal:
                 file.flush()
                 os.fsync(file.fileno())
             new.replace(self.path)
-            sync_directory(self.path.parent)
             self.close()
             self._fd = os.open(self.path, os.O_WRONLY | os.O_APPEND | os.O_CLOEXEC)
             self._write_copy("".join(lines).encode(), "wb")
             self.lines = len(lines)
+            sync_directory(self.path.parent)  # last: if it fails, appends must still go to the new file
             self._durable = self._written
 
     def append(self, entry: Entry) -> int:

@@ -2,6 +2,7 @@
 
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from unittest import mock
 
 import pytest
 from hypothesis import given
@@ -131,3 +132,13 @@ def test_ipam_for_other_plugins_reserves_the_gateway_address(tmp_path):
     other.reserve(KEYS[0])
     with pytest.raises(NetworkError):
         other.keep_gateway()
+
+
+def test_an_address_released_on_a_full_disk_has_one_owner_after_a_restart(tmp_path):
+    ipam = Ipam(Journal(tmp_path / "journal"), "1")
+    ipam.use(RANGES)
+    attachments = [take(ipam, key) for key in KEYS[: capacity(RANGES)]]
+    with mock.patch("os.write", return_value=0):
+        ipam.release(KEYS[0])
+    assert take(ipam, KEYS[-1]).slot == attachments[0].slot
+    assert Ipam(Journal(tmp_path / "journal"), "1").attachments == ipam.attachments
