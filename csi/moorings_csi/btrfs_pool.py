@@ -145,6 +145,7 @@ class BtrfsPool:
         if record.block or COMPRESSION not in record.parameters:
             return
         os.setxattr(self._path(record), PROPERTY, record.parameters[COMPRESSION].encode())
+        sync_directory(self._path(record))
 
     def attach(self, record: VolumeRecord) -> Path:
         """Return the subvolume, or the loop device of a block volume."""

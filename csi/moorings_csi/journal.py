@@ -7,6 +7,7 @@ about it is refused, as whether there is such a volume is not known.
 
 from __future__ import annotations
 
+import errno
 import json
 import os
 from collections.abc import Iterator
@@ -72,6 +73,15 @@ class Journal(Generic[RecordType]):
         if self._records is not None:
             self._records[record.id] = record
         return record
+
+    def put_unless_full(self, record: RecordType) -> None:
+        """Note a deletion, which must work on a full disk, too. Without the note the caller's retry finishes an interrupted one."""
+        try:
+            self.put(record)
+        except OSError as error:
+            if error.errno not in (errno.ENOSPC, errno.EDQUOT):
+                raise
+            self._path(record.id).with_suffix(".tmp").unlink(missing_ok=True)
 
     def drop(self, record_id: str) -> None:
         """Forget a record durably."""

@@ -117,7 +117,7 @@ class Snapshots:
         if record is None:
             return
         _check_members(record, snapshot_ids)
-        record = self._ledger.groups.put(replace(record, state="deleting"))
+        self._ledger.groups.put_unless_full(replace(record, state="deleting"))
         failpoint("group.deleting")
         self._remove_group(record)
 
@@ -171,7 +171,7 @@ class Snapshots:
         return record
 
     def _delete(self, record: SnapshotRecord) -> None:
-        self._ledger.snapshots.put(replace(record, state="deleting"))
+        self._ledger.snapshots.put_unless_full(replace(record, state="deleting"))
         failpoint("snapshot.deleting")
         self._remove(record)
 

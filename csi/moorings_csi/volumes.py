@@ -97,7 +97,7 @@ class Volumes:
             raise FailedPrecondition(f"{volume_id} is published on {', '.join(record.published)}")
         if not self._pool.detach(record):
             raise FailedPrecondition(f"{volume_id} is in use: its loop device is still open")
-        self._ledger.volumes.put(replace(record, state="deleting"))
+        self._ledger.volumes.put_unless_full(replace(record, state="deleting"))
         failpoint("delete.recorded")
         self._remove(record)
         failpoint("delete.forgotten")
