@@ -132,3 +132,10 @@ def test_a_sub_path_that_cannot_be_made_is_told_as_that(tmp_path):
     (tmp_path / "file").touch()
     with pytest.raises(VolumeError, match='failed to prepare subPath for volumeMount "v"'):
         mounts(tmp_path, subPath="file/below")
+
+
+def test_a_write_that_ended_before_its_links_is_finished(tmp_path):
+    write(tmp_path, {"a": File(b"1", 0o644)})
+    (tmp_path / "a").unlink()
+    write(tmp_path, {"a": File(b"1", 0o644)})
+    assert (tmp_path / "a").read_bytes() == b"1"

@@ -37,6 +37,7 @@ def write(directory: Path, payload: Payload, group: int | None = None) -> bool:
     _open(directory, group)
     current = directory / DATA
     if current.exists() and read(current) == {name: f.content for name, f in payload.items()}:
+        _link_names(directory, payload)  # a crash or a full disk may have come between the two steps
         return False
     old = directory / os.readlink(current) if current.is_symlink() else None
     fresh = directory / f"..{time.strftime('%Y_%m_%d_%H_%M_%S')}.{time.monotonic_ns() % 10**9:09d}"
@@ -49,7 +50,7 @@ def write(directory: Path, payload: Payload, group: int | None = None) -> bool:
     temporary.unlink(missing_ok=True)
     temporary.symlink_to(fresh.name)
     temporary.rename(current)
-    _link_names(directory, {name.split("/")[0] for name in payload})
+    _link_names(directory, payload)
     if old is not None and old != fresh:
         shutil.rmtree(old, ignore_errors=True)
     return True
@@ -78,7 +79,8 @@ def _or_same(identity: int | None) -> int:
     return -1 if identity is None else identity
 
 
-def _link_names(directory: Path, names: set[str]) -> None:
+def _link_names(directory: Path, payload: Payload) -> None:
+    names = {name.split("/")[0] for name in payload}
     for name in names:
         link = directory / name
         if not os.path.lexists(link):  # what else is there is what another volume is mounted on
