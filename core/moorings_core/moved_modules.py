@@ -76,6 +76,7 @@ MOVED = {
     "moorings_labs.example_files": "moorings_labs.bundled.example_files",
     "moorings_labs.exchange": "moorings_labs.swap",
     "moorings_labs.export": "moorings_labs.lifecycle.export",
+    "moorings_labs.faults.links": "moorings_labs._released.fault_links",
     "moorings_labs.forwarder": "moorings_labs.networking.forwarder",
     "moorings_labs.golden": "moorings_labs.image.golden_image",
     "moorings_labs.golden_image": "moorings_labs.image.golden_image",

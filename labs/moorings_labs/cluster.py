@@ -20,6 +20,7 @@ from typing import Any
 from moorings_core.ports.errors import MooringsError
 
 from . import layout as layouts
+from .faults.handle import Fault
 from .host import kubectl_program
 
 POLL_SECONDS = 0.1
@@ -66,14 +67,19 @@ class Cluster:
         return run(command, check=check, timeout=timeout)
 
     @contextmanager
-    def fault(self, kind: str, node: str, **options: str | int | bool) -> Iterator[None]:
-        """Keep a fault of `moorings fault` during a block: `with lab.fault("partition", "node-1", peer="server", one_way=True)`."""
+    def fault(self, kind: str, node: str, **options: str | float | bool) -> Iterator[Fault]:
+        """Keep a fault of `moorings fault` during a block: `with lab.fault("partition", "node-1", peer="server") as fault`.
+
+        node: any target, such as a rack, a link or a label selector. The fault also heals if this process dies. Raises CommandFailed.
+        """
         flags = {f"--{name.replace('_', '-')}": value for name, value in options.items() if value is not False}
-        self.moorings("fault", kind, node, *(flag if value is True else f"{flag}={value}" for flag, value in flags.items()))
+        words = [flag if value is True else f"{flag}={value}" for flag, value in flags.items()]
+        fault = Fault(self.name, self.moorings("fault", kind, node, f"--owner={os.getpid()}", *words).stdout.strip())
         try:
-            yield
+            yield fault
         finally:
-            self.moorings("fault", "heal", node, "--kind", kind)
+            if fault.id:  # a dry run has none
+                self.moorings("fault", "heal", f"--id={fault.id}")
 
     def kubectl(self, *words: str, stdin: str = "", check: bool = True, timeout: float = 90) -> Done:
         """Run the unmodified kubectl."""

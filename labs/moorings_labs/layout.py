@@ -19,6 +19,8 @@ ROOT = "MOORINGS_LAB_ROOT"
 PREFIX = "moor"
 DAEMON = ".egress"
 """The process of an open lab has a directory and a cgroup as if it were a node; no node can have this name"""
+FAULT_KEEPER = ".faults"
+"""Likewise the process that heals faults when they are due"""
 SUBNETS = 200
 """Labs of state format 1 are numbered up to this, within FORMAT_1_RANGE"""
 FORMAT_1_RANGE = IPv4Network("100.64.0.0/16")

@@ -206,6 +206,10 @@ def lab(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
     if reuse := request.config.getoption("--lab-reuse"):
         if layout.load(str(reuse)) is None:
             raise pytest.UsageError(f"--lab-reuse {reuse}: there is no such lab; `moorings list` shows those that are there")
+        from .faults import injection
+        from .lab import find_lab
+
+        injection.sweep(find_lab(str(reuse)))  # the faults of a run that was killed a moment ago
         yield Cluster(str(reuse))
         return
     if "namespace" in request.fixturenames:  # a test that only gives the kubeconfig to its own client needs no kubectl

@@ -14,7 +14,7 @@ COMPATIBLE = {
     "bases": _keeps_all,
     "enum": _keeps_all,
     "environment": _keeps_all,
-    "type": _keeps_all,
+    "type": lambda old, new: _keeps_all(old, [*new, *["integer"] * ("float" in new)]),
     "required": lambda old, new: _keeps_all(new, old),
     "minimum": operator.ge,
     "minLength": operator.ge,

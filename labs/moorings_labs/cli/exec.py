@@ -19,6 +19,7 @@ TERMINAL = ("-i", "-t", "-it", "-ti")
 def exec_(node_name: str, command: tuple[str, ...], name: str | None) -> None:
     """Run a command inside a node, and exit with its exit code. Example: moorings exec node-1 -- ip route"""
     from moorings_labs.egress import node_settings
+    from moorings_labs.faults import clocks
     from moorings_labs.lab import find_lab
     from moorings_labs.node import node_namespaces
 
@@ -31,4 +32,4 @@ def exec_(node_name: str, command: tuple[str, ...], name: str | None) -> None:
     lab.plan(node)
     words = command[1:] if command[0] == "--" else command
     node_settings.adopt_proxy(lab)
-    become_inside(node_namespaces.enter(lab.layout, node), words)
+    become_inside(node_namespaces.enter(lab.layout, node), [*clocks.command_prefix(lab, node), *words])

@@ -1,16 +1,16 @@
-"""`moorings fault`: injects faults into the nodes of a lab, and heals them."""
+"""`moorings fault`: injects faults into a lab, lists and heals them."""
 
 from __future__ import annotations
 
-import asyncio
+import math
 from collections.abc import Callable
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 
-from moorings_core.cli.options import DRY_RUN, WAIT
+from moorings_core.cli.options import DRY_RUN, OUTPUT, WAIT
 
-from .lab_argument import NODE, OPTION
+from .lab_argument import OPTION, complete_nodes, node_of, resolve, with_lab_argument
 
 if TYPE_CHECKING:
     from moorings_labs.lab import Lab
@@ -18,10 +18,46 @@ if TYPE_CHECKING:
 F = TypeVar("F", bound=Callable[..., None])
 PROGRAMS = click.Choice(["server", "agent", "containerd"], case_sensitive=False)
 PROGRAM = click.option("--program", type=PROGRAMS, help="only this program; default: the whole node")
-PEER = click.option("--peer", default="", metavar="NODE", help="only traffic with this node; default: all, that of this machine too")
-ONE_WAY = click.option("--one-way", is_flag=True, help="only what the node sends")
-KINDS = ("kill", "freeze", "partition", "loss", "disk-full", "io-error", "slow-disk", "clock", "memory", "truncate", "flush")
+PEER = click.option("--peer", default="", metavar="TARGET", help="only traffic with this target; default: all, that of this machine too")
+ONE_WAY = click.option("--one-way", is_flag=True, help="only what the target sends")
+KINDS = (
+    *("kill", "freeze", "partition", "loss", "disk-full", "io-error", "slow-disk", "clock", "memory", "truncate", "flush"),
+    *("link-down", "delay", "rate", "mtu"),
+)
 MAX_SKEW_SECONDS = 20 * 365 * 86400
+MAX_DURATION_DAYS = 30
+
+
+@click.group()
+def fault() -> None:
+    """Inject a fault and print its ID. Example: moorings fault partition node-1 --duration 30s
+
+    A TARGET is a node, router, switch or rack, a link A:B, pod/NAME, or a label selector such as app=web.
+    """
+
+
+def _seconds(context: click.Context, parameter: click.Parameter, text: str | None) -> float:
+    from moorings_core.values.durations import seconds_of
+
+    if text is None:
+        return 0
+    seconds = seconds_of(f"{text}s" if text.replace(".", "").isdecimal() else text)
+    if not seconds or seconds > MAX_DURATION_DAYS * 86400:
+        raise click.BadParameter(f"expected a duration above 0 and up to {MAX_DURATION_DAYS}d, such as 30s, got {text[:40]!r}")
+    return seconds
+
+
+def _kind(verb: Callable[..., None]) -> click.Command:
+    """Make a verb with the arguments of every kind."""
+    for parameter in (
+        click.option("--owner", type=click.IntRange(min=1), metavar="PID", help="heal when this process ends, such as a script's $$"),
+        click.option("--duration", callback=_seconds, help="heal after this time, such as 30s; default: at `moorings fault heal`"),
+        click.option("-n", "--namespace", default="default", show_default=True, help="of the pods"),
+        OPTION,
+        click.argument("node_name", metavar="[LAB/]TARGET", shell_complete=complete_nodes),
+    ):
+        verb = parameter(verb)
+    return fault.command()(verb)
 
 
 def _component(*names: str, required: bool = False) -> Callable[[F], F]:
@@ -29,199 +65,208 @@ def _component(*names: str, required: bool = False) -> Callable[[F], F]:
     return click.option("--component", type=choice, required=required, help="only this component of the agent")
 
 
-def _require_alone(component: str | None, **others: object) -> None:
-    given = [f"--{name.replace('_', '-')}" for name, value in others.items() if value]
-    if component and given:
-        raise click.UsageError(f"give --component or {given[0]}, not both")
-
-
-def _target(node_name: str, name: str | None) -> tuple[Lab, str]:
+def _target(text: str, name: str | None) -> tuple[Lab, str]:
+    from moorings_labs import layout
+    from moorings_labs.faults import targets
     from moorings_labs.lab import find_lab
 
-    from . import lab_argument
-
-    name, node = lab_argument.node_of(node_name, name)
-    lab = find_lab(name)
-    return lab, lab.plan(node).node.name
-
-
-@click.group()
-def fault() -> None:
-    """Inject a fault into a node; it lasts until it is healed. Example: moorings fault partition node-1"""
+    prefix, _, node = text.rpartition("/")
+    state = layout.load(prefix) if prefix in ("pod", "pods") else None  # a lab may have such a name
+    if targets.names_pods(text) and not (state and node in dict(state.nodes)):
+        return find_lab(resolve(name)), text
+    name, text = node_of(text, name)
+    return find_lab(name), text
 
 
-@fault.command()
-@NODE
-@OPTION
+def _inject(
+    kind: str, node_name: str, name: str | None, namespace: str = "default", duration: float = 0, owner: int | None = None, **values: Any
+) -> None:
+    from moorings_core.terminal.progress import say
+    from moorings_labs.faults import injection, listing
+    from moorings_labs.faults.planning import Request
+    from moorings_labs.faults.records import Options
+
+    for other in ("peer", "one_way", "program"):
+        if values.get("component") and values.get(other):
+            raise click.UsageError(f"give --component or --{other.replace('_', '-')}, not both")
+    options = Options(**{option: value for option, value in values.items() if value is not None})
+    lab, target = _target(node_name, name)
+    record = injection.inject(lab, Request(kind, target, options, namespace, duration, owner or 0))
+    click.echo(record.id)
+    if caveat := listing.caveat(lab, record):
+        say(f"note: {caveat}")
+
+
+@_kind
 @PROGRAM
-def kill(node_name: str, name: str | None, program: str | None) -> None:
-    """Kill -9 a program, which its node starts again, or power the node off. Example: moorings fault kill node-1 --program agent"""
-    from moorings_labs.faults import processes
-    from moorings_labs.lifecycle import lab_lifecycle
-
-    if program:
-        processes.kill(*_target(node_name, name), program)
-    else:
-        asyncio.run(lab_lifecycle.power_off(*_target(node_name, name)))
+def kill(**arguments: Any) -> None:
+    """Power nodes off, or kill -9 a program or pods, which are started again. Example: moorings fault kill node-1 --program agent"""
+    _inject("kill", **arguments)
 
 
-@fault.command()
-@NODE
-@OPTION
+@_kind
 @PROGRAM
-def freeze(node_name: str, name: str | None, program: str | None) -> None:
-    """Stop a program, or a node with its pods. Example: moorings fault freeze server"""
-    from moorings_labs.faults import processes
-
-    processes.freeze(*_target(node_name, name), program or "")
+def freeze(**arguments: Any) -> None:
+    """Stop a program, pods, or nodes with their pods. Example: moorings fault freeze server"""
+    _inject("freeze", **arguments)
 
 
-@fault.command()
-@NODE
-@OPTION
+@_kind
 @PEER
 @ONE_WAY
 @_component("cni", "csi", "dns")
-def partition(node_name: str, name: str | None, peer: str, one_way: bool, component: str | None) -> None:
-    """Cut a node off, or a component from its clients. Example: moorings fault partition node-1 --peer server"""
-    from moorings_labs.faults import links, unix_sockets
-
-    _require_alone(component, peer=peer, one_way=one_way)
-    lab, node = _target(node_name, name)
-    if component == "dns":
-        links.drop_dns(lab, "partition", node)
-    elif component:
-        unix_sockets.cut(lab, node, component)
-    else:
-        links.drop(lab, "partition", node, peer, one_way=one_way)
+def partition(**arguments: Any) -> None:
+    """Cut a target off, or a component from its clients. Example: moorings fault partition node-1 --peer server"""
+    _inject("partition", **arguments)
 
 
-@fault.command()
-@NODE
-@OPTION
+@_kind
 @PEER
 @ONE_WAY
-@click.option("--percent", type=click.IntRange(1, 100), default=20, show_default=True, help="of the frames in each direction")
+@click.option("--percent", type=click.FloatRange(0.0001, 100), default=20, show_default=True, help="of the packets in each direction")
 @_component("dns")
-def loss(node_name: str, name: str | None, peer: str, one_way: bool, percent: int, component: str | None) -> None:
-    """Drop packets at random. Example: moorings fault loss node-1 --percent 5"""
-    from moorings_labs.faults import links
-
-    _require_alone(component, peer=peer, one_way=one_way)
-    lab, node = _target(node_name, name)
-    if component:
-        links.drop_dns(lab, "loss", node, percent=percent)
-    else:
-        links.drop(lab, "loss", node, peer, percent=percent, one_way=one_way)
+def loss(**arguments: Any) -> None:
+    """Drop packets at random. Example: moorings fault loss node-1 --percent 0.5"""
+    if math.isnan(arguments["percent"]):
+        raise click.BadParameter("expected a number", param_hint="--percent")
+    _inject("loss", **arguments)
 
 
-@fault.command("disk-full")
-@NODE
-@OPTION
+@_kind
+def link_down(**arguments: Any) -> None:
+    """Take the carrier from a link, or from all links of a target. Example: moorings fault link-down spine-1"""
+    _inject("link-down", **arguments)
+
+
+@_kind
+@click.option("--delay", default="100ms", show_default=True, help="added in each direction")
+@click.option("--jitter", help="by how much the delay varies, such as 5ms")
+@ONE_WAY
+def delay(**arguments: Any) -> None:
+    """Delay packets. Example: moorings fault delay app=db --delay 20ms --jitter 5ms"""
+    _inject("delay", **arguments)
+
+
+@_kind
+@click.option("--rate", required=True, help="of each link and direction, such as 10Mbit")
+@ONE_WAY
+def rate(**arguments: Any) -> None:
+    """Limit the bandwidth. Example: moorings fault rate node-1 --rate 1Mbit"""
+    _inject("rate", **arguments)
+
+
+@_kind
+@click.option("--mtu", type=int, required=True, help="in bytes")
+def mtu(**arguments: Any) -> None:
+    """Lower the MTU of links. Example: moorings fault mtu node-1 --mtu 1300"""
+    _inject("mtu", **arguments)
+
+
+@_kind
 @PROGRAM
 @_component("cni", "csi")
-def disk_full(node_name: str, name: str | None, program: str | None, component: str | None) -> None:
-    """Fail writes and syncs with ENOSPC; needs strace. Example: moorings fault disk-full server"""
-    from moorings_labs.faults import disks
-
-    _require_alone(component, program=program)
-    lab, node = _target(node_name, name)
-    disks.fail(lab, "disk-full", node, program or component or "", "ENOSPC")
+def disk_full(**arguments: Any) -> None:
+    """Fail writes and syncs with ENOSPC. Example: moorings fault disk-full server"""
+    _inject("disk-full", **arguments)
 
 
-@fault.command("io-error")
-@NODE
-@OPTION
+@_kind
 @PROGRAM
 @_component("cni", "csi")
-def io_error(node_name: str, name: str | None, program: str | None, component: str | None) -> None:
-    """Fail writes and syncs with EIO; needs strace. Example: moorings fault io-error node-1 --program containerd"""
-    from moorings_labs.faults import disks
-
-    _require_alone(component, program=program)
-    lab, node = _target(node_name, name)
-    disks.fail(lab, "io-error", node, program or component or "", "EIO")
+def io_error(**arguments: Any) -> None:
+    """Fail writes and syncs with EIO. Example: moorings fault io-error node-1 --program containerd"""
+    _inject("io-error", **arguments)
 
 
-@fault.command("slow-disk")
-@NODE
-@OPTION
+@_kind
 @PROGRAM
 @click.option("--milliseconds", type=click.IntRange(1, 60_000), default=50, show_default=True, help="added to each sync")
 @_component("cni", "csi")
-def slow_disk(node_name: str, name: str | None, program: str | None, milliseconds: int, component: str | None) -> None:
-    """Delay syncs; needs strace. Example: moorings fault slow-disk server --milliseconds 200"""
-    from moorings_labs.faults import disks
-
-    _require_alone(component, program=program)
-    lab, node = _target(node_name, name)
-    disks.delay(lab, "slow-disk", node, program or component or "", milliseconds)
+def slow_disk(**arguments: Any) -> None:
+    """Delay syncs. Example: moorings fault slow-disk server --milliseconds 200"""
+    _inject("slow-disk", **arguments)
 
 
-@fault.command()
-@NODE
-@OPTION
+@_kind
 @click.option("--seconds", type=click.IntRange(-MAX_SKEW_SECONDS, MAX_SKEW_SECONDS), default=90, show_default=True, help="ahead; or behind")
-def clock(node_name: str, name: str | None, seconds: int) -> None:
-    """Restart server or agent with a wrong clock; needs libfaketime. Example: moorings fault clock node-1 --seconds -90"""
-    from moorings_labs.faults import clocks
-
-    clocks.shift(*_target(node_name, name), seconds)
+def clock(**arguments: Any) -> None:
+    """Shift the clock of a node, but not of its pods; needs libfaketime. Example: moorings fault clock node-1 --seconds -90"""
+    _inject("clock", **arguments)
 
 
-@fault.command()
-@NODE
-@OPTION
-def memory(node_name: str, name: str | None) -> None:
-    """Limit a node to the memory that it uses now: what needs more is OOM-killed. Example: moorings fault memory node-1"""
-    from moorings_labs.faults import processes
-    from moorings_labs.host import cgroups
-
-    lab, node = _target(node_name, name)
-    processes.require_running(lab, node)
-    cgroups.limit_memory_to_usage(lab.layout.cgroup, node)
+@_kind
+@click.option("--system", is_flag=True, help="leave no room for the agent and containerd either")
+def memory(**arguments: Any) -> None:
+    """Limit nodes or pods to about the memory that they use: what needs more is OOM-killed. Example: moorings fault memory node-1"""
+    _inject("memory", **arguments)
 
 
-@fault.command()
-@NODE
-@OPTION
+@_kind
 @click.option("--program", type=PROGRAMS, required=True, help="the program that keeps the file")
 @click.option("--file", required=True, help="relative to the node's directory")
 @DRY_RUN
-def truncate(node_name: str, name: str | None, program: str, file: str, dry_run: bool = False) -> None:
+def truncate(dry_run: bool = False, **arguments: Any) -> None:
     """Cut a state file in half, for good, and kill its program.
 
     Example: moorings fault truncate node-1 --program agent --file agent/cni/attachments.journal
     """
     from moorings_labs.faults import processes
 
-    processes.truncate(*_target(node_name, name), program, file, dry_run=dry_run)
+    if dry_run:
+        processes.truncate(*_target(arguments["node_name"], arguments["name"]), arguments["program"], arguments["file"], dry_run=True)
+    else:
+        _inject("truncate", **arguments)
 
 
-@fault.command()
-@NODE
-@OPTION
+@_kind
 @_component("cni", "csi", "proxy", required=True)
 @DRY_RUN
-def flush(node_name: str, name: str | None, component: str, dry_run: bool = False) -> None:
-    """Delete a component's nftables tables and unix sockets, once. Example: moorings fault flush node-1 --component proxy"""
+def flush(dry_run: bool = False, **arguments: Any) -> None:
+    """Delete a component's nftables tables and unix sockets. Example: moorings fault flush node-1 --component proxy"""
     from moorings_labs.faults import flushing
 
-    flushing.flush(*_target(node_name, name), component, dry_run=dry_run)
+    if dry_run:
+        flushing.flush(*_target(arguments["node_name"], arguments["name"]), arguments["component"], dry_run=True)
+    else:
+        _inject("flush", **arguments)
+
+
+@fault.command("list")
+@with_lab_argument
+@click.option("-a", "--all", "with_ended", is_flag=True, help="also those that have ended")
+@OUTPUT
+def list_(name: str | None, with_ended: bool, output: str) -> None:
+    """Show the faults of a lab, and what they have hit. Example: moorings fault list --all"""
+    from moorings_core.terminal.output import show
+    from moorings_core.terminal.progress import say
+    from moorings_labs.faults import injection, listing
+    from moorings_labs.lab import find_lab
+
+    lab = find_lab(resolve(name))
+    injection.sweep(lab, timeout=0)
+    faults = listing.faults_of(lab, with_ended=with_ended)
+    columns = listing.WIDE_COLUMNS if output == "wide" else listing.COLUMNS
+    show(output, {"name": lab.state.name, "faults": list(map(listing.document, faults))}, list(map(listing.row, faults)), columns)
+    if not faults and output in ("table", "wide"):
+        say(f"lab {lab.state.name} has no faults")
+    for problem in listing.problems(lab):
+        say(f"warning: {problem}")
 
 
 @fault.command()
-@click.argument("node_name", metavar="[[LAB/]NODE]", default="")
+@click.argument("node_name", metavar="[[LAB/]ID|TARGET]", default="")
 @OPTION
 @click.option("--kind", "kinds", type=click.Choice(KINDS), multiple=True, help="only faults of this kind; may be repeated")
 @WAIT
-def heal(node_name: str, name: str | None, kinds: tuple[str, ...], wait: float) -> None:
-    """End the faults of a node or of all, and start nodes that are off. Example: moorings fault heal"""
+@click.option("--id", "fault_id", help="the fault with this ID, even if a node has that name")
+def heal(node_name: str, name: str | None, kinds: tuple[str, ...], wait: float, fault_id: str | None = None) -> None:
+    """End one fault, those of a target, or all; start nodes that are off. Example: moorings fault heal f1"""
     from moorings_labs.faults import healing
-    from moorings_labs.lab import find_lab
 
-    from . import lab_argument
-
-    name, node = lab_argument.node_of(node_name, name)
-    lab = find_lab(name)
-    healing.heal(lab, [node] if node else list(dict(lab.state.nodes)), kinds, wait)
+    lab, target = _target(node_name, name)
+    if fault_id is None:
+        healing.heal_named(lab, target, kinds, wait)
+    elif target:
+        raise click.UsageError("give --id or a target, not both")
+    else:
+        healing.heal_by_id(lab, fault_id, kinds, wait)

@@ -15,10 +15,11 @@ from .lab_argument import with_lab_argument
 @with_lab_argument
 @OUTPUT
 def status(name: str | None, output: str) -> None:
-    """Show the nodes of a lab. Example: moorings status -o json"""
+    """Show the nodes and faults of a lab. Example: moorings status -o json"""
     from moorings_core.terminal.output import show
     from moorings_core.terminal.progress import say
     from moorings_labs.egress import control as egress
+    from moorings_labs.faults import listing
     from moorings_labs.lab import find_lab
     from moorings_labs.lifecycle import lab_status
 
@@ -29,6 +30,12 @@ def status(name: str | None, output: str) -> None:
     if output == "name":
         rows = [row for row in rows if row["roles"] != lab_status.SIMULATED_ROLE]  # these are given to verbs for machines
     columns = ["name", "roles", "power", "ready", "address", *(["pods", "pid"] if output == "wide" else [])]
-    show(output, {"name": lab.state.name, "nodes": rows}, rows, columns)
+    faults = listing.faults_of(lab)
+    show(output, {"name": lab.state.name, "nodes": rows, "faults": list(map(listing.document, faults))}, rows, columns)
+    if faults and output in ("table", "wide"):
+        click.echo()
+        show(output, {}, list(map(listing.row, faults)), listing.WIDE_COLUMNS if output == "wide" else listing.COLUMNS)
+    for problem in listing.problems(lab):
+        say(f"warning: {problem}")
     if egress.condition(lab.layout) == egress.DOWN:
         say(f"warning: the lab's way out is down: `moorings logs {lab.state.name}/egress`, then `moorings up {lab.state.name}`")

@@ -1,5 +1,6 @@
-"""Fault injection into the nodes of a lab: `moorings fault` and `Cluster.fault`.
+"""Fault injection into labs: `moorings fault` and `Cluster.fault`.
 
-Nothing is recorded: a fault is state of the kernel or a file among the node's sockets, and `heal` reads it there. So a fault outlives the
-command that injected it, and ends with the node's power.
+    healing, keeper > injection > kinds (the table) > one module for each `Kind` > targets, wires > records
+
+A record is written before its fault is applied, so a command that is killed leaves nothing that the `keeper` can't heal.
 """

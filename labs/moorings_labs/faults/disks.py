@@ -11,6 +11,7 @@ import shutil
 import signal
 import subprocess
 import time
+from collections.abc import Sequence
 from pathlib import Path
 
 from moorings_labs.host import cgroups
@@ -18,13 +19,39 @@ from moorings_labs.lab import Lab, LabError
 from moorings_labs.node.node_processes import command_line, send
 
 from . import components
+from .kind import Kind
 from .processes import FaultError, process_of, require_running, wait_until
+from .records import FaultRecord
 
 SYNCS = "fsync,fdatasync,syncfs"
 WRITES = f"{SYNCS},pwrite64,pwritev,pwritev2,fallocate"
 TITLE = "moorings-fault-{}"
 """The name of strace's process, by which `heal` tells it from a user's own tracer"""
 DETACH_SECONDS = 2.0
+
+
+class Traced(Kind):
+    """Changes the system calls of a node's programs."""
+
+    unit = "nodes"
+    targets = ("node",)
+
+    def apply(self, lab: Lab, fault: FaultRecord, others: Sequence[FaultRecord]) -> int:
+        """Attach strace."""
+        part = fault.options.program or fault.options.component
+        if fault.kind == "slow-disk":
+            delay(lab, fault.kind, fault.target, part, fault.options.milliseconds)
+        else:
+            fail(lab, fault.kind, fault.target, part, "ENOSPC" if fault.kind == "disk-full" else "EIO")
+        return 1
+
+    def heal(self, lab: Lab, fault: FaultRecord, others: Sequence[FaultRecord]) -> None:
+        """Detach it with the last fault of its kind."""
+        if all((other.kind, other.target) != (fault.kind, fault.target) for other in others):
+            heal(lab, fault.kind, fault.target)
+
+
+KINDS = dict.fromkeys(("disk-full", "io-error", "slow-disk"), Traced())
 
 
 def fail(lab: Lab, kind: str, node: str, part: str, error: str) -> None:

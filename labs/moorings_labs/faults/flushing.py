@@ -16,16 +16,18 @@ from . import components
 TABLES = {"cni": (nat_rules.TABLE, static_rules.TABLE), "csi": (), "proxy": (nftables.TABLE, ipvs.TABLE, ebpf.TABLE)}
 
 
-def flush(lab: Lab, node: str, component: str, *, dry_run: bool = False) -> None:
-    """Delete what a component has of both. Raises NoSuchNode, LabError."""
+def flush(lab: Lab, node: str, component: str, *, dry_run: bool = False) -> int:
+    """Delete what a component has of both, and return how many that were. Raises NoSuchNode, LabError."""
     components.require(lab, node, component)
     netns = str(components.netns(lab, node))
     listed = libnftables.run_sync("list tables", netns=netns).splitlines()
     tables = [table for table in listed if table.rpartition(" ")[2] in TABLES[component]]
+    sockets = components.sockets(lab, node, component)
     if dry_run:
-        say(f"would delete {', '.join([*tables, *map(str, components.sockets(lab, node, component))]) or 'nothing'}")
-        return
+        say(f"would delete {', '.join([*tables, *map(str, sockets)]) or 'nothing'}")
+        return 0
     if tables:
         libnftables.run_sync("\n".join(f"delete {table}" for table in tables), netns=netns)
-    for path in components.sockets(lab, node, component):
+    for path in sockets:
         path.unlink(missing_ok=True)
+    return len(tables) + len(sockets)

@@ -1,46 +1,88 @@
-"""Ends the faults of a node; healing what is healthy changes nothing."""
+"""`moorings fault heal`: chooses the faults to end. Healing what is healthy changes nothing."""
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Collection, Mapping
-from functools import partial
+import re
+from collections.abc import Collection
 
-from moorings_labs.host import cgroups
-from moorings_labs.lab import Lab
+from moorings_core.terminal.progress import say
+from moorings_labs.lab import Lab, LabError
 from moorings_labs.lifecycle import lab_lifecycle
+from moorings_labs.lifecycle.locks import faults_locked
 from moorings_labs.node import node_processes
 
-from . import clocks, disks, links, processes, unix_sockets
+from . import clocks, injection, records, targets, unrecorded
+from .records import FaultRecord
+
+
+class NoSuchFault(LabError):
+    """The lab has no record of that fault."""
+
+    exit_code = 4
+
+
+def heal_named(lab: Lab, text: str, kinds: Collection[str], timeout: float) -> None:
+    """End the faults of a target or the one with an ID, or with "" all. Raises LabError, NotInTopology."""
+    nodes = list(dict(lab.state.nodes))
+    if not text or text in nodes:
+        heal(lab, [text] if text else nodes, kinds, timeout)
+    elif re.fullmatch(r"f\d+", text) and all(device.name != text for device in lab.topology.devices):
+        heal_by_id(lab, text, kinds, timeout)
+    else:
+        target = targets.Target("pods") if targets.names_pods(text) else targets.resolve(lab, text, "default")
+        names = {text, *target.devices, *target.links}
+        if target.type == "pods" and not any(_names(fault, names) for fault in records.history(lab)):
+            raise NoSuchFault(f"no fault has the target {text!r}: give it as `moorings fault list` shows it, or give the ID")
+        faults = injection.heal(lab, lambda fault: _is_of(fault, kinds) and _names(fault, names))
+        injection.wait_until_healed(lab, faults, timeout)
+        _report_remaining(lab, names, kinds)
+
+
+def heal_by_id(lab: Lab, fault_id: str, kinds: Collection[str], timeout: float) -> None:
+    """End one fault. If it has just expired, wait for what that has started. Raises LabError."""
+    record = records.find(lab, fault_id)
+    if record is None:
+        raise NoSuchFault(f"lab {lab.state.name} has no fault {fault_id[:40]!r}: see `moorings fault list --all`")
+    if _is_of(record, kinds):
+        injection.heal(lab, lambda fault: fault.id == fault_id)
+        injection.wait_until_healed(lab, [record], timeout)
 
 
 def heal(lab: Lab, nodes: Collection[str], kinds: Collection[str], timeout: float) -> None:
-    """End faults of some kinds, of all without any. Nodes that are off are started last, the server first. Raises LabError."""
-    restarted = [node for node in nodes if ("clock" in kinds or not kinds) and clocks.is_shifted(lab, node)]
-    for node in nodes:
-        for kind, end in _ends(lab, node).items():
-            if kind in kinds or not kinds:
-                end()
-    for node in sorted(nodes, key=lambda name: name != lab.server):
-        if ("kill" in kinds or not kinds) and not node_processes.pid_of(lab.layout, node):
-            asyncio.run(lab_lifecycle.start(lab, node, timeout))
+    """End the faults that name some nodes, or every fault if these are all; start nodes that are off. No kinds: all. Raises LabError."""
+    is_whole_lab = set(nodes) == set(dict(lab.state.nodes))
+    faults = injection.heal(lab, lambda fault: _is_of(fault, kinds) and (is_whole_lab or _names(fault, nodes)))
+    started = []
+    restarted = []
+    with faults_locked(lab.state.name):
+        for node in nodes:
+            held = {fault.kind for fault in records.active(lab) if node in (*fault.nodes, *(pod.node for pod in fault.pods))}
+            free = set(kinds or unrecorded.KINDS) - held
+            restarted += [node] * ("clock" in free and clocks.is_shifted(lab, node))
+            unrecorded.heal(lab, node, free)
+            if "kill" in free and "power-cut" not in held and not node_processes.pid_of(lab.layout, node):
+                asyncio.run(lab_lifecycle.power_on(lab, node, timeout))
+                started.append(node)
+    injection.wait_until_healed(lab, faults, timeout)
+    for node in started:
+        asyncio.run(lab_lifecycle.wait_until_started(lab, node, timeout))
     for node in restarted:
-        if node_processes.pid_of(lab.layout, node):
-            clocks.wait_until_serving(lab, node, timeout)
+        clocks.wait_until_serving(lab, node, timeout)
+    _report_remaining(lab, nodes, kinds)
 
 
-def _ends(lab: Lab, node: str) -> Mapping[str, Callable[[], None]]:
-    """Return what ends each kind, in order: a frozen program can't be restarted, nor left by its tracer."""
-    return {
-        "memory": partial(cgroups.limit_memory, lab.layout.cgroup, node, lab.plan(node).node.memory),
-        "freeze": partial(processes.thaw, lab, node),
-        "partition": partial(_reconnect, lab, node),
-        "loss": partial(links.heal, lab, "loss", node),
-        **{kind: partial(disks.heal, lab, kind, node) for kind in ("disk-full", "io-error", "slow-disk")},
-        "clock": partial(clocks.heal, lab, node),
-    }
+def _is_of(fault: FaultRecord, kinds: Collection[str]) -> bool:
+    return not kinds or fault.kind in kinds
 
 
-def _reconnect(lab: Lab, node: str) -> None:
-    links.heal(lab, "partition", node)
-    unix_sockets.heal(lab, node)
+def _names(fault: FaultRecord, names: Collection[str]) -> bool:
+    """Whether one of some names is a fault's target, its peer, or an end of its link."""
+    link = (*fault.links, *fault.target.split(":")) if fault.target_type == "link" else ()
+    return not {fault.target, fault.options.peer, *link}.isdisjoint(names)
+
+
+def _report_remaining(lab: Lab, names: Collection[str], kinds: Collection[str]) -> None:
+    for fault in records.active(lab):
+        if _is_of(fault, kinds) and not {*fault.devices, *fault.peer_devices, *fault.links}.isdisjoint(names):
+            say(f"warning: {fault} has a wider target and stays: `moorings fault heal {fault.id}` ends it")

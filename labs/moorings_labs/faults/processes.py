@@ -56,7 +56,10 @@ def wait_until(condition: Callable[[], T], problem: str, timeout: float = WAIT_S
 
 
 def kill(lab: Lab, node: str, program: str) -> None:
-    """Kill a program and wait until it is gone; the node starts it again."""
+    """Kill a program and wait until it is gone; the node starts it again. On a frozen node both wait for the thaw."""
+    if cgroups.is_frozen(lab.layout.cgroup, node):
+        send(node_processes.program_of(lab.layout, node, program))
+        return
     pid = process_of(lab, node, program)
     send(pid, signal.SIGKILL)
     wait_until(lambda: node_processes.program_of(lab.layout, node, program) != pid, f"{program} of {node} has not ended")
@@ -79,12 +82,18 @@ def thaw(lab: Lab, node: str) -> None:
         send(node_processes.program_of(lab.layout, node, program), signal.SIGCONT)
 
 
-def truncate(lab: Lab, node: str, program: str, file: str, *, dry_run: bool = False) -> None:
-    """Cut a file of a node to half its size, and kill the program that keeps it. file: relative to the node's directory."""
+def state_file(lab: Lab, node: str, file: str) -> Path:
+    """Return a file that is given relative to a node's directory. Raises FaultError."""
     root = lab.plan(node).root.resolve()
     path = Path(root, file).resolve()
     if not path.is_relative_to(root) or not path.is_file():
         raise FaultError(f"--file {file}: expected a file below {root}")
+    return path
+
+
+def truncate(lab: Lab, node: str, program: str, file: str, *, dry_run: bool = False) -> None:
+    """Cut a file of a node to half its size, and kill the program that keeps it. file: relative to the node's directory."""
+    path = state_file(lab, node, file)
     pid = process_of(lab, node, program)
     if dry_run:
         say(f"would cut {path} to {path.stat().st_size // 2:,} bytes and kill the {program} of {node}")

@@ -48,6 +48,11 @@ class Pod:
     node: str
     uid: str
     netns: str
+    cgroup: str
+    """below the lab's"""
+    port: str
+    """the node's end of its veth, "" without one"""
+    addresses: tuple[str, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,6 +72,8 @@ class FaultRecord:
     links: tuple[str, ...] = ()
     """only for faults of the network"""
     pods: tuple[Pod, ...] = ()
+    peer_devices: tuple[str, ...] = ()
+    peer_pods: tuple[Pod, ...] = ()
     options: Options = Options()
     started: float = 0
     expires: float | None = None
@@ -148,8 +155,10 @@ def _read(files: Iterable[Path]) -> list[FaultRecord]:
     for file in files:
         try:
             fields = json.loads(file.read_bytes())
-            fields |= {name: tuple(fields[name]) for name in ("devices", "nodes", "links")}
-            fields |= {"pods": tuple(Pod(**pod) for pod in fields["pods"]), "options": Options(**fields["options"])}
+            fields |= {name: tuple(fields[name]) for name in ("devices", "nodes", "links", "peer_devices")}
+            for name in ("pods", "peer_pods"):
+                fields[name] = tuple(Pod(**pod | {"addresses": tuple(pod["addresses"])}) for pod in fields[name])
+            fields["options"] = Options(**fields["options"])
             faults.append(FaultRecord(**fields))
         except FileNotFoundError:
             continue  # it has ended meanwhile

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Sequence
 from pathlib import Path
 
 from moorings_core import atomic_files
@@ -10,10 +11,32 @@ from moorings_labs.lab import Lab
 from moorings_labs.node import node_processes
 
 from . import components
+from .kind import Kind
 from .processes import FaultError, wait_until
+from .records import FaultRecord
 
 CONNECTED = "03"
 """The state of a socket in /proc/net/unix. Source: proc_net(5); SS_CONNECTED in linux/net.h"""
+
+
+class Cut(Kind):
+    """`partition --component cni|csi`. The kernel does not count refused connections."""
+
+    unit = "sockets"
+
+    def apply(self, lab: Lab, fault: FaultRecord, others: Sequence[FaultRecord]) -> int:
+        """Return the number of sockets."""
+        cut(lab, fault.target, fault.options.component)
+        return len(components.sockets(lab, fault.target, fault.options.component))
+
+    def is_over(self, lab: Lab, fault: FaultRecord) -> bool:
+        """Whether a restarted agent has made new sockets."""
+        return all(path.is_socket() for node in fault.nodes for path in components.sockets(lab, node, fault.options.component))
+
+    def heal(self, lab: Lab, fault: FaultRecord, others: Sequence[FaultRecord]) -> None:
+        """Put the sockets back with the last fault that cuts them."""
+        if fault.nodes and all((other.kind, other.target, other.options) != (fault.kind, fault.target, fault.options) for other in others):
+            heal(lab, fault.target, fault.options.component)
 
 
 def cut(lab: Lab, node: str, component: str) -> None:
@@ -29,9 +52,10 @@ def cut(lab: Lab, node: str, component: str) -> None:
     wait_until(lambda: not any(_has_clients(lab, node, path) for path in paths), f"{component} of {node} still has clients")
 
 
-def heal(lab: Lab, node: str) -> None:
-    """Put a node's sockets back, unless a restarted agent has made new ones."""
-    for path in (path for component in components.SOCKETS for path in components.sockets(lab, node, component)):
+def heal(lab: Lab, node: str, component: str = "") -> None:
+    """Put the sockets of a component or of all back, unless a restarted agent has made new ones."""
+    names = [component] if component else components.SOCKETS
+    for path in (path for name in names for path in components.sockets(lab, node, name)):
         if _aside(path).exists() and not path.is_socket():
             _aside(path).replace(path)
         _aside(path).unlink(missing_ok=True)

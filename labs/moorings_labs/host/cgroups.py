@@ -97,17 +97,34 @@ def limit_memory(lab: str, node: str, limit: int) -> None:
     _write(_group_with(MEMORY_LIMITS, lab, node), {"memory.limit_in_bytes": str(limit or -1), "memory.max": str(limit or "max")})
 
 
-def limit_memory_to_usage(lab: str, node: str) -> None:
-    """Limit a node to the memory that it uses, without its page cache. Raises OSError."""
+def memory_limit(lab: str, node: str) -> int | None:
+    """Return the limit of a node, or of a group below it, as `limit_memory` takes it; None without such a group."""
+    limit = _read_memory_file(lab, node, MEMORY_LIMITS).strip()
+    return int(limit.replace("max", "0")) if limit else None
+
+
+def memory_limit_hits(lab: str, node: str) -> int:
+    """Return how many allocations have met a group's limit. Source: cgroup-v1/memory.rst, failcnt; cgroup-v2.rst, memory.events."""
+    lines = _read_memory_file(lab, node, ("memory.failcnt", "memory.events.local")).splitlines()
+    return sum(int(count) for line in lines if (count := line.removeprefix("max ")).isdecimal())
+
+
+def _read_memory_file(lab: str, node: str, names: Sequence[str]) -> str:
+    group = _group_with(names, lab, node)
+    return next((file.read_text() for name in names if group and (file := group / name).exists()), "")
+
+
+def limit_memory_to_usage(lab: str, node: str, room: int = 0) -> None:
+    """Lower a node's limit to the memory that it uses, without its page cache, and some bytes more. Raises OSError."""
     group = _group_with(MEMORY_LIMITS, lab, node)
     if group is None:
         raise OSError(errno.ENOTSUP, "this machine has no memory cgroup")
     stat = dict(line.split() for line in (group / "memory.stat").read_text().splitlines())
     usage = next(int(file.read_text()) for name in ("memory.usage_in_bytes", "memory.current") if (file := group / name).exists())
     cache = sum(int(stat.get(f"total_{name}") or stat[name]) for name in ("active_file", "inactive_file"))
-    for limit in itertools.count(usage - cache, MEMORY_STEP):
+    for limit in itertools.count(usage - cache + room, MEMORY_STEP):
         try:
-            return limit_memory(lab, node, limit)
+            return limit_memory(lab, node, min(limit, memory_limit(lab, node) or limit))
         except OSError as error:
             if error.errno != errno.EBUSY:  # v1 refuses a limit that it can't reach by reclaim
                 raise

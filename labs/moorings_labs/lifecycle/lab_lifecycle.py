@@ -34,7 +34,7 @@ from moorings_labs.egress.mode import is_forced_closed
 from moorings_labs.host import cgroups, leak_check, volume_loops
 from moorings_labs.image import golden_image
 from moorings_labs.lab import Lab, LabError, LabTimeout, find_lab, has_ipv6, need_server, no_such_lab
-from moorings_labs.layout import DAEMON, Layout
+from moorings_labs.layout import DAEMON, FAULT_KEEPER, Layout
 from moorings_labs.links.shaper import Shaper
 from moorings_labs.networking import network
 from moorings_labs.networking.load_balancer_pool import with_pools
@@ -43,7 +43,7 @@ from moorings_labs.node.node_files import NodePlan
 
 from . import certificates, name_validation, preflight, removal
 from .lab_status import is_ready
-from .locks import locked, numbering
+from .locks import faults_locked, locked, numbering
 from .storage_readiness import poll_seconds, wait_for_storage
 
 POLL_SECONDS = 0.05
@@ -147,7 +147,7 @@ async def down(name: str, *, dry_run: bool = False) -> None:
     """Remove a lab, complete or not; with dry_run only check it and say what would go. Raises NoSuchLab, LabError."""
     if layouts.load(name) is None:
         raise no_such_lab(name)
-    with locked(name):
+    with faults_locked(name), locked(name):
         state = layouts.load(name)
         if state is None:
             return  # another process took it down meanwhile
@@ -158,6 +158,7 @@ async def down(name: str, *, dry_run: bool = False) -> None:
             for place in kubeconfig_contexts.recorded(layout):
                 say(f"would remove the context {kubeconfig_contexts.name_of(name)} from {place.path}")
             return
+        await node_processes.kill_alone(layout, FAULT_KEEPER)
         for path, problem in kubeconfig_contexts.remove(layout).items():
             say(f"the context {kubeconfig_contexts.name_of(name)} stays in {path}: {problem}")
         groups = [path.name for parent in cgroups.directories(layout.cgroup) for path in parent.glob("*") if path.is_dir()]
@@ -210,14 +211,32 @@ async def start(lab: Lab, node: str, timeout: float) -> None:
     if not plan.is_server:
         need_server(lab)
     with locked(lab.state.name):
-        await provide_disk(plan)
-        await network.make(lab.layout, lab.state, {node}, six=has_ipv6(lab.config))
-        await egress.resume(lab, timeout)
-        await asyncio.to_thread(node_namespaces.start, plan)
-        await _publish_api(lab)
-        await _api(lab, timeout)
-        if plan.is_node:
-            await ready(lab, {node}, timeout)
+        await _power_on(lab, node, timeout)
+        await wait_until_started(lab, node, timeout)
+
+
+async def power_on(lab: Lab, node: str, timeout: float = 60) -> None:
+    """Start a node without waiting for it, and without need of the server. Raises LabError, NodeError."""
+    with locked(lab.state.name):
+        await _power_on(lab, node, timeout)
+
+
+async def _power_on(lab: Lab, node: str, timeout: float) -> None:
+    plan = lab.plan(node)
+    await provide_disk(plan)
+    await network.make(lab.layout, lab.state, {node}, six=has_ipv6(lab.config))
+    await egress.resume(lab, timeout)
+    await asyncio.to_thread(node_namespaces.start, plan)
+    await _publish_api(lab)
+
+
+async def wait_until_started(lab: Lab, node: str, timeout: float) -> None:
+    """Wait until the API answers and a node is Ready. Raises LabError, LabTimeout."""
+    plan = lab.plan(node)
+    need_server(lab)
+    await _api(lab, timeout)
+    if plan.is_node:
+        await ready(lab, {node}, timeout)
 
 
 async def ready(lab: Lab, wanted: set[str], timeout: float) -> None:

@@ -11,8 +11,10 @@ from moorings_core.client.paging import pages_of
 from moorings_core.client.resources import NODES, PODS
 from moorings_core.component_helpers.node_conditions import takes_pods
 from moorings_core.config import published_ports
+from moorings_core.ports.cluster import Timing
 from moorings_core.ports.errors import ApiError, MooringsError
 from moorings_core.ports.objects import Object
+from moorings_core.terminal.progress import say
 from moorings_labs import layout as layouts
 from moorings_labs.access import kubeconfig_contexts, port_publishing
 from moorings_labs.egress import control as egress
@@ -65,6 +67,7 @@ def _condition(state: State, running: int) -> str:
 async def status(lab: Lab, *, count_pods: bool = True) -> list[dict[str, str | int]]:
     """Return a row for each node: what the machine says of it, and what the API says when it answers. Then one for each simulated group."""
     ready, pods = await _known(lab, count_pods)
+    _warn_of_short_grace(lab, ready)
     machines: list[dict[str, str | int]] = [
         {
             "name": plan.node.name,
@@ -78,6 +81,17 @@ async def status(lab: Lab, *, count_pods: bool = True) -> list[dict[str, str | i
         for plan in lab.plans
     ]
     return [*machines, *(_of_group(group.names, ready, pods) for group in lab.config.lab.simulated)]
+
+
+def _warn_of_short_grace(lab: Lab, ready: Mapping[str, bool]) -> None:
+    """Nodes of other programs, such as kwok's, renew their Leases at upstream's pace."""
+    own = {*dict(lab.state.nodes), *(name for group in lab.config.lab.simulated for name in group.names)}
+    grace = lab.config.timing.node_grace
+    if grace < Timing().lease_renew and (foreign := ready.keys() - own):
+        say(
+            f"warning: {min(foreign)} is not one of the lab's nodes, and turns NotReady unless it renews its Lease every {grace:g}s; "
+            f"`lab.profile: default` allows {Timing().node_grace:g}s"
+        )
 
 
 def _of_group(names: Sequence[str], ready: Mapping[str, bool], pods: Counter[str]) -> dict[str, str | int]:

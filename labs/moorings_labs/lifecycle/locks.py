@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import fcntl
 import os
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
 from moorings_labs import layout as layouts
-from moorings_labs.lab import LabError
+from moorings_labs.lab import LabError, LabTimeout, no_such_lab
+
+FAULTS_WAIT_SECONDS = 100.0
+POLL_SECONDS = 0.01
 
 
 def is_changing(name: str) -> bool:
@@ -56,3 +60,31 @@ def numbering() -> Iterator[None]:
         yield
     finally:
         os.close(directory)
+
+
+@contextmanager
+def faults_locked(name: str) -> Iterator[None]:
+    """Wait for the lock on a lab's faults, which is taken before `locked`. `down` holds it, too. Raises NoSuchLab, LabTimeout."""
+    try:
+        directory = os.open(layouts.root() / name, os.O_RDONLY | os.O_CLOEXEC)
+    except FileNotFoundError:
+        raise no_such_lab(name) from None
+    try:
+        end = time.monotonic() + FAULTS_WAIT_SECONDS
+        while not _try_lock(directory):
+            if time.monotonic() > end:
+                raise LabTimeout(f"another process has been changing the faults of lab {name} for {FAULTS_WAIT_SECONDS:g}s: see `lslocks`")
+            time.sleep(POLL_SECONDS)
+        if not os.access("state.json", os.F_OK, dir_fd=directory):
+            raise no_such_lab(name)
+        yield
+    finally:
+        os.close(directory)
+
+
+def _try_lock(descriptor: int) -> bool:
+    try:
+        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        return False
+    return True

@@ -28,6 +28,7 @@ FILES = (
     "ports.json",
     "api-port",
     "pki",
+    "faults",
     "nodes",
     "shared",
 )

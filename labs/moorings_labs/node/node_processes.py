@@ -53,6 +53,18 @@ def pid_of(layout: Layout, node: str) -> int:
     return int(pid) if _start_time(int(pid)) == started.strip() != "" else 0
 
 
+def identity(pid: int) -> str:
+    """Return a text that names a process and no later one with its id; "" if there is none."""
+    started = _start_time(pid)
+    return started and f"{pid} {started}"
+
+
+def pid_with(process: str) -> int:
+    """Return the id of the process with an `identity`, 0 if it has ended."""
+    pid = int(process.partition(" ")[0] or 0)
+    return pid if identity(pid) == process else 0
+
+
 def first_process(layout: Layout, node: str) -> int:
     """Return the machine's id of the node's PID 1, 0 when the node is off."""
     holder = pid_of(layout, node)
@@ -121,6 +133,14 @@ async def kill(layout: Layout, node: str, together: int = 1) -> None:
             await asyncio.sleep(0.005 * patience)
     _pid_file(layout, node).unlink(missing_ok=True)
     await asyncio.to_thread(end_unknown, layout, node)
+
+
+async def kill_alone(layout: Layout, name: str) -> None:
+    """Kill a process of the lab that has no cgroup, but not what it has started, and wait until it is gone."""
+    send(pid_of(layout, name))
+    async with asyncio.timeout(KILL_SECONDS):
+        while pid_of(layout, name):
+            await asyncio.sleep(0.005)
 
 
 def _pid_file(layout: Layout, node: str) -> Path:

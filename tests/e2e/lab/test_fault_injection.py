@@ -134,7 +134,7 @@ def test_without_memory_a_new_process_is_killed_and_heal_restores_the_limit(faul
     hungry = cgroups.joined(
         [group for group in groups if group.exists()], ["choom", "-n", "1000", "--", "python3", "-c", "b'x' * (300 << 20)"]
     )
-    with faulty.fault("memory", "node-3"):
+    with faulty.fault("memory", "node-3", system=True):
         assert subprocess.run(hungry, check=False, timeout=60).returncode == -9
     assert subprocess.run(hungry, check=False, timeout=60).returncode == 0
 

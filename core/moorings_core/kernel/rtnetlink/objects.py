@@ -44,6 +44,8 @@ class Link:
     vxlan: Mapping[str, object] = field(default_factory=dict)
     ipv4: Mapping[int, int] = field(default_factory=dict)
     master: int = 0
+    peer: int = 0
+    """the index of a veth's other end, in that end's namespace"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -118,6 +120,7 @@ def link(body: bytes) -> Link:
         index, string(parts.get(3, b"")), kind, mac_text(parts.get(1, b"")), number(parts.get(4, b"")),
         bool(flags & IFF_UP), bool(flags & IFF_LOWER_UP), string(parts.get(20, b"")),
         _vxlan(attributes(info.get(2, b""))) if kind == "vxlan" else {}, _ipv4(parts.get(26, b"")), number(parts.get(10, b"")),
+        number(parts.get(5, b"")),
     )  # fmt: skip
 
 

@@ -1,0 +1,159 @@
+"""The life of a fault: injecting, active, healing, ended.
+
+Each change holds the faults' lock from its first record to its last. Whoever gets the lock and finds a fault in between knows that the
+change was interrupted, and heals it.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterable
+from contextlib import suppress
+from dataclasses import replace
+
+from moorings_core.ports.errors import MooringsError
+from moorings_labs.lab import Lab, LabError
+from moorings_labs.lifecycle.locks import faults_locked
+from moorings_labs.node import node_processes
+
+from . import keeper_process, kinds, planning, records
+from .processes import FaultError
+from .records import FaultRecord
+
+MAX_ACTIVE = 200
+HEAL_SECONDS = 60.0
+
+
+def inject(lab: Lab, request: planning.Request) -> FaultRecord:
+    """Return a fault once it is in effect; its duration begins then. Raises MooringsError, OSError."""
+    sweep(lab, timeout=0)
+    fault = planning.plan(lab, request)
+    kind = kinds.of(fault)
+    with faults_locked(lab.state.name):
+        others = _others(lab, fault)
+        if len(others) >= MAX_ACTIVE:
+            raise FaultError(f"a lab has at most {MAX_ACTIVE} active faults: see `moorings fault list`, and heal some")
+        fault = kind.prepare(lab, replace(fault, id=records.next_id(lab), started=time.time()), others)
+        keeper_process.ensure(lab.layout)
+        fault = records.save(lab, replace(fault, counters=kind.counters(lab, fault)))
+        try:
+            hits = kind.apply(lab, fault, others) or 0
+        except BaseException as error:
+            _end(lab, fault, f"failed: {error}" if isinstance(error, Exception) else "interrupted")
+            raise
+        expires = time.time() + request.duration if request.duration else None
+        fault = records.save(lab, replace(fault, phase="active", hits=hits, expires=expires))
+        _settle(lab)
+    return fault
+
+
+def heal(lab: Lab, is_chosen: Callable[[FaultRecord], bool]) -> list[FaultRecord]:
+    """End some faults, the newest first, and return them. Raises LabError after it has tried all."""
+    with faults_locked(lab.state.name):
+        faults = [_end(lab, fault, due(lab, fault) or "healed") for fault in reversed(_active(lab)) if is_chosen(fault)]
+        _settle(lab)
+    _require_ended(faults)
+    return faults
+
+
+def wait_until_healed(lab: Lab, faults: Iterable[FaultRecord], timeout: float) -> None:
+    """Wait for the nodes and programs that the end of some faults has started. Raises LabError."""
+    for fault in faults:
+        kinds.of(fault).wait_until_healed(lab, _without_removed_nodes(lab, fault), timeout)
+
+
+def sweep(lab: Lab, timeout: float = HEAL_SECONDS) -> None:
+    """End the faults that are due, and replace a keeper that was killed. With a timeout, wait until they are healed. Raises LabError."""
+    if not records.active(lab):
+        return
+    with faults_locked(lab.state.name):
+        faults = _settle(lab)
+    if timeout:
+        _require_ended(faults)
+        wait_until_healed(lab, faults, timeout)
+
+
+def maintain(lab: Lab) -> None:
+    """End what is due; count and maintain the rest. For the keeper."""
+    with faults_locked(lab.state.name):
+        _end_due(lab)
+        for fault in _active(lab):
+            _maintain(lab, fault)
+
+
+def current(lab: Lab, fault: FaultRecord) -> FaultRecord:
+    """Return a fault with its hits until now. Takes no lock and writes nothing."""
+    if fault.phase != "active":
+        return fault
+    with suppress(MooringsError, OSError):  # it is being healed, or its node powered off
+        counters = kinds.of(fault).counters(lab, fault)
+        former = {name: count for name, count in fault.counters.items() if count <= counters.get(name, 0)}
+        growth = sum(count - former.get(name, 0) for name, count in counters.items())
+        return replace(fault, hits=fault.hits + growth, counters=counters)
+    return fault
+
+
+def due(lab: Lab, fault: FaultRecord) -> str:
+    """Return why a fault has to end, or ""."""
+    if fault.phase != "active":
+        return fault.reason or "interrupted"
+    if fault.expires is not None and fault.expires <= time.time():
+        return "expired"
+    if fault.owner and not node_processes.pid_with(fault.owner):
+        return "owner ended"
+    if fault.boots and not any(map(node_processes.pid_with, fault.boots.values())):
+        return "powered off"
+    return "over" if kinds.of(fault).is_over(lab, _without_removed_nodes(lab, fault)) else ""
+
+
+def _settle(lab: Lab) -> list[FaultRecord]:
+    """One fault may end or replace another, or bring back the links that it acts on."""
+    ended = _end_due(lab)
+    for fault in _active(lab):
+        keeper_process.ensure(lab.layout)
+        if kinds.of(fault).is_network:
+            _maintain(lab, fault)
+    return ended
+
+
+def _end_due(lab: Lab) -> list[FaultRecord]:
+    return [_end(lab, fault, reason) for fault in reversed(_active(lab)) if (reason := due(lab, fault))]
+
+
+def _end(lab: Lab, fault: FaultRecord, reason: str) -> FaultRecord:
+    """A fault that can't be healed stays, with its problem, and the keeper tries again."""
+    fault = records.save(lab, replace(current(lab, fault), phase="healing", reason=reason))
+    try:
+        kinds.of(fault).heal(lab, fault, _others(lab, fault))
+    except (MooringsError, OSError) as error:
+        return records.save(lab, replace(fault, problem=str(error) or repr(error)))
+    return records.save(lab, replace(fault, phase="ended", ended=time.time(), problem=""))
+
+
+def _maintain(lab: Lab, fault: FaultRecord) -> None:
+    if fault.phase != "active":
+        return
+    update = replace(current(lab, fault), problem="")
+    try:
+        update = kinds.of(fault).maintain(lab, update, _others(lab, fault))
+    except (MooringsError, OSError) as error:
+        update = replace(update, problem=str(error) or repr(error))
+    if update != fault:
+        records.save(lab, update)
+
+
+def _require_ended(faults: Iterable[FaultRecord]) -> None:
+    if problems := [f"{fault} is not healed: {fault.problem}" for fault in faults if fault.phase != "ended"]:
+        raise LabError("\n".join(problems))
+
+
+def _active(lab: Lab) -> list[FaultRecord]:
+    return [_without_removed_nodes(lab, fault) for fault in records.active(lab)]
+
+
+def _others(lab: Lab, fault: FaultRecord) -> list[FaultRecord]:
+    return [other for other in _active(lab) if other.id != fault.id and other.phase == "active"]
+
+
+def _without_removed_nodes(lab: Lab, fault: FaultRecord) -> FaultRecord:
+    return replace(fault, nodes=tuple(node for node in fault.nodes if node in dict(lab.state.nodes)))

@@ -1,0 +1,102 @@
+"""The process that runs while a lab has faults: it heals those that are due, counts hits, and follows selectors.
+
+Its arguments are the lab's directory, by which the leak check knows it, and the lab's name.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+import threading
+import time
+from contextlib import suppress
+from dataclasses import replace
+
+from moorings_core.ports.errors import MooringsError
+from moorings_core.terminal.progress import say
+from moorings_labs.lab import Lab, find_lab
+from moorings_labs.layout import FAULT_KEEPER
+from moorings_labs.lifecycle.locks import faults_locked
+from moorings_labs.node import node_processes
+
+from . import injection, kinds, records, targets
+from .records import Pod
+
+POLL_SECONDS = 0.1
+ROUND_SECONDS = 1.0
+IDLE_SECONDS = 30.0
+"""It stays for a test's next fault"""
+
+
+def run(lab: Lab) -> None:
+    """Return when the lab has had no faults for a while, or is gone."""
+    last_fault = time.monotonic()
+    last_problem = ""
+    while node_processes.pid_of(lab.layout, FAULT_KEEPER) == os.getpid():
+        try:
+            _wait_for_round(lab)
+            if records.active(lab):
+                lab = find_lab(lab.state.name)
+                injection.maintain(lab)
+                last_fault = time.monotonic()
+            elif time.monotonic() > last_fault + IDLE_SECONDS:
+                _retire(lab)
+        except (MooringsError, OSError) as error:
+            if str(error) != last_problem:
+                say(f"{time.strftime('%F %T')} {error}")
+            last_problem = str(error)
+            time.sleep(ROUND_SECONDS)
+
+
+def _wait_for_round(lab: Lab) -> None:
+    end = time.monotonic() + ROUND_SECONDS
+    while time.monotonic() < end:
+        time.sleep(POLL_SECONDS)
+        if any(fault.phase == "active" and injection.due(lab, fault) for fault in records.active(lab)):
+            return
+
+
+def _retire(lab: Lab) -> None:
+    with faults_locked(lab.state.name):
+        if not records.active(lab):
+            node_processes.write_pid(lab.layout, FAULT_KEEPER, 0)
+
+
+def _follow_selectors(lab: Lab) -> None:
+    """Runs in a thread and asks without the lock: the API may not answer until a fault has expired."""
+    while True:
+        time.sleep(ROUND_SECONDS / 2)
+        with suppress(MooringsError, OSError):  # `run` meets and reports the same
+            for fault in records.active(lab):
+                if kinds.of(fault).is_network and (fault.pods or fault.peer_pods):
+                    lab = find_lab(lab.state.name)
+                    _add_pods(lab, fault.id, _select(lab, fault.target, fault.namespace), _select(lab, fault.options.peer, fault.namespace))
+
+
+def _select(lab: Lab, text: str, namespace: str) -> tuple[Pod, ...]:
+    with suppress(MooringsError):  # none runs, or the API is cut off and can start none
+        return targets.select(lab, text, namespace) if targets.names_pods(text) else ()
+    return ()
+
+
+def _add_pods(lab: Lab, fault_id: str, pods: tuple[Pod, ...], peer_pods: tuple[Pod, ...]) -> None:
+    with faults_locked(lab.state.name):
+        fault = records.find(lab, fault_id)
+        if fault is None or fault.phase != "active":
+            return
+        update = replace(fault, pods=targets.merged(fault.pods, pods), peer_pods=targets.merged(fault.peer_pods, peer_pods))
+        if update == fault:
+            return
+        records.save(lab, update)
+    injection.sweep(lab, timeout=0)
+
+
+def main() -> None:
+    """Keep the faults of the lab on the command line."""
+    lab = find_lab(sys.argv[2])
+    threading.Thread(target=_follow_selectors, args=(lab,), daemon=True).start()
+    run(lab)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,33 @@
+"""Starts a lab's `keeper`."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+
+from moorings_labs import layout as layouts
+from moorings_labs.layout import FAULT_KEEPER, Layout
+from moorings_labs.node import node_processes
+
+GATE = 'read -r word && exec "$@"'
+"""The keeper runs only once its PID is on record, so that `down` knows every keeper"""
+
+
+def ensure(layout: Layout) -> None:
+    """Start the keeper unless it runs. Call it with the faults' lock.
+
+    It has no cgroup: the links' relay, which it may start, would have no real-time budget there.
+    """
+    if node_processes.pid_of(layout, FAULT_KEEPER):
+        return
+    logs = layout.node_root(FAULT_KEEPER) / "logs"
+    logs.mkdir(parents=True, exist_ok=True)
+    command = ["sh", "-c", GATE, "sh", sys.executable, "-P", "-m", f"{__package__}.keeper", str(layout.root.absolute()), layout.name]
+    environment = {**os.environ, layouts.ROOT: str(layouts.root().absolute())}
+    reader, writer = os.pipe()
+    with open(reader, "rb") as gate, open(writer, "wb", buffering=0) as opener, (logs / "faults.log").open("ab") as log:
+        keeper = subprocess.Popen(command, stdin=gate, stdout=log, stderr=log, start_new_session=True, cwd="/", env=environment)
+        keeper.returncode = 0  # it outlives this process, so Popen is not to warn that it still runs
+        node_processes.write_pid(layout, FAULT_KEEPER, keeper.pid)
+        opener.write(b"go\n")

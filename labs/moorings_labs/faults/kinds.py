@@ -1,0 +1,35 @@
+"""The table of the kinds of faults."""
+
+from __future__ import annotations
+
+from . import carrier, clocks, components, disks, drops, freezing, memory, power, shaping, strikes, unix_sockets
+from .kind import Kind
+from .records import FaultRecord
+
+KINDS: dict[str, Kind] = {
+    "partition": drops.Drop(),
+    "loss": drops.Drop(),
+    "link-down": carrier.LinkDown(),
+    **shaping.KINDS,
+    "kill": power.Kill(),
+    "freeze": freezing.Freeze(),
+    "clock": clocks.Clock(),
+    "memory": memory.Memory(),
+    "truncate": strikes.Truncate(),
+    "flush": strikes.Flush(),
+    **disks.KINDS,
+}
+
+
+def of(fault: FaultRecord) -> Kind:
+    """Return what implements a fault. Some kinds have another mechanism for a part of a node."""
+    match fault.kind:
+        case "kill" if fault.options.program:
+            return strikes.KillProgram()
+        case "kill" if fault.target_type == "pods":
+            return strikes.KillPods()
+        case "freeze" if fault.options.program:
+            return freezing.FreezeProgram()
+        case "partition" if fault.options.component in components.SOCKETS:
+            return unix_sockets.Cut()
+    return KINDS[fault.kind]

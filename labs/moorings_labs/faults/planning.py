@@ -1,0 +1,83 @@
+"""From what a user asks for to a checked record. Changes nothing."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+from moorings_labs.lab import Lab
+from moorings_labs.node import node_processes
+
+from . import components, kinds, processes, targets
+from .processes import FaultError
+from .records import FaultRecord, Options
+
+
+@dataclass(frozen=True, slots=True)
+class Request:
+    """A fault to inject. duration: seconds; owner: the PID of a process with whose end it heals; 0 for neither."""
+
+    kind: str
+    target: str
+    options: Options
+    namespace: str = "default"
+    duration: float = 0
+    owner: int = 0
+
+
+def plan(lab: Lab, request: Request) -> FaultRecord:
+    """Return a record without ID and times. Raises FaultError, LabError, NotInTopology."""
+    target = targets.resolve(lab, request.target, request.namespace)
+    fault = FaultRecord(
+        id="",
+        kind=request.kind,
+        target=request.target,
+        target_type=target.type,
+        namespace=request.namespace,
+        devices=target.devices,
+        nodes=target.nodes,
+        links=target.links,
+        pods=target.pods,
+        options=request.options,
+        owner=node_processes.identity(request.owner),
+    )
+    if request.owner and not fault.owner:
+        raise FaultError(f"--owner {request.owner}: there is no such process")
+    _check_target(lab, fault)
+    if request.options.peer:
+        fault = _with_peer(lab, fault)
+    return replace(fault, unit=kinds.of(fault).unit, boots=_boots(lab, fault))
+
+
+def _check_target(lab: Lab, fault: FaultRecord) -> None:
+    kind = kinds.of(fault)
+    options = fault.options
+    allowed = ("node",) if options.component else kind.targets
+    if fault.target_type not in allowed:
+        subject = f"{fault.kind}{' --component' if options.component else ' --program' if options.program else ''}"
+        raise FaultError(f"{subject} can't hit the {fault.target_type} {fault.target}; its targets are: {', '.join(allowed)}")
+    if not (kind.is_network or fault.nodes or fault.pods):
+        raise FaultError(f"{fault.target} has no nodes")
+    for node in fault.nodes:
+        if options.component:
+            components.require(lab, node, options.component)
+        if options.program:
+            processes.process_of(lab, node, options.program)
+
+
+def _with_peer(lab: Lab, fault: FaultRecord) -> FaultRecord:
+    peer = targets.resolve(lab, fault.options.peer, fault.namespace)
+    if {fault.target_type, peer.type} & {"link", "switch"}:
+        raise FaultError("--peer is for traffic between nodes, routers, racks and pods, not links or switches")
+    if peer.type == "node":
+        processes.require_running(lab, fault.options.peer)
+    return replace(fault, peer_devices=peer.devices, peer_pods=peer.pods)
+
+
+def _boots(lab: Lab, fault: FaultRecord) -> dict[str, str]:
+    kind = kinds.of(fault)
+    if not kind.needs_power or (kind.is_network and fault.target_type != "node"):
+        return {}
+    nodes = {*fault.nodes, *(pod.node for pod in fault.pods)}
+    for node in nodes:
+        processes.require_running(lab, node)
+    return {node: node_processes.identity(node_processes.pid_of(lab.layout, node)) for node in nodes}

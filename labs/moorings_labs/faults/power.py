@@ -1,0 +1,60 @@
+"""`kill` of whole nodes: they are off until the fault heals."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+
+from moorings_labs.lab import Lab
+from moorings_labs.lifecycle import lab_lifecycle
+from moorings_labs.node import node_processes
+
+from . import records
+from .kind import Kind
+from .records import FaultRecord
+
+
+class Kill(Kind):
+    """Powers nodes off."""
+
+    unit = "nodes"
+    needs_power = False
+
+    def apply(self, lab: Lab, fault: FaultRecord, others: Sequence[FaultRecord]) -> int:
+        """Return how many nodes were running."""
+        running = sum(bool(node_processes.pid_of(lab.layout, node)) for node in fault.nodes)
+        for node in fault.nodes:
+            asyncio.run(lab_lifecycle.power_off(lab, node))
+        return running
+
+    def is_over(self, lab: Lab, fault: FaultRecord) -> bool:
+        """Whether `up` or `node start` has started them all."""
+        return all(node_processes.pid_of(lab.layout, node) for node in fault.nodes)
+
+    def heal(self, lab: Lab, fault: FaultRecord, others: Sequence[FaultRecord]) -> None:
+        """Start the nodes that no other fault keeps off."""
+        held = {node for other in others if _is_power_off(other) for node in other.nodes}
+        for node in fault.nodes:
+            if node not in held and not node_processes.pid_of(lab.layout, node):
+                asyncio.run(lab_lifecycle.power_off(lab, node))  # `apply` may have been interrupted
+                asyncio.run(lab_lifecycle.power_on(lab, node))
+
+    def wait_until_healed(self, lab: Lab, fault: FaultRecord, timeout: float) -> None:
+        """Wait until the nodes are Ready, unless another fault prevents that."""
+        others = records.active(lab)
+        for node in fault.nodes:
+            if node_processes.pid_of(lab.layout, node) and not any(keeps_from_server(lab, other, node) for other in others):
+                asyncio.run(lab_lifecycle.wait_until_started(lab, node, timeout))
+
+
+def keeps_from_server(lab: Lab, fault: FaultRecord, node: str) -> bool:
+    """Whether a fault stops a node or the server, or cuts a link of either."""
+    if fault.options.component or not (fault.kind in ("partition", "link-down", "freeze") or _is_power_off(fault)):
+        return False
+    pair = {node, lab.server}
+    touched = {*fault.nodes, *(device for link in fault.links for device in link.split(":"))}
+    return bool(pair & touched) and (not fault.options.peer or bool(pair & set(fault.peer_devices)))
+
+
+def _is_power_off(fault: FaultRecord) -> bool:
+    return fault.kind in ("kill", "power-cut") and not fault.options.program
