@@ -8,13 +8,13 @@ from moorings_core.config import load_text
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.simulation import CUT_OFF
-from moorings_core.ports.topology import SWITCH_LABEL
 
 from . import layout as layouts
 from .disks import mounting
 from .layout import Layout, State
 from .node import node_overrides, node_processes
 from .node.node_files import NodePlan
+from .topology import peering
 from .topology.derivation import derive
 from .topology.model import Topology
 
@@ -57,7 +57,7 @@ class Lab:
         if found is None:
             raise NoSuchNode(f"lab {self.state.name} has no node {name!r}; it has {', '.join(n for n, _ in self.state.nodes)}")
         if self.state.devices:
-            found = replace(found, labels={**found.labels, SWITCH_LABEL: found.switches[0]})
+            found = replace(found, labels={**found.labels, **peering.labels(self.layout, self.config, found)})
         addresses = dict(self.state.nodes)
         address = addresses[name]
         six = self.layout.address6(address) if has_ipv6(self.config) else ""
@@ -82,8 +82,8 @@ class Lab:
 
 
 def has_ipv6(config: ClusterConfig) -> bool:
-    """Whether Services or pods have IPv6 addresses: then nodes have them, too."""
-    return any(":" in cidr for cidr in (*config.services.cidrs, *config.network.pod_cidrs))
+    """Whether nodes have IPv6 addresses."""
+    return config.has_lab_ipv6
 
 
 def find_lab(name: str) -> Lab:

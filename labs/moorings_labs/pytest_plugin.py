@@ -163,7 +163,12 @@ def text_of(source: Source) -> str:
         import yaml
 
         return str(yaml.safe_dump(dict(source), sort_keys=False))
-    return source if isinstance(source, str) and cluster_files.is_yaml(source) else cluster_files.find(source).read_text()
+    if isinstance(source, str) and cluster_files.is_yaml(source):
+        return source
+    from moorings_core.config.lab_manifests import with_absolute_manifests
+
+    file = cluster_files.find(source)
+    return with_absolute_manifests(file.read_text(), file)
 
 
 def take_down(name: str) -> None:

@@ -79,6 +79,7 @@ def node() -> None:
 @click.option("--memory", default="", help="memory, such as 1Gi; default: all")
 @click.option("--disk", default="", help="in a lab: a disk of its own, such as 2Gi; default: none")
 @click.option("--label", "labels", multiple=True, metavar="NAME=VALUE", help="label of the Node; may be repeated")
+@click.option("--switch", "switches", multiple=True, metavar="NAME", help="in a lab: its switch, rack or site; repeat for more interfaces")
 @CLOUD
 @DATA
 @click.option("--zone", default="", help="with --cloud: where the machine is made, such as a hypervisor's name")
@@ -94,10 +95,12 @@ def add(
     zone: str,
     wait: float,
     disk: str = "",
+    switches: tuple[str, ...] = (),
 ) -> None:
     """Add a node to a running lab, or with --cloud to a cluster on hosts. Example: moorings node add --cpu 2 --memory 1Gi"""
     from moorings_core.config import lab_disk
     from moorings_core.ports.cluster import LabNode
+    from moorings_core.ports.topology import MAIN_SWITCH
     from moorings_core.values.quantity import to_int
 
     if wrong := next((label for label in labels if not label.partition("=")[1]), None):
@@ -116,11 +119,15 @@ def add(
     if cloud:
         from moorings_core.operations.nodes import cloud_nodes
 
+        if switches:
+            raise click.UsageError("--switch is for labs, and does not go with --cloud")
         if cpu and cpu != int(cpu):
             raise click.UsageError(f"--cpu {cpu:g}: a machine has whole CPUs")
         click.echo(asyncio.run(cloud_nodes.add(data, cloud_nodes.Wanted(node_name, int(cpu or 0), most, zone, pairs), wait)))
         return
-    _labs().add_node(name, LabNode(node_name, cpu=cpu or 0, memory=most, labels=pairs, disk=disk_size), wait)
+    _labs().add_node(
+        name, LabNode(node_name, cpu=cpu or 0, memory=most, labels=pairs, disk=disk_size, switches=switches or (MAIN_SWITCH,)), wait
+    )
 
 
 @node.command()

@@ -8,6 +8,7 @@ from fractions import Fraction
 from typing import Any, NamedTuple
 
 from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.topology import LabRouter, LabSwitch, TopologyConfig
 from moorings_core.values.quantity import render
 
 from . import published_ports
@@ -15,7 +16,9 @@ from .passwords import FIELD as PASSWORD
 
 WORDS = {"cidrs": "CIDRs", "id": "ID", "gc": "GC"}
 """Parts of names that are not written as other words are"""
-DERIVED, AMOUNTS, NAMED = ("timing",), ("memory", "disk", "max_size", "container_log_max_size"), ("storage", "addons", "nodes")
+DERIVED = ("timing", "topology")
+AMOUNTS = ("memory", "disk", "max_size", "container_log_max_size")
+NAMED = ("storage", "addons", "nodes")
 
 
 class Change(NamedTuple):
@@ -34,6 +37,8 @@ class Change(NamedTuple):
 def changed_fields(old: ClusterConfig, new: ClusterConfig) -> Sequence[Change]:
     """Return the fields that changed, in the order of the file. Entries with a name are compared by it, whatever their order."""
     before, after = ({"metadata": {"name": config.name}, **_plain(config)} for config in (old, new))
+    for tree, config in ((before, old), (after, new)):
+        tree["lab"] |= _of_topology(config.lab.topology)
     return [change for change in _between("", before, after) if change.path != "name"]
 
 
@@ -74,9 +79,28 @@ def _of_field(name: str, value: Any) -> Any:
         return render(Fraction(value), binary=True)
     if name in NAMED:
         return {f"[{each.name}]": {key: part for key, part in _plain(each).items() if key != "name"} for each in value}
+    if name == "link":
+        return str(value) or None
     if name == "ports":
         return [published_ports.written(port) for port in value]
     return None if name in DERIVED else _plain(value)
+
+
+def _of_topology(topology: TopologyConfig) -> dict[str, object]:
+    """Lists keep their order, from which addresses follow. Racks and sites appear as the devices that they stand for."""
+
+    def entry(device: LabSwitch | LabRouter) -> object:
+        return {field: value for field, value in dataclasses.asdict(device).items() if value and field not in ("rack", "site")}
+
+    return {
+        "switches": list(map(entry, topology.switches)),
+        "routers": list(map(entry, topology.routers)),
+        "links": {
+            "between": [":".join(link.between) for link in topology.router_links],
+            **{f"[{':'.join(link.between)}]": str(link.properties) for link in topology.links},
+        },
+        "ipv6": topology.ipv6,
+    }
 
 
 def _written(name: str) -> str:

@@ -18,7 +18,7 @@ def require_route(lab: Lab) -> None:
     with socket.socket(type=socket.SOCK_DGRAM) as probe:
         if probe.connect_ex((address, lab.config.server.port)) == 0 and probe.getsockname()[0] == lab.layout.address(254):
             return
-    subnet = lab.layout.subnet
+    subnet = lab.state.block
     raise LabError(
         f"this machine does not route {subnet} to the lab; a VPN may take all traffic (see `ip rule`). "
         f"Allow local networks in the VPN, or run `ip rule add to {subnet} lookup main priority 100`"
@@ -30,7 +30,7 @@ def require_unfiltered(lab: Lab) -> None:
     connects = partial(_connects, lab.plan(lab.server).address, lab.config.server.port)
     if call_in(str(network.NETNS / lab.layout.namespace(lab.server)), connects) and not connects():
         raise LabTimeout(
-            f"the server runs, but this machine can't connect to it: a firewall or a fault drops {lab.layout.subnet} on the link "
+            f"the server runs, but this machine can't connect to it: a firewall or a fault drops {lab.state.block} on the link "
             f"{lab.layout.access_link}. Allow that link (see `nft list ruleset`), or create the lab with another lab.subnet"
         )
 

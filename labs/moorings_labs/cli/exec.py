@@ -17,7 +17,8 @@ TERMINAL = ("-i", "-t", "-it", "-ti")
 @click.argument("command", nargs=-1, required=True)
 @OPTION
 def exec_(node_name: str, command: tuple[str, ...], name: str | None) -> None:
-    """Run a command inside a node, and exit with its exit code. Example: moorings exec node-1 -- ip route"""
+    """Run a command inside a node, host, router or switch, and exit with its exit code. Example: moorings exec node-1 -- ip route"""
+    from moorings_core.ports.topology import MAIN_SWITCH
     from moorings_labs.egress import node_settings
     from moorings_labs.faults import clocks
     from moorings_labs.lab import find_lab
@@ -29,7 +30,11 @@ def exec_(node_name: str, command: tuple[str, ...], name: str | None) -> None:
         node_name, command = command[0], command[1:]
     name, node = lab_argument.node_of(node_name, name)
     lab = find_lab(name)
-    lab.plan(node)
     words = command[1:] if command[0] == "--" else command
+    if node in (MAIN_SWITCH, *lab.state.devices) and node not in dict(lab.state.nodes):
+        from moorings_labs.lifecycle import routers
+
+        become_inside(*routers.command_in(lab.layout, lab.topology.device(node), words))
+    lab.plan(node)
     node_settings.adopt_proxy(lab)
     become_inside(node_namespaces.enter(lab.layout, node), [*clocks.command_prefix(lab, node), *words])

@@ -82,11 +82,12 @@ def kubeconfig(lab: str | None) -> Path:
 def default_parameters(lab: str | None, port: str, backend: str) -> dict[str, object]:
     """Return the parameters that a backend has in a lab unless they are given, for `moorings swap`. Raises LabError, BadName."""
     from moorings_core.swaps.choice import Choice, Section
-    from moorings_labs import layout
+    from moorings_labs.lab import find_lab
     from moorings_labs.networking.load_balancer_pool import with_pools
 
     section = Section(port)
-    return dict(section.read(with_pools(section.write("", Choice(backend)), layout.find(resolve(lab)))).parameters)
+    own = find_lab(resolve(lab))
+    return dict(section.read(with_pools(section.write("", Choice(backend)), own.layout, own.config.lab)).parameters)
 
 
 def site(lab: str | None, text: str, source: str) -> Site:

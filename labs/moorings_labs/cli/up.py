@@ -44,7 +44,9 @@ def up(
 
     Example: moorings up -f cluster.yaml -p 8080:30080
     """
+    _start_network_builder()
     from moorings_core.config import published_ports, read
+    from moorings_core.config.lab_manifests import with_absolute_manifests
     from moorings_labs import layout
     from moorings_labs.host import doctor
     from moorings_labs.lifecycle import lab_lifecycle, preflight
@@ -64,6 +66,8 @@ def up(
     elif file is None and name in lab_argument.topologies():
         click.echo(f"note: this creates the default lab under the name {name}; the example is `moorings up -f {name}`", err=True)
     preflight.check(name, text, str(file or "cluster.yaml"))
+    if file:
+        text = with_absolute_manifests(text, file)
     begun: list[str] = []
     with ended_by_signals():
         try:
@@ -74,6 +78,15 @@ def up(
             raise
     _say_how_to_use(lab, kubeconfig, merge)
     _say_how_to_reach_ingresses(lab)
+
+
+def _start_network_builder() -> None:
+    """It imports pyroute2 while this process imports the rest."""
+    from moorings_core.kernel.wiring import process
+    from moorings_labs.host import netns_exec
+
+    if os.geteuid() == 0:
+        click.get_current_context().with_resource(process.running(netns_exec.outer_mount_namespace()))
 
 
 def _undo(name: str) -> None:

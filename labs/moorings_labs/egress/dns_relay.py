@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from moorings_core.config.resolv_conf import Upstream, parse_upstreams, read_resolv_conf
-from moorings_labs.layout import Layout
+from moorings_labs.layout import Layout, load
 from moorings_labs.networking import egress_layout
 from moorings_proxy.dns import wire
 from moorings_proxy.dns.acl import ClientAcl, OpenSocket
@@ -53,7 +53,8 @@ def machine_servers() -> Sequence[Upstream]:
 
 async def listen(layout: Layout, open_socket: OpenSocket) -> Server:
     """Serve the lab at its gateway. Raises OSError."""
-    clients = ClientAcl("DNS", "lab.subnet", [str(layout.subnet)], lambda _: False, open_socket)
+    state = load(layout.name)
+    clients = ClientAcl("DNS", "lab.subnet", [str(state.block if state else layout.subnet)], lambda _: False, open_socket)
     server = Server(Resolver(LabZone(layout), Forwarder(machine_servers)), clients)
     if await server.listen([egress_layout.gateway(layout)], PORT, open_socket=open_socket) != PORT:
         raise OSError(f"another program has port {PORT} in the lab's switch")

@@ -70,7 +70,7 @@ def environment(lab: Lab, settings: Settings) -> dict[str, str | None]:
     if not settings.is_open:
         return variables | {name: settings.variables.get(name) for name in http_proxy.TRUST}
     layout = lab.layout
-    subnets = [str(layout.subnet), f"{layout.address6(layout.address(0))}/64"]
+    subnets = [str(lab.state.block), layout.prefix6(str(lab.state.block))]
     machine = [egress_layout.host(layout), layout.address(254)]  # Python's clients do not match ranges
     domains = [".svc", f".{lab.config.services.dns.domain}", f".{egress_layout.DOMAIN}"]
     variables |= http_proxy.for_nodes(settings.variables, egress_layout.host(layout), [*subnets, *machine, *cluster_ranges(lab), *domains])

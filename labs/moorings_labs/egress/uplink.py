@@ -13,7 +13,7 @@ from moorings_core import programs
 from moorings_core.kernel import sysctl
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.kernel.nftables import libnftables
-from moorings_core.kernel.rtnetlink import connect
+from moorings_core.kernel.wiring.plan import Interface, Namespace, NextHop, Route
 from moorings_labs.layout import Layout
 from moorings_labs.networking import egress_layout, network
 
@@ -59,28 +59,17 @@ def ruleset(layout: Layout, cluster_ranges: Collection[str], relayed_ports: Coll
 def make(layout: Layout, cluster_ranges: Collection[str], relayed_ports: Collection[int]) -> None:
     """Create what is missing of the uplink. Raises NetworkError. Blocks."""
     call_in(namespace(layout), _forward)
-    lines = [
-        *([] if _exists(layout) else [f"tuntap add {TAP} mode tap"]),
-        f"link set {TAP} up",
-        f"address replace {TRANSIT[100]}/{TRANSIT.prefixlen} dev {TAP}",
-        f"address replace {egress_layout.host(layout)}/32 dev {TAP}",
-        f"route replace default via {TRANSIT[2]}",
-        f"route replace {layout.address(254)} via {TRANSIT[2]}",
-    ]
+    tap = Interface(TAP, "tap", TAP, (f"{TRANSIT[100]}/{TRANSIT.prefixlen}", f"{egress_layout.host(layout)}/32"))
+    routes = tuple(Route(destination, (NextHop(TAP, str(TRANSIT[2])),)) for destination in ("0.0.0.0/0", f"{layout.address(254)}/32"))
     libnftables.run_sync(ruleset(layout, cluster_ranges, relayed_ports), netns=namespace(layout))
-    network.run(network.Batch(layout.switch, tuple(lines)))
+    network.ensure([Namespace(layout.switch, (tap,), routes)])
 
 
 def remove(layout: Layout) -> None:
     """Remove the uplink, if there is one; its addresses and routes go with it. Raises NetworkError. Blocks."""
-    if _exists(layout):
-        network.run(network.Batch(layout.switch, (f"link delete {TAP}",)))
+    if network.has_link(layout.switch, TAP):
+        network.remove_link(layout.switch, TAP)
         libnftables.run_sync(NO_TABLE, netns=namespace(layout))
-
-
-def _exists(layout: Layout) -> bool:
-    with connect(namespace(layout)) as connection:
-        return connection.link(TAP) is not None
 
 
 def _forward() -> None:

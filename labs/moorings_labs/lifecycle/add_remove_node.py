@@ -11,6 +11,7 @@ from dataclasses import replace
 
 from moorings_core.client import drain
 from moorings_core.client.http import HttpClient
+from moorings_core.config.topology_checks import placement_problem
 from moorings_core.operations.nodes import node_removal
 from moorings_core.operations.nodes.node_names import check_node, next_name
 from moorings_core.ports.cluster import LabNode
@@ -20,12 +21,13 @@ from moorings_labs.disks.disk import Disk
 from moorings_labs.egress import control as egress
 from moorings_labs.host import volume_loops
 from moorings_labs.image import golden_image
-from moorings_labs.lab import Lab, LabError, find_lab, has_ipv6, need_server
+from moorings_labs.lab import Lab, LabError, find_lab, need_server
 from moorings_labs.layout import FIRST_NODE, MAX_NODES, Layout, NoSubnet, State
 from moorings_labs.networking import network
 from moorings_labs.node import node_overrides, node_processes
+from moorings_labs.topology.derivation import position
 
-from . import certificates, lab_lifecycle, removal
+from . import certificates, convergence, lab_lifecycle, removal
 from .locks import locked
 
 
@@ -33,13 +35,13 @@ class NodeExists(LabError):
     """The lab has a node of that name already."""
 
 
-def with_address(state: State, name: str) -> State:
+def with_address(state: State, name: str, segment: int = 0) -> State:
     """Return the state with a node of that name and a free address; one that is there keeps its own. Raises NoSubnet."""
     if name in dict(state.nodes):
         return state
-    taken = {address for _, address in state.nodes}
+    taken = {position(address) for _, address in state.nodes}
     layout = Layout(state.name, state.number)
-    free = [address for i in range(MAX_NODES) if (address := layout.address(FIRST_NODE + i)) not in taken]
+    free = [layout.address(FIRST_NODE + i, segment) for i in range(MAX_NODES) if i not in taken]
     if not free:
         raise NoSubnet(f"lab {state.name} has {len(taken)} nodes: its subnet has no address for another one")
     return replace(state, nodes=(*state.nodes, (name, free[0])))
@@ -53,7 +55,9 @@ async def add(name: str, node: LabNode, timeout: float) -> None:
         node = replace(node, name=check_node(node.name or next_name([n.name for n in lab.config.lab.nodes])))
         if any(other.name == node.name for other in lab.config.lab.nodes):
             raise NodeExists(f"lab {name} has a node {node.name} already; `moorings node start {node.name}` gives it its power back")
-        with_address(lab.state, node.name).save(lab.layout)
+        if problem := placement_problem(node, lab.config.lab.topology):
+            raise LabError(f"can't add {node.name}: {problem}")
+        with_address(lab.state, node.name, lab.config.lab.topology.index_of(node.switches[0])).save(lab.layout)
         node_overrides.save(lab.layout, node_overrides.load(lab.layout).with_node(node))
         try:
             await _join(find_lab(name), node.name, timeout)
@@ -73,10 +77,15 @@ async def remove(name: str, node: str, timeout: float, *, force: bool = False, d
         plan = lab.plan(node)
         if plan.is_server:
             raise LabError(f"{node} is the server of lab {name}: without it there is no lab (`moorings down {name}`)")
-        if len([n for n in lab.config.lab.nodes if "node" in n.roles]) == 1 and not force:
+        if plan.is_node and len([n for n in lab.config.lab.nodes if "node" in n.roles]) == 1 and not force:
             raise LabError(f"{node} is the last node that pods of lab {name} can run on: --force removes it nevertheless")
         need_server(lab)
         removal.require_no_mounts([plan.root.resolve(), lab.layout.node_run(node)], [Disk(lab.layout, node)])
+        if not plan.is_node:
+            say(f"{'would remove' if dry_run else 'removing'} the host {node} and its disk {plan.root}")
+            if not dry_run:
+                await _leave(lab, node)
+            return
         client = HttpClient.from_kubeconfig(lab.layout.kubeconfig)
         try:
             if dry_run:
@@ -101,13 +110,15 @@ async def _join(lab: Lab, node: str, timeout: float) -> None:
     plan = lab.plan(node)
     with step(f"making {node}"):
         await lab_lifecycle.provide_disk(plan)
-        await network.make(lab.layout, lab.state, {node}, six=has_ipv6(lab.config))
+        await lab_lifecycle.connect(lab, {node}, timeout)
         await egress.resume(lab, timeout)
         await asyncio.to_thread(certificates.make, lab.layout, lab.state, lab.config)
         prepared = await asyncio.to_thread(golden_image.directory)
         await asyncio.to_thread(lab_lifecycle.start_machine, plan, prepared)
-    with step(f"{node} ready"):
-        await lab_lifecycle.ready(lab, {node}, timeout)
+    if plan.is_node:
+        with step(f"{node} ready"):
+            await lab_lifecycle.ready(lab, {node}, timeout)
+            await convergence.of_pod_ranges(lab, {node}, timeout)
     await asyncio.to_thread(lab_lifecycle.publish_ports, lab)
 
 
@@ -115,8 +126,7 @@ async def _leave(lab: Lab, node: str) -> None:
     """Remove what a node has on this machine, and then from what is written down."""
     layout, root = lab.layout, lab.layout.node_root(node)
     await node_processes.power_off(layout, node)
-    await network.remove_port(layout, dict(lab.state.nodes)[node])
-    await network.remove_namespaces(layout.namespace(node))
+    await network.unplug(layout, lab.topology, node)
     await asyncio.to_thread(mounting.remove, Disk(layout, node))
     await asyncio.to_thread(volume_loops.release, root)
     for directory in (root, layout.node_run(node), layout.pki / node):

@@ -41,6 +41,8 @@ def _needed_names(config: ClusterConfig) -> Iterator[str]:
     yield "kubectl"
     if mode.is_open(config):
         yield from ("slirp4netns", "tun")
+    if config.lab.topology.has_bgp:
+        yield "bird"
     if config.lab.simulation.stages:
         yield "stages"
     if config.server.backups.scheme == "s3":
@@ -60,6 +62,7 @@ def _refusal(text: str, source: str) -> str:
     """Validate the file as `up` does. That runs each backend's own check, so backends of other packages are covered."""
     try:
         load_stages(validate(text, source, preflight.machine()).config.lab.simulation.stages)
+        preflight.check_topology(text, source)
     except MooringsError as error:
         return "; ".join(str(error).splitlines())
     return ""

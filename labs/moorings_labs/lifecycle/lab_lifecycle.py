@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 import os
 import signal
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -33,7 +33,7 @@ from moorings_labs.egress import settings as egress_settings
 from moorings_labs.egress.mode import is_forced_closed
 from moorings_labs.host import cgroups, leak_check, volume_loops
 from moorings_labs.image import golden_image
-from moorings_labs.lab import Lab, LabError, LabTimeout, find_lab, has_ipv6, need_server, no_such_lab
+from moorings_labs.lab import Lab, LabError, LabTimeout, find_lab, need_server, no_such_lab
 from moorings_labs.layout import DAEMON, FAULT_KEEPER, Layout
 from moorings_labs.links.shaper import Shaper
 from moorings_labs.networking import network
@@ -41,7 +41,7 @@ from moorings_labs.networking.load_balancer_pool import with_pools
 from moorings_labs.node import node_files, node_namespaces, node_overrides, node_processes
 from moorings_labs.node.node_files import NodePlan
 
-from . import certificates, name_validation, preflight, removal
+from . import certificates, convergence, name_validation, preflight, removal, routers
 from .lab_status import is_ready
 from .locks import faults_locked, locked, numbering
 from .storage_readiness import poll_seconds, wait_for_storage
@@ -94,8 +94,9 @@ async def up(
         port_publishing.probe(lab.layout, port_publishing.ports_of_lab(lab.layout, changed.config.lab.nodes, publish))
         port_publishing.save(lab.layout, publish)
         await asyncio.gather(*(provide_disk(plan) for plan in lab.plans if plan.node.disk))
+        starting = [node for node, _ in lab.state.nodes if lab.state.incomplete or not node_processes.pid_of(lab.layout, node)]
         with step("network"):
-            await network.make(lab.layout, lab.state, dict(lab.state.nodes), six=has_ipv6(config))
+            await connect(lab, dict(lab.state.nodes), timeout)
             reachability.require_route(lab)
             await egress.apply(lab, way_out, timeout, optional=not config.lab.egress)
         with step("certificates and images"):
@@ -118,9 +119,23 @@ async def up(
 
             with step("simulated nodes"):
                 await wait_for_simulated(lab, timeout)
+        await convergence.of_pod_ranges(lab, starting, timeout)
+        if lab.state.incomplete and lab.config.lab.manifests:
+            from . import manifests
+
+            with step("manifests"):
+                await manifests.apply(lab, lab.config.lab.manifests, timeout)
         await asyncio.to_thread(publish_ports, lab)
         replace(lab.state, incomplete=False).save(lab.layout)
         return lab
+
+
+async def connect(lab: Lab, nodes: Collection[str], timeout: float) -> None:
+    """Complete the network as far as some nodes, and return when its routers have converged. Raises LabError, NetworkError, LinkError."""
+    await asyncio.to_thread(network.build, lab.layout, lab.topology, nodes)
+    if lab.config.lab.topology.routers:
+        await asyncio.to_thread(routers.start, lab)
+        await convergence.of_routers(lab, timeout)
 
 
 def publish_ports(lab: Lab) -> None:
@@ -162,7 +177,7 @@ async def down(name: str, *, dry_run: bool = False) -> None:
         for path, problem in kubeconfig_contexts.remove(layout).items():
             say(f"the context {kubeconfig_contexts.name_of(name)} stays in {path}: {problem}")
         groups = [path.name for parent in cgroups.directories(layout.cgroup) for path in parent.glob("*") if path.is_dir()]
-        nodes = {*dict(state.nodes), *groups, port_publishing.FORWARDER, DAEMON}
+        nodes = {*dict(state.nodes), *state.devices, *groups, port_publishing.FORWARDER, DAEMON}
         await asyncio.gather(*(power.cut(disk, len(nodes)) for disk in disks_of(layout)))
         await asyncio.gather(*(node_processes.kill(layout, node, len(nodes)) for node in nodes))
         await asyncio.to_thread(Shaper(layout.run).stop)
@@ -180,8 +195,7 @@ async def power_off(lab: Lab, node: str) -> None:
     with locked(lab.state.name):
         await power.cut(Disk(lab.layout, plan.node.name))
         await node_processes.power_off(lab.layout, plan.node.name)
-        await network.remove_port(lab.layout, plan.address)  # connections that can't be closed keep the namespace for minutes
-        await network.remove_namespaces(lab.layout.namespace(plan.node.name))
+        await network.unplug(lab.layout, lab.topology, plan.node.name)
         await provide_disk(plan)
 
 
@@ -224,7 +238,7 @@ async def power_on(lab: Lab, node: str, timeout: float = 60) -> None:
 async def _power_on(lab: Lab, node: str, timeout: float) -> None:
     plan = lab.plan(node)
     await provide_disk(plan)
-    await network.make(lab.layout, lab.state, {node}, six=has_ipv6(lab.config))
+    await connect(lab, {node}, timeout)
     await egress.resume(lab, timeout)
     await asyncio.to_thread(node_namespaces.start, plan)
     await _publish_api(lab)

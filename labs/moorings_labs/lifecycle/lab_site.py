@@ -5,6 +5,7 @@ That copy is written last. Until then it shows which of the lab's own changes an
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
@@ -24,10 +25,12 @@ from moorings_core.restarts.settings import OF_SERVERS, settings_of, with_settin
 from moorings_core.terminal.progress import step
 from moorings_labs import layout as layouts
 from moorings_labs import program_restart
-from moorings_labs.lab import Lab
+from moorings_labs.lab import Lab, find_lab
 from moorings_labs.layout import Layout
-from moorings_labs.node import node_processes
+from moorings_labs.networking import link_settings, network
+from moorings_labs.node import node_overrides, node_processes
 
+from . import manifests
 from .kept_swaps import with_swaps_kept
 from .simulated_nodes import remove_simulated
 
@@ -71,12 +74,15 @@ class LabSite(Site):
 
         nodes = tuple(map(as_it_is, self.applied.nodes))
         present = replace(stored, lab=replace(stored.lab, nodes=nodes, egress=self.applied.egress, host_ports=self.applied.host_ports))
+        present = replace(present, lab=replace(present.lab, topology=self.applied.topology, manifests=self.applied.manifests))
         return change_plan.plan(present, wanted, self.lab.state.name, dict(self.lab.state.nodes))
 
     def steps_after(self, client: Client, changes: Sequence[PlannedChange], timeout: float) -> list[Step]:
-        """Return the step that completes the lab."""
+        """Return the steps that complete the lab."""
         has_own = any(planned.change.path.startswith("lab.") for planned in changes)
-        return [Step("lab" if has_own else "", partial(self.finish, client, changes))]
+        paths = [path for path in self.wanted.lab.manifests if path not in self.applied.manifests]
+        deployment = [Step("manifests", partial(manifests.apply, replace(self.lab, config=self.wanted), paths, timeout))] if paths else []
+        return [*deployment, Step("lab" if has_own else "", partial(self.finish, client, changes))]
 
     async def finish(self, client: Client, changes: Sequence[PlannedChange]) -> None:
         """Label the nodes, remove simulated ones that no simulator is left for, and keep the file."""
@@ -86,8 +92,15 @@ class LabSite(Site):
                 await client.patch(NODES, node, "", {"metadata": {"labels": dict(labels)}})
         if self.applied.simulated and not self.wanted.lab.simulated:
             await remove_simulated(self.lab)
+        await asyncio.to_thread(self._set_links)
         atomic_files.write(self.lab.layout.cluster_file, self.text.encode())
         self.lab.layout.former_cluster_file.unlink(missing_ok=True)
+
+    def _set_links(self) -> None:
+        lab = find_lab(self.lab.state.name)
+        nodes = node_overrides.load(lab.layout).beside(self.wanted.lab.nodes).of(self.wanted.lab.nodes)
+        topology = replace(lab, config=replace(self.wanted, lab=replace(self.wanted.lab, nodes=nodes))).topology
+        link_settings.apply(lab.layout, topology, {device.name for device in topology.devices if network.exists(device)})
 
     async def restart_by_signal(self, process: Process, timeout: float) -> bool:
         """Restart a process that has run since before the package was upgraded. Raises LabTimeout."""

@@ -42,7 +42,7 @@ def listing() -> list[dict[str, str | int]]:
                 "nodes": f"{running}/{len(state.nodes)}",
                 "context": kubeconfig_contexts.name_of(state.name) if kubeconfig_contexts.is_added(layout) else "-",
                 "ports": _published(layout),
-                "subnet": str(layout.subnet),
+                "subnet": str(state.block),
                 "egress": egress.condition(layout),
                 "kubeconfig": str(layout.kubeconfig),
             }

@@ -10,11 +10,14 @@ from moorings_core.config import ConfigError, load_text
 from moorings_core.config.cidr_checks import node_ranges
 from moorings_core.config.errors import combine_errors
 from moorings_core.config.validation import Machine, validate
+from moorings_core.config.yaml_reader import parse_document
 from moorings_core.kernel.rtnetlink import connect
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.terminal.progress import say
 from moorings_labs import layout as layouts
 from moorings_labs.layout import PREFIX, State
+
+from . import topology_needs
 
 Routes = dict[str, list[IPv4Network | IPv6Network]]
 
@@ -26,6 +29,7 @@ def check(name: str, text: str, source: str) -> None:
     """
     here = machine()
     _check_stages(text, source)
+    check_topology(text, source)
     if layouts.load(name) is None:
         for warning in validate(text, source, here).warnings:
             say(f"warning: {warning}")
@@ -34,6 +38,13 @@ def check(name: str, text: str, source: str) -> None:
     known = {error.expected for error in _errors(own, source, here)}
     if new := [error for error in _errors(text, source, here) if error.expected not in known]:
         raise combine_errors(new)
+
+
+def check_topology(text: str, source: str) -> None:
+    """Raise ConfigError where this machine can't build a file's topology."""
+    root = parse_document(text, source)
+    if root and (errors := list(topology_needs.errors(load_text(text, source), root))):
+        raise combine_errors(errors)
 
 
 def _check_stages(text: str, source: str) -> None:

@@ -62,7 +62,7 @@ def require_unused(root: Path) -> None:
 
 def require_released(layout: Layout, state: State) -> None:
     """Raise LabError if the kernel still has cgroups or namespaces of a lab. Call it while the state exists, so that `down` can go on."""
-    namespaces = [network.NETNS / name for name in (layout.switch, *(layout.namespace(node) for node, _ in state.nodes))]
+    namespaces = [network.NETNS / name for name in state.namespaces]
     if left := [path for path in (*cgroups.directories(layout.cgroup), *namespaces) if path.exists()]:
         raise LabError(f"lab {state.name} is partly removed: {left[0]} is still in use. Free it, then run `moorings down {state.name}`")
 

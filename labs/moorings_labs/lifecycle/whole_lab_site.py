@@ -6,10 +6,12 @@ import asyncio
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
+from pathlib import Path
 
 from moorings_core.client.drain import DrainRefused
 from moorings_core.config import with_lab
 from moorings_core.config.diff import Change
+from moorings_core.config.lab_manifests import with_absolute_manifests
 from moorings_core.operations.apply import change_plan
 from moorings_core.operations.apply.change_plan import ApplyMethod, PlannedChange
 from moorings_core.operations.apply.site import NoCluster, NotRunning, Step
@@ -41,7 +43,7 @@ def site_of(name: str, text: str, source: str) -> WholeLabSite:
     if layouts.load(name) is None:
         raise LabMissing(f"lab {name} does not exist: `moorings up` creates it")
     lab = find_lab(name)
-    text = with_pools(with_lab(text), lab.layout)
+    text = with_pools(with_lab(with_absolute_manifests(text, Path(source))), lab.layout)
     try:
         need_server(lab)
     except LabError as error:

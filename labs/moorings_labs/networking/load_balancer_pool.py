@@ -1,4 +1,4 @@
-"""The load balancer pool of a lab: its subnet is chosen at creation, so a cluster file cannot name addresses on it."""
+"""The load balancer pool and the BGP peers of a lab. Its range is chosen at creation, so the lab writes them into its cluster file."""
 
 from __future__ import annotations
 
@@ -8,24 +8,32 @@ from typing import Any
 import yaml
 
 from moorings_core.config import with_cloud
+from moorings_core.config.cluster_file import parse
 from moorings_core.config.parameters import declaration
-from moorings_labs.layout import Layout
+from moorings_core.config.yaml_reader import parse_document
+from moorings_core.ports.cluster import LabConfig
+from moorings_labs.layout import FIRST_BALANCER, LAST_BALANCER, Layout
+from moorings_labs.topology import peering
 
-FIRST, LAST = 200, 239
+FIRST = FIRST_BALANCER
+LAST = LAST_BALANCER
 
 
-def with_pools(document: str, layout: Layout) -> str:
-    """Return the cluster file's text with a pool on the lab's subnet for the metal cloud when it names none."""
-    tree = yaml.safe_load(document) or {}
+def with_pools(document: str, layout: Layout, lab: LabConfig | None = None) -> str:
+    """Return the cluster file's text with a pool for `metal`, and peers for it and `routed`, where it names none. lab: default: its own."""
+    given = yaml.safe_load(document) or {}
+    tree = dict(given)
     if (gateway := tree.get("gateway") or {}).get("backend", "none") != "none":
         tree = _for_gateway(tree, gateway)
-        document = yaml.safe_dump(tree, sort_keys=False)
-    cloud = tree.get("cloud") or {}
-    if cloud.get("backend") != "metal" or "pools" in (cloud.get("parameters") or {}):
-        return document
-    pool = f"{layout.address(FIRST)}-{layout.address(LAST)}"
-    filled = {**cloud, "parameters": {**(cloud.get("parameters") or {}), "pools": [pool]}}
-    return yaml.safe_dump({**tree, "cloud": filled}, sort_keys=False)
+    lab = lab or parse(parse_document(document, "cluster.yaml")).lab
+    segment = peering.pool_segment(lab)
+    pool = f"{layout.address(FIRST, segment)}-{layout.address(LAST, segment)}"
+    for name, backend, defaults in (("cloud", "metal", {"pools": [pool]}), ("network", "routed", {})):
+        section = tree.get(name) or {}
+        bgp = peering.bgp_parameters(layout, lab)
+        if section.get("backend") == backend and (defaults or bgp):
+            tree[name] = {**section, "parameters": {**defaults, **({"bgp": bgp} if bgp else {}), **(section.get("parameters") or {})}}
+    return document if tree == given else yaml.safe_dump(tree, sort_keys=False)
 
 
 def _for_gateway(tree: dict[str, Any], gateway: dict[str, Any]) -> dict[str, Any]:

@@ -1,103 +1,85 @@
-"""The lab network: a bridge in a namespace of its own, a link to each node, one access link to the machine.
-
-Read what is there, plan what is missing (pure), apply it: one `ip -batch` per namespace, because starting processes is what making a
-lab costs. A lab whose `up` was killed anywhere is finished by the next one.
-"""
+"""Creates and removes a lab's namespaces and links. Each step is idempotent: the next `up` finishes one that was killed anywhere."""
 
 from __future__ import annotations
 
 import asyncio
-import os
 import socket
-import subprocess
-from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass
-from functools import partial
+from collections.abc import Collection, Sequence
+from dataclasses import replace
 from ipaddress import IPv4Address, IPv4Network
 from pathlib import Path
 
 from moorings_cni.transports.underlay import send_gratuitous_arp
+from moorings_core.kernel import mounts
 from moorings_core.kernel.namespaces import call_in, is_netns
 from moorings_core.kernel.rtnetlink import connect
+from moorings_core.kernel.rtnetlink.messages import delete_link
+from moorings_core.kernel.wiring import process
+from moorings_core.kernel.wiring.plan import Namespace
+from moorings_core.moved_modules import names_moved_to
 from moorings_core.ports.errors import MooringsError
 from moorings_labs.host import netns_exec
-from moorings_labs.layout import FIRST_NODE, Layout, State
+from moorings_labs.layout import Layout, State
+from moorings_labs.topology.derivation import ACCESS_PORT
+from moorings_labs.topology.model import Device, Topology
+
+from . import link_settings, wiring_plan
 
 NETNS = Path("/run/netns")
-ROUTE_6 = "route replace ::/0 dev eth0"
-"""Without a route to a Service's address, a process on the node is refused before the service proxy sees its packets"""
-MACHINE = ""
-"""Stands for the machine's own network namespace: the one in which `up` runs."""
 ALL_TABLES = range(1 << 32)
 
 
 class NetworkError(MooringsError):
-    """A namespace or link could not be made; the text is ip's own."""
+    """A namespace, link or route could not be made."""
 
 
-@dataclass(frozen=True, slots=True)
-class View:
-    """What a namespace has: names of links, addresses with their prefix."""
-
-    links: frozenset[str] = frozenset()
-    addresses: frozenset[str] = frozenset()
-
-
-@dataclass(frozen=True, slots=True)
-class Batch:
-    """Lines of ip(8) to run in one namespace."""
-
-    namespace: str
-    lines: tuple[str, ...]
-
-
-async def make(layout: Layout, state: State, nodes: Collection[str], *, six: bool = False) -> None:
-    """Create what is missing of the switch and of these nodes' links; six: with IPv6 addresses in addition. Raises NetworkError."""
-    actual = await asyncio.to_thread(read, layout, state)
-    if "access" in actual.get(layout.switch, View()).links and layout.access_link not in actual[MACHINE].links:
+def build(layout: Layout, topology: Topology, nodes: Collection[str]) -> None:
+    """Create what is missing of switches, routers and the links of some nodes and hosts. Raises NetworkError, LinkError. Blocks."""
+    if has_link(layout.switch, ACCESS_PORT) and not has_link("", layout.access_link):
         raise NetworkError(f"lab {layout.name} was started in another network namespace: run the command there, or take the lab down")
-    batches = plan(layout, state, nodes, actual, six=six, machine_pid=os.getpid())
-    for batch in (each for each in batches if each.namespace in (MACHINE, layout.switch)):
-        await _apply(batch)
-    await asyncio.gather(*(_apply(each) for each in batches if each.namespace not in (MACHINE, layout.switch)))
-    new = {node: address for node, address in state.nodes if node in nodes and layout.namespace(node) not in actual}
-    await asyncio.to_thread(_announce, layout, new)
+    devices = {device.name: device for device in topology.devices if device.kind not in ("node", "host") or device.name in nodes}
+    new = [device for device in devices.values() if not exists(device)]
+    for device in new:
+        link_settings.forget(layout, topology, device.name)
+    ensure(wiring_plan.plan(layout, topology, devices, machine_bridges()))
+    link_settings.apply(layout, topology, devices)
+    for device in new:
+        if device.name in nodes:
+            _announce(device, topology.address(device.name))
 
 
-def _announce(layout: Layout, nodes: Mapping[str, str]) -> None:
-    """Send gratuitous ARP for new nodes: a lab of an earlier release has other MACs in its caches."""
-
-    def tell(address: str) -> None:
-        with connect() as connection:
-            if link := connection.link("eth0"):
-                send_gratuitous_arp(link, [IPv4Address(address)])
-
-    for node, address in nodes.items():
-        call_in(str(NETNS / layout.namespace(node)), partial(tell, address))
+def restore_routes(layout: Layout, topology: Topology) -> None:
+    """Put back the static routes that went with an interface that was down. Raises NetworkError. Blocks."""
+    devices = {device.name for device in topology.devices if exists(device)}
+    ensure([replace(namespace, interfaces=()) for namespace in wiring_plan.plan(layout, topology, devices, {})])
 
 
-async def remove(layout: Layout, state: State) -> None:
-    """Remove the lab's namespaces; links go with them."""
-    if layout.access_link in (await asyncio.to_thread(_view, None)).links:
-        await _apply(Batch(MACHINE, (f"link delete {layout.access_link}",)))
-    await _remove_link(layout, "access")  # of a lab that was started in another network namespace
-    await remove_namespaces(layout.switch, *(layout.namespace(node) for node, _ in state.nodes))
+def ensure(plan: Sequence[Namespace]) -> None:
+    """Create what is missing of a plan. Raises NetworkError. Blocks."""
+    try:
+        with process.running(netns_exec.outer_mount_namespace()) as builder:
+            builder.build(plan)
+    except OSError as error:
+        raise NetworkError(str(error)) from error
 
 
-async def remove_port(layout: Layout, address: str) -> None:
-    """Remove the link to a node at once; with its namespace alone it would go a little later."""
-    await _remove_link(layout, port_name(address))
+def exists(device: Device) -> bool:
+    """Whether a device has its namespace: a node that is powered off has none."""
+    return device.netns is None or is_netns(device.netns)
 
 
-async def _remove_link(layout: Layout, port: str) -> None:
-    if is_netns(str(NETNS / layout.switch)) and port in (await asyncio.to_thread(_view, str(NETNS / layout.switch))).links:
-        await _apply(Batch(layout.switch, (f"link delete {port}",)))
+def has_link(namespace: str, name: str) -> bool:
+    """Whether a namespace exists and has an interface. namespace "": the machine's."""
+    if namespace and not is_netns(str(NETNS / namespace)):
+        return False
+    with connect(str(NETNS / namespace) if namespace else None) as connection:
+        return connection.link(name) is not None
 
 
-async def remove_namespaces(*names: str) -> None:
-    """Remove those of some network namespaces that are there."""
-    if lines := tuple(f"netns delete {name}" for name in names if (NETNS / name).exists()):
-        await _apply(Batch(MACHINE, lines))
+def machine_bridges() -> dict[str, int]:
+    """Return the MTU of each bridge of this machine."""
+    with connect() as connection:
+        return {link.name: link.mtu for link in connection.links() if link.kind == "bridge"}
 
 
 def used() -> list[IPv4Network]:
@@ -107,94 +89,54 @@ def used() -> list[IPv4Network]:
     return [destination for destination in destinations if isinstance(destination, IPv4Network) and destination.prefixlen >= 8]
 
 
-def read(layout: Layout, state: State) -> dict[str, View]:
-    """Return what is there of a lab, by namespace."""
-    names = [layout.switch, *(layout.namespace(node) for node, _ in state.nodes)]
-    found = {name: _view(str(NETNS / name)) for name in names if (NETNS / name).exists()}
-    return {MACHINE: _view(None), **found}
+async def remove(layout: Layout, state: State) -> None:
+    """Remove the lab's links to the machine, with their routes, and its namespaces."""
+    for namespace in (layout.switch, *map(layout.namespace, state.devices)):
+        await asyncio.to_thread(remove_link, namespace, ACCESS_PORT)
+    await asyncio.to_thread(remove_link, "", layout.access_link)  # of a switch that has lost its name
+    await remove_namespaces(*state.namespaces)
 
 
-def plan(
-    layout: Layout, state: State, nodes: Collection[str], actual: Mapping[str, View], *, six: bool = False, machine_pid: int = 1
-) -> list[Batch]:
-    """Return what to run so that the switch and the nodes named are there and joined; nothing when they are.
-
-    machine_pid: a process in the machine's network namespace.
-    """
-    wanted = [(position(address), node, address) for node, address in state.nodes if node in nodes]
-    names = [layout.switch, *(layout.namespace(node) for _, node, _ in wanted)]
-    batches = [Batch(MACHINE, tuple(f"netns add {name}" for name in names if name not in actual))]
-    batches.append(Batch(layout.switch, _switch(layout, wanted, actual, machine_pid)))
-    machine = f"{layout.address(254)}/24"
-    if machine not in actual[MACHINE].addresses:
-        batches.append(Batch(MACHINE, (f"link set {layout.access_link} up", f"address replace {machine} dev {layout.access_link}")))
-    if six and f"{layout.address6(layout.address(254))}/64" not in actual[MACHINE].addresses:
-        batches.append(Batch(MACHINE, (_six(layout, layout.address(254), layout.access_link),)))
-    for _, node, address in wanted:
-        needed = {f"{address}/24", *([f"{layout.address6(address)}/64"] if six else [])}
-        if not needed <= actual.get(layout.namespace(node), View()).addresses:
-            batches.append(Batch(layout.namespace(node), _node(layout, address, six=six)))
-    return [batch for batch in batches if batch.lines]
+async def unplug(layout: Layout, topology: Topology, node: str) -> None:
+    """Remove a node's links, then its namespace: connections that can't be closed keep that for minutes."""
+    for link in topology.links_of(node):
+        port = link.peer(node)
+        await asyncio.to_thread(remove_link, topology.device(port.device).namespace, port.name)
+    await asyncio.to_thread(link_settings.forget, layout, topology, node)
+    await remove_namespaces(layout.namespace(node))
 
 
-def port_name(address: str) -> str:
-    """Return the name of the switch's port for the node with an address."""
-    return f"p{position(address)}"
+def remove_link(namespace: str, name: str) -> None:
+    """Remove an interface if it exists. namespace "": the machine's. Blocks."""
+    if has_link(namespace, name):
+        with connect(str(NETNS / namespace) if namespace else None) as connection:
+            connection.apply([delete_link(name=name)])
 
 
-def position(address: str) -> int:
-    """Return the number of a node's port on the switch: it stays when nodes before it are removed."""
-    return int(address.rpartition(".")[2]) - FIRST_NODE
+async def remove_namespaces(*names: str) -> None:
+    """Remove those of some network namespaces that exist. Raises NetworkError."""
+    await asyncio.gather(*(asyncio.to_thread(_remove_namespace, NETNS / name) for name in names))
 
 
-def _switch(layout: Layout, wanted: Sequence[tuple[int, str, str]], actual: Mapping[str, View], machine_pid: int) -> tuple[str, ...]:
-    have = actual.get(layout.switch, View())
-    lines: list[str] = []
-    if "br0" not in have.links:
-        lines += ["link set lo up", "link add br0 type bridge", "link set br0 up"]
-    if f"{layout.address(1)}/24" not in have.addresses:
-        lines.append(f"address add {layout.address(1)}/24 dev br0")
-    if "access" not in have.links:
-        lines.append(f"link add access type veth peer name {layout.access_link} netns {machine_pid}")
-        lines.append("link set access master br0 up")
-    for position, node, address in wanted:
-        if f"p{position}" not in have.links:
-            lines.append(f"link add p{position} type veth peer name eth0 address {layout.mac(address)} netns {layout.namespace(node)}")
-            lines.append(f"link set p{position} master br0 up")
-    return tuple(lines)
+def _remove_namespace(path: Path) -> None:
+    """Unlinking also removes the copies of the mount in other mount namespaces. Source: mount_namespaces(7)."""
+    try:
+        if is_netns(str(path)):
+            mounts.unmount(path, detach=True)
+        path.unlink(missing_ok=True)
+    except OSError as error:
+        raise NetworkError(f"can't remove {path}: {error.strerror}") from error
 
 
-def _node(layout: Layout, address: str, *, six: bool) -> tuple[str, ...]:
-    up = ("link set lo up", "link set eth0 up", *([ROUTE_6, _six(layout, address, "eth0")] if six else []))
-    return (*up, f"route replace default via {layout.address(1)} dev eth0 onlink", f"address replace {address}/24 dev eth0")
+def _announce(node: Device, address: str) -> None:
+    """Send gratuitous ARP for a new node: a lab of an earlier release has other MACs in its caches."""
+
+    def send() -> None:
+        with connect() as connection:
+            if link := connection.link("eth0"):
+                send_gratuitous_arp(link, [IPv4Address(address)])
+
+    call_in(node.netns, send)
 
 
-def _six(layout: Layout, address: str, link: str) -> str:
-    """Return the line that gives a link its IPv6 address, usable at once: it can't be a duplicate."""
-    return f"address replace {layout.address6(address)}/64 dev {link} nodad"
-
-
-def _view(netns: str | None) -> View:
-    with connect(netns) as connection:
-        links = frozenset(link.name for link in connection.links())
-        return View(links, frozenset(str(a.address) for a in connection.addresses()))
-
-
-async def _apply(batch: Batch) -> None:
-    await asyncio.to_thread(run, batch)
-
-
-def run(batch: Batch) -> None:
-    """Run a batch. Raises NetworkError. Blocks."""
-    command = ["ip", *(["-n", batch.namespace] if batch.namespace else []), "-batch", "-"]
-    if outer := netns_exec.outer_mount_namespace():  # a namespace's name is a mount, which has to outlast this command
-        command = ["nsenter", f"--mount={outer}", *command]
-    text = "\n".join(batch.lines)
-    done = subprocess.run(command, input=text, capture_output=True, text=True, check=False, timeout=30)
-    if done.returncode != 0:
-        raise NetworkError(f"{batch.namespace or 'this machine'}: {done.stderr.strip()}")
-
-
-async def remove_namespace(name: str) -> None:
-    """Remove a network namespace if it exists. For scripts of release 94d2a0b."""
-    await remove_namespaces(name)
+__getattr__ = names_moved_to("moorings_labs._released.one_switch")

@@ -49,6 +49,7 @@ class _Derivation:
         self._config = lab.topology
         self._switches = {switch.name: switch for switch in lab.topology.switches}
         self._six = six
+        self._block = str(state.block)
         self._interface_counts = Counter[str]()
         self._machine = f"({MACHINE})" if MACHINE in self._addresses else MACHINE  # a one-switch lab may have a node of that name
 
@@ -56,7 +57,7 @@ class _Derivation:
         links = [*self._machine_links(), *self._router_links(), *(link for node in self._nodes for link in self._node_links(node))]
         properties = {frozenset(link.between): link.properties for link in self._config.links}
         links = [replace(link, properties=properties.get(frozenset(end.device for end in link.ends), link.properties)) for link in links]
-        return Topology(tuple(self._devices()), tuple(links))
+        return Topology(tuple(self._devices()), tuple(links), self._block)
 
     def _devices(self) -> Iterator[Device]:
         namespace = self._layout.namespace

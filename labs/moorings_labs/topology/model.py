@@ -80,6 +80,8 @@ class Topology:
 
     devices: tuple[Device, ...]
     links: tuple[Link, ...]
+    block: str = ""
+    """the range of its IPv4 addresses"""
 
     def device(self, name: str) -> Device:
         """Return a device. Raises NotInTopology."""

@@ -10,6 +10,7 @@ from typing import NamedTuple
 from moorings_core.config.diff import Change, changed_fields
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.topology import MAIN_SWITCH
 from moorings_core.restarts.settings import OF_AGENTS, OF_SERVERS, is_within
 from moorings_core.swaps.choice import PATHS, SETTINGS, Section
 
@@ -28,7 +29,7 @@ class ApplyMethod(IntEnum):
     NODE = 5
     """at the node's next start, which is up to the user"""
     PORTS = 6
-    """when `up` and `apply` open and close this machine's ports and the lab's way out"""
+    """when `up` and `apply` open and close this machine's ports and the lab's way out, and set its links"""
     NEVER = 7
     """only in a new lab"""
     MEMBER = 8
@@ -59,6 +60,7 @@ FIXED = (
     (r"runtime\.backend", "running containers belong to the runtime"),
     (r"lab\.simulation\.podCIDRs", "simulated nodes and pods have their addresses from it"),
     (r"lab\.subnet", "nodes have their addresses from it"),
+    (r"lab\.(switches|routers|links\.between|ipv6|nodes\[[^]]+\]\.switches)", "addresses and routes follow from it"),
     (r"lab\.profile", "all nodes' leases and timers follow it"),
     (r"lab\.nodes\[[^]]+\]\.roles", "the store is on the server's disk"),
     (r"lab\.nodes\[[^]]+\]\.disk", "a node keeps the disk that it was made with"),
@@ -68,6 +70,8 @@ RESTARTS = {ApplyMethod.SERVER: OF_SERVERS, ApplyMethod.AGENTS: OF_AGENTS}
 RULES: Sequence[tuple[str, ApplyMethod, str]] = (
     (r"lab\.nodes\[[^]]+\]\.labels(\..*)?", ApplyMethod.OBJECT, ""),
     (r"lab\.nodes\[[^]]+\]\.ports|lab\.(egress|hostPorts)", ApplyMethod.PORTS, ""),
+    (r"lab\.nodes\[[^]]+\]\.link|lab\.links\[[^]]+\]", ApplyMethod.PORTS, "changes the link in place"),
+    (r"lab\.manifests", ApplyMethod.OBJECT, "applies the files that are new in the list"),
     (
         r"lab\.nodes\[([^]]+)\]\.(cpu|memory)",
         ApplyMethod.NODE,
@@ -144,7 +148,10 @@ def _of_node(change: Change, lab: str) -> PlannedChange:
     node = node_of(change)
     verb = "remove" if change.new is None else "add"
     wanted = change.new or {}
+    if wanted and not wanted["roles"]:
+        return PlannedChange(change, ApplyMethod.NEVER, "`moorings apply -f FILE` adds a host")
     options = [f"--{field} {wanted[field]}" for field in ("cpu", "memory", "disk") if wanted.get(field) not in (None, 0, "0")]
+    options += [f"--switch {switch}" for switch in wanted.get("switches", ()) if wanted["switches"] != [MAIN_SWITCH]]
     options += [f"--label {key}={value}" for key, value in (wanted.get("labels") or {}).items()]
     return PlannedChange(change, ApplyMethod.NEVER, f"first `{' '.join(['moorings node', verb, f'{lab}/{node}', *options])}`")
 

@@ -1,0 +1,108 @@
+"""Waits until the kernels of BGP routers have every route with all of its next hops. Established sessions alone do not show that."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Collection, Iterator, Mapping
+from typing import NamedTuple
+
+from moorings_core.client.http import HttpClient
+from moorings_core.client.resources import NODES
+from moorings_core.kernel.wiring import process
+from moorings_core.ports.simulation import REAL_NODES
+from moorings_labs.host import netns_exec
+from moorings_labs.lab import Lab, LabError, LabTimeout
+from moorings_labs.node import node_files, node_processes
+from moorings_labs.topology import peering
+from moorings_labs.topology.routing import Routing
+
+from . import routers
+
+POLL_SECONDS = 0.1
+
+
+class Expected(NamedTuple):
+    """A route that a device is to have, with at least these gateways."""
+
+    device: str
+    destination: str
+    gateways: frozenset[str] = frozenset()
+
+
+async def of_routers(lab: Lab, timeout: float) -> None:
+    """Wait for the routes to the lab's own subnets, if a router is new: otherwise a fault may hold them back. Raises LabError."""
+    marker = routers.unconverged_marker(lab.layout)
+    if marker.exists():
+        topology = lab.topology
+        routing = Routing(lab.layout, topology)
+        paths = [(router, path) for router in topology.devices if router.asn for path in routing.paths(router)]
+        await _wait(lab, [Expected(router.name, path.destination, path.gateways) for router, path in paths], timeout)
+        marker.unlink()
+
+
+async def of_pod_ranges(lab: Lab, nodes: Collection[str], timeout: float) -> None:
+    """Wait until routers and running nodes have the pod ranges of some nodes, where those are announced to them. Raises LabError."""
+    if not nodes or not is_peered(lab, lab.config.network.parameters):
+        return
+    client = HttpClient.from_kubeconfig(lab.layout.kubeconfig)
+    try:
+        page = await client.list(NODES, labels=REAL_NODES)
+    finally:
+        await client.close()
+    owners = {cidr: node["metadata"]["name"] for node in page.items for cidr in node["spec"].get("podCIDRs") or ()}
+    owners = {cidr: owner for cidr, owner in owners.items() if node_processes.pid_of(lab.layout, owner)}
+    on_nodes = [
+        Expected(node, cidr) for cidr, owner in owners.items() for node in set(owners.values()) - {owner} if node in nodes or owner in nodes
+    ]
+    await _wait(lab, [*_announced(lab, {cidr: [owner] for cidr, owner in owners.items() if owner in nodes}), *on_nodes], timeout)
+
+
+async def of_announcements(lab: Lab, announcers: Mapping[str, Collection[str]], timeout: float) -> None:
+    """Wait until routers spread each prefix over all nodes that announce it: a later next hop would move connections. Raises LabError."""
+    await _wait(lab, list(_announced(lab, announcers)), timeout)
+
+
+def is_peered(lab: Lab, parameters: Mapping[str, object]) -> bool:
+    """Whether a backend has the BGP sessions that the lab gives it."""
+    return bool(parameters.get("bgp")) and parameters["bgp"] == peering.bgp_parameters(lab.layout, lab.config.lab)
+
+
+def _announced(lab: Lab, announcers: Mapping[str, Collection[str]]) -> Iterator[Expected]:
+    routing = Routing(lab.layout, lab.topology)
+    for prefix, nodes in announcers.items():
+        for router, gateways in routing.gateways_towards(nodes).items():
+            yield Expected(router, prefix, frozenset(map(lab.layout.address6, gateways) if ":" in prefix else gateways))
+
+
+async def _wait(lab: Lab, expected: Collection[Expected], timeout: float) -> None:
+    deadline = time.monotonic() + timeout
+    with process.running(netns_exec.outer_mount_namespace()) as builder:
+        while route := await asyncio.to_thread(_first_missing, lab, builder, expected):
+            _require_birds(lab)
+            if time.monotonic() > deadline:
+                via = f" via {' and '.join(sorted(route.gateways))}" if route.gateways else ""
+                raise LabTimeout(
+                    f"routing has not converged after {timeout:g}s: {route.device} has no route to {route.destination}{via}\n"
+                    f"Next: moorings logs {route.device}"
+                )
+            await asyncio.sleep(POLL_SECONDS)
+
+
+def _first_missing(lab: Lab, builder: process.Builder, expected: Collection[Expected]) -> Expected | None:
+    tables = {}
+    for route in expected:
+        if route.device not in tables:
+            tables[route.device] = builder.routes(lab.layout.namespace(route.device))
+        gateways = tables[route.device].get(route.destination)
+        if not gateways or not gateways >= route.gateways:
+            return route
+    return None
+
+
+def _require_birds(lab: Lab) -> None:
+    for router in lab.config.lab.topology.routers:
+        if router.asn and not node_processes.pid_of(lab.layout, router.name):
+            raise LabError(
+                f"bird of {router.name} has ended; its last lines:\n{node_files.last_lines(lab.layout, router.name, router.name)}"
+            )

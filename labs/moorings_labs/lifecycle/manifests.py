@@ -1,0 +1,74 @@
+"""Applies `lab.manifests` with kubectl, and waits until their workloads and load balancers serve."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from collections.abc import Sequence
+from contextlib import suppress
+from ipaddress import ip_network
+from subprocess import DEVNULL, PIPE
+
+from moorings_cloud.metal.eligibility import Nodes
+from moorings_core.ports.objects import Object
+from moorings_labs.host import kubectl_program
+from moorings_labs.lab import Lab, LabError
+
+from . import convergence
+
+WORKLOADS = ("Deployment", "StatefulSet", "DaemonSet")
+
+
+async def apply(lab: Lab, paths: Sequence[str], timeout: float) -> None:
+    """Apply files and directories, each once those before it are ready. Raises LabError, NoKubectl."""
+    for path in paths:
+        applied = json.loads(await _kubectl(lab, "apply", "-f", path, "-o", "json"))
+        objects: list[Object] = applied["items"] if applied["kind"] == "List" else [applied]
+        for item in objects:
+            if words := _wait_command(lab, item):
+                await _kubectl(lab, *words, *_reference(item), f"--timeout={timeout:g}s")
+        if convergence.is_peered(lab, lab.config.cloud.parameters):
+            for service in filter(_is_load_balancer, objects):
+                await convergence.of_announcements(lab, await _announcers(lab, service), timeout)
+
+
+def _wait_command(lab: Lab, item: Object) -> tuple[str, ...]:
+    if item["apiVersion"] == "apps/v1" and item["kind"] in WORKLOADS and item["spec"].get("updateStrategy", {}).get("type") != "OnDelete":
+        return ("rollout", "status")
+    if item["kind"] == "Pod" and item["spec"].get("restartPolicy") == "Always":
+        return ("wait", "--for=condition=Ready")
+    if item["kind"] == "CustomResourceDefinition":
+        return ("wait", "--for=condition=Established")
+    if _is_load_balancer(item) and lab.config.cloud.backend == "metal":
+        return ("wait", "--for=jsonpath={.status.loadBalancer.ingress[0].ip}")
+    return ()
+
+
+def _is_load_balancer(item: Object) -> bool:
+    return item["kind"] == "Service" and item["spec"].get("type") == "LoadBalancer" and not item["spec"].get("loadBalancerClass")
+
+
+def _reference(item: Object) -> tuple[str, ...]:
+    return (f"{item['kind']}/{item['metadata']['name']}", f"--namespace={item['metadata'].get('namespace', 'default')}")
+
+
+async def _announcers(lab: Lab, service: Object) -> dict[str, list[str]]:
+    service = json.loads(await _kubectl(lab, "get", *_reference(service), "-o", "json"))
+    nodes = Nodes()
+    for item in json.loads(await _kubectl(lab, "get", "nodes,endpointslices", "-A", "-o", "json"))["items"]:
+        (nodes.changed if item["kind"] == "Node" else nodes.slice_changed)(None, item)
+    names = [node.name for node in lab.config.lab.nodes if nodes.may_announce(node.name, service)]
+    return {str(ip_network(ingress["ip"])): names for ingress in service["status"]["loadBalancer"]["ingress"]}
+
+
+async def _kubectl(lab: Lab, *words: str) -> bytes:
+    command = [kubectl_program.require(), f"--kubeconfig={lab.layout.kubeconfig}", f"--cache-dir={lab.layout.run}/kubectl", *words]
+    child = await asyncio.create_subprocess_exec(*command, stdin=DEVNULL, stdout=PIPE, stderr=PIPE)
+    try:
+        output, errors = await child.communicate()
+    finally:
+        with suppress(ProcessLookupError):
+            child.kill()
+    if child.returncode:
+        raise LabError(f"lab.manifests: `kubectl {' '.join(words)}` failed: {errors.decode(errors='replace').strip()}")
+    return output
