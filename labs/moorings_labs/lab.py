@@ -62,7 +62,9 @@ class Lab:
         address = addresses[name]
         six = self.layout.address6(address) if has_ipv6(self.config) else ""
         advertise = six if ":" in self.config.services.cidrs[0] else address
-        return NodePlan(self.layout, found, address, addresses[self.server], six, advertise, self.config.lab.is_crowded)
+        return NodePlan(
+            self.layout, found, address, addresses[self.server], six, advertise, self.config.lab.is_crowded, mounts=self.config.lab.mounts
+        )
 
     @property
     def topology(self) -> Topology:

@@ -14,6 +14,7 @@ from moorings_core.ports.proxy import ProxyComponent
 from moorings_core.ports.runtime import Runtime, RuntimeContext
 from moorings_core.ports.server import ServerContext
 
+from . import named_paths
 from .released_backends import adapt
 
 if TYPE_CHECKING:  # most agents need neither, and their classes take 20 ms to make
@@ -80,6 +81,7 @@ def create(
 ) -> Component | None: ...
 def create(port: str, name: str, context: Any, parameters: Mapping[str, Any]) -> Any:
     """Make what the backend `name` of a port is for, see `ports.backend`. Raises as `load`, and what the backend raises."""
+    named_paths.share_parameters(port, parameters, create=True)
     return load(port, name).create(context, parameters)
 
 
@@ -96,6 +98,7 @@ def check(port: str, name: str, parameters: Mapping[str, Any]) -> None:
     """
     found = load(port, name)
     if isinstance(found, Preflight):
+        named_paths.share_parameters(port, parameters, create=False)
         found.check(parameters)
 
 

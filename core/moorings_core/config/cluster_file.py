@@ -40,7 +40,7 @@ from moorings_core.ports.feature_gates import FEATURE_GATES
 from moorings_core.ports.simulation import SimulatedGroup
 from moorings_core.values.quantity import to_int
 
-from . import lab_disk, lab_manifests, lab_network, lab_topology, published_ports, simulation_section, topology_checks
+from . import lab_disk, lab_manifests, lab_mounts, lab_network, lab_topology, published_ports, simulation_section, topology_checks
 from .backends import UnknownBackend, installed
 from .errors import ConfigError
 from .kubelet_section import for_lab, kubelet
@@ -440,6 +440,7 @@ _LAB = record(
         "profile": ("profile", choice("fast", "default")),
         "nodes": ("nodes", _lab_nodes),
         "simulation": ("simulation", simulation_section.simulation),
+        "mounts": ("mounts", lab_mounts.mounts),
         **lab_network.FIELDS,
         **lab_topology.FIELDS,
         "manifests": ("manifests", lab_manifests.manifests),

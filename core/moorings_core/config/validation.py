@@ -70,6 +70,9 @@ def validate(document: str, source: str, machine: Machine | None = None, *, is_o
     if machine:
         if (file := config.services.dns.resolv_conf) and not Path(file).is_file():
             warnings.append(Problem("services.dns.resolvConf", f"file {file} not found: nodes will have no upstream DNS servers"))
+        for index, mount in enumerate(config.lab.mounts):
+            if not os.path.exists(mount.host_path):
+                problems.append(Problem(f"lab.mounts[{index}]", f"this machine has no {mount.host_path}: create it first"))
         problems += _unfit(config, machine, {problem.path.partition(".parameters")[0] for problem in problems})
     reported = [error.path for error in wrong]
     errors = [*wrong, *_located((each for each in problems if not any(_related(each.path, path) for path in reported)), cursor, source)]

@@ -9,12 +9,14 @@ import ctypes
 import errno
 import os
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from enum import IntFlag
 from pathlib import Path
+from typing import TypeVar
 
+T = TypeVar("T")
 _libc = ctypes.CDLL(None, use_errno=True)
 
 
@@ -47,6 +49,8 @@ DETACH = 2
 """MNT_DETACH: the mount leaves the name space at once and the file system when its last user does."""
 _OPEN_TREE = 428
 _MOVE_MOUNT = 429
+_FSCONFIG = 431
+_FSPICK = 433
 """System calls since Linux 5.2, with the same numbers on amd64 and arm64. Source: include/uapi/linux/mount.h, asm-generic/unistd.h"""
 _AT_FDCWD = -100
 _CLONE_TREE = 0x8001
@@ -56,6 +60,8 @@ _CLONE_DESCRIPTOR = 0x1001
 _FROM_DESCRIPTOR = 4
 """MOVE_MOUNT_F_EMPTY_PATH"""
 _CLONE_FS = 0x200
+_FSPICK_CLOEXEC = 1
+_RECONFIGURE = 7
 
 
 @dataclass(frozen=True, slots=True)
@@ -165,6 +171,28 @@ def bind(source: str | Path, target: str | Path, *, read_only: bool = False, rec
     except OSError:
         unmount(target)
         raise
+
+
+def call_in(namespace: str, function: Callable[[], T]) -> T:
+    """Call a function in another mount namespace. Raises OSError."""
+
+    def call() -> T:
+        _checked(_libc.unshare(_CLONE_FS), namespace)  # setns(2) refuses a thread that shares its root with others
+        with open(namespace, "rb") as file:
+            _checked(_libc.setns(file.fileno(), 0), namespace)
+        return function()
+
+    with ThreadPoolExecutor(1, "mntns") as thread:
+        return thread.submit(call).result()
+
+
+def forget_lookups(mount_point: str) -> None:
+    """Drop the unused names that a file system has cached, in any namespace. Raises OSError. Source: fs/super.c, reconfigure_super."""
+    context = _checked(_libc.syscall(_FSPICK, _AT_FDCWD, os.fsencode(mount_point), _FSPICK_CLOEXEC), mount_point)
+    try:
+        _checked(_libc.syscall(_FSCONFIG, context, _RECONFIGURE, None, None, 0), mount_point)
+    finally:
+        os.close(context)
 
 
 def bind_from(namespace: str, path: Path) -> None:

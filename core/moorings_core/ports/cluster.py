@@ -289,6 +289,15 @@ class LabNode:
 
 
 @dataclass(frozen=True, slots=True)
+class LabMount:
+    """A directory, file or socket of the machine, and where a lab's nodes have it."""
+
+    host_path: str
+    node_path: str
+    read_only: bool = False
+
+
+@dataclass(frozen=True, slots=True)
 class LabConfig:
     """Only for `moorings up`: the machines to make and the pace of their timers ("fast", "default"); the nodes that are simulated.
 
@@ -305,6 +314,7 @@ class LabConfig:
     host_ports: tuple[int, ...] = (5000,)
     topology: TopologyConfig = field(default_factory=TopologyConfig)
     manifests: tuple[str, ...] = ()
+    mounts: tuple[LabMount, ...] = ()
 
     @property
     def crowd(self) -> int:

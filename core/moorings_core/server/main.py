@@ -30,7 +30,7 @@ from moorings_core.client.http import HttpClient
 from moorings_core.client.kubeconfig import Credentials, Pem
 from moorings_core.client.leader_election import LeaderElector
 from moorings_core.client.problem_reports import publish_problems
-from moorings_core.config import ConfigError, audit_policy, load_text
+from moorings_core.config import ConfigError, audit_policy, load_text, named_paths
 from moorings_core.config.addons import on_nodes, run_addon
 from moorings_core.config.backends import create
 from moorings_core.config.validation import validate
@@ -287,6 +287,8 @@ def audit_log(config: AuditConfig, data: Path) -> AuditLog | None:
     except OSError as error:
         raise AuditPolicyError(f"server.audit.policy: {config.policy}: {error.strerror}") from error
     directory = Path(config.directory) if config.directory else data / "audit"
+    if config.directory:
+        named_paths.share(directory, create=True)
     return AuditLog(PolicyRuleEvaluator(policy), LogFile(directory, config.max_size, config.keep))
 
 

@@ -12,7 +12,7 @@ import sys
 from datetime import UTC, datetime
 from pathlib import Path
 
-from moorings_core.config import load_text
+from moorings_core.config import load_text, named_paths
 from moorings_core.config.backends import registered
 from moorings_core.ports.backup import BackupTarget
 from moorings_core.ports.cluster import BackupsConfig, ClusterConfig
@@ -42,6 +42,7 @@ def run(config: ClusterConfig, data: Path, now: datetime) -> datetime:
 def target_of(config: BackupsConfig) -> BackupTarget:
     """Return the target that `to` names. Raises UnknownBackend, BrokenBackend."""
     if not config.scheme:
+        named_paths.share(Path(config.to), create=True)
         return DirectoryTarget(Path(config.to))
     made: BackupTarget = registered("backup", config.scheme).create(config)
     return made

@@ -59,8 +59,8 @@ disabled_plugins = ["io.containerd.internal.v1.opt", "io.containerd.snapshotter.
   [plugins."io.containerd.grpc.v1.cri".registry]
     config_path = "{registries}"
   [plugins."io.containerd.grpc.v1.cri".cni]
-    bin_dir = "{agent}/cni/bin"
-    conf_dir = "{agent}/cni/conf.d"
+    bin_dir = "{cni[1]}"
+    conf_dir = "{cni[0]}"
     max_conf_num = 1
 """
 
@@ -79,6 +79,7 @@ def configuration(
     *,
     shared_shim: bool = False,
     last_registries: Path | None = None,
+    cni: tuple[str, str] | None = None,
 ) -> str:
     """Return containerd's configuration for a node: its directory, its sockets' directory, the agent's, and that of its registries.
 
@@ -86,10 +87,12 @@ def configuration(
     on a disk, whose file system takes longer for a new file the more were deleted lately.
     registries holds a directory for each registry, with the hosts.toml that says where its images come from; what it does not say, the
     machine's own /etc/containerd/certs.d does, and then last_registries. program: makes the containers. snapshotter: see `snapshotter`.
-    shared_shim: let the agent run all pods under one shim. Source: containerd's docs/hosts.md.
+    shared_shim: let the agent run all pods under one shim. cni: the directories of configurations and of plugins.
+    Source: containerd's docs/hosts.md.
     """
     search = ":".join(str(path) for path in (registries, "/etc/containerd/certs.d", last_registries) if path)
-    places = {"root": root, "run": run, "state": STATE, "agent": agent, "registries": search}
+    cni = cni or (f"{agent}/cni/conf.d", f"{agent}/cni/bin")
+    places = {"root": root, "run": run, "state": STATE, "cni": cni, "registries": search}
     more = {"restricted": _restricted(), "pause": PAUSE, "disabled": "", "annotations": [SHIM_GROUP] if shared_shim else []}
     return CONTAINERD.format(**places, **more, program=program, snapshotter=snapshotter)
 
@@ -151,7 +154,7 @@ def _build(root: Path, work: Path, archive: Path) -> None:
     """Start containerd in a mount namespace of its own, import the archive, stop it."""
     run = Path(tempfile.mkdtemp(prefix="moorings-"))
     disabled = ', "io.containerd.grpc.v1.cri"'
-    places = {"root": root, "run": run, "state": run / "c", "agent": work, "registries": work}
+    places = {"root": root, "run": run, "state": run / "c", "cni": (work, work), "registries": work}
     more = {"restricted": "true", "pause": PAUSE, "disabled": disabled, "annotations": []}
     text = CONTAINERD.format(**places, **more, program="", snapshotter=snapshotter.snapshotter())
     (work / "containerd.toml").write_text(text)

@@ -38,7 +38,7 @@ from moorings_labs.layout import DAEMON, FAULT_KEEPER, Layout
 from moorings_labs.links.shaper import Shaper
 from moorings_labs.networking import network
 from moorings_labs.networking.load_balancer_pool import with_pools
-from moorings_labs.node import node_files, node_namespaces, node_overrides, node_processes
+from moorings_labs.node import bytecode, identity, node_files, node_namespaces, node_overrides, node_processes
 from moorings_labs.node.node_files import NodePlan
 
 from . import certificates, convergence, name_validation, preflight, removal, routers
@@ -126,6 +126,7 @@ async def up(
             with step("manifests"):
                 await manifests.apply(lab, lab.config.lab.manifests, timeout)
         await asyncio.to_thread(publish_ports, lab)
+        bytecode.compile_missing(lab.layout, dict(lab.state.nodes))
         replace(lab.state, incomplete=False).save(lab.layout)
         return lab
 
@@ -176,6 +177,7 @@ async def down(name: str, *, dry_run: bool = False) -> None:
         await node_processes.kill_alone(layout, FAULT_KEEPER)
         for path, problem in kubeconfig_contexts.remove(layout).items():
             say(f"the context {kubeconfig_contexts.name_of(name)} stays in {path}: {problem}")
+        bytecode.compile_missing(layout, dict(state.nodes))
         groups = [path.name for parent in cgroups.directories(layout.cgroup) for path in parent.glob("*") if path.is_dir()]
         nodes = {*dict(state.nodes), *state.devices, *groups, port_publishing.FORWARDER, DAEMON}
         await asyncio.gather(*(power.cut(disk, len(nodes)) for disk in disks_of(layout)))
@@ -257,16 +259,17 @@ async def ready(lab: Lab, wanted: set[str], timeout: float) -> None:
     """Wait until nodes are Ready and their storage can be used. Raises LabTimeout naming what is missing."""
     client = HttpClient.from_kubeconfig(lab.layout.kubeconfig)
     missing = wanted
+    boots = {node: identity.boot_id(lab.layout, node) for node in wanted}
     serving: set[str] = set()
     try:
         async with asyncio.timeout(timeout):
             while missing:
-                reported = wanted & await _ready_nodes(client, is_external=lab.config.network.backend in EXTERNAL_NAMES)
-                # After a short power-off the API still has the Ready of before.
+                reported = wanted & await _ready_nodes(client, boots, is_external=lab.config.network.backend in EXTERNAL_NAMES)
+                # The nodes of an earlier release keep their boot ID, and the API may still have their Ready of before.
                 serving |= {node for node in reported - serving if node_processes.is_listening(lab.layout, node, "agent", AGENT_PORT)}
                 missing = wanted - (reported & serving)
                 await asyncio.sleep(poll_seconds(len(missing)) if missing else 0)
-        if lab.config.network.backend in EXTERNAL_NAMES and wanted - await _ready_nodes(client, is_external=False):
+        if lab.config.network.backend in EXTERNAL_NAMES and wanted - await _ready_nodes(client, boots, is_external=False):
             say("network.backend is external: nodes become Ready once you have installed a CNI plugin")
             return
         await wait_for_storage(client, wanted, [each.name for each in lab.config.storage])
@@ -279,12 +282,14 @@ async def ready(lab: Lab, wanted: set[str], timeout: float) -> None:
         await client.close()
 
 
-async def _ready_nodes(client: HttpClient, *, is_external: bool) -> set[str]:
+async def _ready_nodes(client: HttpClient, boots: dict[str, str], *, is_external: bool) -> set[str]:
+    """Return the nodes that are Ready by a status from their current boot."""
     try:
         page = await client.list(NODES, labels=REAL_NODES)
     except (ApiError, OSError, TimeoutError):
         return set()
-    return {node["metadata"]["name"] for node in page.items if is_ready(node) or (is_external and _lacks_cni(node))}
+    current = [node for node in page.items if node["status"].get("nodeInfo", {}).get("bootID", "") == boots.get(node["metadata"]["name"])]
+    return {node["metadata"]["name"] for node in current if is_ready(node) or (is_external and _lacks_cni(node))}
 
 
 def _lacks_cni(node: Object) -> bool:

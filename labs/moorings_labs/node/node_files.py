@@ -9,11 +9,13 @@ from pathlib import Path
 
 from moorings_core import atomic_files
 from moorings_core.ports import dns
-from moorings_core.ports.cluster import LabNode
+from moorings_core.ports.cluster import LabMount, LabNode
 from moorings_labs.host import oci_runtime, snapshotter
 from moorings_labs.image import golden_image
 from moorings_labs.layout import Layout
 from moorings_labs.networking import egress_layout
+
+from . import identity, root_plan
 
 PRIVATE = ("/run/containerd", "/var/lib/cni", "/run/cdi")
 """Directories that containerd, its shims and DRA drivers use regardless of their configuration: each node has its own."""
@@ -42,6 +44,7 @@ class NodePlan:
     """the address at which pods reach a server on this node; default: address"""
     crowded: bool = False
     """see `LabConfig.is_crowded`"""
+    mounts: tuple[LabMount, ...] = ()
 
     @property
     def root(self) -> Path:
@@ -73,6 +76,11 @@ class NodePlan:
         """Whether pods run here."""
         return "node" in self.node.roles
 
+    @property
+    def booted(self) -> Path:
+        """The file that PID 1 creates once the node has its mounts."""
+        return self.run / identity.BOOTED
+
     def environment_file(self, program: str) -> Path:
         """Return the file with more variables for the next starts of a program, until the node is powered off."""
         return self.run / f"{program}.environment.json"
@@ -82,6 +90,7 @@ def write_files(plan: NodePlan) -> None:
     """Write the node's configuration."""
     for directory in (plan.root / "logs", plan.root / "agent", plan.run):
         directory.mkdir(parents=True, exist_ok=True)
+    has_own_root = root_plan.claim_own_roots(plan.layout)
     if plan.is_node:
         _make_cni_directories(plan.root / "agent/cni")
         places = (plan.root / "containerd", plan.run, plan.root / "agent", plan.registries)
@@ -91,17 +100,13 @@ def write_files(plan: NodePlan) -> None:
             snapshotter.snapshotter(),
             shared_shim=plan.crowded,
             last_registries=egress_layout.registries(plan.layout),
+            cni=(root_plan.CNI_CONFIGURATION, root_plan.CNI_PLUGINS) if has_own_root else None,
         )
         atomic_files.write(plan.root / "containerd.toml", text.encode())
     config = {
         "hostname": plan.node.name,
-        "tmpfs": PRIVATE,
-        "binds": [
-            [str(plan.root), str(plan.root)],
-            [str(plan.root / "logs"), VAR_LOG],
-            *([[str(plan.root / "agent"), KUBELET]] if plan.is_node else []),
-        ],
-        "covers": [[str(egress_layout.resolv_conf(plan.layout)), "/etc/resolv.conf"]],
+        **(_own_root(plan) if has_own_root else _shared_root(plan)),
+        "booted": str(plan.booted),
         "fixed": oci_runtime.fixed(),
         "hidden": oci_runtime.hidden(),
         "sysctls": {"/proc/sys/net/ipv4/ip_forward": "1"},
@@ -110,8 +115,18 @@ def write_files(plan: NodePlan) -> None:
     atomic_files.write(plan.root / "init.json", json.dumps(config).encode())
 
 
+def _own_root(plan: NodePlan) -> dict[str, object]:
+    return {"root": root_plan.prepare(plan.layout, plan.node.name, plan.mounts), "tmpfs": [], "binds": [], "covers": []}
+
+
+def _shared_root(plan: NodePlan) -> dict[str, object]:
+    binds = [(plan.root, plan.root), (plan.root / "logs", VAR_LOG), *([(plan.root / "agent", KUBELET)] if plan.is_node else [])]
+    covers = [[str(egress_layout.resolv_conf(plan.layout)), "/etc/resolv.conf"]]
+    return {"tmpfs": PRIVATE, "binds": [[str(source), str(target)] for source, target in binds], "covers": covers}
+
+
 def _make_cni_directories(parent: Path) -> None:
-    """Pods that mount /etc/cni or /opt/cni get the parent."""
+    """In a node without a root of its own, pods that mount /etc/cni or /opt/cni get the parent."""
     for name in ("conf.d", "bin"):
         (parent / name).mkdir(parents=True, exist_ok=True)
     if not (parent / "net.d").is_symlink():

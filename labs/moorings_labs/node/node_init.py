@@ -18,9 +18,16 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:  # typing itself would cost every node half a megabyte
     from typing import Any
 
+if TYPE_CHECKING or __package__:
+    from .root_filesystem import MS_BIND, MS_RDONLY, MS_REC, MS_REMOUNT, RootFilesystem, mount
+else:
+    sys.path.append(os.path.dirname(__file__))
+    from root_filesystem import MS_BIND, MS_RDONLY, MS_REC, MS_REMOUNT, RootFilesystem, mount
+
 RESTART_FIRST, RESTART_MOST = 0.1, 5.0
 STABLE_SECONDS = 10.0
-MS_RDONLY, MS_REMOUNT, MS_BIND, MS_REC, MS_PRIVATE, MS_SHARED = 1, 32, 4096, 16384, 1 << 18, 1 << 20
+MS_PRIVATE = 1 << 18
+MS_SHARED = 1 << 20
 STOP_SECONDS = 10.0
 COVER_SECONDS = 1.0
 FIRST_HELD, BACKLOG = 100, 64
@@ -28,20 +35,19 @@ SO_RCVBUFFORCE, WAITING_BYTES = 33, 4 << 20
 """Receive buffer for datagrams that arrive while their program restarts: Linux's default is full after some 270. Source: socket(7)"""
 
 
-def mount(source: str, target: str, kind: str, flags: int, data: str = "") -> None:
-    """Call mount(2)."""
-    libc = ctypes.CDLL(None, use_errno=True)
-    if libc.mount(source.encode(), target.encode(), kind.encode(), ctypes.c_ulong(flags), data.encode() or None) != 0:
-        error = ctypes.get_errno()
-        raise OSError(error, os.strerror(error), target)
-
-
-def prepare(config: dict[str, Any]) -> None:
+def prepare(config: dict[str, Any]) -> RootFilesystem | None:
     """Make the node's own view: nothing leaks to the machine, and mounts inside can be shared with pods."""
     ctypes.CDLL(None).sethostname(config["hostname"].encode(), len(config["hostname"]))
     mount("", "/", "", MS_REC | MS_PRIVATE)
+    root = RootFilesystem(config["root"]) if "root" in config else None
+    if root:
+        root.enter()
+        root.refresh()
+        os.environ["MOORINGS_MACHINE_NAMESPACE"] = f"/proc/1/fd/{root.machine_namespace}"
+        os.environ["MOORINGS_MACHINE_MOUNTER"] = "moorings_labs.node.machine_paths"
+    else:
+        mount("proc", "/proc", "proc", 0)
     mount("", "/", "", MS_REC | MS_SHARED)
-    mount("proc", "/proc", "proc", 0)
     for path in config["tmpfs"]:
         os.makedirs(path, exist_ok=True)
         mount("tmpfs", path, "tmpfs", 0, "mode=0755")
@@ -63,6 +69,9 @@ def prepare(config: dict[str, Any]) -> None:
     for path, value in config["sysctls"].items():
         with open(path, "w") as file:
             file.write(value)
+    if "booted" in config:
+        open(config["booted"], "w").close()
+    return root
 
 
 def cover(files: list[list[str]]) -> None:
@@ -115,8 +124,10 @@ class Child:
     def start(self) -> None:
         """Start the program with its output going to its log."""
         log = os.open(self.log, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
-        self.pid = self.spawn([log, log, *self.held])
-        os.close(log)
+        try:
+            self.pid = self.spawn([log, log, *self.held])
+        finally:
+            os.close(log)
         os.setpriority(os.PRIO_PROCESS, self.pid, self.nice)  # its threads, which come later, take after it
         self.started = time.monotonic()
 
@@ -157,15 +168,23 @@ def run(config: dict[str, Any], kinds: dict[str, type[Child]]) -> None:
     """Prepare the node and keep its programs running until SIGTERM. kinds: by name, the programs that start in another way."""
     signals = {signal.SIGTERM, signal.SIGINT, signal.SIGCHLD}
     signal.pthread_sigmask(signal.SIG_BLOCK, signals)
-    prepare(config)
+    root = prepare(config)
     children = [kinds.get(spec["name"], Child)(spec) for spec in config["children"]]
     stopping = False
+    refreshed = 0.0
     while not stopping:
         cover(config.get("covers", []))
         now = time.monotonic()
+        if root and (now >= refreshed + COVER_SECONDS or not all(child.pid for child in children)):
+            root.refresh()
+            refreshed = now
         for child in children:
             if not child.pid and child.due <= now:
-                child.start()
+                try:
+                    child.start()
+                except OSError as error:  # a failing disk must not end PID 1
+                    sys.stderr.write(f"{child.name} can't be started: {error}\n")
+                    child.due = now + RESTART_MOST
         waits = [child.due - now for child in children if not child.pid]
         received = signal.sigtimedwait(signals, max(min([*waits, COVER_SECONDS]), 0.01))
         reap(children)

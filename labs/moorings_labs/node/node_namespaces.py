@@ -6,19 +6,24 @@ import json
 import shutil
 import subprocess
 import sys
+import time
 from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
-from moorings_core.kernel import parent_death_signal
+from moorings_core.kernel import mounts, parent_death_signal
 from moorings_core.ports.errors import MooringsError
 from moorings_labs.host import cgroups
 from moorings_labs.layout import Layout
 
-from .node_files import PYTHON, NodePlan, write_files
+from . import identity, root_plan
+from .node_files import PYTHON, NodePlan, last_lines, write_files
 from .node_processes import end_unknown, first_process, pid_of, write_pid
 
 INIT = Path(__file__).with_name("node_init.py")
+BOOT_SECONDS = 120.0
+POLL_SECONDS = 0.02
 TITLE_ROOM = " " * 1024
 """An argument that forked processes overwrite with their own"""
 
@@ -50,24 +55,39 @@ def start(plan: NodePlan) -> int:
     with open(launch.log, "ab") as log:
         process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
     write_pid(plan.layout, plan.node.name, process.pid)
+    _wait_booted(plan)
     return process.pid
 
 
 def fork_all(plans: Sequence[NodePlan]) -> None:
     """Start those of some nodes that do not run, from one `node_zygote`. Raises NodeError."""
-    if launches := [_prepare(plan) for plan in plans if not pid_of(plan.layout, plan.node.name)]:
+    plans = [plan for plan in plans if not pid_of(plan.layout, plan.node.name)]
+    if launches := [_prepare(plan) for plan in plans]:
         command = parent_death_signal.tied([*PYTHON, "-m", f"{__package__}.node_zygote", TITLE_ROOM])
         done = subprocess.run(command, input=json.dumps(launches).encode(), capture_output=True, check=False)
         if done.returncode:
             raise NodeError(f"forking the nodes failed with exit code {done.returncode}:\n{done.stderr.decode(errors='replace')}")
+    for plan in plans:
+        _wait_booted(plan)
+
+
+def _wait_booted(plan: NodePlan) -> None:
+    deadline = time.monotonic() + BOOT_SECONDS
+    while not plan.booted.exists():
+        if not pid_of(plan.layout, plan.node.name) or time.monotonic() > deadline:
+            last = last_lines(plan.layout, plan.node.name, "init")
+            raise NodeError(f"node {plan.node.name} did not get its mounts; the last lines of its PID 1:\n{last}")
+        time.sleep(POLL_SECONDS)
 
 
 def _prepare(plan: NodePlan) -> Launch:
     if left := end_unknown(plan.layout, plan.node.name):
         raise NodeError(f"node {plan.node.name}: processes {left} of its last start do not end (`ps -o pid,stat,wchan,args`)")
-    write_files(plan)
+    for mount in plan.mounts:
+        if not Path(mount.host_path).exists():
+            raise NodeError(f"node {plan.node.name}: lab.mounts names {mount.host_path}, which this machine does not have: create it")
     shutil.rmtree(plan.run, ignore_errors=True)
-    plan.run.mkdir(parents=True)
+    write_files(plan)
     first = plan.is_server and not plan.is_node  # pods are not to come before those of other nodes
     groups = cgroups.make(plan.layout.cgroup, plan.node.name, plan.node.cpu, plan.node.memory, first=first)
     netns = f"/run/netns/{plan.layout.namespace(plan.node.name)}"
@@ -80,4 +100,16 @@ def enter(layout: Layout, node: str) -> list[str]:
     first = first_process(layout, node)
     if not first:
         raise NodeError(f"node {node} is not running: `moorings node start {node}`")
+    if identity.is_booting(layout, node):  # the command would still have the machine's root
+        raise NodeError(f"node {node} is starting: try again in a moment")
+    _show_new_files(first)
     return ["nsenter", "--target", str(first), "--mount", "--net", "--pid", "--uts", "--ipc", "--"]
+
+
+def _show_new_files(pid: int) -> None:
+    """Let a command see what the machine has written just now; PID 1 does the same only once a second."""
+    for mount in mounts.mount_table(str(pid)):
+        if mount.source == root_plan.SOURCE and mount.root == "/":
+            place = f"/proc/{pid}/root{mount.path}"
+            with suppress(OSError):  # unmounted meanwhile, or on a failing disk
+                mounts.forget_lookups(place)

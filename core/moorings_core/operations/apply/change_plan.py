@@ -72,6 +72,7 @@ RULES: Sequence[tuple[str, ApplyMethod, str]] = (
     (r"lab\.nodes\[[^]]+\]\.ports|lab\.(egress|hostPorts)", ApplyMethod.PORTS, ""),
     (r"lab\.nodes\[[^]]+\]\.link|lab\.links\[[^]]+\]", ApplyMethod.PORTS, "changes the link in place"),
     (r"lab\.manifests", ApplyMethod.OBJECT, "applies the files that are new in the list"),
+    (r"lab\.mounts", ApplyMethod.NODE, "from each node's next start: `moorings node poweroff NODE`, then `moorings node start NODE`"),
     (
         r"lab\.nodes\[([^]]+)\]\.(cpu|memory)",
         ApplyMethod.NODE,

@@ -1,0 +1,46 @@
+"""Directories and sockets that the cluster file names. In a lab they are the machine's, while a node keeps all other writes to itself.
+
+They are mounted on first use, because swaps and `apply` name new ones while the node runs. On hosts nothing happens here.
+"""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+from typing import Any
+
+MOUNTER = "MOORINGS_MACHINE_MOUNTER"
+"""The variable with the Python module that mounts a path"""
+
+
+def share(path: Path, *, create: bool = False) -> None:
+    """Make a path the machine's. Blocks. Raises OSError."""
+    if (module := os.environ.get(MOUNTER)) and (create or path.is_dir() or path.is_socket()):
+        command = [sys.executable, "-m", module, str(path), *(["--create"] if create else [])]
+        result = subprocess.run(command, capture_output=True, text=True, check=False)
+        if result.returncode != 0:
+            raise OSError(f"{path} can't be mounted from the lab's machine: {result.stderr.strip()}")
+
+
+def share_parameters(port: str, parameters: Mapping[str, Any], *, create: bool) -> None:
+    """Share the absolute paths in a backend's parameters. create: a storage root that is missing, too. Blocks. Raises OSError."""
+    root = Path(str(parameters.get("root") or ""))
+    if port == "storage" and root.is_absolute():
+        has_image_beside = bool(parameters.get("poolSize"))
+        share(root.parent if has_image_beside else root, create=create)
+        parameters = {**parameters, "root": ""}
+    for path in _paths(parameters):
+        share(path)
+
+
+def _paths(value: object) -> Iterator[Path]:
+    if isinstance(value, Mapping | list):
+        for item in value.values() if isinstance(value, Mapping) else value:
+            yield from _paths(item)
+    elif isinstance(value, str):
+        path = value.rpartition("=")[2].removeprefix("unix://")  # as in the `command` of an external driver
+        if path.startswith("/") and os.path.exists(path):
+            yield Path(path)

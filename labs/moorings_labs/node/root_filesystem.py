@@ -1,0 +1,180 @@
+"""Builds a node's root: an overlay on each file system of the machine, so that the node reads their files and keeps its writes.
+
+Part of `node_init`, and like it imports nothing of moorings. `root_plan` says what to mount.
+Source: the kernel's Documentation/filesystems/overlayfs.rst; pivot_root(2), mount_namespaces(7).
+"""
+
+from __future__ import annotations
+
+import ctypes
+import os
+import select
+import sys
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from .root_plan import Bind, Layer, RootPlan
+
+MS_RDONLY = 1
+MS_REMOUNT = 32
+MS_BIND = 4096
+MS_REC = 16384
+MNT_DETACH = 2
+MACHINE = "/.machine"
+"""Where the machine's root is while the node's is built"""
+OPTIONS = "index=off,metacopy=off,redirect_dir=off,xino=off"
+"""With any of these, the lower layer must not change even between two mounts"""
+IMAGE_BYTES = 64 << 30
+_libc = ctypes.CDLL(None, use_errno=True)
+
+
+def mount(source: str, target: str, kind: str, flags: int, data: str = "") -> None:
+    """Call mount(2)."""
+    _check(_libc.mount(os.fsencode(source), os.fsencode(target), kind.encode(), ctypes.c_ulong(flags), os.fsencode(data) or None), target)
+
+
+def _check(result: int, path: str) -> None:
+    if result != 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()), path)
+
+
+class RootFilesystem:
+    """The root of the node whose PID 1 this process is."""
+
+    def __init__(self, plan: RootPlan) -> None:
+        self._plan = plan
+        self._disk = f"{plan['directory']}/layers"
+        self._memory = f"{plan['directory']}/memory"
+        self._overlays: dict[str, int] = {}
+        self._layers: list[Layer] = []
+        self._resolv_conf = b""
+        self._machine_mounts = os.open(f"/proc/{plan['launcher']}/mountinfo", os.O_RDONLY)
+        self.machine_namespace = os.open(f"/proc/{plan['launcher']}/ns/mnt", os.O_RDONLY)
+
+    def enter(self) -> None:
+        """Replace the root of this mount namespace, whose mounts must be private."""
+        umask = os.umask(0o022)
+        self._pivot()
+        for layer in self._plan["layers"][1:]:
+            try:
+                self._add(layer)
+            except OSError as error:
+                sys.stderr.write(f"the machine's {layer['path']} is left out: {error}\n")
+        for kind, path in self._plan["fresh"]:
+            os.makedirs(path, exist_ok=True)
+            mount(kind, path, kind, 0, "mode=0755" if kind == "tmpfs" else "")
+        for path, target in self._plan["links"].items():
+            os.symlink(target, path)
+        for path, text in self._plan["files"].items():
+            _write(path, text.encode())
+        for bind in self._plan["binds"]:
+            _bind(bind)
+        _check(_libc.umount2(MACHINE.encode(), MNT_DETACH), MACHINE)
+        os.umask(umask)
+        self._follow_unmounts()
+        if os.path.isdir(self._plan["working_directory"]):
+            os.chdir(self._plan["working_directory"])  # the cluster file may have relative paths
+
+    def refresh(self) -> None:
+        """Follow the machine. An overlay keeps every lookup, failed ones too, until a remount. Source: fs/super.c, reconfigure_super."""
+        if select.select([], [], [self._machine_mounts], 0)[2]:
+            self._follow_unmounts()
+        for descriptor in self._overlays.values():
+            _libc.mount(b"", b"/proc/self/fd/%d" % descriptor, b"", ctypes.c_ulong(MS_REMOUNT), None)
+        try:
+            with open(self._plan["resolv_conf"], "rb") as file:
+                content = file.read()
+            if content != self._resolv_conf:
+                _write("/etc/resolv.conf", content)
+                self._resolv_conf = content
+        except OSError:
+            pass  # the node's disk may be full or failing; the next call tries again
+
+    def _pivot(self) -> None:
+        mount("tmpfs", self._memory, "tmpfs", 0, "mode=0700")
+        root = f"{self._memory}/root"
+        os.mkdir(root)
+        try:
+            self._overlay(self._plan["layers"][0], "", root)
+        except OSError as error:  # the directory is on an overlay itself, or Linux is older than 5.13
+            sys.stderr.write(f"{self._disk} can't hold the upper layer of /: {error}\n")
+            self._replace_disk()
+            self._overlay(self._plan["layers"][0], "", root)
+        os.makedirs(root + MACHINE, exist_ok=True)
+        _check(_libc.pivot_root(os.fsencode(root), os.fsencode(root + MACHINE)), root)
+        os.chdir("/")
+
+    def _replace_disk(self) -> None:
+        """The loop device ends with the node's mounts. Source: mount(8), "Loop-device support"."""
+        script = """PATH=$PATH:/usr/sbin:/sbin
+        [ -e "$1.img" ] || { truncate -s "$2" "$1.new"; mkfs.ext4 -qF -J size=16 "$1.new"; mv "$1.new" "$1.img"; }
+        mount -n -o loop,noinit_itable "$1.img" "$1"
+        """
+        if os.spawnlp(os.P_WAIT, "sh", "sh", "-ec", script, "sh", self._disk, str(IMAGE_BYTES)) != 0:
+            sys.stderr.write("no loop device either: changes to the node's files are kept in memory, until it is powered off\n")
+            mount("tmpfs", self._disk, "tmpfs", 0, "mode=0700")
+
+    def _add(self, layer: Layer) -> None:
+        path = layer["path"]
+        try:
+            self._overlay(layer, MACHINE, path)
+        except OSError:  # a single file, or a file system such as vfat
+            _bind({"source": path, "target": path, "read_only": True, "recursive": False})
+        self._layers.append(layer)
+
+    def _overlay(self, layer: Layer, machine: str, target: str) -> None:
+        lower = machine + layer["path"]
+        status = os.stat(f"{lower}/.")
+        place = f"{machine}{self._memory if layer['is_volatile'] else self._disk}/{layer['name']}"
+        upper = f"{place}/upper"
+        work = f"{place}/work"
+        if not os.path.isdir(work):
+            os.makedirs(upper, exist_ok=True)
+            os.chown(upper, status.st_uid, status.st_gid)
+            os.chmod(upper, status.st_mode)
+            os.mkdir(work)
+        options = f"lowerdir={_escaped(lower)},upperdir={_escaped(upper)},workdir={_escaped(work)},{OPTIONS}"
+        mount(self._plan["source"], target, "overlay", 0, options)
+        self._overlays[layer["path"]] = os.open(target, os.O_PATH)
+
+    def _follow_unmounts(self) -> None:
+        """An overlay would keep the device busy that the machine has unmounted."""
+        with open(self._machine_mounts, "rb", closefd=False) as table:
+            table.seek(0)
+            devices = {line.split()[2].decode() for line in table}
+        for layer in reversed(self._layers.copy()):
+            if layer["device"] not in devices:
+                self._layers.remove(layer)
+                if layer["path"] in self._overlays:
+                    os.close(self._overlays.pop(layer["path"]))
+                _libc.umount2(os.fsencode(layer["path"]), MNT_DETACH)
+
+
+def _escaped(path: str) -> str:
+    return path.replace("\\", "\\\\").replace(",", "\\,").replace(":", "\\:")
+
+
+def _bind(bind: Bind) -> None:
+    source = MACHINE + bind["source"]
+    target = bind["target"]
+    if os.path.isdir(source):
+        os.makedirs(target, exist_ok=True)
+    elif not os.path.exists(target):
+        os.makedirs(os.path.dirname(target), exist_ok=True)
+        os.mknod(target)
+    mount(source, target, "", MS_BIND | (MS_REC if bind["recursive"] else 0))
+    if bind["read_only"]:
+        mount("", target, "", MS_BIND | MS_REMOUNT | MS_RDONLY)
+
+
+def _write(path: str, content: bytes) -> None:
+    """Write only what differs: a node with a full disk has to start, too."""
+    if os.path.islink(path):
+        os.unlink(path)
+    elif os.path.exists(path):
+        with open(path, "rb") as present:
+            if present.read() == content:
+                return
+    with open(path, "wb") as file:
+        file.write(content)
+    os.chmod(path, 0o644)

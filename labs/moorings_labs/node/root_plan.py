@@ -1,0 +1,156 @@
+"""What a node's root consists of, as data for its PID 1 (`root_filesystem`)."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Sequence
+from pathlib import Path, PurePosixPath
+from typing import TypedDict
+from urllib.parse import quote
+
+from moorings_core import atomic_files
+from moorings_core.kernel.mounts import Mount, mount_table
+from moorings_core.ports.cluster import LabMount
+from moorings_labs.layout import Layout
+from moorings_labs.networking import egress_layout
+
+from . import identity
+
+SOURCE = "moorings-node"
+"""The source of a node's overlays in its mount table"""
+CNI_CONFIGURATION = "/etc/cni/net.d"
+CNI_PLUGINS = "/opt/cni/bin"
+OWN = {
+    "/var/log": "logs",
+    "/var/lib/kubelet": "agent",
+    "/var/lib/cni": "machine/cni",
+    CNI_CONFIGURATION: "agent/cni/conf.d",
+    CNI_PLUGINS: "agent/cni/bin",
+}
+"""Directories that show nothing of the machine's, and where they are below the node's directory"""
+RUNTIME_STATE = ("/run/containerd", "/run/cdi", "/run/netns")
+FOREIGN_STATE = ("/run/flannel", "/run/calico", "/run/cilium", "/run/systemd/system", "/run/dbus")
+"""A node's programs would take the machine's for their own"""
+VOLATILE = ("/run", "/dev")
+SKIPPED_PLACES = ("/proc", "/sys", "/var/lib/docker", "/var/lib/containers", "/run/docker", "/run/k3s", "/run/credentials", "/run/moorings")
+SKIPPED_TYPES = ("autofs", "devpts", "hugetlbfs", "mqueue", "nsfs", "proc", "rpc_pipefs", "sysfs")
+UNCOVERED = "/run/containerd/kernel"
+"""A user namespace may mount proc and sysfs only if a mount of each has no file covered. Source: fs/namespace.c, mount_too_revealing"""
+
+
+class Layer(TypedDict):
+    """A file system of the machine. name: the directory of the node's changes; is_volatile: they end at power-off."""
+
+    path: str
+    name: str
+    device: str
+    is_volatile: bool
+
+
+class Bind(TypedDict):
+    """A path of the machine, without symbolic links, and its place in the node."""
+
+    source: str
+    target: str
+    read_only: bool
+    recursive: bool
+
+
+class RootPlan(TypedDict):
+    """launcher: a process in the machine's mount namespace. fresh: types and places of new file systems."""
+
+    directory: str
+    source: str
+    launcher: int
+    working_directory: str
+    resolv_conf: str
+    layers: list[Layer]
+    fresh: list[tuple[str, str]]
+    links: dict[str, str]
+    files: dict[str, str]
+    binds: list[Bind]
+
+
+def claim_own_roots(layout: Layout) -> bool:
+    """Return whether a lab's nodes have roots of their own; the first start of a node records it.
+
+    Not in a lab that an earlier release made: its pods may keep data on the machine, which `down` must not begin to delete.
+    """
+    marker = layout.root / "own-roots"
+    if not marker.exists() and not any(layout.root.glob("nodes/*/init.json")):
+        marker.touch()
+        atomic_files.sync_directory(layout.root)
+    return marker.exists()
+
+
+def layers_directory(node_root: Path) -> Path:
+    """Return the directory whose NAME/upper holds a node's changes to a layer."""
+    return node_root / identity.DIRECTORY / "layers"
+
+
+def prepare(layout: Layout, node: str, mounts: Sequence[LabMount]) -> RootPlan:
+    """Create the directories and IDs that a node's next start needs, and return its plan."""
+    root = layout.node_root(node)
+    directory = root / identity.DIRECTORY
+    for path in (layers_directory(root), directory / "memory", *(root / name for name in OWN.values())):
+        path.mkdir(parents=True, exist_ok=True)
+    table = mount_table()
+    files = {"/etc/machine-id": f"{identity.machine_id(layout, node)}\n", "/etc/hostname": f"{node}\n"}
+    empty = [*RUNTIME_STATE, *filter(os.path.isdir, FOREIGN_STATE)]
+    binds = [
+        *(_bind(mount.host_path, mount.node_path, read_only=mount.read_only, recursive=not mount.read_only) for mount in mounts),
+        *(_bind(path, path.resolve()) for path in (layout.root, layout.run, root, layers_directory(root))),
+        *(_bind(root / name, path) for path, name in OWN.items()),
+        *(_bind(file, path, read_only=True) for path, file in identity.kernel_files(layout, node).items()),
+        *_kernel_binds(table),
+    ]
+    return RootPlan(
+        directory=str(directory.resolve()),
+        source=SOURCE,
+        launcher=int(os.readlink("/proc/self")),
+        working_directory=os.readlink("/proc/self/cwd"),
+        resolv_conf=str(egress_layout.resolv_conf(layout)),
+        layers=layers(table, [*empty, *OWN, *files, "/etc/resolv.conf"], layout.root.parent.resolve()),
+        fresh=[*(("tmpfs", path) for path in empty), ("sysfs", "/sys"), ("proc", "/proc"), *_kernel_filesystems(table)],
+        links={"/run/containerd/containerd.sock": str(layout.node_run(node) / "containerd.sock")},
+        files=files,
+        binds=sorted(binds, key=lambda bind: bind["target"].count("/")),
+    )
+
+
+def layers(table: Sequence[Mount], replaced: Iterable[str], labs: Path) -> list[Layer]:
+    """Return the layers for a mount table, parents first, without what is mounted at or below `replaced`, or below `labs`. Pure."""
+    skipped = (*SKIPPED_PLACES, *replaced)
+    devices = {
+        mount.path: mount.device
+        for mount in table
+        if mount.fs_type not in SKIPPED_TYPES and not _is_within(mount.path, skipped) and labs not in PurePosixPath(mount.path).parents
+    }
+    devices = dict.fromkeys(("/", *VOLATILE), devices.get("/", "")) | devices
+    return [
+        Layer(path=path, name=quote(os.fsencode(path), safe=""), device=device, is_volatile=_is_within(path, VOLATILE))
+        for path, device in sorted(devices.items())
+    ]
+
+
+def _kernel_filesystems(table: Sequence[Mount]) -> list[tuple[str, str]]:
+    queues_and_pages = {(mount.fs_type, mount.path) for mount in table if mount.fs_type in ("mqueue", "hugetlbfs")}
+    return [
+        *((kind, f"{UNCOVERED}/{kind}") for kind in ("proc", "sysfs")),
+        *(pair for pair in queues_and_pages if _is_within(pair[1], ["/dev"])),
+    ]
+
+
+def _kernel_binds(table: Sequence[Mount]) -> list[Bind]:
+    """Terminals, cgroups and tracing are the machine's. The tmpfs around cgroups v1 is read-only, as under systemd."""
+    places = ("/dev/pts", "/sys/fs/cgroup", "/sys/fs/selinux", "/sys/kernel/debug", "/sys/kernel/security", "/sys/kernel/tracing")
+    types = {mount.path: mount.fs_type for mount in table if mount.path in places}
+    return [_bind(path, path, read_only=kind == "tmpfs", recursive=True) for path, kind in types.items()]
+
+
+def _bind(source: str | Path, target: str | Path, *, read_only: bool = False, recursive: bool = False) -> Bind:
+    return Bind(source=os.path.realpath(source), target=str(target), read_only=read_only, recursive=recursive)
+
+
+def _is_within(path: str, places: Iterable[str]) -> bool:
+    return any(f"{path}/".startswith(f"{place}/") for place in places)
