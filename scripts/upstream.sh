@@ -23,6 +23,8 @@ CONTROLLER_RUNTIME=v0.25.2
 CLOUD_PROVIDER_AWS=v1.37.1
 EBS_CSI_DRIVER=v1.63.0
 GATEWAY_API=v1.6.3
+FLANNEL=v0.27.4
+FLANNEL_PLUGIN=v0.9.1
 KWOK=v0.8.0
 CONTAINERD_1=v1.7.36
 CONTAINERD_2=v2.4.3
@@ -157,6 +159,13 @@ build() {
         ;;
     helm)
         GOBIN="$PWD/build/upstream" go install -ldflags "-s -w" "helm.sh/helm/v3/cmd/helm@$HELM"
+        ;;
+    flannel) # a directory with the daemon, its manifest, and the last version of its plugin among the reference plugins
+        GOBIN="$target.new" CGO_ENABLED=1 go install -ldflags "-s -w" "github.com/flannel-io/flannel@$FLANNEL"
+        mv "$target.new/flannel" "$target.new/flanneld"
+        GOBIN="$target.new" go install -ldflags "-s -w" "github.com/containernetworking/plugins/plugins/meta/flannel@$FLANNEL_PLUGIN"
+        install -m 644 "$(go env GOMODCACHE)/github.com/flannel-io/flannel@$FLANNEL/Documentation/kube-flannel.yml" "$target.new"
+        mv "$target.new" "$target"
         ;;
     kwok) # with the stages that it publishes
         GOBIN="$target.new" go install -ldflags "-s -w" "sigs.k8s.io/kwok/cmd/kwok@$KWOK"

@@ -89,6 +89,7 @@ SUITES = (
     _upstream("simulated-nodes", "simulated_nodes", f"{CONTROL_PLANE} kwok"),
     _upstream("coredns", "coredns", f"{API_SERVER} coredns"),
     _upstream("external", "external", "kube-proxy coredns"),
+    _upstream("flannel", "external/test_flannel.py", "flannel"),
     _upstream("devices", "devices", "device-allocator"),
     _differential("requests", ""),
     *(_differential(cases.replace(" ", "-"), f"'{cases}:'") for cases in DIFFERENTIAL_CASES),

@@ -2,10 +2,7 @@
 
 from __future__ import annotations
 
-import glob
-import os
 import tempfile
-from contextlib import suppress
 from pathlib import Path
 
 from moorings_core.kernel import loop_devices, mounts
@@ -21,24 +18,6 @@ def release(node_root: Path) -> None:
         pool = loop_devices.find(loop_devices.identity(image))
         if pool is not None:
             _release_pool(pool)
-    _release_host_paths(node_root)
-
-
-def _release_host_paths(node_root: Path) -> None:
-    """Detach the loop devices of files that pods have created in a node's overlays.
-
-    With the node's mounts gone, the kernel names such a file relative to its overlay, which has an anonymous device and the inode
-    numbers of its upper layer. Source: overlayfs.rst, "Inode properties".
-    """
-    uppers = glob.glob(f"{glob.escape(str(node_root))}/machine/layers/*/upper")
-    for attribute in Path("/sys/block").glob("loop*/loop/backing_file"):
-        for upper in uppers:
-            with suppress(OSError):  # not this layer's, or detached meanwhile
-                file = Path(upper + attribute.read_text().rstrip("\n"))
-                inode = file.lstat().st_ino
-                for loop in loop_devices.attached(file.name):
-                    if loop.path == f"/dev/{attribute.parts[3]}" and os.major(loop.backing[0]) == 0 and loop.backing[1] == inode:
-                        loop_devices.detach(loop.backing, file.name)
 
 
 def _release_pool(pool: loop_devices.Loop) -> None:
