@@ -35,7 +35,7 @@ CLUSTER = f"""
 storage:
 - {{name: local, backend: image, default: true, parameters: {{fsType: xfs}}}}
 - {{name: subvolumes, backend: btrfs, parameters: {{poolSize: {GIB * 2 + 2}Gi}}}}
-lab: {{profile: default, nodes: [{{name: server, roles: [server]}}, {{name: node-1}}]}}
+lab: {{profile: default, mounts: [STAMPS], nodes: [{{name: server, roles: [server]}}, {{name: node-1}}]}}
 """
 WRITER = f"""
 trap 'exit 0' TERM
@@ -159,7 +159,7 @@ def main() -> None:
     name = f"bench{os.getpid()}"
     with tempfile.TemporaryDirectory() as directory:
         file = Path(directory) / "cluster.yaml"
-        file.write_text(CLUSTER)
+        file.write_text(CLUSTER.replace("STAMPS", directory))
         watchdog = pytest_plugin.make(name, file)
         try:
             measure(Site(Cluster(name), Path(directory)))

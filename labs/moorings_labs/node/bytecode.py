@@ -10,11 +10,10 @@ import os
 import sys
 from collections.abc import Iterable, Iterator
 from pathlib import Path
-from urllib.parse import unquote
 
 from moorings_labs.layout import Layout
 
-from . import node_processes, root_plan
+from . import node_processes, written_files
 
 
 def compile_missing(layout: Layout, nodes: Iterable[str]) -> None:
@@ -27,15 +26,7 @@ def compile_missing(layout: Layout, nodes: Iterable[str]) -> None:
 
 
 def _compiled_by(layout: Layout, node: str) -> Iterator[Path]:
-    layers = (
-        f"/proc/{node_processes.first_process(layout, node)}/root{os.path.realpath(root_plan.layers_directory(layout.node_root(node)))}"
-    )
-    entries = [Path(os.path.realpath(entry)) for entry in sys.path if os.path.isabs(entry)]
-    _, names, _ = next(os.walk(layers), ("", [], []))
-    for name in names:
-        upper = Path(layers, name, "upper")
-        lower = Path(unquote(name))
-        for entry in (entry for entry in entries if entry.is_relative_to(lower)):
-            for directory, _, files in os.walk(upper / entry.relative_to(lower)):
-                if directory.endswith("/__pycache__"):
-                    yield from (lower / Path(directory).parent.relative_to(upper) / f"{file.partition('.')[0]}.py" for file in files)
+    if pid := node_processes.first_process(layout, node):
+        for entry in filter(os.path.isabs, sys.path):
+            files = written_files.below(pid, layout.node_root(node), Path(os.path.realpath(entry)))
+            yield from (file.parents[1] / f"{file.name.partition('.')[0]}.py" for file in files if file.parent.name == "__pycache__")

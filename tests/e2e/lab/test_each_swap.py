@@ -59,8 +59,8 @@ def test_the_proxy_is_swapped_to_ebpf_without_a_failed_request(lab, pods):
     assert answering(lab, "one", "echo") == {"one", "two"}
 
 
-def test_the_storage_is_swapped_and_a_volume_changes_its_node_without_a_lost_write(lab, tmp_path):
-    database = Writers(lab, "default", tmp_path).start(node="node-1")
+def test_the_storage_is_swapped_and_a_volume_changes_its_node_without_a_lost_write(lab):
+    database = Writers(lab, "default").start(node="node-1")
     assert database.backend() == "hostpath"
     lab.moorings("swap", "storage", "local", "image")
     assert database.backend() == "image"

@@ -35,7 +35,7 @@ kubelet:
   shutdownGracePeriodByPodPriority: [{{priority: 0, shutdownGracePeriodSeconds: 10}}, {{priority: 1000, shutdownGracePeriodSeconds: 10}}]
   imageCredentialProviderConfig: {directory}/providers.yaml
   imageCredentialProviderBinDir: {directory}
-lab: {{nodes: [{{name: server, roles: [server]}}, {{name: node-1, memory: 2Gi}}]}}
+lab: {{mounts: [{directory}], nodes: [{{name: server, roles: [server]}}, {{name: node-1, memory: 2Gi}}]}}
 """
 IMPORTANT = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": "important"}, "value": 1000}
 PROTOCOL = "credentialprovider.kubelet.k8s.io/v1"

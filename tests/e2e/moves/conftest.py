@@ -26,9 +26,9 @@ def two_zones(tmp_path_factory):
 
 
 @pytest.fixture
-def db(two_zones, tmp_path):
+def db(two_zones):
     """Writers that are not started yet, in a namespace of their own; afterwards no volume of it is left."""
-    made = Writers(two_zones, f"n{next(pytest_plugin.counter)}", tmp_path)
+    made = Writers(two_zones, f"n{next(pytest_plugin.counter)}")
     two_zones.kubectl("create", "namespace", made.namespace)
     yield made
     print(two_zones.kubectl("get", "volumemoves,events", "-n", made.namespace, check=False).stdout)

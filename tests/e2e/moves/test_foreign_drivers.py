@@ -45,7 +45,7 @@ def test_a_volume_moves_with_ours_on_neither_side_or_on_one(make_lab, tmp_path, 
     first, second = foreign("first", attach=False), foreign("second", "another", attach=True)
     lab = make_lab(cluster(first, second, {"name": "image", "backend": "image"}))
     lab.apply(SNAPSHOTS)
-    db = Writers(lab, "default", tmp_path).start("first", node="node-1", block=block)
+    db = Writers(lab, "default").start("first", node="node-1", block=block)
     for words, backend, node in (
         (["--class", "second", "--size", "64Mi"], "second", "node-1"),
         (["--class", "first", "--node", "node-2"], "first", "node-2"),
@@ -67,9 +67,9 @@ def test_a_volume_moves_with_ours_on_neither_side_or_on_one(make_lab, tmp_path, 
     lab.wait_for("and detached them", lambda: not lab.get("volumeattachments")["items"])
 
 
-def test_a_class_is_swapped_away_from_a_foreign_driver(make_lab, tmp_path):
+def test_a_class_is_swapped_away_from_a_foreign_driver(make_lab):
     lab = make_lab(cluster(foreign("first", attach=True)))
-    db = Writers(lab, "default", tmp_path).start("first", replicas=2)
+    db = Writers(lab, "default").start("first", replicas=2)
     lab.moorings("swap", "storage", "first", "image", "--keep", "0s")
     assert [(db.backend(f"data-db-{number}"), db.has_every_record(f"db-{number}")) for number in range(2)] == [("image", True)] * 2
     lab.wait_for("it has deleted its volumes", lambda: len(db.volumes()) == 2)

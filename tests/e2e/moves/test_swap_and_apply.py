@@ -38,7 +38,7 @@ def state(db):
 
 def test_a_class_goes_from_hostpath_to_btrfs_by_the_verb_and_to_image_by_one_line_of_the_file(make_lab, tmp_path):
     lab = make_lab(FIRST)
-    db = Writers(lab, "default", tmp_path).start(replicas=2, size="600Mi")
+    db = Writers(lab, "default").start(replicas=2, size="600Mi")
     lab.apply(EPHEMERAL)
     lab.wait_ready("scratch")
     before, stored = state(db), lab.get("configmap", "moorings", "-n", "kube-system")["data"]
@@ -116,7 +116,7 @@ def test_a_volume_goes_from_a_local_pool_to_attached_disks_and_on_to_another_zon
     lab = make_lab(FIRST)
     for number in (1, 2):  # what a cloud's controller does
         lab.kubectl("patch", "node", f"node-{number}", "-p", f'{{"spec": {{"providerID": "files:///z{number}/node-{number}"}}}}')
-    db = Writers(lab, "default", tmp_path).start(node="node-1", size="1Gi")
+    db = Writers(lab, "default").start(node="node-1", size="1Gi")
     lab.moorings("swap", "storage", "local", "files", "-p", f"root={tmp_path / 'cloud'}", "--keep", "0s")
     assert (db.backend(), db.has_every_record()) == ("files", True)
     db.moorings("move", "data-db-0", "--zone", "z2")

@@ -27,7 +27,11 @@ class Writers:
 
     lab: Cluster
     namespace: str
-    acks: Path
+
+    @property
+    def acks(self) -> Path:
+        """In the lab's directory, which the machine and all nodes share, whatever the cluster file and the release."""
+        return self.lab.kubeconfig.parent / "acks" / self.namespace
 
     def start(self, storage_class="local", *, replicas=1, mode="ReadWriteOnce", block=False, node="", ending=0, size="32Mi"):
         self.manifest = self._manifest(storage_class, replicas, mode, block, node, ending, size)

@@ -96,10 +96,10 @@ async def swap_at_random(lab):
     return surprises
 
 
-def test_random_swaps_with_kills_lose_nothing(lab, etcd, tmp_path):
+def test_random_swaps_with_kills_lose_nothing(lab, etcd):
     lab.apply(places.web("echo", one="node-1", two="node-2") + ENTRANCES)
     client, server = places.pods(lab, "default", "one", "two")
-    database = Writers(lab, "default", tmp_path).start()
+    database = Writers(lab, "default").start()
     service = f"{lab.get('service', 'echo')['spec']['clusterIP']}:7777"
     balancer = f"{address_of(lab, 'service')}:7777"
     from_pod = [f"keep://{service}"] * 8 + [f"new://{service}", f"echo://{service}", f"echo://{server.address}:7777"]

@@ -42,10 +42,10 @@ def storage_lab(tmp_path_factory):
 
 
 @pytest.fixture
-def db(storage_lab, tmp_path):
+def db(storage_lab):
     """Writers for the class `local`, which the test adds. Nothing is left of it, and no restart has brought the class `first` back."""
     lab = storage_lab
-    writers = Writers(lab, f"n{next(pytest_plugin.counter)}", tmp_path)
+    writers = Writers(lab, f"n{next(pytest_plugin.counter)}")
     lab.kubectl("create", "namespace", writers.namespace)
     yield writers
     print(lab.kubectl("get", "backendswaps,volumemoves,pvc,pv", "-A", "-o", "wide").stdout)

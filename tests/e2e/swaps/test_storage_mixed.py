@@ -14,7 +14,7 @@ CLUSTER = "storage: [{name: local, backend: hostpath}]\nlab: {nodes: [{name: ser
 
 def test_an_earlier_agent_follows_a_swap_and_what_it_cannot_do_is_refused(tmp_path):
     with linked_lab.lab_of_release(tmp_path, CLUSTER, release.SECOND) as lab:
-        db = Writers(lab, "default", tmp_path).start()
+        db = Writers(lab, "default").start()
         linked_lab.restart(lab, tmp_path, "server", Path(sys.prefix))
         assert "give poolSize" in lab.moorings("swap", "storage", "local", "btrfs", check=False).stderr
         lab.moorings("swap", "storage", "local", "image", timeout=200)

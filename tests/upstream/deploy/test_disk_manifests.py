@@ -75,7 +75,7 @@ def test_the_manifests_run_and_a_disk_is_made_attached_grown_and_moved(installed
     root = tmp_path / "cloud"
     root.mkdir()
     (tmp_path / "driver").mkdir()
-    lab = make_lab(CLUSTER)
+    lab = make_lab(f"{CLUSTER}  mounts: [{root}]\n")
     for archive in archives(tmp_path, installed_file_disks):
         lab.moorings("load", str(archive))
     lab.apply(yaml.safe_dump_all(manifests(root)), "kube-system")

@@ -82,7 +82,7 @@ def test_the_manifests_run_and_claims_are_provisioned_grow_and_go(make_lab, tmp_
     node = layout.find(lab.name).node_root("node-1")
     lab.apply((MANIFESTS / "rbac.yaml").read_text(), "kube-system")
     text = (MANIFESTS / "daemonset.yaml").read_text().replace("poolSize=100Gi", "poolSize=4Gi")
-    lab.apply(text.replace(POOL, str(node / "csi-pool")), "kube-system")  # nodes of a lab share the machine's own directories
+    lab.apply(text.replace(POOL, str(node / "csi-pool")), "kube-system")  # where the test can look at it
     lab.kubectl("rollout", "status", "daemonset/moorings-csi", "-n", "kube-system", "--timeout=120s", timeout=130)
     lab.wait_for("the driver to register", lambda: [d["name"] for d in lab.get("csinode", "node-1")["spec"].get("drivers") or ()])
     lab.wait_for("the provisioner to tell the room", lambda: lab.get("csistoragecapacities", "-n", "kube-system")["items"])

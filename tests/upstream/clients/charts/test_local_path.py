@@ -6,6 +6,7 @@ from moorings_labs.image.image_archive import Image
 
 pytestmark = pytest.mark.lab
 IMAGES = ("docker.io/rancher/local-path-provisioner:v0.0.37", "docker.io/library/busybox:latest")
+VOLUMES = "/opt/local-path-provisioner"
 CLAIM = """
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -27,15 +28,14 @@ spec:
 """
 
 
-def test_a_claim_gets_a_directory_of_the_pods_node(lab, namespace, program, load, install, tmp_path):
+def test_a_claim_gets_a_directory_of_the_pods_node(lab, namespace, program, load, install):
     provisioner = program("local-path-provisioner")
     load(Image(IMAGES, files={"usr/bin/local-path-provisioner": provisioner}))
-    paths = [{"node": "DEFAULT_PATH_FOR_NON_LISTED_NODES", "paths": [str(tmp_path / "volumes")]}]
-    install("local-path", provisioner.with_name("local-path-provisioner-chart"), "local-path-storage", {"nodePathMap": paths})
+    install("local-path", provisioner.with_name("local-path-provisioner-chart"), "local-path-storage")
     lab.apply(CLAIM, namespace)
     lab.wait_ready("writer", namespace=namespace)
     volume = lab.get("pvc", "data", "-n", namespace)["spec"]["volumeName"]
-    (file,) = tmp_path.glob(f"volumes/{volume}_*/file")
-    assert file.read_text() == "kept\n"
+    node = lab.get("pod", "writer", "-n", namespace)["spec"]["nodeName"]
+    assert lab.node(node, "sh", "-c", f"cat {VOLUMES}/{volume}_*/file") == "kept\n"
     lab.kubectl("delete", "pod/writer", "pvc/data", "-n", namespace, "--timeout=60s")
-    lab.wait_for("the volume to be deleted", lambda: not file.exists())
+    lab.wait_for("the volume to be deleted", lambda: volume not in lab.node(node, "ls", VOLUMES))

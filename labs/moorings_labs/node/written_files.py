@@ -1,0 +1,39 @@
+"""The files that a running node has written to its overlays. They are read through its PID 1, as only it may have the layers mounted."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
+from urllib.parse import unquote
+
+from .root_plan import layers_directory
+
+
+def below(pid: int, node_root: Path, directory: Path) -> Iterator[Path]:
+    """Yield the files below a directory, as the node names them."""
+    layers = f"/proc/{pid}/root{os.path.realpath(layers_directory(node_root))}"
+    _, names, _ = next(os.walk(layers), ("", list[str](), ()))
+    for name in names:
+        upper = Path(layers, name, "upper")
+        lower = Path(unquote(name))
+        start = lower if lower.is_relative_to(directory) else directory
+        if start.is_relative_to(lower):
+            for parent, _, files in os.walk(upper / start.relative_to(lower)):
+                yield from (lower / Path(parent).relative_to(upper) / file for file in files)
+
+
+def loop_backings(pid: int, node_root: Path) -> dict[tuple[int, int], str]:
+    """Return the files that may be behind a loop device, which would outlast the node: their names by device and inode."""
+    names = set()
+    for device in os.listdir("/sys/block") if pid else ():
+        with suppress(OSError):  # not attached
+            names.add(os.path.basename(os.fsdecode(Path(f"/sys/block/{device}/loop/backing_file").read_bytes().rstrip(b"\n"))))
+    backings = {}
+    for file in below(pid, node_root, Path("/")) if names else ():
+        if file.name in names:
+            with suppress(OSError):  # deleted meanwhile
+                status = os.lstat(f"/proc/{pid}/root{file}")
+                backings[status.st_dev, status.st_ino] = file.name
+    return backings
