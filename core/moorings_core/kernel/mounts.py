@@ -218,14 +218,7 @@ def clone(process: int, original: Mount) -> int:
 
 
 def _open_tree(namespace: str, directory: int, path: str, flags: int) -> int:
-    def inside() -> int:
-        _checked(_libc.unshare(_CLONE_FS), path)  # setns(2) refuses a thread that shares its root with others
-        with open(namespace, "rb") as file:
-            _checked(_libc.setns(file.fileno(), 0), path)
-        return _checked(_libc.syscall(_OPEN_TREE, directory, os.fsencode(path), flags | os.O_CLOEXEC), path)
-
-    with ThreadPoolExecutor(1, "mntns") as thread:
-        return thread.submit(inside).result()
+    return call_in(namespace, lambda: _checked(_libc.syscall(_OPEN_TREE, directory, os.fsencode(path), flags | os.O_CLOEXEC), path))
 
 
 def _checked(result: int, path: str) -> int:

@@ -24,6 +24,7 @@ from moorings_core.ports.errors import ApiError, MooringsError
 from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.terminal.progress import say, step
+from moorings_labs import journal
 from moorings_labs import layout as layouts
 from moorings_labs.access import api_port, kubeconfig_contexts, port_publishing, reachability
 from moorings_labs.disks import mounting, power
@@ -38,7 +39,7 @@ from moorings_labs.layout import DAEMON, FAULT_KEEPER, Layout
 from moorings_labs.links.shaper import Shaper
 from moorings_labs.networking import network
 from moorings_labs.networking.load_balancer_pool import with_pools
-from moorings_labs.node import bytecode, identity, node_files, node_namespaces, node_overrides, node_processes
+from moorings_labs.node import bytecode, identity, node_files, node_namespaces, node_overrides, node_processes, written_files
 from moorings_labs.node.node_files import NodePlan
 
 from . import certificates, convergence, name_validation, preflight, removal, routers
@@ -195,6 +196,9 @@ async def power_off(lab: Lab, node: str) -> None:
     """Power a node off abruptly: it loses its processes, its network state, and unsynced data on a disk of its own. Raises LabError."""
     plan = lab.plan(node)
     with locked(lab.state.name):
+        if first := node_processes.first_process(lab.layout, node):
+            journal.append(lab.layout, "power", f"{node} is powered off")
+            written_files.release_loops(first, plan.root)  # while its disk can be read
         await power.cut(Disk(lab.layout, plan.node.name))
         await node_processes.power_off(lab.layout, plan.node.name)
         await network.unplug(lab.layout, lab.topology, plan.node.name)
@@ -242,7 +246,9 @@ async def _power_on(lab: Lab, node: str, timeout: float) -> None:
     await provide_disk(plan)
     await connect(lab, {node}, timeout)
     await egress.resume(lab, timeout)
-    await asyncio.to_thread(node_namespaces.start, plan)
+    if not node_processes.pid_of(lab.layout, node):
+        await asyncio.to_thread(node_namespaces.start, plan)
+        journal.append(lab.layout, "power", f"{node} is powered on")
     await _publish_api(lab)
 
 

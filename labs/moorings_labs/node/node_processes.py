@@ -12,7 +12,6 @@ from contextlib import suppress
 from pathlib import Path
 
 from moorings_core import atomic_files
-from moorings_core.kernel import loop_devices
 from moorings_labs.host import cgroups
 from moorings_labs.layout import Layout
 
@@ -123,7 +122,7 @@ async def power_off(layout: Layout, node: str) -> None:
 async def kill(layout: Layout, node: str, together: int = 1) -> None:
     """Kill the processes of a node, and wait until they are gone. together: how many nodes share the kernel's time to end."""
     first, holder = first_process(layout, node), pid_of(layout, node)
-    backings = written_files.loop_backings(first, layout.node_root(node))
+    written_files.release_loops(first, layout.node_root(node))
     for pid in (first, holder):
         send(pid)
     cgroups.thaw(layout.cgroup, node)  # frozen processes of cgroup v1 do not end
@@ -137,8 +136,6 @@ async def kill(layout: Layout, node: str, together: int = 1) -> None:
             await asyncio.sleep(0.005 * patience)
     _pid_file(layout, node).unlink(missing_ok=True)
     await asyncio.to_thread(end_unknown, layout, node)
-    for backing, name in backings.items():
-        await asyncio.to_thread(loop_devices.detach, backing, name)
 
 
 async def kill_alone(layout: Layout, name: str) -> None:

@@ -8,6 +8,8 @@ from contextlib import suppress
 from pathlib import Path
 from urllib.parse import unquote
 
+from moorings_core.kernel import loop_devices
+
 from .root_plan import layers_directory
 
 
@@ -24,16 +26,14 @@ def below(pid: int, node_root: Path, directory: Path) -> Iterator[Path]:
                 yield from (lower / Path(parent).relative_to(upper) / file for file in files)
 
 
-def loop_backings(pid: int, node_root: Path) -> dict[tuple[int, int], str]:
-    """Return the files that may be behind a loop device, which would outlast the node: their names by device and inode."""
+def release_loops(pid: int, node_root: Path) -> None:
+    """Detach the loop devices of such files, which would outlast the node. One that is in use goes with its last user."""
     names = set()
     for device in os.listdir("/sys/block") if pid else ():
         with suppress(OSError):  # not attached
             names.add(os.path.basename(os.fsdecode(Path(f"/sys/block/{device}/loop/backing_file").read_bytes().rstrip(b"\n"))))
-    backings = {}
     for file in below(pid, node_root, Path("/")) if names else ():
         if file.name in names:
             with suppress(OSError):  # deleted meanwhile
                 status = os.lstat(f"/proc/{pid}/root{file}")
-                backings[status.st_dev, status.st_ino] = file.name
-    return backings
+                loop_devices.detach((status.st_dev, status.st_ino), file.name)

@@ -6,9 +6,11 @@ a type is taken as it is; the directory that is missing is made as the runtime w
 
 from __future__ import annotations
 
+import os
 import stat
 from pathlib import Path
 
+from moorings_core.config import named_paths
 from moorings_core.ports.objects import Object
 from moorings_core.ports.runtime import CniDirectories
 
@@ -33,6 +35,12 @@ def redirected(source: Object, cni: CniDirectories | None) -> Object:
         if path.is_relative_to(usual):
             return {**source, "path": str(own / path.relative_to(usual))}
     return source
+
+
+def is_read_only_in_lab(path: str) -> bool:
+    """Whether a lab protects its machine by a read-only bind mount here. crun makes that writable, unless the container asks otherwise."""
+    is_volume = "/volumes/kubernetes.io~" in path  # it may be on a server that does not answer
+    return named_paths.MOUNTER in os.environ and not is_volume and os.path.exists(path) and bool(os.statvfs(path).f_flag & os.ST_RDONLY)
 
 
 def prepare(source: Object) -> str:

@@ -252,6 +252,7 @@ def container_mounts(
                 where = f'volumeMount "{mount["name"]}" of container "{container["name"]}"'
                 raise VolumeError(f"failed to prepare subPath for {where}: {error}") from error
         still = bool(mount.get("readOnly")) or mount["name"] in read_only or holds_image(paths[mount["name"]])
+        still = still or host_paths.is_read_only_in_lab(paths[mount["name"]])
         below = is_recursive(mount, supported=recursive)
         found.append(MountSpec(source, mount["mountPath"], still, mount.get("mountPropagation", ""), below))
         if _is_written_by_agent(paths[mount["name"]]) and Path(source).is_dir():
