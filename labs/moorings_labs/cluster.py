@@ -10,18 +10,22 @@ import os
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from moorings_core.ports.errors import MooringsError
 
 from . import layout as layouts
 from .faults.handle import Fault
 from .host import kubectl_program
+
+if TYPE_CHECKING:
+    from .tracing.matrix import Matrix
+    from .tracing.result import Trace
 
 POLL_SECONDS = 0.1
 Done = subprocess.CompletedProcess[str]
@@ -127,6 +131,42 @@ class Cluster:
             time.sleep(POLL_SECONDS)
         events = self.kubectl("get", "events", "-A", "--sort-by=.metadata.creationTimestamp", check=False).stdout
         raise WaitTimeout(f"{what}: not after {timeout:g}s; last: {seen!r}\n" + "\n".join(events.splitlines()[-15:]))
+
+    def trace(
+        self,
+        source: str,
+        destination: str,
+        *,
+        protocol: str = "",
+        size: int = 0,
+        family: int | None = None,
+        timeout: float = 2,
+        namespace: str = "default",
+    ) -> Trace:
+        """Follow a real packet and its reply: `lab.trace("client", "svc/shop:80").drop` says where it ended and why. Raises LabError."""
+        from .lab import find_lab
+        from .tracing.tracer import trace
+
+        return trace(
+            find_lab(self.name), source, destination, protocol=protocol, size=size, family=family, timeout=timeout, namespace=namespace
+        )
+
+    def reachability(
+        self,
+        sources: str | Iterable[str] | None = None,
+        destinations: str | Iterable[str] | None = None,
+        ports: str | int | Iterable[str | int] = (),
+        *,
+        size: int = 0,
+        family: int | None = None,
+        timeout: float = 2,
+        namespace: str = "default",
+    ) -> Matrix:
+        """Probe all combinations: `lab.reachability("app=web", "db", [5432, "icmp"]).assert_all("reached")`. Raises LabError."""
+        from .lab import find_lab
+        from .tracing.reachability import measure
+
+        return measure(find_lab(self.name), sources, destinations, ports, size=size, family=family, timeout=timeout, namespace=namespace)
 
     def wait_ready(self, *pods: str, namespace: str = "default", timeout: float = 60) -> None:
         """Wait until pods are Ready, as kubectl sees it. Raises CommandFailed."""

@@ -7,7 +7,6 @@ Source: perf_event_open(2); include/trace/events/block.h; Documentation/block/st
 from __future__ import annotations
 
 import errno
-import mmap
 import os
 import struct
 import threading
@@ -17,16 +16,12 @@ from pathlib import Path
 from . import tracepoints
 from .block_devices import SECTOR
 
-RECORD_SAMPLE = 9
-HEAD, TAIL, RAW = 1024, 1032, 12
-"""Offsets: of data_head and data_tail in a ring's first page, and of a tracepoint's fields in a sample"""
 WRITTEN, DISCARDED = 6, 13
 """Fields of a device's file `stat`, in sectors"""
 RING_BYTES, DRAIN_SECONDS = 1 << 20, 0.02
 """A ring holds 13,000 events, so that one processor may complete 600,000 writes a second"""
 MAX_RANGES = 4_000_000
 """Between two calls of `take`; with more the writes count as unknown"""
-_HEADER = struct.Struct("=I2xH")
 
 
 class WriteTrace:
@@ -45,7 +40,7 @@ class WriteTrace:
         self._sectors, self._has_overflowed = 0, False
         self._lock, self._closing = threading.Lock(), threading.Event()
         with ExitStack() as held:
-            self._rings = [_ring(held, tracepoint, processor, wanted) for processor in tracepoints.processors()]
+            self._rings = [tracepoints.open_ring(held, tracepoint, processor, wanted, RING_BYTES) for processor in tracepoints.processors()]
             self._counted = self._counters()
             self._held = held.pop_all()
         self._thread = threading.Thread(target=self._follow, name="block trace", daemon=True)
@@ -78,13 +73,10 @@ class WriteTrace:
 
     def _drain(self) -> None:
         for ring in self._rings:
-            records, position = _consume(ring), 0
+            records = tracepoints.consume(ring)
             self._has_overflowed |= len(records) > RING_BYTES - 512 or len(self._ranges) >= MAX_RANGES
-            while position < len(records):
-                kind, size = _HEADER.unpack_from(records, position)
-                if kind == RECORD_SAMPLE:
-                    self._note(records, position + RAW)
-                position += size
+            for position in tracepoints.sample_positions(records):
+                self._note(records, position)
 
     def _note(self, records: bytes, raw: int) -> None:
         sector = struct.unpack_from("=Q", records, raw + self._sector_at)[0] - self._first
@@ -98,21 +90,3 @@ def _whole_disk(device: int) -> tuple[Path, int]:
     """Return the sysfs directory of the disk whose requests are traced, and the device's first sector on it."""
     own = Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}").resolve(strict=True)
     return (own.parent, int((own / "start").read_text())) if (own / "partition").exists() else (own, 0)
-
-
-def _ring(held: ExitStack, tracepoint: tracepoints.Tracepoint, processor: int, wanted: str) -> mmap.mmap:
-    event = held.enter_context(tracepoints.event(tracepoint, processor, samples=True))
-    ring = held.enter_context(mmap.mmap(event, mmap.PAGESIZE + RING_BYTES))
-    tracepoints.enable(event, wanted)
-    return ring
-
-
-def _consume(ring: mmap.mmap) -> bytes:
-    """Return the records that a ring has, and give their room back."""
-    with memoryview(ring) as view, view.cast("Q") as words:  # the kernel must see each position change in one store
-        head, tail = words[HEAD // 8], words[TAIL // 8]
-        start = mmap.PAGESIZE + tail % RING_BYTES
-        records = ring[start : start + head - tail]
-        records += ring[mmap.PAGESIZE : mmap.PAGESIZE + head - tail - len(records)]
-        words[TAIL // 8] = head
-    return records

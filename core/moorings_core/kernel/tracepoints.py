@@ -5,6 +5,7 @@ from __future__ import annotations
 import ctypes
 import errno
 import fcntl
+import mmap
 import os
 import platform
 import re
@@ -25,6 +26,12 @@ PID_CGROUP = 4
 FD_CLOEXEC = 8
 ENABLE = 0x2400
 SET_FILTER = 0x40082406
+THIS_THREAD = -1
+"""In place of a processor: the calling thread, wherever it runs"""
+RECORD_SAMPLE = 9
+HEAD, TAIL, RAW = 1024, 1032, 12
+"""Offsets: of data_head and data_tail in a ring's first page, and of a tracepoint's fields in a sample"""
+_HEADER = struct.Struct("=I2xH")
 _libc = ctypes.CDLL(None, use_errno=True)
 
 
@@ -34,6 +41,7 @@ class Tracepoint:
 
     id: int
     offsets: dict[str, int]
+    format: str
 
 
 def find(name: str) -> Tracepoint:
@@ -44,7 +52,7 @@ def find(name: str) -> Tracepoint:
     finally:
         os.close(root)
     offsets = {field: int(offset) for field, offset in re.findall(r"(\w+);\s+offset:(\d+);", text)}
-    return Tracepoint(int(re.findall(r"^ID: (\d+)", text, re.MULTILINE)[0]), offsets)
+    return Tracepoint(int(re.findall(r"^ID: (\d+)", text, re.MULTILINE)[0]), offsets, text)
 
 
 def processors() -> list[int]:
@@ -60,7 +68,8 @@ def event(tracepoint: Tracepoint, processor: int, *, samples: bool, cgroup: int 
         raise OSError(errno.ENOSYS, f"perf_event_open is not known on {platform.machine()}")
     fields = struct.pack("=IIQQQQQ", TRACEPOINT, 128, tracepoint.id, samples, SAMPLE_RAW * samples, 0, DISABLED)
     flags = ctypes.c_ulong(FD_CLOEXEC | (PID_CGROUP if cgroup >= 0 else 0))
-    descriptor = _libc.syscall(PERF_EVENT_OPEN[platform.machine()], ctypes.create_string_buffer(fields, 128), cgroup, processor, -1, flags)
+    scope = 0 if processor == THIS_THREAD else cgroup
+    descriptor = _libc.syscall(PERF_EVENT_OPEN[platform.machine()], ctypes.create_string_buffer(fields, 128), scope, processor, -1, flags)
     if descriptor < 0:
         raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()), "perf_event_open")
     try:
@@ -84,3 +93,32 @@ def failed_calls(cgroup: Path, errors: Collection[int]) -> Iterator[Callable[[],
         for descriptor in descriptors:
             enable(descriptor, " || ".join(f"ret == -{number}" for number in errors))
         yield lambda: sum(struct.unpack("=Q", os.read(descriptor, 8))[0] for descriptor in descriptors)
+
+
+def open_ring(held: ExitStack, tracepoint: Tracepoint, processor: int, condition: str, size: int) -> mmap.mmap:
+    """Record the events that meet a filter. Raises OSError."""
+    descriptor = held.enter_context(event(tracepoint, processor, samples=True))
+    ring = held.enter_context(mmap.mmap(descriptor, mmap.PAGESIZE + size))
+    enable(descriptor, condition)
+    return ring
+
+
+def consume(ring: mmap.mmap) -> bytes:
+    """Return the records that a ring has, and give their room back."""
+    with memoryview(ring) as view, view.cast("Q") as words:  # the kernel must see each position change in one store
+        head, tail = words[HEAD // 8], words[TAIL // 8]
+        start = mmap.PAGESIZE + tail % (len(ring) - mmap.PAGESIZE)
+        records = ring[start : start + head - tail]
+        records += ring[mmap.PAGESIZE : mmap.PAGESIZE + head - tail - len(records)]
+        words[TAIL // 8] = head
+    return records
+
+
+def sample_positions(records: bytes) -> Iterator[int]:
+    """Yield the position of each sample's fields."""
+    position = 0
+    while position < len(records):
+        kind, size = _HEADER.unpack_from(records, position)
+        if kind == RECORD_SAMPLE:
+            yield position + RAW
+        position += size

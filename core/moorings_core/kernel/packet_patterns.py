@@ -1,0 +1,49 @@
+"""Packets described by bytes at fixed offsets, as a classic BPF program and as nft text. Source: networking/filter.rst; nft(8)."""
+
+from __future__ import annotations
+
+import struct
+from collections.abc import Iterable
+from typing import NamedTuple
+
+LOAD = {1: 0x30, 2: 0x28, 4: 0x20}
+JUMP_IF_EQUAL = 0x15
+RETURN = 0x06
+SKF_AD_PROTOCOL = -0x1000
+SKF_NET_OFF = -0x100000
+
+
+class Field(NamedTuple):
+    """1, 2 or 4 bytes at an offset from the IP header."""
+
+    offset: int
+    value: bytes
+    is_equal: bool = True
+
+
+class Pattern(NamedTuple):
+    """Matches the packets of an EtherType that have all the fields."""
+
+    ethertype: int
+    fields: tuple[Field, ...]
+
+    def as_nft(self) -> str:
+        """Return the matches of a rule."""
+        tests = (
+            f"@nh,{offset * 8},{len(value) * 8} {'==' if is_equal else '!='} 0x{value.hex()}" for offset, value, is_equal in self.fields
+        )
+        return f"meta protocol {self.ethertype} {' '.join(tests)}"
+
+
+def as_bpf(patterns: Iterable[Pattern], length: int) -> bytes:
+    """Return a program that keeps `length` bytes of the packets that match any pattern."""
+    code: list[tuple[int, int, int, int]] = []
+    for pattern in sorted(patterns, key=lambda pattern: max(pattern.fields)):  # a load beyond the packet ends the whole program
+        tests = [Field(SKF_AD_PROTOCOL, pattern.ethertype.to_bytes(2))]
+        tests += [field._replace(offset=SKF_NET_OFF + field.offset) for field in pattern.fields]
+        for position, test in enumerate(tests):
+            to_next_pattern = 2 * (len(tests) - position) - 1
+            jumps = (0, to_next_pattern) if test.is_equal else (to_next_pattern, 0)
+            code += [(LOAD[len(test.value)], 0, 0, test.offset & 0xFFFFFFFF), (JUMP_IF_EQUAL, *jumps, int.from_bytes(test.value))]
+        code.append((RETURN, 0, 0, length))
+    return b"".join(struct.pack("=HBBI", *instruction) for instruction in [*code, (RETURN, 0, 0, 0)])

@@ -1,0 +1,82 @@
+"""`moorings trace` and `moorings reachability`: where real packets get to."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import asdict
+from typing import Any
+
+import click
+
+from moorings_core.cli.options import TEXT_OUTPUT
+
+from .lab_argument import OPTION, Verb, resolve
+
+
+def _probe_options(verb: Verb) -> Verb:
+    options = (
+        click.option("--size", default=0, metavar="BYTES", help="of the IP packet, 80 to 65000; it is not fragmented"),
+        click.option("--family", type=click.Choice([4, 6]), help="default: that of the destination's first address"),
+        click.option("--timeout", default=2.0, show_default=True, help="seconds to wait for an answer, at most 60"),
+        click.option("-n", "--namespace", default="default", show_default=True, help="of pods and Services given without one"),
+        TEXT_OUTPUT,
+        OPTION,
+    )
+    for option in reversed(options):
+        verb = option(verb)
+    return verb
+
+
+@click.command()
+@click.argument("source")
+@click.argument("destination", metavar="DESTINATION[:PORT]")
+@click.option(
+    "--protocol",
+    type=click.Choice(["tcp", "udp", "icmp"], case_sensitive=False),
+    help="default: the Service's; else tcp with a port, icmp without",
+)
+@_probe_options
+def trace(source: str, destination: str, protocol: str | None, name: str | None, output: str, **options: Any) -> None:
+    """Follow a real packet and its reply through a lab.
+
+    Shows policy, NAT, tunnels, switches and routers, and where and why the packet is dropped. SOURCE is a pod, node, host or router;
+    DESTINATION may also be svc/NAME or an address. Exit code 0: reached, 1: refused or dropped.
+
+    Example: moorings trace pod/client svc/shop:80
+    """
+    from moorings_labs.cluster import Cluster
+
+    result = Cluster(resolve(name)).trace(source, destination, protocol=protocol or "", **options)
+    click.echo(json.dumps(asdict(result), indent=2) if output == "json" else str(result))
+    raise SystemExit(0 if result else 1)
+
+
+@click.command()
+@click.option("--from", "sources", multiple=True, metavar="SOURCE", help="pod, label selector, node, host or router")
+@click.option("--to", "destinations", multiple=True, metavar="DESTINATION[:PORT]", help="the same, svc/NAME, or an address")
+@click.option("-p", "--port", "ports", multiple=True, help="80, udp/53 or icmp; default: a Service's ports, else icmp")
+@click.option(
+    "--expect", type=click.Choice(["reached", "refused", "dropped"]), default="reached", show_default=True, help="for exit code 0"
+)
+@_probe_options
+def reachability(
+    sources: tuple[str, ...],
+    destinations: tuple[str, ...],
+    ports: tuple[str, ...],
+    expect: str,
+    name: str | None,
+    output: str,
+    **options: Any,
+) -> None:
+    """Show who reaches whom in a lab, by real packets.
+
+    --from, --to and --port can be repeated. The first two default to all nodes and hosts, and the pods of the namespace.
+    Exit code 1: some outcome is not the expected one.
+
+    Example: moorings reachability --from app=web --to svc/db --to node-1:10250
+    """
+    from moorings_labs.cluster import Cluster
+
+    matrix = Cluster(resolve(name)).reachability(sources or None, destinations or None, ports, **options)
+    click.echo(json.dumps({"cells": [asdict(cell) for cell in matrix]}, indent=2) if output == "json" else str(matrix))
+    raise SystemExit(0 if all(cell.outcome == expect for cell in matrix) else 1)

@@ -1,0 +1,85 @@
+"""The reachability matrix as a value: look-up, assertions, table."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from typing import get_args
+
+from moorings_core.terminal.output import aligned
+
+from .destinations import parse_port
+from .result import Outcome
+
+Key = tuple[str, str] | tuple[str, str, str | int]
+MAX_LISTED = 20
+
+
+@dataclass(frozen=True, slots=True)
+class Cell:
+    """One probe. port: `tcp/80`, `udp/53` or `icmp`."""
+
+    source: str
+    destination: str
+    port: str
+    address: str
+    outcome: Outcome
+
+    def __str__(self) -> str:
+        return f"{self.source} -> {self.destination} {self.port}: {self.outcome}"
+
+
+@dataclass(frozen=True, slots=True, repr=False)
+class Matrix:
+    """True if everything was reached. aliases: the full names behind each text that the caller gave."""
+
+    cells: tuple[Cell, ...]
+    aliases: Mapping[str, set[str]]
+
+    def select(self, source: str = "*", destination: str = "*", port: str | int = "*") -> list[Cell]:
+        """Return the cells that match. Raises KeyError if there is none, so that a typo cannot pass a test."""
+        words = set() if port == "*" else {str(word) for word in parse_port(port) if word}
+        cells = [
+            cell
+            for cell in self.cells
+            if self._means(source, cell.source) and self._means(destination, cell.destination) and words <= set(cell.port.split("/"))
+        ]
+        if not cells:
+            raise KeyError(f"{source} -> {destination} on port {port} was not probed")
+        return cells
+
+    def assert_all(self, outcome: Outcome = "reached", but: Mapping[Key, Outcome] | None = None) -> None:
+        """Raise AssertionError, with the table, unless all cells have an outcome. but: exceptions; later ones win."""
+        __tracebackhide__ = True
+        expectations = dict.fromkeys(self.cells, outcome)
+        for key, exception in (but or {}).items():
+            expectations |= dict.fromkeys(self.select(*key), exception)
+        if typos := set(expectations.values()) - set(get_args(Outcome)):
+            raise ValueError(f"{typos.pop()!r} is no outcome: expected reached, refused or dropped")
+        if surprises := [f"{cell}, expected {expected}" for cell, expected in expectations.items() if cell.outcome != expected]:
+            raise AssertionError(
+                "\n".join([f"{len(surprises)} of {len(self.cells)} probes differ", *surprises[:MAX_LISTED], "", str(self)])
+            )
+
+    def __getitem__(self, key: Key) -> str:
+        """Return the outcome of the matching cells; different ones are joined, as in `dropped+reached`."""
+        return "+".join(sorted({cell.outcome for cell in self.select(*key)}))
+
+    def __iter__(self) -> Iterator[Cell]:
+        return iter(self.cells)
+
+    def __bool__(self) -> bool:
+        return all(cell.outcome == "reached" for cell in self.cells)
+
+    def __repr__(self) -> str:
+        return "\n\n".join(self._table(port) for port in dict.fromkeys(cell.port for cell in self.cells))
+
+    def _table(self, port: str) -> str:
+        outcomes = {(cell.source, cell.destination): cell.outcome for cell in self.cells if cell.port == port}
+        sources = dict.fromkeys(source for source, _ in outcomes)
+        destinations = dict.fromkeys(destination for _, destination in outcomes)
+        rows = [[port, *destinations], *([source, *(outcomes[source, name] for name in destinations)] for source in sources)]
+        return "\n".join(aligned([[word.removeprefix("default/") for word in row] for row in rows]))
+
+    def _means(self, text: str, name: str) -> bool:
+        return name in self.aliases[text] if text in self.aliases else text == "*" or f"/{name}".endswith(f"/{text}")
