@@ -5,6 +5,7 @@ present() {
     case $1 in
         *.so.*) ldconfig -p | grep -qF "$1 " ;;
         *.pc) pkg-config --exists "${1%.pc}" ;;
+        libpcap) ldconfig -p | grep -qF libpcap.so. ;;
         libfaketime) ls /usr/lib/*/faketime /usr/lib*/faketime /usr/local/lib/faketime | grep -q libfaketimeMT ;;
         cni-plugins) [ -x /usr/lib/cni/bridge ] || [ -x /usr/libexec/cni/bridge ] ;;
         ca-certificates) [ -s /etc/ssl/certs/ca-certificates.crt ] || [ -d /etc/pki/ca-trust ] ;;

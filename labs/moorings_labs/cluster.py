@@ -10,7 +10,7 @@ import os
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
@@ -24,6 +24,11 @@ from .faults.handle import Fault
 from .host import kubectl_program
 
 if TYPE_CHECKING:
+    from scapy.packet import Packet
+
+    from .instruments.captures.capture import Capture
+    from .instruments.loads.load import Load
+    from .instruments.packets.sending import Answers
     from .tracing.matrix import Matrix
     from .tracing.result import Trace
 
@@ -114,6 +119,52 @@ class Cluster:
     def node(self, node: str, *command: str, check: bool = True, timeout: float = 60) -> str:
         """Run a command inside a node and return its output."""
         return self.moorings("exec", node, "--", *command, check=check, timeout=timeout).stdout
+
+    def capture(self, target: str, filter: str = "", *, interface: str = "", count: int = 0, namespace: str = "default") -> Capture:
+        """Return a capture that is listening on a device, pod or link "A:B". filter: as for tcpdump. count: keep only the first so many."""
+        from .instruments.captures.capture import Capture
+        from .lab import find_lab
+
+        return Capture(find_lab(self.name), target, filter, interface=interface, count=count, namespace=namespace)
+
+    def send(
+        self,
+        source: str,
+        packets: Packet | str | Iterable[Packet | str],
+        *,
+        timeout: float = 2,
+        interface: str = "",
+        namespace: str = "default",
+    ) -> Answers:
+        """Send scapy's packets once from a device or pod, and return the answers. Addresses that they leave open are the source's."""
+        from .instruments.packets.sending import send
+        from .lab import find_lab
+
+        return send(find_lab(self.name), source, packets, timeout=timeout, interface=interface, namespace=namespace)
+
+    def load(
+        self,
+        url: str,
+        source: str,
+        *,
+        rate: float = 100,
+        timeout: float = 2,
+        wait: float = 30,
+        keep_alive: bool = False,
+        headers: Mapping[str, str] | None = None,
+        payload: bytes | str = b"",
+        expect: bytes | str = b"",
+        namespace: str = "default",
+    ) -> Load:
+        """Return a load that is sending `rate` requests a second from a device or pod to an http, https, tcp, udp or dns URL.
+
+        timeout: of each request. wait: for a first answer, before counting begins; 0: begin at once. expect: part of every answer.
+        """
+        from .instruments.loads import load, targets
+        from .lab import find_lab
+
+        target = targets.parse(url, headers=headers, payload=payload, expect=expect, keep_alive=keep_alive)
+        return load.start(find_lab(self.name), url, target, source, rate=rate, timeout=timeout, wait=wait, namespace=namespace)
 
     def wait_for(self, what: str, look: Callable[[], Any], timeout: float = 30) -> Any:
         """Call look until it returns something true; return that. Raises WaitTimeout."""

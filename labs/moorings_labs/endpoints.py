@@ -28,7 +28,7 @@ from .access import api_objects
 from .lab import Lab, LabError
 from .networking import egress_layout
 from .node import node_processes, sandboxes
-from .topology.model import Device
+from .topology.model import Device, Topology
 
 MAX_TEXT = 1024
 POD = re.compile(r"(?:(?P<namespace>[a-z0-9-]+)/)?pods?/(?P<rest>.+)")
@@ -86,9 +86,10 @@ def resolve_all(lab: Lab, text: str, namespace: str = "default") -> list[Endpoin
     """Return all that a text means, at least one; a node may be off. Raises as `resolve`."""
     if not 0 < len(text) <= MAX_TEXT:
         raise BadEndpoint(f"a node, host, router, pod/NAME or label selector has 1 to {MAX_TEXT} characters, not {len(text)}")
-    for device in lab.topology.devices:
+    topology = lab.topology
+    for device in topology.devices:
         if device.name == text:
-            return [_of_device(lab, device)]
+            return [_of_device(lab, topology, device)]
     if match := POD.fullmatch(text):
         namespace = match["namespace"] or namespace
         text = match["rest"]
@@ -115,7 +116,8 @@ def select(lab: Lab, selector: str, namespace: str = "default") -> list[Endpoint
 
 def devices(lab: Lab) -> list[Endpoint]:
     """Return all devices of the topology."""
-    return [_of_device(lab, device) for device in lab.topology.devices]
+    topology = lab.topology
+    return [_of_device(lab, topology, device) for device in topology.devices]
 
 
 def pods(lab: Lab, namespace: str = "", name: str = "") -> list[Endpoint]:
@@ -143,15 +145,15 @@ def _named(lab: Lab, name: str, namespace: str, *, is_bare: bool) -> Endpoint:
     return matches[0]
 
 
-def _of_device(lab: Lab, device: Device) -> Endpoint:
-    ends = [end for link in lab.topology.links_of(device.name) for end in link.ends if end.device == device.name]
+def _of_device(lab: Lab, topology: Topology, device: Device) -> Endpoint:
+    addresses = [address for link in topology.links_of(device.name) for address in link.end(device.name).addresses]
     pid = node_processes.first_process(lab.layout, device.name)
     return Endpoint(
         name=device.name,
         kind=device.kind,
-        netns=f"/run/netns/{device.namespace}" if device.namespace else f"/proc/{os.getpid()}/ns/net",
+        netns=device.netns or f"/proc/{os.getpid()}/ns/net",
         node=device.name,
-        addresses=_ipv4_first([str(address).partition("/")[0] for end in ends for address in end.addresses]),
+        addresses=_ipv4_first([address.partition("/")[0] for address in (*addresses, *device.addresses)]),
         pid=pid,
         resolv_conf=egress_layout.resolv_conf(lab.layout),
         hosts_file=Path(f"/proc/{pid}/root/etc/hosts") if pid else None,

@@ -1,29 +1,46 @@
-"""`moorings load`: images for every node."""
+"""`moorings load`: images for every node, or requests to a URL."""
 
 from __future__ import annotations
 
 import asyncio
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import click
 
 from moorings_core.cli.options import OUTPUT
 
-from .lab_argument import OPTION
+from . import load_requests
+from .lab_argument import OPTION, one_of
 
 if TYPE_CHECKING:
     from moorings_core.terminal.output import Row
 
 
 @click.command()
-@click.argument("images", nargs=-1, required=True, metavar="IMAGE...")
+@click.argument("images", nargs=-1, required=True, metavar="IMAGE... | URL")
 @OPTION
 @OUTPUT
-def load(images: tuple[str, ...], name: str | None, output: str) -> None:
-    """Import images into every node: archives, or images of this machine's docker, podman or containerd.
+@load_requests.with_options
+def load(images: tuple[str, ...], name: str | None, output: str, **options: Any) -> None:
+    """Import images into every node, or send requests to a URL at a fixed rate.
 
-    The last argument may be the lab. Example: moorings load web:dev web.tar
+    An image is an archive, or one of this machine's docker, podman or containerd. The last argument may be the lab.
+    Example: moorings load web:dev web.tar
+
+    A URL begins with http://, https://, tcp://, udp:// or dns://, and takes the options from --from on. Exits with 1 if a request
+    failed or the rate was not held. Example: moorings load http://shop/ --from client --rate 200
     """
+    if "://" in images[0]:  # no image reference has it
+        if len(images) > 2 or "://" in "".join(images[1:]):
+            raise click.UsageError("give one URL, and perhaps the lab")
+        load_requests.run(images[0], one_of(images[1] if images[1:] else None, name), output, **options)
+    elif any(click.get_current_context().get_parameter_source(option) == click.core.ParameterSource.COMMANDLINE for option in options):
+        raise click.UsageError(f"these options are for requests, and {images[0]!r} is not a URL such as http://shop/")
+    else:
+        _import_images(images, name, output)
+
+
+def _import_images(images: tuple[str, ...], name: str | None, output: str) -> None:
     from moorings_core.terminal.output import show
     from moorings_labs.lab import find_lab
     from moorings_labs.lifecycle import image_loading

@@ -21,7 +21,7 @@ from pathlib import Path
 from moorings_core import extras, programs
 from moorings_core.config.backends import check, installed, load
 from moorings_core.config.parameters import declaration
-from moorings_core.kernel import filesystems
+from moorings_core.kernel import filesystems, packet_filter
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.parameters import Declaration
 from moorings_labs import layout
@@ -202,6 +202,10 @@ def _socket_programs() -> str:
     return compiler.missing()
 
 
+def _libpcap() -> str:
+    return "" if packet_filter.is_available() else "libpcap is not installed"
+
+
 def _inotify() -> str:
     limit = int(Path("/proc/sys/fs/inotify/max_user_instances").read_text())
     return "" if limit >= INOTIFY_EACH * NODES else f"fs.inotify.max_user_instances is {limit}"
@@ -265,6 +269,7 @@ OPTIONAL = (
     Check("tzdata", partial(_path, "/usr/share/zoneinfo/Etc/UTC"), "time zones of CronJobs", packages=lambda: ["tzdata"]),
     _program_check("strace", "strace", "faults disk-full, io-error and slow-disk"),
     Check("libfaketime", _faketime, "fault clock", packages=lambda: ["libfaketime"]),
+    Check("libpcap", _libpcap, "filters of `moorings capture`", packages=lambda: ["libpcap0.8"]),
     Check("aws", partial(_python_modules, "boto3"), "cloud and storage backend aws, backups to S3", extra="aws"),
     Check("gce", partial(_python_modules, "google.cloud.compute_v1"), "cloud and storage backend gce", extra="gce"),
     Check(

@@ -11,6 +11,7 @@ FEDORA_NAMES = {
     "busybox-static": "busybox",
     "conntrack": "conntrack-tools",
     "iproute2": "iproute",
+    "libpcap0.8": "libpcap",
     "libvirt-dev": "libvirt-devel",
     "mount": "util-linux",
     "nfs-common": "nfs-utils",

@@ -1,0 +1,81 @@
+"""Filters of packet sockets: expressions of pcap-filter(7), compiled by libpcap to classic BPF.
+
+Source: pcap_compile(3PCAP); Linux, Documentation/networking/filter.rst.
+"""
+
+from __future__ import annotations
+
+import ctypes
+import socket
+import struct
+from collections.abc import Collection
+from contextlib import suppress
+from functools import cache
+
+LIBRARY_NAMES = ("libpcap.so.0.8", "libpcap.so.1")
+"""Debian's and upstream's name of the same library"""
+ETHERNET = 1
+SNAP_LENGTH = 262_144
+NETMASK_UNKNOWN = 0xFFFFFFFF
+SO_ATTACH_FILTER = 26
+INSTRUCTION = struct.Struct("HBBI")
+LOAD_WORD = 0x20
+JUMP = 0x05
+JUMP_IF_EQUAL = 0x15
+RETURN = 0x06
+INTERFACE_INDEX = 0xFFFFF000 + 8
+"""SKF_AD_OFF + SKF_AD_IFINDEX"""
+EVERYTHING = INSTRUCTION.pack(RETURN, 0, 0, SNAP_LENGTH)
+NOTHING = INSTRUCTION.pack(RETURN, 0, 0, 0)
+
+
+class _Program(ctypes.Structure):
+    _fields_ = (("length", ctypes.c_uint), ("instructions", ctypes.c_void_p))
+
+
+def is_available() -> bool:
+    """Whether libpcap is installed."""
+    return _library() is not None
+
+
+def compile_expression(expression: str) -> bytes:
+    """Return the program for Ethernet frames. libpcap resolves host names. Raises ValueError with its words, FileNotFoundError."""
+    library = _library()
+    if library is None:
+        raise FileNotFoundError("libpcap is not installed")
+    if "\0" in expression:
+        raise ValueError("it contains a NUL")
+    handle = ctypes.c_void_p(library.pcap_open_dead(ETHERNET, SNAP_LENGTH))
+    program = _Program()
+    try:
+        if library.pcap_compile(handle, ctypes.byref(program), expression.encode(), 1, ctypes.c_uint(NETMASK_UNKNOWN)):
+            raise ValueError(library.pcap_geterr(handle).decode(errors="replace"))
+        return ctypes.string_at(program.instructions, program.length * INSTRUCTION.size)
+    finally:
+        library.pcap_freecode(ctypes.byref(program))
+        library.pcap_close(handle)
+
+
+def on_interfaces(indexes: Collection[int], program: bytes) -> bytes:
+    """Return a program that rejects the frames of all other interfaces first."""
+    instructions = [(LOAD_WORD, 0, 0, INTERFACE_INDEX)]
+    for position, index in enumerate(indexes):
+        instructions += [(JUMP_IF_EQUAL, 0, 1, index), (JUMP, 0, 0, 2 * (len(indexes) - position) - 1)]
+    return b"".join(INSTRUCTION.pack(*instruction) for instruction in instructions) + NOTHING + program
+
+
+def attach(sock: socket.socket, program: bytes) -> None:
+    """Replace a socket's filter. Raises OSError."""
+    buffer = ctypes.create_string_buffer(program)
+    sock.setsockopt(socket.SOL_SOCKET, SO_ATTACH_FILTER, struct.pack("HP", len(program) // INSTRUCTION.size, ctypes.addressof(buffer)))
+
+
+@cache
+def _library() -> ctypes.CDLL | None:
+    for name in LIBRARY_NAMES:
+        with suppress(OSError):
+            library = ctypes.CDLL(name)
+            library.pcap_open_dead.restype = ctypes.c_void_p
+            library.pcap_geterr.restype = ctypes.c_char_p
+            return library
+    return None

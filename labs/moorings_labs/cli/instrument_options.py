@@ -1,0 +1,34 @@
+"""Options that `capture`, `send` and `load` share."""
+
+from __future__ import annotations
+
+import math
+import warnings
+
+import click
+
+NAMESPACE = click.option("-n", "--namespace", default="default", show_default=True, help="of pods and Services that are named without one")
+
+
+def seconds(context: click.Context, parameter: click.Parameter, text: str | None) -> float:
+    """Read a duration, or a number of seconds; without one there is no end."""
+    from moorings_core.values.durations import seconds_of
+
+    if text is None:
+        return math.inf
+    value = seconds_of(f"{text}s" if text[-1:].isdigit() else text)
+    if value is None:
+        raise click.BadParameter(f"{text!r} is not a duration such as 500ms, 10s or 2m")
+    return value
+
+
+def hide_warnings() -> None:
+    """The verbs report an incomplete measurement by their summary and exit code."""
+    from moorings_labs.instruments.errors import IncompleteMeasurement
+
+    warnings.simplefilter("ignore", IncompleteMeasurement)
+
+
+def printable(text: str) -> str:
+    """Escape what a packet's content could make a terminal do."""
+    return "".join(character if character.isprintable() else repr(character)[1:-1] for character in text)

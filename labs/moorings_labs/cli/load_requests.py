@@ -1,0 +1,86 @@
+"""`moorings load URL`: requests at a fixed rate."""
+
+from __future__ import annotations
+
+import sys
+import time
+from contextlib import suppress
+from dataclasses import asdict
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from . import lab_argument
+from .instrument_options import NAMESPACE, hide_warnings, seconds
+
+if TYPE_CHECKING:
+    from moorings_labs.instruments.loads.report import Report
+
+POLL_SECONDS = 0.5
+FAILURES_SHOWN = 10
+OPTIONS = (
+    click.option("--from", "--source", "source", metavar="SOURCE", help="the node, host, router or pod that sends requests"),
+    click.option("--rate", default=100.0, show_default=True, help="requests a second"),
+    click.option("--duration", default="10s", show_default=True, callback=seconds, metavar="DURATION", help="Ctrl-C ends it sooner"),
+    click.option("--timeout", default="2s", show_default=True, callback=seconds, metavar="DURATION", help="of each request"),
+    click.option("--wait", default="30s", show_default=True, callback=seconds, metavar="DURATION", help="for a first answer; 0: don't"),
+    click.option("--keep-alive", is_flag=True, help="reuse HTTP connections"),
+    click.option("-H", "--header", "headers", multiple=True, metavar="NAME:VALUE", help="of HTTP requests"),
+    click.option("--payload", default="", help="what to send; makes an HTTP request a POST"),
+    click.option("--expect", default="", help="what each answer must contain"),
+    NAMESPACE,
+)
+
+
+def with_options(verb: lab_argument.Verb) -> lab_argument.Verb:
+    """Give a verb the keyword arguments of `run`."""
+    for option in reversed(OPTIONS):
+        verb = option(verb)
+    return verb
+
+
+def run(url: str, name: str | None, output: str, *, source: str | None, duration: float, headers: tuple[str, ...], **options: Any) -> None:
+    """Send, print the report, and exit with 1 if a request failed or the rate was not held. options: those of `Cluster.load`."""
+    from moorings_core.terminal.signals import ended_by_signals
+    from moorings_labs.cluster import Cluster
+
+    if not source:
+        raise click.UsageError("say who sends the requests: --from NODE, HOST or pod/NAME")
+    if not all(":" in header for header in headers):
+        raise click.BadParameter("write NAME:VALUE", param_hint="--header")
+    if not duration:
+        raise click.BadParameter("it must be more than 0", param_hint="--duration")
+    fields = {key: value.strip() for key, value in (header.split(":", 1) for header in headers)}
+    hide_warnings()
+    lab = Cluster(lab_argument.resolve(name))
+    with ended_by_signals(), lab.load(url, source, headers=fields, **options) as load, suppress(KeyboardInterrupt):
+        click.echo(f"sending from {source} to {load.address}", err=True)
+        while (rest := duration - load.report.seconds) > 0:
+            time.sleep(min(rest, POLL_SECONDS))
+    _show(load.report, output)
+    if load.failed or not load.held_rate:
+        sys.exit(1)
+
+
+def _show(report: Report, output: str) -> None:
+    from moorings_core.terminal.output import show
+
+    if output not in ("json", "yaml"):
+        failures = report.failures if output == "wide" else report.failures[:FAILURES_SHOWN]
+        rest = [f"and {report.failed - len(failures)} more"] if report.failed > len(failures) else []
+        click.echo("\n".join(map(str, [*failures, *rest, report])))
+        return
+    document: dict[str, object] = {
+        "seconds": report.seconds,
+        "sent": report.sent,
+        "answered": report.answered,
+        "failed": report.failed,
+        "skipped": report.skipped,
+        "retransmits": report.retransmits,
+        "longestGap": report.longest_gap,
+        "longestLag": report.longest_lag,
+        "latency": {f"p{percentile}": report.latency(percentile) for percentile in (50, 90, 99, 100) if report.answered},
+        "causes": dict(report.causes),
+        "failures": [asdict(failure) for failure in report.failures],
+    }
+    show(output, document, [], [])

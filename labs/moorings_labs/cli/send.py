@@ -1,0 +1,51 @@
+"""`moorings send`: crafted packets, and their answers."""
+
+from __future__ import annotations
+
+import json
+import sys
+from typing import TYPE_CHECKING
+
+import click
+
+from moorings_core.cli.options import TEXT_OUTPUT
+
+from . import lab_argument
+from .instrument_options import NAMESPACE, printable, seconds
+
+if TYPE_CHECKING:
+    from scapy.packet import Packet
+
+
+@click.command()
+@click.argument("source")
+@click.argument("packets", nargs=-1, required=True, metavar="PACKET...")
+@click.option("-i", "--interface", default="", help="default: by the source's routes")
+@click.option("--timeout", default="2s", show_default=True, callback=seconds, metavar="DURATION", help="for answers; 0: expect none")
+@NAMESPACE
+@lab_argument.OPTION
+@TEXT_OUTPUT
+def send(source: str, packets: tuple[str, ...], interface: str, timeout: float, namespace: str, name: str | None, output: str) -> None:
+    """Send crafted packets from a node, host, router or pod, and show the answers.
+
+    A packet is written as in scapy, with literal values. Exits with 1 if one has no answer.
+    Example: moorings send pod/client 'IP(dst="web")/TCP(dport=[80, 443])'
+    """
+    from moorings_labs.cluster import Cluster
+
+    answers = Cluster(lab_argument.resolve(name)).send(source, packets, timeout=timeout, interface=interface, namespace=namespace)
+    if output == "json":
+        click.echo(json.dumps([{"sent": _fields(packet), "answer": _fields(answer)} for packet, answer in answers.pairs], indent=2))
+    else:
+        for packet, answer in answers.pairs:
+            click.echo(f"> {printable(packet.summary())}")
+            if answer is not None:
+                click.echo(f"< {printable(answer.summary())} ({(float(answer.time) - float(packet.time)) * 1000:.2f} ms)")
+            elif timeout:
+                click.echo(f"  no answer in {timeout:g} s")
+    if timeout and answers.unanswered:
+        sys.exit(1)
+
+
+def _fields(packet: Packet | None) -> dict[str, object] | None:
+    return None if packet is None else {"time": packet.time, "summary": packet.summary(), "hex": packet.original.hex()}

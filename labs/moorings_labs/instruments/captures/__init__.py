@@ -1,0 +1,1 @@
+"""Packet captures: `capture` starts `recorder`, which writes what its `tap` receives as `pcapng`."""

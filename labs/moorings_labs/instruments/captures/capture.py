@@ -1,0 +1,158 @@
+"""A capture as a test sees it."""
+
+from __future__ import annotations
+
+import shutil
+import time
+import warnings
+from collections.abc import Callable, Iterator, Sequence
+from pathlib import Path
+from types import TracebackType
+from typing import TYPE_CHECKING, Self, overload
+
+from moorings_core.kernel import packet_filter
+from moorings_core.kernel.namespaces import call_in_new
+from moorings_core.kernel.packet_socket import Frame
+from moorings_labs import journal
+from moorings_labs.host import host_packages
+from moorings_labs.instruments.errors import BadArgument, IncompleteMeasurement, InstrumentError, InstrumentTimeout, require_range
+from moorings_labs.instruments.worker import Worker
+from moorings_labs.lab import Lab
+
+from . import files, pcapng, points
+from .messages import Plan, Report
+
+if TYPE_CHECKING:
+    from scapy.packet import Packet
+
+MAX_FILTER = 2048
+MAX_COUNT = 1_000_000
+POLL_SECONDS = 0.02
+
+
+class Capture(Sequence["Packet"]):
+    """The packets so far, decoded by scapy when they are read. Listens from its creation until `stop`, or the end of a `with` block."""
+
+    def __init__(self, lab: Lab, target: str, expression: str, *, interface: str, count: int, namespace: str) -> None:
+        """See `Cluster.capture`. Raises InstrumentError, LabError, NotInTopology."""
+        require_range("count", count, 0, MAX_COUNT)
+        program = _compile(expression)
+        point = points.find(lab, target, interface, namespace)
+        self.interfaces = tuple(point.senders)
+        self._layout = lab.layout
+        self._title = point.name + (expression and f" ({expression})")
+        self._frames: list[Frame] = []
+        self._vxlan_ports: frozenset[int] = frozenset()
+        self._file = files.create(lab.layout, point.name)
+        self.path = Path(self._file.name)
+        plan = Plan(lab.state.name, f"capture on {self._title}", point, program, self.path, files.MAX_FILE_BYTES, count)
+        try:
+            self._worker: Worker[Report] = Worker(plan.title, f"{__package__}.recorder", plan)
+        except BaseException:
+            self._file.close()
+            self.path.unlink(missing_ok=True)
+            raise
+        self.pid = self._worker.pid
+        journal.append(lab.layout, "capture", f"{self._title}: started")
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
+        try:
+            self.stop()
+        except (InstrumentError, IncompleteMeasurement) as problem:
+            if error is None:
+                raise
+            error.add_note(str(problem))
+
+    def __repr__(self) -> str:
+        try:
+            return f"<capture on {self._title}: {self.report}>"
+        except InstrumentError as error:
+            return f"<{error}>"
+
+    def __len__(self) -> int:
+        return self.report.packets
+
+    def __iter__(self) -> Iterator[Packet]:
+        return map(self._decode, self._read()[:])
+
+    @overload
+    def __getitem__(self, index: int) -> Packet: ...
+    @overload
+    def __getitem__(self, index: slice) -> list[Packet]: ...
+    def __getitem__(self, index: int | slice) -> Packet | list[Packet]:
+        frames = self._read()
+        if isinstance(index, slice):
+            return [self._decode(frame) for frame in frames[index]]
+        if not -len(frames) <= index < len(frames):
+            raise IndexError(f"the capture on {self._title} has {len(frames)} packets")
+        return self._decode(frames[index])
+
+    def stop(self) -> Report:
+        """Stop listening, and finish the file. Warns if packets are missing."""
+        if self._file.closed:
+            return self.report
+        with self._file:
+            report = self._worker.stop()
+            self._read()
+        journal.append(self._layout, "capture", f"{self._title}: {report}, in {self.path.name}")
+        if report.gaps:
+            warnings.warn(f"capture on {self._title} is incomplete: {report}", IncompleteMeasurement, stacklevel=3)
+        return report
+
+    @property
+    def report(self) -> Report:
+        """The counts as of now. Raises InstrumentError if the recorder has died."""
+        return self._worker.report()
+
+    @property
+    def dropped(self) -> int:
+        """Packets that matched the filter and are missing: the kernel's queue or the file was full."""
+        report = self.report
+        return report.dropped + report.over_limit
+
+    def wait_for(self, condition: Callable[[Packet], object] = bool, timeout: float = 30) -> Packet:
+        """Return the first packet that meets a condition, waiting for it if need be. Raises InstrumentTimeout."""
+        deadline = time.monotonic() + timeout
+        position = 0
+        while True:
+            frames = self._read()[position:]
+            position += len(frames)
+            for packet in map(self._decode, frames):
+                if condition(packet):
+                    return packet
+            if self._file.closed or time.monotonic() > deadline:
+                raise InstrumentTimeout(f"capture on {self._title}: no packet meets the condition; {self.report}")
+            time.sleep(POLL_SECONDS)
+
+    def save(self, path: str | Path) -> None:
+        """Stop, and copy the pcapng file to where it outlasts the lab."""
+        self.stop()
+        shutil.copyfile(self.path, path)
+
+    def _read(self) -> list[Frame]:
+        report = self.report
+        self._vxlan_ports = report.vxlan_ports
+        if not self._file.closed:
+            self._frames += pcapng.frames(self._file.read(report.size - self._file.tell()), self.interfaces)
+        return self._frames
+
+    def _decode(self, frame: Frame) -> Packet:
+        from moorings_labs.instruments.packets.decoding import decode  # counting and saving need no scapy
+
+        return decode(frame, self._vxlan_ports)
+
+
+def _compile(expression: str) -> bytes:
+    if not expression:
+        return packet_filter.EVERYTHING
+    if len(expression) > MAX_FILTER:
+        raise BadArgument(f"a filter may have at most {MAX_FILTER} characters")
+    if not packet_filter.is_available():
+        raise InstrumentError(f"capture filters need libpcap ({host_packages.hint('libpcap0.8')})")
+    try:
+        return call_in_new(lambda: packet_filter.compile_expression(expression))  # where `host web` can't ask the machine's DNS server
+    except ValueError as error:
+        raise BadArgument(f"filter {expression!r}: {error}. See pcap-filter(7), and give hosts by address") from None

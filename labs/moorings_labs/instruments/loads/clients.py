@@ -1,0 +1,225 @@
+"""One request in each protocol. Nothing is sent twice here; what the kernel's TCP repeats is counted.
+
+HTTP is spoken directly on llhttp because client libraries repeat a request that fails on a reused connection (RFC 9112, 9.3.1).
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import socket
+import ssl
+import struct
+from collections import deque
+from contextlib import suppress
+from dataclasses import dataclass
+
+import dns.flags
+import dns.message
+import dns.rcode
+import httptools
+
+from .targets import Target
+
+CHUNK = 1 << 16
+CLOSE_SECONDS = 1.0
+TOTAL_RETRANSMITS = struct.Struct("100xI")
+"""Source: linux/tcp.h, tcp_info.tcpi_total_retrans"""
+RESET_ON_CLOSE = struct.pack("ii", 1, 0)
+"""SO_LINGER. Who closes first keeps the port for 60 s, so that a client would run out of ports at 470 connections a second"""
+DNS_HEADER = struct.Struct("!2sH2xH4x")
+"""ID, flags, answers. Source: RFC 1035, 4.1.1"""
+
+
+class BadAnswer(ValueError):
+    """The server's answer is an error, or is incomplete."""
+
+
+class _Search:
+    """Looks for bytes in a stream without keeping it."""
+
+    def __init__(self, pattern: bytes) -> None:
+        self.has_match = not pattern
+        self._pattern = pattern
+        self._tail = b""
+
+    def feed(self, data: bytes) -> None:
+        if not self.has_match:
+            self._tail = self._tail[-len(self._pattern) :] + data
+            self.has_match = self._pattern in self._tail
+
+    def require(self) -> None:
+        if not self.has_match:
+            raise BadAnswer("answer without the expected text")
+
+
+class _Response:
+    """The callbacks of httptools."""
+
+    def __init__(self, expect: bytes) -> None:
+        self.parser = httptools.HttpResponseParser(self)
+        self.body = _Search(expect)
+        self.status = 0
+        self.has_length = False
+        self.is_complete = False
+        self.keeps_alive = False
+
+    def on_header(self, name: bytes, value: bytes) -> None:
+        self.has_length |= name.lower() in (b"content-length", b"transfer-encoding")
+
+    def on_headers_complete(self) -> None:
+        self.status = self.parser.get_status_code()
+        self.keeps_alive = self.parser.should_keep_alive()
+
+    def on_body(self, body: bytes) -> None:
+        self.body.feed(body)
+
+    def on_message_complete(self) -> None:
+        self.is_complete = self.status >= 200
+
+    async def read(self, reader: asyncio.StreamReader) -> None:
+        try:
+            while not self.is_complete and (data := await reader.read(CHUNK)):
+                self.parser.feed_data(data)
+        except (httptools.HttpParserError, httptools.HttpParserUpgrade):
+            raise BadAnswer("malformed HTTP") from None
+        if self.status < 200:
+            raise BadAnswer("closed without an answer")
+        if self.status >= 400:
+            raise BadAnswer(f"HTTP {self.status}")
+        if self.has_length and not self.is_complete:
+            raise BadAnswer("truncated answer")
+        self.body.require()
+
+
+@dataclass(slots=True)
+class _Connection:
+    reader: asyncio.StreamReader
+    writer: asyncio.StreamWriter
+    retransmits: int = 0
+
+    def close(self) -> None:
+        if not self.reader.at_eof() and not self.writer.is_closing():
+            with suppress(OSError):
+                self.writer.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, RESET_ON_CLOSE)
+        self.writer.transport.abort()
+
+
+class Client:
+    """Sends requests to one target, any number at a time."""
+
+    def __init__(self, target: Target) -> None:
+        self.retransmits = 0
+        """TCP segments of answered requests that the kernel has sent again"""
+        self._target = target
+        self._idle: deque[_Connection] = deque()
+        self._closing: set[asyncio.Task[None]] = set()
+        self._query = dns.message.make_query(target.name, target.record_type, use_edns=0).to_wire() if target.scheme == "dns" else b""
+        self._tls: ssl.SSLContext | None = None
+        if target.scheme == "https":
+            self._tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+            self._tls.check_hostname = False
+            self._tls.verify_mode = ssl.CERT_NONE  # as for the kubelet's probes: a lab's certificates have no known issuer
+
+    async def request(self) -> None:
+        """Send one request and check its answer; the caller bounds the time. Raises OSError, BadAnswer."""
+        await {"tcp": self._tcp, "udp": self._udp, "dns": self._dns}.get(self._target.scheme, self._http)()
+
+    async def close(self) -> None:
+        """Close the connections that no request uses."""
+        while self._idle:
+            self._idle.pop().writer.close()
+        await asyncio.gather(*self._closing)
+
+    async def _http(self) -> None:
+        while self._idle and (self._idle[0].reader.at_eof() or self._idle[0].writer.is_closing()):
+            self._idle.popleft().close()
+        connection = self._idle.popleft() if self._idle else await self._connect()
+        response = _Response(self._target.expect)
+        try:
+            connection.writer.write(self._target.request)
+            await response.read(connection.reader)
+        except BaseException:
+            connection.close()
+            raise
+        self._count_retransmits(connection)
+        if self._target.keep_alive and response.keeps_alive:
+            self._idle.append(connection)
+        else:
+            task = asyncio.create_task(_close_after_server(connection))
+            self._closing.add(task)
+            task.add_done_callback(self._closing.discard)
+
+    async def _tcp(self) -> None:
+        connection = await self._connect()
+        try:
+            if self._target.request or self._target.expect:
+                connection.writer.write(self._target.request)
+                await _read_answer(connection.reader, self._target.expect)
+            self._count_retransmits(connection)
+        finally:
+            connection.close()
+
+    async def _udp(self) -> None:
+        search = _Search(self._target.expect)
+        search.feed(await self._datagram(self._target.request))
+        search.require()
+
+    async def _dns(self) -> None:
+        query = os.urandom(2) + self._query[2:]
+        answer = await self._datagram(query)
+        identifier, flags, records = DNS_HEADER.unpack_from(answer) if len(answer) >= DNS_HEADER.size else (b"", 0, 0)
+        if identifier != query[:2] or not flags & dns.flags.QR:
+            raise BadAnswer("malformed DNS")
+        if code := dns.rcode.from_flags(flags, 0):
+            raise BadAnswer(f"DNS {dns.rcode.to_text(code)}")
+        if not records:
+            raise BadAnswer("DNS answer without records")
+
+    async def _datagram(self, data: bytes) -> bytes:
+        family = socket.AF_INET6 if ":" in self._target.host else socket.AF_INET
+        with socket.socket(family, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK) as sock:
+            sock.connect((self._target.host, self._target.port))
+            sock.send(data)
+            return await asyncio.get_running_loop().sock_recv(sock, CHUNK)
+
+    async def _connect(self) -> _Connection:
+        name = self._target.name if self._tls else None
+        return _Connection(*await asyncio.open_connection(self._target.host, self._target.port, ssl=self._tls, server_hostname=name))
+
+    def _count_retransmits(self, connection: _Connection) -> None:
+        if not connection.writer.is_closing() and (sock := connection.writer.get_extra_info("socket")):
+            with suppress(OSError):  # TLS closes the socket as soon as the server does
+                (total,) = TOTAL_RETRANSMITS.unpack(sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, TOTAL_RETRANSMITS.size))
+                self.retransmits += total - connection.retransmits
+                connection.retransmits = total
+
+
+async def _read_answer(reader: asyncio.StreamReader, expect: bytes) -> None:
+    search = _Search(expect)
+    if not (data := await reader.read(CHUNK)):
+        raise BadAnswer("closed without an answer")
+    search.feed(data)
+    while not search.has_match and (data := await reader.read(CHUNK)):
+        search.feed(data)
+    search.require()
+
+
+async def _close_after_server(connection: _Connection) -> None:
+    try:
+        with suppress(OSError):
+            async with asyncio.timeout(CLOSE_SECONDS):
+                await connection.reader.read(1)
+    finally:
+        connection.close()
+
+
+def cause_of(error: OSError | BadAnswer) -> str:
+    """Return why a request has failed, in words that are the same for all failures of one kind."""
+    if isinstance(error, TimeoutError):
+        return "timeout"
+    if isinstance(error, ssl.SSLError):
+        return f"TLS {error.reason}"
+    if isinstance(error, OSError):
+        return os.strerror(error.errno).lower() if error.errno else "connection lost"
+    return str(error)

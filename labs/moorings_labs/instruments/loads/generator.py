@@ -1,0 +1,144 @@
+"""The process of a load. An open loop: request N is due at N / rate, whatever has become of earlier ones."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import os
+import resource
+import time
+from contextlib import suppress
+
+import uvloop
+
+from moorings_core.kernel import namespaces
+from moorings_core.kernel.open_file_limit import raise_limit
+from moorings_core.ports.errors import first_cause
+from moorings_labs.instruments import worker
+from moorings_labs.instruments.errors import InstrumentError, InstrumentTimeout
+
+from .clients import BadAnswer, Client, cause_of
+from .plan import Plan
+from .report import Report
+
+MAX_LAG = 0.5
+"""Seconds. Requests that are later are skipped and reported: sending them all at once would be another load"""
+MAX_PENDING = 20_000
+"""Fewer than the 28,232 ports of Linux's default ip_local_port_range"""
+SPARE_FILES = 100
+BURST = 32
+"""Late requests that start before answers are read again"""
+POLL_SECONDS = 0.02
+PROBE_SECONDS = 0.1
+TICK = 0.001
+"""libuv's timers count milliseconds, and a shorter sleep would spin"""
+
+
+class Generator:
+    """One load, in the source's network namespace."""
+
+    def __init__(self, plan: Plan, owner: worker.Owner) -> None:
+        self._plan = plan
+        self._owner = owner
+        self._client = Client(plan.target)
+        self._report = Report(time.time())
+        self._start = time.monotonic()
+        self._end = math.inf
+        self._pending = 0
+        self._max_pending = min(MAX_PENDING, resource.getrlimit(resource.RLIMIT_NOFILE)[0] - SPARE_FILES)
+
+    async def run(self) -> Report:
+        """Send until the owner says stop, then wait for the last answers."""
+        try:
+            async with asyncio.TaskGroup() as tasks:
+                commands = tasks.create_task(self._serve_owner())
+                if self._plan.wait:
+                    await self._wait_for_target()
+                await self._send()
+                await self._client.close()
+                commands.cancel()
+        except ExceptionGroup as errors:
+            raise first_cause(errors) from None
+        return self._snapshot()
+
+    async def _serve_owner(self) -> None:
+        while True:
+            self._require_source()
+            command = self._owner.receive()
+            if command == worker.STOP:
+                self._end = self._now()
+            elif command == worker.REPORT:
+                self._owner.answer(self._snapshot())
+            await asyncio.sleep(POLL_SECONDS)
+
+    def _require_source(self) -> None:
+        """This process would keep the namespace and the cgroup of a source that is gone, and blame the target."""
+        paths = [self._plan.netns, *([f"/proc/{self._plan.source_pid}/ns/net"] if self._plan.source_pid else [])]
+        with suppress(OSError):
+            if all(namespaces.identity(path) == namespaces.identity(namespaces.own()) for path in paths):
+                return
+        raise InstrumentError(f"the source was deleted or powered off after {self._report.sent} requests: send from one that stays")
+
+    async def _wait_for_target(self) -> None:
+        while cause := await self._attempt():
+            if self._now() >= self._plan.wait:
+                server = f"{self._plan.target.host} port {self._plan.target.port}"
+                raise InstrumentTimeout(f"no good answer from {server} in {self._plan.wait:g} s ({cause}); set wait to 0 to begin anyway")
+            await asyncio.sleep(PROBE_SECONDS)
+        self._client.retransmits = 0
+
+    async def _send(self) -> None:
+        report = self._report
+        report.started = time.time()
+        self._start = time.monotonic()
+        self._owner.answer(report)
+        async with asyncio.TaskGroup() as requests:
+            while (due := (report.sent + report.skipped) / self._plan.rate) <= self._end:
+                lag = self._now() - due
+                report.longest_lag = max(report.longest_lag, lag)
+                if lag < 0:
+                    await asyncio.sleep(min(max(-lag, TICK), POLL_SECONDS))
+                elif lag > MAX_LAG or self._pending >= self._max_pending:
+                    report.skipped += max(1, int(min(lag, self._end - due) * self._plan.rate))
+                else:
+                    report.sent += 1
+                    self._pending += 1
+                    requests.create_task(self._request(due))
+                    if report.sent % BURST == 0:
+                        await asyncio.sleep(0)
+
+    async def _request(self, due: float) -> None:
+        if cause := await self._attempt():
+            self._report.add_failure(due, cause)
+        else:
+            self._report.add_answer(due, self._now())
+        self._pending -= 1
+
+    async def _attempt(self) -> str:
+        """Return the cause of a request's failure, "" for a good answer."""
+        try:
+            async with asyncio.timeout(self._plan.timeout):
+                await self._client.request()
+        except (OSError, BadAnswer) as error:
+            return cause_of(error)
+        return ""
+
+    def _snapshot(self) -> Report:
+        self._report.seconds = min(self._now(), self._end)
+        self._report.retransmits = self._client.retransmits
+        return self._report
+
+    def _now(self) -> float:
+        return time.monotonic() - self._start
+
+
+def _work(plan: Plan, owner: worker.Owner) -> Report:
+    raise_limit()
+    namespaces.enter(plan.netns)
+    if plan.cgroup:
+        (plan.cgroup / "cgroup.procs").write_text(str(os.getpid()))
+    return uvloop.run(Generator(plan, owner).run())
+
+
+if __name__ == "__main__":
+    worker.serve(_work)

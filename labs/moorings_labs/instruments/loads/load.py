@@ -1,0 +1,161 @@
+"""A load as a test sees it."""
+
+from __future__ import annotations
+
+import time
+import warnings
+from collections import Counter
+from dataclasses import replace
+from types import TracebackType
+from typing import Self
+
+from moorings_labs import journal
+from moorings_labs.endpoints import Endpoint
+from moorings_labs.instruments import names, sources
+from moorings_labs.instruments.errors import IncompleteMeasurement, InstrumentError, InstrumentTimeout, require_range
+from moorings_labs.instruments.worker import Worker
+from moorings_labs.lab import Lab
+from moorings_labs.layout import Layout
+
+from .plan import Plan
+from .report import Failure, Report
+from .targets import Target
+
+MIN_RATE = 0.1
+MAX_RATE = 100_000
+MAX_SECONDS = 600
+POLL_SECONDS = 0.05
+OUTAGE_PAUSE = 1.0
+"""Seconds without a failure that part two outages in the journal"""
+MAX_OUTAGES = 50
+
+
+class Load:
+    """Requests that are sent until `stop`, or the end of a `with` block. Every figure raises InstrumentError if the generator has died."""
+
+    def __init__(self, layout: Layout, title: str, plan: Plan) -> None:
+        self.address = plan.target.host
+        self._layout = layout
+        self._title = title
+        self._is_stopped = False
+        self._worker: Worker[Report] = Worker(f"load of {title}", f"{__package__}.generator", plan, plan.wait + plan.timeout)
+        self.pid = self._worker.pid
+        journal.append(layout, "load", f"{title}: started, {plan.rate:g} requests a second")
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
+        try:
+            self.stop()
+        except (InstrumentError, IncompleteMeasurement) as problem:
+            if error is None:
+                raise
+            error.add_note(str(problem))
+
+    def __repr__(self) -> str:
+        try:
+            return f"<load of {self._title}: {self.report}>"
+        except InstrumentError as error:
+            return f"<{error}>"
+
+    def stop(self) -> Report:
+        """Stop sending, and wait until each request is answered or has failed. Warns if the rate was not held."""
+        if self._is_stopped:
+            return self.report
+        self._is_stopped = True
+        try:
+            self._worker.stop()
+            report = self.report
+        except InstrumentError as error:
+            journal.append(self._layout, "load", str(error))
+            raise
+        self._record_outages(report.failures)
+        journal.append(self._layout, "load", f"{self._title}: {report}")
+        if report.skipped:
+            message = f"load of {self._title} has not held its rate: {report.skipped} of {report.sent + report.skipped} requests not sent"
+            warnings.warn(message, IncompleteMeasurement, stacklevel=3)
+        return report
+
+    @property
+    def report(self) -> Report:
+        """All figures at one moment."""
+        report = self._worker.report()
+        if not report.sent:
+            raise InstrumentError(f"load of {self._title}: no request was sent, so there is no result")
+        return report
+
+    @property
+    def sent(self) -> int:
+        """Requests that were started."""
+        return self.report.sent
+
+    @property
+    def answered(self) -> int:
+        """Requests with a good answer."""
+        return self.report.answered
+
+    @property
+    def failed(self) -> int:
+        """Requests with a bad answer, or none within the timeout."""
+        return self.report.failed
+
+    @property
+    def failures(self) -> list[Failure]:
+        """The time and cause of each, oldest first."""
+        return self.report.failures
+
+    @property
+    def longest_gap(self) -> float:
+        """The longest time without a good answer, in seconds."""
+        return self.report.longest_gap
+
+    @property
+    def held_rate(self) -> bool:
+        """Whether every request that was due was sent."""
+        return not self.report.skipped
+
+    def latency(self, percentile: float) -> float:
+        """Return a percentile of the time to a good answer, in seconds."""
+        require_range("percentile", percentile, 0, 100)
+        return self.report.latency(percentile)
+
+    def wait_answers(self, count: int = 1, timeout: float = 30) -> None:
+        """Wait for so many more good answers. Raises InstrumentTimeout."""
+        goal = self.answered + count
+        deadline = time.monotonic() + timeout
+        while (report := self.report).answered < goal:
+            if self._is_stopped or time.monotonic() > deadline:
+                raise InstrumentTimeout(f"load of {self._title}: {goal - report.answered} of {count} answers have not come; {report}")
+            time.sleep(POLL_SECONDS)
+
+    def _record_outages(self, failures: list[Failure]) -> None:
+        outages: list[list[Failure]] = []
+        for failure in failures:
+            if not outages or (failure.time - outages[-1][-1].time > OUTAGE_PAUSE and len(outages) < MAX_OUTAGES):
+                outages.append([])
+            outages[-1].append(failure)
+        for outage in outages:
+            causes = ", ".join(Counter(failure.cause for failure in outage))
+            text = f"{self._title}: {len(outage)} failed in {outage[-1].time - outage[0].time:.2f} s ({causes})"
+            journal.append(self._layout, "load", text, at=outage[0].time)
+
+
+def start(lab: Lab, url: str, target: Target, source: str, *, rate: float, timeout: float, wait: float, namespace: str) -> Load:
+    """Return a load that is sending; see `Cluster.load`. Raises InstrumentError, LabError."""
+    require_range("rate", rate, MIN_RATE, MAX_RATE)
+    require_range("timeout", timeout, 0.001, MAX_SECONDS)
+    require_range("wait", wait, 0, MAX_SECONDS)
+    endpoint = sources.resolve(lab, source, namespace)
+    if target.host:
+        target = replace(target, host=names.address_of(lab, endpoint, target.host, namespace, wait=wait))
+    else:
+        target = _at_own_resolver(endpoint, target)
+    plan = Plan(target, endpoint.netns, rate, timeout, wait, sources.cgroup_of(lab.layout, endpoint), endpoint.pid)
+    return Load(lab.layout, f"{url} from {endpoint}", plan)
+
+
+def _at_own_resolver(source: Endpoint, target: Target) -> Target:
+    """The search list is applied once, so that each request is one datagram."""
+    name = target.name if target.name.endswith(".") else names.look_up(source, target.name, [target.record_type]).qname.to_text()
+    return replace(target, host=str(names.resolver_of(source).nameservers[0]), name=name)

@@ -1,0 +1,97 @@
+"""The figures of a load. Pure, and bounded in size however long it runs."""
+
+from __future__ import annotations
+
+import math
+from collections import Counter
+from dataclasses import dataclass, field
+from datetime import datetime
+from itertools import accumulate
+
+MAX_FAILURES = 10_000
+"""Listed one by one; all are counted"""
+BUCKET_RATIO = 1.01
+SHORTEST_LATENCY = 1e-6
+
+
+@dataclass(frozen=True, slots=True, order=True)
+class Failure:
+    """time: when the request was due, in seconds since the epoch."""
+
+    time: float
+    cause: str
+
+    def __str__(self) -> str:
+        return f"{datetime.fromtimestamp(self.time).time().isoformat('milliseconds')} {self.cause}"
+
+
+@dataclass(slots=True)
+class Report:
+    """Durations are in seconds. While the load runs, `sent` includes requests that have neither been answered nor failed."""
+
+    started: float
+    """seconds since the epoch"""
+    seconds: float = 0.0
+    sent: int = 0
+    skipped: int = 0
+    """requests that the generator could not send in time"""
+    longest_lag: float = 0.0
+    """how far the generator has been behind its schedule"""
+    retransmits: int = 0
+    causes: Counter[str] = field(default_factory=Counter)
+    failure_times: dict[str, list[float]] = field(default_factory=dict, repr=False)
+    """by cause; plain numbers, so that sending a report does not hold up the generator"""
+    _latencies: Counter[int] = field(default_factory=Counter, repr=False)
+    _last_answer: float = 0.0
+    _longest_closed_gap: float = 0.0
+
+    def add_answer(self, due: float, now: float) -> None:
+        """Count an answer; times are from the start. Latency counts from when the request was due, so a late start does not hide."""
+        self._latencies[round(math.log(max(now - due, SHORTEST_LATENCY), BUCKET_RATIO))] += 1
+        self._longest_closed_gap = max(self._longest_closed_gap, now - self._last_answer)
+        self._last_answer = now
+
+    def add_failure(self, due: float, cause: str) -> None:
+        """Count a failure."""
+        if self.failed < MAX_FAILURES:
+            self.failure_times.setdefault(cause, []).append(self.started + due)
+        self.causes[cause] += 1
+
+    @property
+    def answered(self) -> int:
+        """Requests with a good answer."""
+        return self._latencies.total()
+
+    @property
+    def failed(self) -> int:
+        """Requests with a bad answer, or none in time."""
+        return self.causes.total()
+
+    @property
+    def failures(self) -> list[Failure]:
+        """The first MAX_FAILURES, oldest first."""
+        return sorted(Failure(time, cause) for cause, times in self.failure_times.items() for time in times)
+
+    @property
+    def longest_gap(self) -> float:
+        """The longest time without a good answer; that before the first and after the last counts."""
+        return max(self._longest_closed_gap, self.seconds - self._last_answer)
+
+    def latency(self, percentile: float) -> float:
+        """Return a percentile of the good answers, within 1 %; NaN without any, with which every bound fails."""
+        buckets = sorted(self._latencies)
+        totals = accumulate(self._latencies[bucket] for bucket in buckets)
+        rank = self.answered * percentile / 100
+        return next((BUCKET_RATIO**bucket for bucket, total in zip(buckets, totals, strict=True) if total >= rank), math.nan)
+
+    def __str__(self) -> str:
+        causes = ", ".join(f"{cause}: {count}" for cause, count in self.causes.most_common())
+        parts = [f"{self.sent} sent in {self.seconds:.1f} s", f"{self.failed} failed" + (causes and f" ({causes})")]
+        parts.append(f"longest gap {self.longest_gap:.3f} s")
+        if self.answered:
+            parts.append(f"p50 {self.latency(50) * 1000:.1f} ms, p99 {self.latency(99) * 1000:.1f} ms")
+        if self.retransmits:
+            parts.append(f"{self.retransmits} TCP retransmits")
+        if self.skipped:
+            parts.append(f"rate not held: {self.skipped} not sent")
+        return ", ".join(parts)
