@@ -75,7 +75,7 @@ MOVED = {
     "moorings_labs.egress_layout": "moorings_labs.networking.egress_layout",
     "moorings_labs.example_files": "moorings_labs.bundled.example_files",
     "moorings_labs.exchange": "moorings_labs.swap",
-    "moorings_labs.export": "moorings_labs.lifecycle.export",
+    "moorings_labs.export": "moorings_labs.diagnostics.export",
     "moorings_labs.faults.links": "moorings_labs._released.fault_links",
     "moorings_labs.forwarder": "moorings_labs.networking.forwarder",
     "moorings_labs.golden": "moorings_labs.image.golden_image",

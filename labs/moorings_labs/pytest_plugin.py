@@ -30,6 +30,7 @@ from moorings_core.ports.errors import MooringsError
 from .bundled import cluster_files
 from .cluster import Cluster, CommandFailed, run
 from .host import kubectl_program
+from .pytest_support import failure_hooks
 
 if TYPE_CHECKING:
     from .pytest_support.backend_marker import Selection
@@ -60,11 +61,16 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group = parser.getgroup("moorings")
     group.addoption("--lab-reuse", metavar="NAME", help="run on this lab, which is up already, and leave it up; xdist's workers share it")
     group.addoption("--lab-keep", action="store_true", help="leave the session's lab and those of make_lab up")
+    group.addoption("--lab-pause", action="store_true", help="when a lab test fails, wait for Enter before anything is torn down")
+    group.addoption("--lab-failures", metavar="DIR", help="where failed lab tests leave their folders; default: ROOTDIR/lab-failures")
     group.addoption("--lab-file", metavar="FILE", help="the cluster file of the session's lab")
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Register the marker."""
+    """Register the marker, and the hooks for failed tests."""
+    if config.getoption("--lab-pause") and config.getoption("numprocesses", None):
+        raise pytest.UsageError("--lab-pause needs the terminal, which xdist's workers lack: add -n 0")
+    config.pluginmanager.register(failure_hooks)
     config.addinivalue_line("markers", "lab_backends(**ports): run a lab test once for each combination, as in network=['vxlan', 'routed']")
 
 
@@ -240,7 +246,10 @@ def lab_backends(request: pytest.FixtureRequest) -> Iterator[dict[str, str]]:
 
             if request.config.getoption("--lab-reuse") and hasattr(request.config, "workerinput"):
                 pytest.fail("lab_backends would swap a lab that other workers are using: drop --lab-reuse or -n", pytrace=False)
-            stack.enter_context(backend_marker.swapped(request.getfixturevalue("lab"), selections))
+            try:
+                stack.enter_context(backend_marker.swapped(request.getfixturevalue("lab"), selections))
+            except MooringsError as error:
+                raise pytest.fail.Exception(f"marker lab_backends: {error}", pytrace=False) from None
         yield {selection.port: selection.choice.backend for selection in selections}
 
 
@@ -268,6 +277,7 @@ def make_lab(tmp_path: Path, request: pytest.FixtureRequest, lab_backends: dict[
             text = backend_marker.with_backends(text, request.node.stash[_SELECTIONS])
         file.write_text(text)
         made.callback(_release, request.config, name, make(name, file))
+        request.node.stash.setdefault(failure_hooks.MADE_LABS, []).append(name)
         return Cluster(name)
 
     _require_root()

@@ -23,15 +23,15 @@ def export() -> None:
 @with_lab_argument
 @DRY_RUN
 def logs(directory: Path | None, name: str | None, dry_run: bool = False) -> None:
-    """Write the logs of nodes and pods, the API's objects and the output of `doctor` to a directory; print its path.
+    """Write a lab's logs, objects, routes, rules, captures and timeline to a directory; print its path.
 
-    Secrets are left out; logs of pods are not redacted. Example: moorings export logs ./logs
+    The values of Secrets are left out; logs and captures are not redacted. Example: moorings export logs ./logs
     """
     import tempfile
 
     from moorings_core.terminal.progress import say
+    from moorings_labs.diagnostics import export as exporting
     from moorings_labs.lab import find_lab
-    from moorings_labs.lifecycle import export as exporting
 
     from . import lab_argument
 

@@ -1,1 +1,1 @@
-"""The parts of `pytest_plugin` that it imports on first use: the marker `lab_backends`, a failed test's folder, and the pause."""
+"""The parts of `pytest_plugin` beside its fixtures. Every run of pytest imports `failure_hooks`; the others load on first use."""

@@ -111,7 +111,10 @@ async def _read_file(client: HttpClient) -> str:
 async def _swap(section: Section, choice: Choice, client: HttpClient) -> None:
     if section.read(await _read_file(client)) != choice:
         spec = Spec(port=section.port, backend=choice.backend, parameters=choice.parameters, settings=choice.settings, replace=True)
-        await run_swap(client, spec | {"name": section.name} if section.name else spec)
+        if section.name:
+            spec["name"] = section.name
+            spec["options"] = {"force": True}  # tests leave pods without an owner, which would keep their volumes from moving
+        await run_swap(client, spec)
 
 
 def _call(cluster: Cluster, operation: Callable[[HttpClient], Awaitable[T]]) -> T:

@@ -1,0 +1,29 @@
+"""`moorings dashboard`: a live page of a lab."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+
+import click
+
+from moorings_core.terminal.signals import ended_by_signals
+
+from .lab_argument import with_lab_argument
+
+
+@click.command()
+@with_lab_argument
+@click.option("--port", type=click.IntRange(0, 65535), default=0, help="the port on 127.0.0.1; default: a free one")
+def dashboard(name: str | None, port: int) -> None:
+    """Serve a read-only live page of a lab on loopback, and print its URL. Ctrl-C ends it. Example: moorings dashboard --port 8001"""
+    from moorings_core.log import setup_logging
+    from moorings_labs.lab import find_lab
+    from moorings_labs.picture import dashboard_server
+
+    from . import lab_argument
+
+    lab = find_lab(lab_argument.resolve(name))
+    setup_logging("ERROR")  # the page reports failed watches
+    with ended_by_signals(), suppress(KeyboardInterrupt):
+        asyncio.run(dashboard_server.serve(lab, port, click.echo))

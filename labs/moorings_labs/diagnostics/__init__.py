@@ -1,0 +1,4 @@
+"""The state of a lab as a directory of files, for `moorings export logs` and failed tests. Nothing here changes the lab.
+
+The lab is probably broken, so every read has a time limit, and what can't be read is reported without stopping the rest.
+"""

@@ -1,0 +1,104 @@
+"""What happens when a test with a lab fails, before its fixtures are torn down: the folder, then the pause."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Generator
+from contextlib import suppress
+from dataclasses import dataclass, field
+
+import pytest
+
+from moorings_core.ports.errors import MooringsError
+from moorings_labs import layout
+from moorings_labs.cluster import Cluster
+
+DEFAULT_FOLDER = "lab-failures"
+MAX_FOLDERS = 20
+"""Of one session: a broken lab fails all remaining tests alike"""
+
+
+@dataclass(slots=True)
+class _Run:
+    """One run of a test. starts: by phase."""
+
+    starts: dict[str, float] = field(default_factory=dict)
+    has_failed: bool = False
+
+
+MADE_LABS = pytest.StashKey[list[str]]()
+_RUN = pytest.StashKey[_Run]()
+_FAILURES = pytest.StashKey[int]()
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call(item: pytest.Item) -> Generator[None]:
+    """Fail a test whose links lost their properties: it has not tested what it says."""
+    try:
+        yield
+    finally:
+        for name in _labs_of(item):
+            from moorings_labs.links.shaper import Shaper
+
+            Shaper(layout.find(name).run).check()
+
+
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    """Collect the folder at a test's first failure. As the outermost wrapper it sees the outcome that xfail has left."""
+    report = yield
+    if call.when == "setup":
+        item.stash[_RUN] = _Run()
+    run = item.stash.setdefault(_RUN, _Run())
+    run.starts[call.when] = call.start
+    if report.failed and not run.has_failed and (labs := _labs_of(item)):
+        run.has_failed = True
+        if hasattr(item.config.hook, "pytest_timeout_cancel_timer"):  # its alarm within a hook would end the session
+            item.config.hook.pytest_timeout_cancel_timer(item=item)
+        report.sections.append(("moorings lab", _collect(item, call, report, labs)))
+    return report
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_exception_interact(node: pytest.Item | pytest.Collector, report: pytest.TestReport | pytest.CollectReport) -> None:
+    """With --lab-pause, wait for a line on standard input."""
+    if not node.config.getoption("--lab-pause") or not (labs := _labs_of(node)):
+        return
+    lines = ["", report.longreprtext, "", *(text for _, text in report.get_sections("moorings lab")), ""]
+    for name in labs:
+        lines += [f"export KUBECONFIG={Cluster(name).kubeconfig}", f"moorings dashboard {name}"]
+    if capture := node.config.pluginmanager.getplugin("capturemanager"):
+        capture.suspend(in_=True)  # pytest resumes it for the next phase
+    print(*lines, f"Paused after {node.nodeid}. Enter continues, Ctrl-C ends the run.", sep="\n", flush=True)
+    sys.stdin.readline()
+
+
+def _labs_of(node: pytest.Item | pytest.Collector) -> list[str]:
+    """Return the labs that still exist, of those that any fixture of the test has returned or make_lab has made."""
+    values = (getattr(node, "funcargs", None) or {}).values()
+    names = [*(value.name for value in values if issubclass(type(value), Cluster)), *node.stash.get(MADE_LABS, [])]
+    labs = []
+    for name in dict.fromkeys(names):
+        with suppress(MooringsError, LookupError):
+            labs.append(layout.find(name).name)
+    return labs
+
+
+def _collect(item: pytest.Item, call: pytest.CallInfo[None], report: pytest.TestReport, labs: list[str]) -> str:
+    from moorings_labs.picture.timeline_page import Failure
+
+    from . import failure_folder
+
+    config = item.config
+    config.stash[_FAILURES] = config.stash.get(_FAILURES, 0) + 1
+    if config.stash[_FAILURES] > MAX_FOLDERS:
+        return f"no folder: only the first {MAX_FOLDERS} failed tests leave one"
+    option = config.getoption("--lab-failures")
+    root = config.invocation_params.dir / option if option else config.rootpath / DEFAULT_FOLDER
+    starts = item.stash[_RUN].starts
+    message = call.excinfo.exconly() if call.excinfo else report.longreprtext
+    failure = Failure(item.nodeid, min(starts.values()), starts.get("call"), call.stop, message, report.longreprtext)
+    try:
+        return "\n".join(failure_folder.write(root, labs, failure))
+    except Exception as error:  # in a hook it would end the session and hide the test's own failure
+        return f"the folder in {root} is incomplete: {type(error).__name__}: {error}"
