@@ -18,7 +18,7 @@ from moorings_core.addresses import Network, parse_network
 from moorings_core.kernel.nftables import SetSpec
 from moorings_core.kernel.rtnetlink.monitor import POD_LINKS
 from moorings_core.ports.network import Attachment, NetworkError, PortMapping
-from moorings_core.ports.proxy import SNAT_MARK
+from moorings_core.ports.proxy import IPVS_MARK, SNAT_MARK
 
 TABLE = "moorings_net"
 INET = 1
@@ -167,11 +167,22 @@ add rule inet TABLE arriving TUNNEL fib daddr type local notrack
 
 These rules are in the same table as the others so that an older release removes them: it would not keep the sets of nodes up to date.
 """
-RELAY_RULE = (
-    f"add rule inet {TABLE} relayed ct status dnat iif < {POD_LINKS} oif < {POD_LINKS} oif != 1 {{ip}} daddr {{pods}} "
-    "{ip} saddr != @own{version} {ip} daddr != @own{version} snat {ip} to {node} fully-random\n"
-    f"add rule inet {TABLE} relayed ct status dnat iif >= {POD_LINKS} meta mark & {SNAT_MARK} != 0 {{ip}} daddr {{pods}} "
-    f"meta mark set meta mark ^ {SNAT_MARK} snat {{ip}} to {{node}} fully-random\n"
+KUBE_PROXY_MARK = 0x4000
+"""What kube-proxy is about to masquerade. Source: KubeProxyConfiguration, masqueradeBit"""
+NOT_FROM_POD = f"iif < {POD_LINKS} oif < {POD_LINKS} oif != 1 {{ip}} saddr != @own{{version}} {{ip}} daddr != @own{{version}}"
+FROM_POD = f"iif >= {POD_LINKS} oif < {POD_LINKS}"
+BY_IPVS = "ct original {ip} daddr != {pods}"
+"""IPVS rewrites the destination without setting the status dnat. Source: Linux net/netfilter/ipvs/ip_vs_nfct.c"""
+RELAYED = (
+    f"ct status dnat {NOT_FROM_POD}",
+    f"{BY_IPVS} {NOT_FROM_POD}",
+    f"ct status dnat {FROM_POD} meta mark & {SNAT_MARK} != 0 meta mark set meta mark ^ {SNAT_MARK}",
+    # The next two compare more bits, because the ipvs proxy of an earlier release leaves a hash in them.
+    f"{FROM_POD} meta mark == {IPVS_MARK | SNAT_MARK} meta mark set {IPVS_MARK}",
+    f"ct status dnat {FROM_POD} meta mark & {IPVS_MARK | KUBE_PROXY_MARK} == {KUBE_PROXY_MARK} meta mark set meta mark ^ {KUBE_PROXY_MARK}",
+)
+RELAY_RULE = "".join(
+    f"add rule inet {TABLE} relayed {{ip}} daddr {{pods}} {match} snat {{ip}} to {{node}} fully-random\n" for match in RELAYED
 )
 """Gives the node's address to Service traffic that it relays to another node's pod, before a proxy would masquerade it.
 

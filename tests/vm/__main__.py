@@ -1,8 +1,9 @@
-"""`python -m tests.vm [ipvs | node | quick | install | eviction | COMMAND ...]`: run tests or a command in the machine.
+"""`python -m tests.vm [ipvs | node | quick | install | eviction | swaps | COMMAND ...]`: run tests or a command in the machine.
 
 ipvs: every test of the IPVS proxy, as in CI; quick: a few of them. node: NFS, I/O limits and systemd's cgroups. The default is ipvs
 and node. install: server and agent under systemd, which takes a boot's whole time.
 eviction: a lab whose node runs out of memory and process ids, and the memory limits of pods, on cgroup v2.
+swaps: network swaps in a lab with the IPVS proxy.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ PLACES = [
     "tests/netns/proxy/test_exchange.py",
     "tests/netns/proxy/test_conntrack_limit.py",
     "tests/netns/cni/test_network_policy_services.py",
+    "tests/netns/cni/test_relayed_connections.py",
     "tests/netns/volumes/test_nfs.py",
     "tests/contracts/storage/test_io_limits.py",
     "tests/contracts/runtime/test_systemd.py",
@@ -33,6 +35,7 @@ EVICTION = [
     "tests/e2e/lab/test_node_housekeeping.py",
     "tests/contracts/runtime/test_pods.py",
 ]
+LABS = {"eviction": EVICTION, "swaps": ["tests/e2e/swaps/test_under_ipvs.py"]}
 
 
 def main() -> None:
@@ -40,7 +43,10 @@ def main() -> None:
     words = sys.argv[1:]
     chosen = {"": f"{IPVS} or {NODE}", "ipvs": IPVS, "node": NODE, "quick": QUICK, "install": "systemd and installed"}.get(" ".join(words))
     command = words if chosen is None else [*PYTEST, "-k", chosen, *PLACES]
-    command, memory = ([*WITH_CGROUP_V2, *PYTEST, *EVICTION], 4096) if words == ["eviction"] else (command, 1024)
+    memory = 1024
+    if lab_tests := LABS.get(" ".join(words)):
+        command = [*WITH_CGROUP_V2, *PYTEST, *lab_tests]
+        memory = 4096
     try:
         sys.exit(machine.run(command, seconds=SECONDS, memory=memory))
     except machine.MachineError as error:

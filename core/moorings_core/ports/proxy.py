@@ -30,6 +30,8 @@ SNAT_MARK = 0x1000
 
 It is set in the postrouting hook before priority srcnat - 1. Whoever translates the source clears it.
 """
+IPVS_MARK = 0x4D000000
+"""The first byte of the packet marks that select the ipvs proxy's virtual servers"""
 
 
 class ProxyError(MooringsError):

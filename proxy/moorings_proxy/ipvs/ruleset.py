@@ -18,6 +18,7 @@ from functools import cached_property
 from ipaddress import ip_address, ip_network
 
 from moorings_core.kernel.nftables import SetSpec
+from moorings_core.kernel.rtnetlink.monitor import POD_LINKS
 from moorings_core.ports.objects import Key
 from moorings_core.ports.proxy import ProxySettings, ServiceEntry, ServicePort
 from moorings_proxy.endpoint_slots import serving
@@ -33,6 +34,7 @@ MARK_PROTOCOLS = ("TCP", "UDP", "SCTP")
 NODE = "$FAMILY daddr != $LOOPBACK $FAMILY daddr != @service_cidrs $FAMILY daddr != @routed fib daddr type local"
 PLAIN_NODE = "$FAMILY daddr != $LOOPBACK fib daddr type local"
 TO = "$FAMILY daddr . meta l4proto . th dport"
+UNMARK = f"{IS_MARKED} ct state new oif != lo meta mark set {MARKED:#x}"
 MARKING = {
     "marking-inside": ("", (
         f"meta mark set {TO} map @in_marks",
@@ -46,6 +48,11 @@ MARKING = {
         f"meta mark set {TO} map @marks",
         f"{IS_MARKED} return",
         f"{NODE} meta mark set meta l4proto . th dport map @np_marks",
+    )),
+    # The endpoint is chosen by now. The pod network and kube-proxy would take bits of the hash as requests for source NAT.
+    "unmarking": ("type filter hook postrouting priority srcnat - 11;", (
+        UNMARK,
+        f"{IS_MARKED} ct status & confirmed == 0 iif >= {POD_LINKS} oif < {POD_LINKS} jump offer-snat",
     )),
 }  # fmt: skip
 DECLARED = """
@@ -65,7 +72,7 @@ def _chains() -> dict[str, tuple[str, Sequence[str]]]:
     for name in ("early-prerouting", "early-output"):
         found[name] = (found[name][0], [*found[name][1], "ct state new jump marking"])
     found["late"] = ("", [*found["late"][1], "$FAMILY daddr @routed goto refuse"])
-    found["nat-postrouting"] = (found["nat-postrouting"][0], [*found["nat-postrouting"][1], f"{IS_MARKED} jump masquerading"])
+    found["nat-postrouting"] = (found["nat-postrouting"][0], [*found["nat-postrouting"][1], UNMARK, f"{IS_MARKED} jump masquerading"])
     return found
 
 

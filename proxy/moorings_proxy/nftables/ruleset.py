@@ -18,14 +18,15 @@ from typing import Literal
 
 from moorings_core.kernel.nftables import Batch, ChainSpec, SetSpec, expressions, goto, wire
 from moorings_core.kernel.rtnetlink.monitor import POD_LINKS
-from moorings_core.ports.proxy import SNAT_MARK, ProxySettings
+from moorings_core.ports.proxy import IPVS_MARK, SNAT_MARK, ProxySettings
 
 Kind = Literal["set", "map", "verdicts"]
 TABLE = "moorings_proxy"
 LOCAL_VIEW = 0x80000000
 PROTOCOLS = {"TCP": 6, "UDP": 17, "SCTP": 132}
 AFFINITY_SIZE = 65536
-MARKED, MASK = 0x4D000000, 0xFF000000
+MARKED = IPVS_MARK
+MASK = 0xFF000000
 """Packets with such a mark are led on by virtual servers (backend ipvs): tables of the nftables backend let them pass."""
 IS_MARKED = f"meta mark & {MASK:#x} == {MARKED:#x}"
 POD_TO_OTHER_NODE = f"ct status dnat iif >= {POD_LINKS} oif < {POD_LINKS}"

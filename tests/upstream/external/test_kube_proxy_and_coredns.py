@@ -9,6 +9,7 @@ from moorings_labs.image.image_archive import Image, write_archive
 from tests.conformance.images import _program, _with_libraries
 from tests.differential.peers import UPSTREAM
 from tests.e2e.lab import places
+from tests.e2e.swaps.network_lab import NetworkLab
 from tests.e2e.swaps.services_lab import (
     DNS_IP,
     DOMAIN,
@@ -81,6 +82,16 @@ def test_both_ports_are_handed_over_and_taken_back_under_traffic(tmp_path):
                 lab.node(node, "nft", "delete table ip kube-proxy; delete table ip6 kube-proxy")
             assert [proxy_tables(lab, node) for node in NODES] == [{"moorings_proxy"}] * 2
             lab.wait_for("the health port", lambda: lab.kubectl("get", "--raw", "/api/v1/nodes/node-1:10256/proxy/healthz").stdout)
+
+
+def test_connections_through_kube_proxy_survive_network_swaps(tmp_path):
+    with services_lab(tmp_path, cluster_file()) as lab:
+        deploy(lab, tmp_path, "kube-proxy")
+        net = NetworkLab(lab, 2)
+        lab.moorings("swap", "proxy", "external")
+        with net.lossless():
+            for backend in ("routed", "vxlan"):
+                net.swap(backend)
 
 
 def test_a_cluster_is_born_without_proxy_and_dns(tmp_path):
