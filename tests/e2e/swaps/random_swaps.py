@@ -66,12 +66,12 @@ def words_for(random, round_, present):
             return ["sqlite"] if present.backend == "etcd" else ["etcd", "-p", f"endpoints={ETCD}", "-p", f"prefix=/round-{number}/"]
 
 
-async def swap_with_kill(lab, client, words, round_, node):
+async def swap_with_kill(lab, client, words, round_, node, kubeconfig):
     """Return the swap's last status, and the phase that was last seen before the kill. A rollback is caused by cancelling the swap."""
     program = ("server", "server") if round_.victim == "server" else (node, "agent")
     pid = await asyncio.to_thread(process_of, find_lab(lab.name), *program)
     events = client.watch(BACKEND_SWAPS, since=(await client.list(BACKEND_SWAPS, limit=1)).version)
-    command = (sys.executable, "-m", "moorings_core.cli", "swap", round_.port, *words, "--name", lab.name)
+    command = (sys.executable, "-m", "moorings_core.cli", "swap", round_.port, *words, "--kubeconfig", kubeconfig)
     process = await asyncio.create_subprocess_exec(*command, stdout=asyncio.subprocess.PIPE, stderr=asyncio.subprocess.STDOUT)
     output = asyncio.create_task(process.communicate())
     statuses = []

@@ -17,6 +17,7 @@ from tests.e2e.own_lab import own_lab
 from tests.traffic import ask_tcp
 
 from .network_lab import NetworkLab, inside
+from .swapper import swapper_kubeconfig
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
 CLUSTER = """
@@ -71,9 +72,10 @@ def test_a_doomed_swap_names_the_pair_and_costs_no_request(net, dropped, spec, l
     assert "mtu 1450" in inside(net.pods[0], "ip", "link", "show", "eth0")
 
 
-def test_the_manuals_manifest_swaps_by_kubectl(net):
-    net.lab.apply(json.dumps(MANIFESTS["BackendSwap"]))
-    net.lab.kubectl("wait", "backendswap/to-routed", "--for=jsonpath={.status.phase}=Completed", "--timeout=50s")
+def test_the_manuals_manifest_swaps_by_kubectl_with_the_manuals_rights(net, tmp_path):
+    as_swapper = ("--kubeconfig", str(swapper_kubeconfig(net.lab, tmp_path)))
+    net.lab.kubectl(*as_swapper, "apply", "-f", "-", stdin=json.dumps(MANIFESTS["BackendSwap"]))
+    net.lab.kubectl(*as_swapper, "wait", "backendswap/to-routed", "--for=jsonpath={.status.phase}=Completed", "--timeout=50s")
     assert net.tunnels("node-1") == []
 
 

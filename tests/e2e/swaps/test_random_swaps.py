@@ -19,6 +19,7 @@ from tests.e2e.moves.writers import Writers
 from tests.e2e.own_lab import own_lab
 
 from .random_swaps import ETCD, answered, rounds, section_of, swap_with_kill, words_for, write_objects
+from .swapper import swapper_kubeconfig
 
 COUNT = int(os.environ.get("MOORINGS_SWAPS", "14"))
 RATE = int(os.environ.get("MOORINGS_SWAP_RATE", "200"))
@@ -66,7 +67,7 @@ def address_of(lab, kind):
     return address
 
 
-async def swap_at_random(lab):
+async def swap_at_random(lab, kubeconfig):
     """Return the rounds that did not end as they should."""
     random = Random(int(os.environ.get("MOORINGS_TEST_OFFSET", "0")))
     client = HttpClient.from_kubeconfig(lab.kubeconfig)
@@ -78,7 +79,7 @@ async def swap_at_random(lab):
             section = section_of(round_.port)
             words = words_for(random, round_, section.read(await read_file(client)))
             node = random.choice(["node-1", "node-2"])
-            status, phase = await swap_with_kill(lab, client, words, round_, node)
+            status, phase = await swap_with_kill(lab, client, words, round_, node, kubeconfig)
             victim = node if round_.victim == "agent" else round_.victim
             line = f"{round_.port} {' '.join(words)}: {victim} killed in {phase}: {status['phase']} {status.get('message', '')}"
             print(time.strftime("%T"), round_.number, line, flush=True)
@@ -106,13 +107,15 @@ def test_random_swaps_with_kills_lose_nothing(lab, etcd):
     nameserver = lab.get("service", "kube-dns", "-n", "kube-system")["spec"]["clusterIP"]
     from_pod += [f"echo://{balancer}", f"dns://{nameserver}/echo.default.svc.cluster.local"]
     from_outside = [f"pages://{address_of(lab, 'ingress')}:80/name", f"new://{balancer}", f"keep://{balancer}", f"echo://{balancer}"]
+    started = time.monotonic()
     with (
         places.echoing([server]),
         places.outside(lab) as outside,
         load(client, RATE * 0.9, *from_pod) as inner,
         load(outside, RATE * 0.1, *from_outside) as outer,
     ):
-        surprises = asyncio.run(swap_at_random(lab))
+        surprises = asyncio.run(swap_at_random(lab, swapper_kubeconfig(lab, tmp_path)))
+    print(f"{(inner['requests'] + outer['requests']) / (time.monotonic() - started):.0f} requests/s")
     for report in (inner, outer):
         print(report | {"failures": report["failures"][:: 1 + len(report["failures"]) // 40]})
     print(lab.kubectl("events", "--all-namespaces", "--types=Warning").stdout)
