@@ -6,6 +6,7 @@ import asyncio
 import hashlib
 import json
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from typing import Any
 
 from moorings_core.api.config_passwords import write_passwords
@@ -23,8 +24,8 @@ from .node_barrier import NodeBarrier, some
 from .record import SwapRecord, time_in
 
 MAX_NOTES = 200
-STATUS_SECONDS = 0.05
-"""Reports that arrive within this time share one write of the status"""
+STATUS_SECONDS = 0.5
+"""Reports that arrive within this time share one write of the status, unless they end the stage"""
 NO_READY_NODE = "no node is Ready to confirm the swap: see `kubectl get nodes`"
 
 
@@ -123,7 +124,14 @@ class SwapRun:
             if not awaited:
                 return dict(barrier.done)
             await self._node_changed.wait()
-            await asyncio.sleep(STATUS_SECONDS)
+            await self._collect_reports(barrier)
+
+    async def _collect_reports(self, barrier: NodeBarrier) -> None:
+        with suppress(TimeoutError):
+            async with asyncio.timeout(STATUS_SECONDS):
+                while barrier.waiting:
+                    self._node_changed.clear()
+                    await self._node_changed.wait()
 
     async def direct(self, stage: Stage, detail: Mapping[str, Any] | None = None) -> Directive:
         """Publish a stage without waiting for nodes."""

@@ -20,7 +20,7 @@ from moorings_core.config.backends import check, create, load
 from moorings_core.config.cluster_file import parse
 from moorings_core.config.cluster_map import FILE
 from moorings_core.config.passwords import insert_passwords
-from moorings_core.config.storage_choice import ERROR, Drivers, backend_of, driver_parameters, drivers, kept_drivers
+from moorings_core.config.storage_choice import ERROR, PATHS, Drivers, backend_of, driver_parameters, drivers, kept_drivers
 from moorings_core.config.yaml_reader import parse_document
 from moorings_core.kubelet.csi.driver_registration import Driver, PluginWatcher
 from moorings_core.log import get_logger
@@ -29,8 +29,8 @@ from moorings_core.ports.errors import ApiError, reason_of
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object
 from moorings_core.supervise import ChangingComponents
-from moorings_core.swaps.choice import Section
-from moorings_core.swaps.directives import Directive, Stage, directive_of
+from moorings_core.swaps.choice import PATHS, Section
+from moorings_core.swaps.directives import Directive, Stage, annotation, directive_of
 from moorings_core.swaps.follower import Assignment, SwapFollower
 
 log = get_logger(__name__)
@@ -51,6 +51,7 @@ class StorageDrivers:
         self._predecessors: dict[Instance, Mapping[str, Driver]] = {}
         """What was registered when an instance started: the watcher takes a moment to notice that a driver has ended"""
         self._reported: str | None = None
+        self._inputs: object = None
 
     async def run(self) -> None:
         """Serve until cancelled."""
@@ -85,8 +86,10 @@ class StorageDrivers:
 
     async def _read(self, config_map: Object) -> Drivers:
         """Return the drivers to run; a configuration that is gone or wrong changes nothing. Raises ApiError."""
-        if FILE in (config_map.get("data") or {}):
+        inputs = _storage_inputs(config_map)
+        if inputs != self._inputs and FILE in (config_map.get("data") or {}):
             passwords = await read_passwords(self._context.client)
+            self._inputs = inputs
             try:
                 config = parse(parse_document(insert_passwords(config_map["data"][FILE], passwords), FILE))
                 self._wanted = drivers(config.storage, kept_drivers(config_map))
@@ -145,3 +148,10 @@ class StorageDrivers:
 
 def _instance(backend: str, parameters: Mapping[str, Any]) -> Instance:
     return backend, json.dumps(driver_parameters(parameters), sort_keys=True, default=str)
+
+
+def _storage_inputs(config_map: Object) -> object:
+    """Return the ConfigMap's content without other ports' directives, which change at every stage of their swaps."""
+    unrelated = {annotation(port) for port in PATHS if port != "storage"}
+    annotations = config_map["metadata"].get("annotations") or {}
+    return config_map.get("data"), {key: value for key, value in annotations.items() if key not in unrelated}
