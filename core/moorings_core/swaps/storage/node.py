@@ -20,7 +20,7 @@ from moorings_core.config.backends import check, create, load
 from moorings_core.config.cluster_file import parse
 from moorings_core.config.cluster_map import FILE
 from moorings_core.config.passwords import insert_passwords
-from moorings_core.config.storage_choice import ERROR, PATHS, Drivers, backend_of, driver_parameters, drivers, kept_drivers
+from moorings_core.config.storage_choice import ERROR, Drivers, backend_of, driver_parameters, drivers, kept_drivers
 from moorings_core.config.yaml_reader import parse_document
 from moorings_core.kubelet.csi.driver_registration import Driver, PluginWatcher
 from moorings_core.log import get_logger
