@@ -18,6 +18,7 @@ from moorings_labs.topology import peering
 from moorings_labs.topology.routing import Routing
 
 from . import routers
+from .lab_status import is_ready
 
 POLL_SECONDS = 0.1
 
@@ -50,7 +51,7 @@ async def of_pod_ranges(lab: Lab, nodes: Collection[str], timeout: float) -> Non
         page = await client.list(NODES, labels=REAL_NODES)
     finally:
         await client.close()
-    owners = {cidr: node["metadata"]["name"] for node in page.items for cidr in node["spec"].get("podCIDRs") or ()}
+    owners = {cidr: node["metadata"]["name"] for node in filter(is_ready, page.items) for cidr in node["spec"].get("podCIDRs") or ()}
     owners = {cidr: owner for cidr, owner in owners.items() if node_processes.pid_of(lab.layout, owner)}
     on_nodes = [
         Expected(node, cidr) for cidr, owner in owners.items() for node in set(owners.values()) - {owner} if node in nodes or owner in nodes

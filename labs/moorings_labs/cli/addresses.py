@@ -1,0 +1,42 @@
+"""`moorings addresses`: the interfaces of a lab, or of one that a file would give."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import click
+
+from moorings_core.cli.cluster_file_argument import ClusterFile
+from moorings_core.cli.options import OUTPUT
+
+from . import lab_argument
+
+
+@click.command()
+@click.option("-f", "--file", "file", type=ClusterFile(), help="show what `up` would give this cluster file now; nothing is created")
+@lab_argument.with_lab_argument
+@OUTPUT
+def addresses(file: Path | None, name: str | None, output: str) -> None:
+    """Show the addresses of a lab's nodes, hosts and routers. Example: moorings addresses -f two-racks"""
+    from moorings_core.config import load_file
+    from moorings_core.terminal.output import Row, show
+    from moorings_core.terminal.progress import say
+    from moorings_labs import layout
+    from moorings_labs.lab import find_lab
+    from moorings_labs.lifecycle import preflight
+    from moorings_labs.networking import network
+    from moorings_labs.topology import derivation, listing
+
+    config = load_file(file)
+    name = lab_argument.for_up(name, config.name)[0] if file else lab_argument.resolve(name)
+    if file and layout.load(name) is None:
+        topology = derivation.derive(preflight.choose(name, config, network.used()), config)
+    else:
+        topology = find_lab(name).topology
+        if file:
+            say(f"lab {name} exists, and keeps these addresses")
+    entries = listing.interfaces(topology)
+    rows: list[Row] = [
+        {**entry._asdict(), "name": entry.device, "addresses": " ".join(entry.addresses), "asn": entry.asn or ""} for entry in entries
+    ]
+    show(output, {"range": topology.block, "interfaces": [entry._asdict() for entry in entries]}, rows, listing.Entry._fields)
