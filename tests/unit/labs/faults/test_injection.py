@@ -1,0 +1,102 @@
+"""The life of a fault whose kind fails, or whose command is killed. No keeper runs: the tests make its calls."""
+
+from dataclasses import replace
+
+import pytest
+
+from moorings_labs import layout
+from moorings_labs.faults import injection, keeper_process, kinds, records
+from moorings_labs.faults.kind import Kind
+from moorings_labs.faults.planning import Request
+from moorings_labs.lab import LabError, NoSuchLab, find_lab
+
+
+class Switch(Kind):
+    unit = "packets"
+    needs_power = False
+
+    def __init__(self):
+        self.applied = set()
+        self.failing = set()
+        self.packets = 100
+
+    def apply(self, lab, fault, others):
+        self.applied.add(fault.id)
+        if "apply" in self.failing:
+            raise LabError("half done")
+
+    def counters(self, lab, fault):
+        return {"port": self.packets}
+
+    def heal(self, lab, fault, others):
+        if fault.id in self.failing:
+            raise LabError("stuck")
+        self.applied.discard(fault.id)
+
+
+@pytest.fixture
+def lab(tmp_path, monkeypatch):
+    monkeypatch.setenv(layout.ROOT, str(tmp_path))
+    monkeypatch.setattr(keeper_process, "ensure", lambda _: None)
+    place = layout.Layout("records", 1)
+    layout.State("records", 1, (("one", place.address(10)),)).save(place)
+    place.cluster_file.write_text("lab: {nodes: [{name: one, roles: [server, node]}]}")
+    return find_lab("records")
+
+
+@pytest.fixture(autouse=True)
+def kind(monkeypatch):
+    monkeypatch.setitem(kinds.KINDS, "switch", Switch())
+    return kinds.KINDS["switch"]
+
+
+def inject(lab):
+    return injection.inject(lab, Request("switch", "one", records.Options()))
+
+
+def test_half_a_fault_is_undone(lab, kind):
+    kind.failing = {"apply"}
+    with pytest.raises(LabError, match="half done"):
+        inject(lab)
+    assert not kind.applied and [fault.reason for fault in records.history(lab)] == ["failed: half done"]
+
+
+@pytest.mark.parametrize(("change", "reason"), [({"phase": "injecting"}, "interrupted"), ({"owner": "1 -1"}, "owner ended")])
+def test_a_fault_heals_if_its_command_was_killed_or_its_owners_pid_is_reused(lab, kind, change, reason):
+    records.save(lab, replace(inject(lab), **change))
+    injection.maintain(lab)
+    assert not kind.applied and records.find(lab, "f1").reason == reason
+
+
+def test_a_fault_that_does_not_heal_stays_and_holds_up_no_other(lab, kind):
+    inject(lab)
+    kind.failing = {inject(lab).id}
+    with pytest.raises(LabError, match="f2 switch one is not healed: stuck"):
+        injection.heal(lab, lambda _: True)
+    assert kind.applied == {"f2"}
+    kind.failing = set()
+    injection.maintain(lab)
+    assert not kind.applied and not records.active(lab)
+
+
+def test_hits_count_from_the_start_and_through_a_reset(lab, kind):
+    inject(lab)
+    kind.packets = 110
+    injection.maintain(lab)
+    kind.packets = 3
+    assert [fault.hits for fault in injection.heal(lab, lambda _: True)] == [13]
+
+
+def test_ids_are_not_reused_when_the_history_is_full(lab, monkeypatch):
+    monkeypatch.setattr(records, "MAX_ENDED", 2)
+    for _ in range(4):
+        inject(lab)
+        injection.heal(lab, lambda _: True)
+    assert [fault.id for fault in records.history(lab)] == ["f3", "f4"]
+
+
+def test_nothing_is_written_into_a_lab_that_was_taken_down(lab):
+    (lab.layout.root / "state.json").unlink()
+    with pytest.raises(NoSuchLab):
+        inject(lab)
+    assert not (lab.layout.root / "faults").exists()
