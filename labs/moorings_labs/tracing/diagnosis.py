@@ -18,6 +18,7 @@ from .result import Drop
 from .rule_causes import RuleCauses
 
 ETHERNET_BYTES = 14
+TOO_BIG = "bytes exceed the MTU"
 LOOKUP_FAILURES = ("IP_INNOROUTES", "IP_OUTNOROUTES", "IP_INADDRERRORS")
 
 
@@ -136,7 +137,7 @@ class Diagnosis:
             return self._blame(Drop(str(port.place), "link-down", f"link {name} is down", (name,)), self._faults(port, "link-down"))
         mtu = min(port.mtu, (self.network.peer(port) or port).mtu)
         if size > mtu:
-            drop = Drop(str(port.place), "mtu", f"{size} bytes exceed the MTU {mtu} of link {name}", (name,))
+            drop = Drop(str(port.place), "mtu", f"{size} {TOO_BIG} {mtu} of link {name}", (name,))
             return self._blame(drop, self._faults(port, "mtu"))
         return None
 
@@ -148,8 +149,10 @@ class Diagnosis:
         return None
 
     def _link_name(self, port: Port) -> str:
-        link = self.network.link(port)
-        return link.name if link else port.name
+        if link := self.network.link(port):
+            return link.name
+        peer = self.network.peer(port)
+        return f"{port.place}:{peer.place}" if peer else port.name
 
     def _faults(self, port: Port, kind: str) -> list[str]:
         ends = {f"{end.place.namespace}/{end.place.name}" for end in (port, self.network.peer(port)) if end}

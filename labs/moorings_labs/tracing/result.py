@@ -74,8 +74,12 @@ class Trace:
     def __str__(self) -> str:
         lines = [f"{self.source} -> {self.destination}, {self.protocol}"]
         for title, hops in (("request", self.hops), ("reply", self.reply_hops)):
-            rows = [(f"{hop.milliseconds:9.2f} ms", hop.device, " > ".join(hop.interfaces), "; ".join(hop.actions)) for hop in hops]
-            lines += [title, *aligned(rows)] if rows else []
+            times: dict[tuple[str, ...], float] = {}
+            for hop in hops:
+                times.setdefault((hop.device, " > ".join(hop.interfaces), "; ".join(hop.actions)), hop.milliseconds)
+            if times:
+                lines.append(title if len(times) == len(hops) else f"{title}, without {len(hops) - len(times)} repeated hops")
+                lines += aligned([(f"{milliseconds:9.2f} ms", *row) for row, milliseconds in times.items()])
         lines += [*(f"note: {note}" for note in self.notes), self._verdict()]
         return "\n".join("".join(sign if sign.isprintable() else "?" for sign in line) for line in lines)
 

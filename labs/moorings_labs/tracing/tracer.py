@@ -14,7 +14,7 @@ from moorings_labs.endpoints import Endpoint
 from moorings_labs.lab import Lab
 
 from . import destinations, signature, sockets
-from .diagnosis import Diagnosis
+from .diagnosis import TOO_BIG, Diagnosis
 from .journey import Leg, hops_of, leg_of
 from .network_state import NetworkState
 from .observer import Observation, observing
@@ -76,7 +76,7 @@ class Analysis:
         hops = hops_of(request, self._network, start, self._rules.permissions)
         hops = hops or [Hop(str(origin), 0, (), "", with_port(probe.address, probe.port), probe.size, ("seen on no interface",))]
         reply_hops = hops_of(response, self._network, start, self._rules.permissions)
-        notes = [*_probe_notes(origin, probe, answer, request), *self._outcome_notes(origin, answer, drop, error)]
+        notes = [*_probe_notes(origin, probe, answer, request), *self._outcome_notes(answer, drop, error)]
         notes += [*self._observation.gaps, *self._rules.gaps]
         return Trace(
             str(sender), with_port(destination, probe.port), probe.protocol, outcome, tuple(hops), tuple(reply_hops), drop, tuple(notes)
@@ -104,15 +104,15 @@ class Analysis:
             return replace(drop, is_reply=True)
         return Drop(str(last.place), "unknown", "it arrived, and no reply was sent in time")
 
-    def _outcome_notes(self, origin: Endpoint, answer: Answer, drop: Drop | None, error: Leg) -> list[str]:
+    def _outcome_notes(self, answer: Answer, drop: Drop | None, error: Leg) -> list[str]:
         notes = []
         if drop is None and answer.outcome != "reached":
             notes.append("it arrived at a bound socket, which did not reply")
         if drop is None and error.sightings:
             notes.append(f"{error.sightings[0].place} first answered with {error.sightings[0].packet}")
-        if drop and error.sightings and error.sightings[-1].place != origin and (error_drop := self._diagnosis.end_of(error)):
+        if drop and error.sightings and not answer.error and (error_drop := self._diagnosis.end_of(error)):
             notes.append(f"the ICMP error was dropped {error_drop}")
-        if drop and drop.cause == "mtu" and not error.sightings and not answer.error:
+        if drop and TOO_BIG in drop.reason and not error.sightings and not answer.error:
             hits = [hit for hit in self._observation.hits if str(hit.place) == drop.device and hit.packet.error == "too big"]
             error_drop = self._rules.drop_in(hits)
             notes.append(f"the ICMP error was dropped {error_drop}" if error_drop else "no ICMP error was sent: this is an MTU black hole")

@@ -122,7 +122,7 @@ def test_a_missing_route_is_looked_up_after_dnat(lab):
 
 @both_families
 def test_too_large_for_the_sender(lab, family):
-    assert ending(lab.trace("client", "web", size=1451, family=family)) == ("dropped", CLIENT, "mtu", "eth0")
+    assert ending(lab.trace("client", "web", size=1451, family=family)) == ("dropped", CLIENT, "mtu", f"{CLIENT}:node-1")
     assert "TCP sent 1450 bytes instead of 1451" in str(lab.trace("client", "shop", size=1451, family=family))
 
 
