@@ -1,4 +1,4 @@
-"""A lab of two nodes in two zones with a class of each backend."""
+"""A lab of two nodes in two zones with a class of each backend. On their disks a power cut loses unsynced data."""
 
 import pytest
 
@@ -14,9 +14,9 @@ storage:
 - {name: everywhere, backend: hostpath, parameters: {shared: true, attach: true, root: ../../../shared}}
 lab:
   nodes:
-  - {name: server, roles: [server]}
-  - {name: node-1, labels: {topology.kubernetes.io/zone: a}}
-  - {name: node-2, labels: {topology.kubernetes.io/zone: b}}
+  - {name: server, roles: [server], disk: 1Gi}
+  - {name: node-1, disk: 8Gi, labels: {topology.kubernetes.io/zone: a}}
+  - {name: node-2, disk: 8Gi, labels: {topology.kubernetes.io/zone: b}}
 """
 
 

@@ -1,4 +1,4 @@
-"""Copier, agent, server and node are killed in each phase of a move to another node: it completes, and no acknowledged write is lost.
+"""Programs are killed and nodes lose power in each phase of a move to another node: it completes, and no acknowledged write is lost.
 
 By default every seventh combination runs, starting at one that depends on the commit; `make test-all AREA=crashes` runs all.
 """
@@ -12,13 +12,16 @@ import pytest
 
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import VOLUME_MOVES
+from moorings_labs.disks import power
+from moorings_labs.disks.disk import Disk
 from moorings_labs.host import leak_check
 from tests.e2e.lab import places
 from tests.e2e.lab.test_faults_server import server_process, wait_server
 from tests.gates.rotation import every_nth, offset
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(300)]
-VICTIMS = ("copiers", "source agent", "target agent", "server", "source node", "target node")
+VICTIMS = ("copiers", "source agent", "target agent", "server", "source node", "target node", "server node")
+NODES = {"source": "node-1", "target": "node-2", "server": "server"}
 PHASES = ("Provisioning", "Copying", "Holding", "Switching", "Resuming")
 KILLS = every_nth(list(itertools.product(VICTIMS, PHASES)), int(os.environ.get("MOORINGS_EVERY_CRASH", "7")), offset())
 
@@ -33,20 +36,20 @@ async def reached(db, phase, then):
         async for event in client.watch(VOLUME_MOVES, db.namespace, since=version):
             status = event.object.get("status", {})
             if status.get("phase") == phase and (phase != "Copying" or "receiver" in status):
-                return then()
+                return await asyncio.to_thread(then)
     finally:
         await client.close()
 
 
 def killer(lab, victim):
     """Return what kills a victim at once: its processes are looked up before."""
-    node, lab_id = "node-1" if victim.startswith("source") else "node-2", places.layout(lab).id
+    layout = places.layout(lab)
     if victim == "copiers":
-        return lambda: [os.kill(pid, signal.SIGKILL) for pid in leak_check.processes_of(lab_id, "moorings_core.volume_copy")]
-    pid = server_process(lab) if victim == "server" else places.agent_pid(lab, node)
+        return lambda: [os.kill(pid, signal.SIGKILL) for pid in leak_check.processes_of(layout.id, "moorings_core.volume_copy")]
+    node = NODES[victim.split()[0]]
     if victim.endswith("node"):
-        with open(f"/proc/{pid}/stat") as status:
-            pid = int(status.read().rpartition(")")[2].split()[1])  # the node's PID 1
+        return lambda: asyncio.run(power.cut(Disk(layout, node)))
+    pid = server_process(lab) if victim == "server" else places.agent_pid(lab, node)
     return lambda: os.kill(pid, signal.SIGKILL)
 
 
@@ -56,7 +59,7 @@ def test_a_move_goes_on_and_loses_nothing_whatever_is_killed(db, victim, phase):
     assert db.get("pod", "db-0")["spec"]["nodeName"] == "node-1"
     asyncio.run(reached(db, phase, killer(db.lab, victim)))
     if victim.endswith("node"):
-        node = "node-1" if victim.startswith("source") else "node-2"
+        node = NODES[victim.split()[0]]
         db.lab.moorings("node", "poweroff", node)
         if (victim, phase) == ("target node", "Holding"):
             db.lab.wait_for("the hold ends", lambda: db.get("volumemove", "away")["status"]["phase"] == "Copying", timeout=60)
