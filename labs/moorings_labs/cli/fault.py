@@ -22,7 +22,7 @@ PEER = click.option("--peer", default="", metavar="TARGET", help="only traffic w
 ONE_WAY = click.option("--one-way", is_flag=True, help="only what the target sends")
 KINDS = (
     *("kill", "freeze", "partition", "loss", "disk-full", "io-error", "slow-disk", "clock", "memory", "truncate", "flush"),
-    *("link-down", "delay", "rate", "mtu"),
+    *("link-down", "delay", "rate", "mtu", "power-cut"),
 )
 MAX_SKEW_SECONDS = 20 * 365 * 86400
 MAX_DURATION_DAYS = 30
@@ -105,6 +105,12 @@ def kill(**arguments: Any) -> None:
 
 
 @_kind
+def power_cut(**arguments: Any) -> None:
+    """Power nodes with a disk off: unsynced data is lost. Example: moorings fault power-cut node-1"""
+    _inject("power-cut", **arguments)
+
+
+@_kind
 @PROGRAM
 def freeze(**arguments: Any) -> None:
     """Stop a program, pods, or nodes with their pods. Example: moorings fault freeze server"""
@@ -166,7 +172,7 @@ def mtu(**arguments: Any) -> None:
 @PROGRAM
 @_component("cni", "csi")
 def disk_full(**arguments: Any) -> None:
-    """Fail writes and syncs with ENOSPC. Example: moorings fault disk-full server"""
+    """Fail writes with ENOSPC; those of pods too, if the node has a disk. Example: moorings fault disk-full server"""
     _inject("disk-full", **arguments)
 
 
@@ -174,16 +180,16 @@ def disk_full(**arguments: Any) -> None:
 @PROGRAM
 @_component("cni", "csi")
 def io_error(**arguments: Any) -> None:
-    """Fail writes and syncs with EIO. Example: moorings fault io-error node-1 --program containerd"""
+    """Fail writes with EIO; those of pods too, if the node has a disk. Example: moorings fault io-error node-1"""
     _inject("io-error", **arguments)
 
 
 @_kind
 @PROGRAM
-@click.option("--milliseconds", type=click.IntRange(1, 60_000), default=50, show_default=True, help="added to each sync")
+@click.option("--milliseconds", type=click.IntRange(1, 60_000), default=50, show_default=True, help="for each request or sync")
 @_component("cni", "csi")
 def slow_disk(**arguments: Any) -> None:
-    """Delay syncs. Example: moorings fault slow-disk server --milliseconds 200"""
+    """Slow a node's disk down, or the syncs of its programs. Example: moorings fault slow-disk server --milliseconds 200"""
     _inject("slow-disk", **arguments)
 
 

@@ -1,126 +1,194 @@
-"""Faults of a node's disk: a full one, I/O errors, a slow one. strace changes the results of system calls.
-
-Nodes share the machine's file system, and few kernels are built with fault injection. Changed are the calls that only files take: a plain
-write(2) succeeds and its fsync fails, as with delayed allocation. Source: strace(1), section Tampering; fsync(2).
-"""
+"""The faults of disks. On a node with a disk they happen to that; for one program, or without a disk, `disk_tracers` imitates them."""
 
 from __future__ import annotations
 
-import re
-import shutil
-import signal
-import subprocess
-import time
-from collections.abc import Sequence
-from pathlib import Path
+import asyncio
+from abc import abstractmethod
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
-from moorings_labs.host import cgroups
-from moorings_labs.lab import Lab, LabError
-from moorings_labs.node.node_processes import command_line, send
+from moorings_core.kernel import filesystems
+from moorings_core.moved_modules import names_moved_to
+from moorings_core.terminal.progress import say
+from moorings_labs.disks import filling, power, throttle, volumes
+from moorings_labs.disks.disk import Disk
+from moorings_labs.disks.watcher import Watcher
+from moorings_labs.lab import Lab
+from moorings_labs.lifecycle import lab_lifecycle
+from moorings_labs.node import node_processes
 
-from . import components
+from . import disk_tracers
 from .kind import Kind
-from .processes import FaultError, process_of, require_running, wait_until
+from .power import Kill
+from .processes import FaultError
 from .records import FaultRecord
 
-SYNCS = "fsync,fdatasync,syncfs"
-WRITES = f"{SYNCS},pwrite64,pwritev,pwritev2,fallocate"
-TITLE = "moorings-fault-{}"
-"""The name of strace's process, by which `heal` tells it from a user's own tracer"""
-DETACH_SECONDS = 2.0
+GIVE_A_DISK = "give it `disk: 2Gi` in the cluster file of a new lab"
 
 
-class Traced(Kind):
-    """Changes the system calls of a node's programs."""
+class DiskFault(Kind):
+    """Chooses the mechanism for each node."""
 
-    unit = "nodes"
-    targets = ("node",)
+    unit = "failed calls"
+    error = ""
+    """what strace injects; without one it delays"""
 
-    def apply(self, lab: Lab, fault: FaultRecord, others: Sequence[FaultRecord]) -> int:
-        """Attach strace."""
-        part = fault.options.program or fault.options.component
-        if fault.kind == "slow-disk":
-            delay(lab, fault.kind, fault.target, part, fault.options.milliseconds)
-        else:
-            fail(lab, fault.kind, fault.target, part, "ENOSPC" if fault.kind == "disk-full" else "EIO")
-        return 1
+    @abstractmethod
+    def adjust(self, lab: Lab, disk: Disk, faults: Sequence[FaultRecord]) -> None:
+        """Give a disk the effect of these faults of this kind, which may be none."""
+
+    @abstractmethod
+    def count(self, disk: Disk) -> int | None:
+        """Return a growing count of hits, if there is one."""
+
+    def prepare(self, lab: Lab, fault: FaultRecord, others: Sequence[FaultRecord]) -> FaultRecord:
+        """Say where pods are not hit."""
+        for node in _traced_nodes(lab, fault):
+            disk_tracers.check(lab, fault.kind, node, _part(fault))
+            if lab.plan(node).is_node and not _part(fault):
+                say(f"{node} has no disk: {fault.kind} hits its programs, not its pods. For those, {GIVE_A_DISK}")
+        return fault
+
+    def apply(self, lab: Lab, fault: FaultRecord, others: Sequence[FaultRecord]) -> None:
+        """Begin on disks and programs."""
+        self.maintain(lab, fault, others)
+
+    def maintain(self, lab: Lab, fault: FaultRecord, others: Sequence[FaultRecord]) -> FaultRecord:
+        """Reach new containers and restarted programs."""
+        running = replace(fault, nodes=tuple(node for node in fault.nodes if _has_kept_power(fault, node)))
+        for disk in _disks(lab, running):
+            self.adjust(lab, disk, [fault, *_alike(fault, others, disk)])
+        for node in _traced_nodes(lab, running):
+            for program in disk_tracers.untraced(lab, node, _part(fault)):
+                if self.error:
+                    disk_tracers.fail(lab, fault.kind, node, _part(fault) or program, self.error)
+                else:
+                    disk_tracers.delay(lab, fault.kind, node, _part(fault) or program, fault.options.milliseconds)
+        return fault
+
+    def counters(self, lab: Lab, fault: FaultRecord) -> Mapping[str, int]:
+        """Return those of disks and tracers."""
+        counts = {disk.node: count for disk in _disks(lab, fault) if (count := self.count(disk)) is not None}
+        for node in _traced_nodes(lab, fault):
+            counts |= disk_tracers.counters(lab, fault.kind, node, _part(fault))
+        return counts
 
     def heal(self, lab: Lab, fault: FaultRecord, others: Sequence[FaultRecord]) -> None:
-        """Detach it with the last fault of its kind."""
-        if all((other.kind, other.target) != (fault.kind, fault.target) for other in others):
-            heal(lab, fault.kind, fault.target)
+        """Leave what the other faults of this kind need."""
+        for disk in _disks(lab, fault):
+            self.adjust(lab, disk, _alike(fault, others, disk))
+        for node in _traced_nodes(lab, fault):
+            disk_tracers.heal(lab, fault.kind, node, _part(fault))
+
+    def wait_until_healed(self, lab: Lab, fault: FaultRecord, timeout: float) -> None:
+        """Wait for the nodes that were rebooted."""
+        rebooted = tuple(disk.node for disk in _disks(lab, fault) if not _has_kept_power(fault, disk.node))
+        Kill().wait_until_healed(lab, replace(fault, nodes=rebooted), timeout)
 
 
-KINDS = dict.fromkeys(("disk-full", "io-error", "slow-disk"), Traced())
+class FullDisk(DiskFault):
+    """Nothing can be allocated on the disk, nor in its volumes."""
+
+    error = "ENOSPC"
+
+    def adjust(self, lab: Lab, disk: Disk, faults: Sequence[FaultRecord]) -> None:
+        """A file system in a sparse file gives up when the disk below is full; only a reboot mounts it anew."""
+        if faults:
+            Watcher(disk, fills=True).start()
+            return
+        asyncio.run(Watcher(disk, fills=True).stop())
+        filling.give_back(disk)
+        if not disk.has_failed() and any(volumes.has_failed(disk, mount) for mount in volumes.mounted(disk)):
+            say(f"a file system on the disk of {disk.node} has failed for lack of room: rebooting the node")
+            power.write_out(disk)
+            _reboot(lab, disk.node)
+
+    def count(self, disk: Disk) -> int | None:
+        """Return the failed system calls."""
+        return Watcher(disk, fills=True).count()
 
 
-def fail(lab: Lab, kind: str, node: str, part: str, error: str) -> None:
-    """Have writes fail with an errno. part: a program with what it starts, a component of the agent, or "" for all of a node's programs."""
-    _trace(lab, kind, node, part, WRITES, f"error={error}")
+class FailedDisk(DiskFault):
+    """The file system is shut down, as after an error of its device."""
+
+    error = "EIO"
+
+    def adjust(self, lab: Lab, disk: Disk, faults: Sequence[FaultRecord]) -> None:
+        """Only a reboot brings it back."""
+        if faults:
+            Watcher(disk, fills=False).start()
+            with disk.opened() as root:
+                filesystems.shut_down(root)
+            return
+        asyncio.run(Watcher(disk, fills=False).stop())
+        if disk.has_failed():
+            _reboot(lab, disk.node)
+
+    def count(self, disk: Disk) -> int | None:
+        """Return the failed system calls."""
+        return Watcher(disk, fills=False).count()
 
 
-def delay(lab: Lab, kind: str, node: str, part: str, milliseconds: int) -> None:
-    """Have each sync take longer."""
-    _trace(lab, kind, node, part, SYNCS, f"delay_enter={milliseconds}ms")
+class SlowDisk(DiskFault):
+    """The disk takes few requests a second."""
+
+    unit = "requests"
+
+    def prepare(self, lab: Lab, fault: FaultRecord, others: Sequence[FaultRecord]) -> FaultRecord:
+        """Refuse what the kernel can't do."""
+        for disk in _disks(lab, fault):
+            if fault.options.milliseconds > throttle.MAX_MILLISECONDS:
+                raise FaultError(f"--milliseconds: at most {throttle.MAX_MILLISECONDS} for the disk of {disk.node}; --program allows more")
+            if throttle.group_of(disk) is None:
+                raise FaultError(f"slowing the disk of {disk.node} needs the cgroup controller io or blkio; --program works without")
+        return super().prepare(lab, fault, others)
+
+    def adjust(self, lab: Lab, disk: Disk, faults: Sequence[FaultRecord]) -> None:
+        """The slowest holds."""
+        throttle.limit(disk, max((fault.options.milliseconds for fault in faults), default=0))
+
+    def count(self, disk: Disk) -> int:
+        """Return the requests that the disk has served."""
+        return throttle.requests(disk)
 
 
-def heal(lab: Lab, kind: str, node: str) -> None:
-    """End the tracers of one kind of a node."""
-    members = cgroups.members(lab.layout.cgroup, node)
-    ours = {tracer for tracer in {_tracer(Path(f"/proc/{pid}")) for pid in members} if _title(tracer) == TITLE.format(kind)}
-    for tracer in ours:
-        end_tracer(tracer)
+class PowerCut(Kill):
+    """`kill` for tests that depend on the loss of unsynced data."""
+
+    def prepare(self, lab: Lab, fault: FaultRecord, others: Sequence[FaultRecord]) -> FaultRecord:
+        """Refuse nodes that would lose nothing."""
+        for node in _traced_nodes(lab, fault):
+            if lab.plan(node).node.roles:
+                raise FaultError(f"{node} has no disk, so it would lose no data: {GIVE_A_DISK}, or use `kill`")
+        return super().prepare(lab, fault, others)
 
 
-def end_tracer(tracer: int | None) -> None:
-    """End strace and wait until it is gone. Raises LabTimeout.
-
-    At SIGTERM it stops and detaches one tracee after the other, and waits for ever for a parent in vfork(2) whose child it has not resumed;
-    Go starts all programs so. SIGKILL has the kernel detach all, but would lose a signal that strace is passing on. Source: ptrace(2).
-    """
-    send(tracer, signal.SIGTERM)
-    end = time.monotonic() + DETACH_SECONDS
-    wait_until(lambda: not _title(tracer) or time.monotonic() > end, "strace has not ended")
-    if _title(tracer):
-        send(tracer, signal.SIGKILL)
-    # Its command line is empty before the kernel has detached its tracees; it is a zombie only after that.
-    wait_until(lambda: _tracer(Path(f"/proc/{tracer}")) is None, "strace has not ended")
+KINDS: dict[str, Kind] = {"disk-full": FullDisk(), "io-error": FailedDisk(), "slow-disk": SlowDisk(), "power-cut": PowerCut()}
 
 
-def _trace(lab: Lab, kind: str, node: str, part: str, calls: str, change: str) -> None:
-    strace = shutil.which("strace")
-    if strace is None:
-        raise FaultError(f"strace is not installed, and {kind} needs it: apt-get install strace")
-    require_running(lab, node)
-    paths = components.files(lab, node, part) if part in components.FILES else []
-    program = "agent" if paths else part
-    pids = [process_of(lab, node, program)] if program else cgroups.members(lab.layout.cgroup, f"{node}/{cgroups.SYSTEM}")
-    if any(_tracer(Path(f"/proc/{pid}")) for pid in pids):
-        raise FaultError(f"{program or 'a program'} of {node} is traced already: a node has one fault of its disk at a time")
-    log = lab.plan(node).root / "logs" / "fault.log"
-    options = ["-f", "-qq", "-o", "/dev/null", "-e", "signal=none", "-e", f"trace={calls}", "-e", f"inject={calls}:{change}"]
-    with log.open("wb") as said:
-        command = [TITLE.format(kind), *options, *(f"--trace-path={path}" for path in paths), *(f"--attach={pid}" for pid in pids)]
-        tracer = subprocess.Popen(command, executable=strace, stdin=subprocess.DEVNULL, stdout=said, stderr=said, start_new_session=True)
-    wait_until(lambda: tracer.poll() is not None or all(map(_is_traced, pids)), f"strace has not attached to {node}")
-    if tracer.returncode is not None:
-        raise LabError(f"strace can't trace {node}: {log.read_text().strip()}")
+def _part(fault: FaultRecord) -> str:
+    return fault.options.program or fault.options.component
 
 
-def _is_traced(pid: int) -> bool:
-    """Whether all threads of a process are traced, or it has ended."""
-    return all(_tracer(thread) != 0 for thread in Path(f"/proc/{pid}/task").glob("*"))
+def _disks(lab: Lab, fault: FaultRecord) -> list[Disk]:
+    return [Disk(lab.layout, node) for node in fault.nodes if lab.plan(node).node.disk and not _part(fault)]
 
 
-def _tracer(process: Path) -> int | None:
-    """Return the tracer of a process or thread, 0 for none; None if it has ended. Source: proc(5), status."""
-    try:
-        status = (process / "status").read_text()
-    except OSError:
-        return None
-    found = re.search(r"^TracerPid:\s+(\d+)", status, re.MULTILINE)
-    return int(found[1]) if found and "\nState:\tZ" not in status else None
+def _traced_nodes(lab: Lab, fault: FaultRecord) -> list[str]:
+    return [node for node in fault.nodes if _part(fault) or not lab.plan(node).node.disk]
 
 
-def _title(pid: int | None) -> str:
-    return command_line(pid).partition(b"\0")[0].decode(errors="replace")
+def _alike(fault: FaultRecord, others: Sequence[FaultRecord], disk: Disk) -> list[FaultRecord]:
+    return [other for other in others if other.kind == fault.kind and not _part(other) and _has_kept_power(other, disk.node)]
+
+
+def _has_kept_power(fault: FaultRecord, node: str) -> bool:
+    return node in fault.boots and bool(node_processes.pid_with(fault.boots[node]))
+
+
+def _reboot(lab: Lab, node: str) -> None:
+    asyncio.run(lab_lifecycle.power_off(lab, node))
+    asyncio.run(lab_lifecycle.power_on(lab, node))
+
+
+__getattr__ = names_moved_to("moorings_labs.faults.disk_tracers")

@@ -10,7 +10,7 @@ from moorings_labs.host import cgroups
 from moorings_labs.lab import Lab
 from moorings_labs.topology.derivation import port_name
 
-from . import clocks, components, disks, processes, unix_sockets
+from . import clocks, components, disk_tracers, processes, unix_sockets
 
 DISK_KINDS = ("disk-full", "io-error", "slow-disk")
 KINDS = ("memory", "freeze", "partition", "loss", *DISK_KINDS, "clock", "kill")
@@ -29,7 +29,7 @@ def heal(lab: Lab, node: str, kinds: Collection[str]) -> None:
     if "partition" in kinds:
         unix_sockets.heal(lab, node)
     for kind in set(DISK_KINDS).intersection(kinds):
-        disks.heal(lab, kind, node)
+        disk_tracers.heal(lab, kind, node)
     if "clock" in kinds:
         clocks.heal(lab, node)
 

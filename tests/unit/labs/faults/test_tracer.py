@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from moorings_labs.faults import disks
+from moorings_labs.faults import disk_tracers
 from moorings_labs.faults.processes import wait_until
 
 SPAWN = """
@@ -28,13 +28,13 @@ def test_a_tracer_ends_while_its_tracee_is_in_vfork(tmp_path):
             subprocess.Popen(["strace", "-f", "-qq", "-o", "/dev/null", f"--attach={tracee.pid}"]),
             Path(f"/proc/{tracee.pid}"),
         )
-        wait_until(lambda: disks._tracer(process), "strace has not attached")
+        wait_until(lambda: disk_tracers._tracer(process), "strace has not attached")
         tracee.stdin.write(b"\n")
         tracee.stdin.close()
         wait_until((process / f"task/{tracee.pid}/children").read_text, "no child")
         try:
-            disks.end_tracer(tracer.pid)
-            assert disks._tracer(process) == 0
+            disk_tracers.end_tracer(tracer.pid)
+            assert disk_tracers._tracer(process) == 0
         finally:
             fifo.write_bytes(b"")
             tracer.wait(10)
