@@ -20,7 +20,7 @@ from . import matrix
 from .cells import CELLS, SPLIT, Cell
 from .split_control_plane import SplitControlPlane
 from .trial import Trials
-from .workloads import CLUSTER
+from .workloads import CLUSTER_WITH_DISKS
 
 LOGS = Path(__file__).parents[2] / "build" / "faults"
 
@@ -50,7 +50,7 @@ def main() -> None:
 def _lab() -> Iterator[Cluster]:
     name = f"faults{os.getpid()}"
     with tempfile.NamedTemporaryFile("w", suffix=".yaml") as file:
-        print(CLUSTER, file=file, flush=True)
+        print(CLUSTER_WITH_DISKS, file=file, flush=True)
         watchdog = pytest_plugin.make(name, Path(file.name))
     try:
         yield Cluster(name)

@@ -70,6 +70,7 @@ def _of_component(component: str, shows: dict[str, str]) -> list[Cell]:
 DISK_ERRORS = {"disk-full": "No space left on device", "io-error": "Input/output error", "slow-disk": ""}
 CELLS = [
     *_of_program("server"),
+    *(Cell("server", f"whole-{kind}", kind) for kind in ("kill", *DISK_ERRORS)),
     *_clocks("server"),
     *(Cell("server", kind, kind) for kind in ("partition", "loss", "memory")),
     Cell("server", "truncate", "truncate", {"program": "server", "file": "server/store/moorings.db"}, reported="restore it from a backup"),
@@ -88,7 +89,9 @@ CELLS = [
     Cell("link", "partition", "partition", {"peer": "node-3"}, serves=False),
     Cell("link", "one-way", "partition", {"peer": "node-3", "one_way": True}, serves=False),
     Cell("link", "loss", "loss", {"peer": "node-3"}, serves=False),
-    *(Cell("node", kind, kind, serves=False) for kind in ("freeze", "partition", "loss", "disk-full", "io-error", "slow-disk")),
-    *(Cell("node", kind, kind, serves=False, keeps=False) for kind in ("kill", "memory")),
+    *(Cell("node", kind, kind, serves=False) for kind in ("freeze", "partition", "loss", "disk-full", "slow-disk")),
+    Cell("node", "io-error", "io-error", serves=False, keeps=False),
+    Cell("node", "kill", "kill", serves=False, keeps=False),
+    Cell("node", "memory", "memory", {"system": True}, serves=False, keeps=False),
     *(Cell(part, kind, kind) for part in SPLIT for kind in ("kill", "freeze", "partition", "loss")),
 ]

@@ -16,7 +16,7 @@ from tests.e2e.lab.pods_support import Room, room
 
 from . import audit, truncations, workloads
 from .api_clients import ApiClients
-from .cells import VICTIM, Cell
+from .cells import DISK_ERRORS, VICTIM, Cell
 
 FAULT_SECONDS = 6.0
 """Longer than the grace period of nodes and the toleration of pods in the profile fast"""
@@ -59,10 +59,12 @@ class Trials:
                 (truncations.cut_and_put_back if cell.reported else truncations.cut_and_start_anew)(self._lab, cell, submit_more)
                 return
             logged = {log: log.stat().st_size for log in logs}
-            with self._lab.fault(cell.kind, cell.node, **cell.options):
+            with self._lab.fault(cell.kind, cell.node, **cell.options) as fault:
                 submit_more()
                 time.sleep(0 if cell.kind in ("kill", "truncate", "flush") and cell.keeps else FAULT_SECONDS)  # the fault's duration
                 self._lab.wait_for(f"a log has {cell.shows!r}", partial(_has_logged, logged, cell.shows))
+                if cell.kind in DISK_ERRORS:
+                    self._lab.wait_for("the fault has hit", lambda: fault.hits)
 
         logs = [places.layout(self._lab).node_root(VICTIM) / f"logs/{program}.log" for program in ("agent", "containerd")]
         agent = places.agent_pid(self._lab, VICTIM)
