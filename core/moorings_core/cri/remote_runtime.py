@@ -38,7 +38,7 @@ from moorings_core.ports.runtime import (
 )
 from moorings_core.protos import cri_pb2 as cri
 
-from . import containerd_settings, exec_stdin, image_mounts, orphaned_sandboxes, registry_mirrors, shared_shim
+from . import cni_cache, containerd_settings, exec_stdin, image_mounts, orphaned_sandboxes, registry_mirrors, shared_shim
 from .messages import (
     cni_directories,
     cni_network,
@@ -155,17 +155,26 @@ class CriRuntime:
     async def stop_sandbox(self, sandbox: str) -> None:
         """Stop a sandbox."""
         request = cri.StopPodSandboxRequest(pod_sandbox_id=sandbox)
-        await self._call("StopPodSandbox", request, cri.StopPodSandboxResponse, gone=True, timeout=SANDBOX_SECONDS)
+        await self._tear_down(sandbox, "StopPodSandbox", request, cri.StopPodSandboxResponse)
 
     async def remove_sandbox(self, sandbox: str) -> None:
         """Remove a sandbox. Raises RuntimeFailure, also where containerd has lost sight of a process of it: the next call will do."""
         request = cri.RemovePodSandboxRequest(pod_sandbox_id=sandbox)
         try:
-            await self._call("RemovePodSandbox", request, cri.RemovePodSandboxResponse, gone=True, timeout=SANDBOX_SECONDS)
+            await self._tear_down(sandbox, "RemovePodSandbox", request, cri.RemovePodSandboxResponse)
         except RuntimeFailure as error:
             if orphaned_sandboxes.LOST_TASK in str(error):
                 await self._end_lost_task(sandbox, str(error))
             raise
+
+    async def _tear_down(self, sandbox: str, method: str, request: Message, response: type[Message]) -> None:
+        try:
+            await self._call(method, request, response, gone=True, timeout=SANDBOX_SECONDS)
+        except RuntimeFailure as error:
+            if cni_cache.UNREADABLE not in str(error) or not await asyncio.to_thread(cni_cache.remove_damaged, sandbox):
+                raise
+            log.warning("damaged CNI result removed", sandbox=sandbox)
+            await self._call(method, request, response, gone=True, timeout=SANDBOX_SECONDS)
 
     async def _end_lost_task(self, sandbox: str, message: str) -> None:
         if await self._has_shared_shims():
