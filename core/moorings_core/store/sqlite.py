@@ -213,7 +213,7 @@ class SqliteStore:
             with self._connections.connected() as connection:
                 yield connection
         except sqlite3.Error as error:
-            if getattr(error, "sqlite_errorcode", 0) & 0xFF in DAMAGED:
+            if getattr(error, "sqlite_errorcode", 0) & 0xFF in DAMAGED and not self._connections.is_disk_failing():
                 raise CorruptStore(f"{self._path} is damaged: {error}; restore it from a backup") from error
             cause = self._connections.reason(error)
             advice = f"; make room on the file system of {self._path.parent} and try again, nothing is lost" if cause == FULL else ""

@@ -9,6 +9,7 @@ Source: sqlite.org/vfs.html, sqlite.org/walformat.html, os_unix.c.
 
 from __future__ import annotations
 
+import errno
 import os
 import sqlite3
 import threading
@@ -16,11 +17,14 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from moorings_core.atomic_files import sync_directory
+
 BUSY_SECONDS = 30.0
 INDEX_IN_FILE, INDEX_IN_MEMORY = "", "?vfs=unix-excl"
 NO_INDEX = (sqlite3.SQLITE_IOERR_SHMOPEN, sqlite3.SQLITE_IOERR_SHMSIZE, sqlite3.SQLITE_IOERR_SHMMAP)
 FULL = "database or disk is full"
 """SQLite's words for SQLITE_FULL"""
+FAILING = "disk I/O error"
 AMBIGUOUS = (sqlite3.SQLITE_IOERR, sqlite3.SQLITE_CANTOPEN)
 """What it also answers where it can't make or extend one of its files"""
 
@@ -70,9 +74,22 @@ class SqliteConnections:
             self.close(connection)
 
     def reason(self, error: Exception) -> str:
-        """Return why an operation failed: a full disk is called so, whatever SQLite says."""
+        """Return why an operation failed: a full or failing disk is called so, whatever SQLite says."""
+        if getattr(error, "sqlite_errorcode", 0) & 0xFF == sqlite3.SQLITE_CORRUPT and self.is_disk_failing():
+            return FAILING
         ambiguous = getattr(error, "sqlite_errorcode", 0) & 0xFF in AMBIGUOUS
         return FULL if ambiguous and _is_full(self._path.parent) else str(error)
+
+    def is_disk_failing(self) -> bool:
+        """SQLite calls a file malformed when reading it gives EIO (os_unix.c, SQLITE_IOERR_CORRUPTFS).
+
+        The directory is asked: closing a descriptor of the file would drop SQLite's locks.
+        """
+        try:
+            sync_directory(self._path.parent)
+        except OSError as error:
+            return error.errno in (errno.EIO, errno.EROFS)
+        return False
 
     def _connect(self) -> sqlite3.Connection:
         connection = sqlite3.connect(

@@ -100,7 +100,8 @@ def test_a_power_cut_keeps_what_was_synced_and_loses_the_rest(lab, pods):
         "writer", each_place % "echo kept > synced; touch unsynced; sync synced unsynced ." + "; " + each_place % "echo lost > unsynced"
     )
     with lab.fault("power-cut", "node-1"):
-        assert len([item for item in leak_check.read() if (item.kind, item.lab) == ("loop", places.layout(lab).id)]) == 2
+        devices = [Path(item.name).name for item in leak_check.read() if (item.kind, item.lab) == ("loop", places.layout(lab).id)]
+        assert sorted(devices) == ["btrfs.img", "disk.img", "disk.img"], "only the other node's pool is left"
     wait_for_results(lab, "written")
     assert lab.wait_for("exec", lambda: pods.sh("writer", each_place % "cat synced unsynced")).split() == ["kept"] * 4
 
@@ -141,6 +142,14 @@ def test_a_failed_disk_reaches_the_pod(lab, pods, tmp_path):
         assert (tmp_path / "nodes/node-1/agent.log").read_text()
     assert fault.hits >= len(PLACES)
     wait_for_results(lab, "written")
+
+
+def test_the_store_does_not_take_a_failed_disk_for_a_damaged_file(lab):
+    lab.kubectl("create", "configmap", "before")
+    with lab.fault("io-error", "server"):
+        for _ in range(3):  # the first failure empties SQLite's cache
+            assert "disk I/O error" in lab.kubectl("create", "configmap", "during", check=False).stderr
+    assert lab.get("configmap", "before")
 
 
 def test_without_a_disk_no_fault_pretends_to_reach_pods(lab, pods):
