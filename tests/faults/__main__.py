@@ -30,6 +30,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="python -m tests.faults", description=__doc__)
     parser.add_argument("words", nargs="*")
     parser.add_argument("--part", type=Part.parse, default=Part(), metavar="I/N", help="run one of N parts of the cells")
+    parser.add_argument("--rate", type=int, default=50, help="requests a second to the standing pods; fewer for a busy machine")
     options = parser.parse_args()
     left = options.part.of([cell for cell in CELLS if not options.words or any(word in cell.name for word in options.words)])
     if not left:
@@ -38,7 +39,7 @@ def main() -> None:
     while left:
         is_split = left[0].target in SPLIT
         with _lab() as lab, SplitControlPlane(lab) if is_split else nullcontext() as split:
-            trials, passed = Trials(lab), True
+            trials, passed = Trials(lab, options.rate), True
             while left and passed and (left[0].target in SPLIT) == is_split:
                 cell = left.pop(0)
                 passed = results[cell.name] = _run(lab, trials, cell, split)
@@ -64,9 +65,9 @@ def _run(lab: Cluster, trials: Trials, cell: Cell, split: SplitControlPlane | No
     except (AssertionError, MooringsError) as error:
         directory = LOGS / f"{cell.name.replace(':', '-')}-{os.getpid()}"
         lab.moorings("export", "logs", str(directory), check=False)
-        print(f"{cell.name:22}FAILED, logs in {directory}: {error}", flush=True)
+        print(f"{cell.name:24}FAILED, logs in {directory}: {error}", flush=True)
         return False
-    print(f"{cell.name:22}{found}", flush=True)
+    print(f"{cell.name:24}{found}", flush=True)
     return True
 
 
