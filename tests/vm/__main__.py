@@ -1,8 +1,9 @@
-"""`python -m tests.vm [ipvs | node | quick | install | eviction | swaps | COMMAND ...]`: run tests or a command in the machine.
+"""`python -m tests.vm [ipvs | node | quick | install | eviction | swaps | links | COMMAND ...]`: run tests or a command in the machine.
 
 ipvs: every test of the IPVS proxy, as in CI; quick: a few of them. node: NFS, I/O limits and systemd's cgroups. The default is ipvs
 and node. install: server and agent under systemd, which takes a boot's whole time.
 eviction: a lab whose node runs out of memory and process ids, and the memory limits of pods, on cgroup v2.
+links: rate, delay and loss by netem, in namespaces without a cluster.
 swaps: network swaps in a lab with the IPVS proxy.
 """
 
@@ -43,6 +44,8 @@ def main() -> None:
     words = sys.argv[1:]
     chosen = {"": f"{IPVS} or {NODE}", "ipvs": IPVS, "node": NODE, "quick": QUICK, "install": "systemd and installed"}.get(" ".join(words))
     command = words if chosen is None else [*PYTEST, "-k", chosen, *PLACES]
+    if words == ["links"]:
+        command = [*PYTEST, "-vv", "--tb=short", "tests/netns/test_link_shaping.py"]
     memory = 1024
     if lab_tests := LABS.get(" ".join(words)):
         command = [*WITH_CGROUP_V2, *PYTEST, *lab_tests]
