@@ -12,7 +12,7 @@ from moorings_core.ports.simulation import CUT_OFF
 from . import layout as layouts
 from .disks import mounting
 from .layout import Layout, State
-from .node import node_overrides, node_processes
+from .node import etcd_member, node_overrides, node_processes
 from .node.node_files import NodePlan
 from .topology import peering
 from .topology.derivation import derive
@@ -62,8 +62,19 @@ class Lab:
         address = addresses[name]
         six = self.layout.address6(address) if has_ipv6(self.config) else ""
         advertise = six if ":" in self.config.services.cidrs[0] else address
+        servers = {server: addresses[server] for server in self.servers}
         return NodePlan(
-            self.layout, found, address, addresses[self.server], six, advertise, self.config.lab.is_crowded, mounts=self.config.lab.mounts
+            self.layout,
+            found,
+            address,
+            addresses[self.server],
+            six,
+            advertise,
+            self.config.lab.is_crowded,
+            mounts=self.config.lab.mounts,
+            servers=servers,
+            server_port=self.config.server.port,
+            runs_etcd=name in servers and etcd_member.is_wanted(self.config),
         )
 
     @property
@@ -79,8 +90,13 @@ class Lab:
 
     @property
     def server(self) -> str:
-        """The name of the server's node."""
-        return next(n.name for n in self.config.lab.nodes if "server" in n.roles)
+        """The name of the first server's node."""
+        return self.servers[0]
+
+    @property
+    def servers(self) -> tuple[str, ...]:
+        """The names of the servers' nodes."""
+        return self.config.lab.servers
 
 
 def has_ipv6(config: ClusterConfig) -> bool:
@@ -104,8 +120,16 @@ def no_such_lab(name: str) -> NoSuchLab:
     return NoSuchLab(f"there is no lab {name!r}; labs here: {known}")
 
 
+def has_quorum(lab: Lab) -> bool:
+    """Whether enough servers are powered on for the API to answer."""
+    running = sum(bool(node_processes.pid_of(lab.layout, server)) for server in lab.servers)
+    return running > (len(lab.servers) // 2 if etcd_member.is_wanted(lab.config) else 0)
+
+
 def need_server(lab: Lab) -> None:
-    """Raise LabError where the lab's server is powered off, instead of waiting for a timeout of the API."""
-    if not node_processes.pid_of(lab.layout, lab.server):
-        again = f"`moorings node start {lab.state.name}/{lab.server}`, or `moorings up {lab.state.name}` for all nodes"
-        raise LabError(f"the server of lab {lab.state.name} is off: {again}")
+    """Raise LabError where too few servers are powered on, instead of waiting for a timeout of the API."""
+    if not has_quorum(lab):
+        name = lab.state.name
+        server = next((server for server in lab.servers if not node_processes.pid_of(lab.layout, server)), lab.server)
+        problem = f"the server of lab {name} is off" if len(lab.servers) == 1 else f"most servers of lab {name} are off"
+        raise LabError(f"{problem}: `moorings node start {name}/{server}`, or `moorings up {name}` for all nodes")

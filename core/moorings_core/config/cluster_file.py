@@ -164,6 +164,8 @@ def _cluster(cursor: Cursor) -> ClusterConfig:
     if "lab" in fields:
         topology_checks.check(config, fields["lab"])
     _check_names([n.name for n in config.lab.nodes] + [n for each in config.lab.simulated for n in each.names], fields.get("lab"))
+    if len(config.lab.servers) > 1 and config.server.store.backend in ("sqlite", "memory"):
+        raise cursor.at("lab.nodes").fail("several servers need a store that they share: set `server: {store: {backend: etcd}}`")
     if "lab" in fields and "podSecurity" not in (fields["server"].fields() if "server" in fields else {}):
         config = replace(config, server=replace(config.server, pod_security=OPEN))
     if "lab" in fields:
@@ -247,8 +249,12 @@ def _lab_nodes(cursor: Cursor) -> dict[str, Any]:
         else:
             nodes += _numbered(group, numbers)
     servers = sum("server" in node.roles for node in nodes)
-    if servers > 1 or not (nodes or simulated) or (not servers and any(node.name == DEFAULT_NODES[0].name for node in nodes)):
-        raise cursor.fail("expected exactly one node with the role server")
+    if (
+        servers not in (0, 1, 3, 5)
+        or not (nodes or simulated)
+        or (not servers and any(node.name == DEFAULT_NODES[0].name for node in nodes))
+    ):
+        raise cursor.fail("expected exactly one node with the role server, or 3 or 5 on etcd")
     if sum(group.count for group in simulated) > simulation_section.MOST_NODES:
         raise cursor.fail(f"expected at most {simulation_section.MOST_NODES} simulated nodes")
     return {"nodes": tuple(nodes) if servers else (DEFAULT_NODES[0], *nodes), "simulated": tuple(simulated)}

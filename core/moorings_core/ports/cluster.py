@@ -317,6 +317,11 @@ class LabConfig:
     mounts: tuple[LabMount, ...] = ()
 
     @property
+    def servers(self) -> tuple[str, ...]:
+        """The names of the nodes with the role server."""
+        return tuple(node.name for node in self.nodes if "server" in node.roles)
+
+    @property
     def crowd(self) -> int:
         """How many real nodes share the machine; 1 outside of labs."""
         return max(sum("node" in each.roles for each in self.nodes), 1)

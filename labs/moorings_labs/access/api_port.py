@@ -1,7 +1,7 @@
-"""A port of the machine's loopback that leads to a lab's API, for users with an HTTP proxy.
+"""A port of the machine's loopback that leads to a lab's API, for users with an HTTP proxy and for labs with several servers.
 
 kubectl sends every other address to HTTPS_PROXY, and a kubeconfig can't turn that off. Source: golang.org/x/net/http/httpproxy, useProxy.
-The port costs a relay and is useless inside nodes, so a lab has it only where a proxy is set, or where sudo may hide one.
+The port costs a relay and is useless inside nodes, so other labs have it only where a proxy is set, or where sudo may hide one.
 """
 
 from __future__ import annotations
@@ -24,15 +24,15 @@ LOOPBACK = "127.0.0.1"
 
 
 def reserve(lab: Lab) -> None:
-    """Give a lab a port if it needs one, or another if a program has taken it. Behind a proxy, the lab's own kubeconfig gets it, too."""
+    """Give a lab a port if it needs one, or another if a program has taken it. The lab's own kubeconfig gets it where it must."""
     layout = lab.layout
-    behind_proxy = http_proxy.is_set(os.environ)
-    needs_first = not _number(layout) and (behind_proxy or "SUDO_UID" in os.environ)
+    is_required = http_proxy.is_set(os.environ) or len(lab.servers) > 1
+    needs_first = not _number(layout) and (is_required or "SUDO_UID" in os.environ)
     if needs_first or _is_taken(lab):
         with socket.create_server((LOOPBACK, 0)) as probe:
             atomic_files.write(_file(layout), b"%d" % probe.getsockname()[1])
     text = layout.kubeconfig.read_text()
-    if (behind_proxy or f"server: https://{LOOPBACK}:" in text) and text != kubeconfig(layout):
+    if (is_required or f"server: https://{LOOPBACK}:" in text) and text != kubeconfig(layout):
         atomic_files.write(layout.kubeconfig, kubeconfig(layout).encode())
 
 

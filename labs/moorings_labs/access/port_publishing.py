@@ -65,15 +65,17 @@ def check(ports: list[PublishedPort], names: Sequence[str]) -> list[PublishedPor
     return ports
 
 
-def plan(ports: Iterable[PublishedPort], configured: Sequence[LabNode], state: State) -> str:
-    """Return the forwarder's configuration."""
+def plan(ports: Iterable[PublishedPort], configured: Sequence[LabNode], state: State, api: Sequence[PublishedPort] = ()) -> str:
+    """Return the forwarder's configuration. api: those of the ports that lead to whichever server is ready."""
     addresses = dict(state.nodes)
     any_node = [addresses[node.name] for node in configured if "node" in node.roles and node.name in addresses]
+    servers = [addresses[node.name] for node in configured if "server" in node.roles and node.name in addresses]
     entries = []
     for port in ports:
         targets = [addresses[port.node]] if port.node else any_node
-        leads = [[address, port.node_port] for address in targets]
-        entries.append({"protocol": port.protocol, "ip": port.host_ip, "port": port.host_port, "targets": leads})
+        probe = {"probe": "/readyz"} if port in api and len(servers) > 1 else {}
+        leads = [[address, port.node_port] for address in (servers if probe else targets)]
+        entries.append({"protocol": port.protocol, "ip": port.host_ip, "port": port.host_port, "targets": leads, **probe})
     return json.dumps(entries, indent=1)
 
 
@@ -117,7 +119,8 @@ def publish(layout: Layout, text: str) -> None:
     if running:
         os.kill(running, signal.SIGHUP)
     else:
-        node_processes.start_beside_nodes(layout, FORWARDER, [sys.executable, "-I", "-S", str(PROGRAM), str(_file(layout))])
+        command = [sys.executable, "-I", "-S", str(PROGRAM), str(_file(layout))]
+        node_processes.start_beside_nodes(layout, FORWARDER, command, first=True)  # it may carry the API, and busy servers would starve it
     end = time.monotonic() + OPEN_SECONDS
     while (done := _done(layout)).get("text") != text:
         if time.monotonic() > end or not node_processes.pid_of(layout, FORWARDER):

@@ -25,6 +25,7 @@ from moorings_core.kernel import filesystems, packet_filter
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.parameters import Declaration
 from moorings_labs import layout
+from moorings_labs.links import shaper
 
 from . import busybox, host_packages, kubectl_program, snapshotter
 
@@ -34,7 +35,7 @@ CAPABILITY = {"CAP_NET_ADMIN": 12, "CAP_SYS_ADMIN": 21, "CAP_SYS_RESOURCE": 24}
 INOTIFY_EACH, NODES = 4, 4
 PROBE_SECONDS = 10.0
 FAKETIME_PLACES = ("lib/*/faketime", "lib*/faketime", "local/lib/faketime")
-FOUND_BEYOND_PATH = ("haproxy", "bird", "slirp4netns")
+FOUND_BEYOND_PATH = ("haproxy", "bird", "etcd", "slirp4netns")
 PACKAGES = {"ip": "iproute2", "nft": "nftables"}
 """Debian's packages of the programs that probe the kernel"""
 
@@ -206,6 +207,13 @@ def _libpcap() -> str:
     return "" if packet_filter.is_available() else "libpcap is not installed"
 
 
+def _shaping() -> str:
+    try:
+        return shaper.missing()
+    except PermissionError:
+        return "only root can check this: try sudo"
+
+
 def _inotify() -> str:
     limit = int(Path("/proc/sys/fs/inotify/max_user_instances").read_text())
     return "" if limit >= INOTIFY_EACH * NODES else f"fs.inotify.max_user_instances is {limit}"
@@ -266,6 +274,8 @@ OPTIONAL = (
     Check("tun", partial(_path, "/dev/net/tun"), "open labs: registries, DNS and the LAN"),
     _program_check("haproxy", "haproxy", "gateway backend haproxy: Ingress and the Gateway API"),
     _program_check("bird", "bird2", "BGP for pods and load balancers"),
+    _program_check("etcd", "etcd-server", "labs with several servers"),
+    Check("link shaping", _shaping, "rate, delay and loss on links", packages=partial(_package_if_missing, "iptables", "iptables")),
     Check("tzdata", partial(_path, "/usr/share/zoneinfo/Etc/UTC"), "time zones of CronJobs", packages=lambda: ["tzdata"]),
     _program_check("strace", "strace", "faults disk-full, io-error and slow-disk"),
     Check("libfaketime", _faketime, "fault clock", packages=lambda: ["libfaketime"]),

@@ -10,7 +10,9 @@ FEDORA_NAMES = {
     "bird2": "bird",
     "busybox-static": "busybox",
     "conntrack": "conntrack-tools",
+    "etcd-server": "etcd",
     "iproute2": "iproute",
+    "iptables": "iptables-nft",
     "libpcap0.8": "libpcap",
     "libvirt-dev": "libvirt-devel",
     "mount": "util-linux",
@@ -19,7 +21,7 @@ FEDORA_NAMES = {
     "python3-dev": "python3-devel",
 }
 """By Debian's name, where they differ"""
-DEBIAN_SERVICES = {"bird2": "bird", "containerd": "containerd", "haproxy": "haproxy"}
+DEBIAN_SERVICES = {"bird2": "bird", "containerd": "containerd", "etcd-server": "etcd", "haproxy": "haproxy"}
 """Packages that start a service, which labs do not use: nodes run their own processes"""
 
 

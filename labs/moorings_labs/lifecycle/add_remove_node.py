@@ -75,6 +75,8 @@ async def remove(name: str, node: str, timeout: float, *, force: bool = False, d
     with locked(name):
         lab = find_lab(name)
         plan = lab.plan(node)
+        if plan.is_server and len(lab.servers) > 1:
+            raise LabError(f"the servers of lab {name} are fixed: `moorings node poweroff {name}/{node}` switches one off")
         if plan.is_server:
             raise LabError(f"{node} is the server of lab {name}: without it there is no lab (`moorings down {name}`)")
         if plan.is_node and len([n for n in lab.config.lab.nodes if "node" in n.roles]) == 1 and not force:

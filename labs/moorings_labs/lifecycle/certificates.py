@@ -7,18 +7,21 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from moorings_core import atomic_files
-from moorings_core.pki.authority import KUBELET_CLIENT, Authority
+from moorings_core.pki.authority import CA_DAYS, KUBELET_CLIENT, Authority
 from moorings_core.pki.kubeconfig import embedded_certificate, kubeconfig
 from moorings_core.pki.node_credentials import NodeCredentials
 from moorings_core.pki.validity import validity
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_labs.layout import Layout, State
+from moorings_labs.node import etcd_member
+
+SHARED_KEYS = ("sa.key", "encryption.json", "front-proxy/ca.crt", "front-proxy/ca.key")
 
 
 def make(layout: Layout, state: State, config: ClusterConfig) -> None:
     """Create what is missing: the CA, the certificates of the server and of every node, the administrator's kubeconfig."""
     authority = Authority.load_or_create(layout.pki, config.name)
-    servers = {n.name for n in config.lab.nodes if "server" in n.roles}
+    servers = config.lab.servers
     url = f"https://{next(a for n, a in state.nodes if n in servers)}:{config.server.port}"
     now = datetime.now(UTC)
     for name, address in state.nodes:
@@ -27,9 +30,35 @@ def make(layout: Layout, state: State, config: ClusterConfig) -> None:
             credentials.issue(authority, state.name, url, name, [address, layout.address6(address)])
         if name in servers:
             _server(layout, authority, name, address, config)
+            if etcd_member.is_wanted(config):
+                _member(layout, name, address)
+    if len(servers) > 1:
+        _share_keys(*(layout.node_root(name) / "server" / "pki" for name in servers))
     if not layout.kubeconfig.exists() or _is_due(layout.kubeconfig, now):
         admin = authority.issue("admin", organizations=["system:masters"])
         atomic_files.write(layout.kubeconfig, kubeconfig(state.name, url, authority.cert_pem, "admin", admin))
+
+
+def _member(layout: Layout, name: str, address: str) -> None:
+    pki = etcd_member.pki(layout, name)
+    if not (pki / "ca.crt").exists():
+        authority = Authority.load_or_create(layout.pki / ".etcd", "etcd")  # no node has that name
+        authority.issue(name, hosts=[address], days=CA_DAYS).write(pki, "peer")
+        atomic_files.write(pki / "ca.crt", authority.cert_pem)
+
+
+def _share_keys(first: Path, *others: Path) -> None:
+    """Each server would create keys of its own, and could then read neither the others' Secrets nor their tokens."""
+    from moorings_core.pki.encryption_keys import Keyring  # here: most labs have one server
+    from moorings_core.pki.jwt_keys import TokenSigner
+
+    TokenSigner.load_or_create(first / "sa.key", "")
+    Keyring.load_or_create(first / "encryption.json")
+    Authority.load_or_create(first / "front-proxy", "front-proxy")
+    for pki in others:
+        for name in SHARED_KEYS:
+            if not (pki / name).exists():
+                atomic_files.write(pki / name, (first / name).read_bytes())
 
 
 def _is_due(file: Path, now: datetime) -> bool:

@@ -14,8 +14,9 @@ from moorings_core.ports.errors import MooringsError
 from moorings_core.simulated_nodes.stage_loading import load_stages
 from moorings_labs.egress import mode
 from moorings_labs.host import doctor
+from moorings_labs.node import etcd_member
 
-from . import preflight
+from . import lab_needs, preflight
 
 BACKEND_CHECKS = {
     "vxlan": ("vxlan",),
@@ -45,6 +46,10 @@ def _needed_names(config: ClusterConfig) -> Iterator[str]:
         yield "bird"
     if config.lab.simulation.stages:
         yield "stages"
+    if etcd_member.is_wanted(config):
+        yield "etcd"
+    if lab_needs.has_shaped_links(config):
+        yield "link shaping"
     if config.server.backups.scheme == "s3":
         yield "aws"
     for use in uses(config):

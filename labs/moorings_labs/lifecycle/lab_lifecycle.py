@@ -34,7 +34,7 @@ from moorings_labs.egress import settings as egress_settings
 from moorings_labs.egress.mode import is_forced_closed
 from moorings_labs.host import cgroups, leak_check, volume_loops
 from moorings_labs.image import golden_image
-from moorings_labs.lab import Lab, LabError, LabTimeout, find_lab, need_server, no_such_lab
+from moorings_labs.lab import Lab, LabTimeout, find_lab, has_quorum, need_server, no_such_lab
 from moorings_labs.layout import DAEMON, FAULT_KEEPER, Layout
 from moorings_labs.links.shaper import Shaper
 from moorings_labs.networking import network
@@ -42,14 +42,13 @@ from moorings_labs.networking.load_balancer_pool import with_pools
 from moorings_labs.node import bytecode, identity, node_files, node_namespaces, node_overrides, node_processes, written_files
 from moorings_labs.node.node_files import NodePlan
 
-from . import certificates, convergence, name_validation, preflight, removal, routers
+from . import api_readiness, certificates, convergence, lab_needs, name_validation, preflight, removal, routers
 from .lab_status import is_ready
 from .locks import faults_locked, locked, numbering
 from .storage_readiness import poll_seconds, wait_for_storage
 
 POLL_SECONDS = 0.05
-MAX_SERVER_EXITS = 2
-"""Times that a server may exit during start before `up` gives up: a missing prerequisite does not appear by itself"""
+MAX_SERVER_EXITS = api_readiness.MAX_EXITS
 
 
 def check(text: str, source: str) -> ClusterConfig:
@@ -81,6 +80,7 @@ async def up(
     state = layouts.load(name)
     variables = egress_settings.machine_variables(egress_settings.load(layouts.find(name)).variables if state else {})
     way_out = egress.plan(config, variables, open_by_default=state is None or state.open_by_default)
+    lab_needs.require(config)
     if state is None:
         name_validation.check_lab(name)
         port_publishing.probe(
@@ -97,6 +97,7 @@ async def up(
         await asyncio.gather(*(provide_disk(plan) for plan in lab.plans if plan.node.disk))
         starting = [node for node, _ in lab.state.nodes if lab.state.incomplete or not node_processes.pid_of(lab.layout, node)]
         with step("network"):
+            await asyncio.to_thread(Shaper(lab.layout.run).repair)
             await connect(lab, dict(lab.state.nodes), timeout)
             reachability.require_route(lab)
             await egress.apply(lab, way_out, timeout, optional=not config.lab.egress)
@@ -108,7 +109,7 @@ async def up(
         with step("API"):
             api_port.reserve(lab)
             await _publish_api(changed)
-            await _api(lab, timeout)
+            await api_readiness.wait(lab, lab.servers, timeout)
         with step("nodes ready"):
             await ready(lab, {plan.node.name for plan in lab.plans if plan.is_node}, timeout)
         is_new_file = with_pools(text, lab.layout) != lab.layout.cluster_file.read_text() or lab.layout.former_cluster_file.exists()
@@ -143,7 +144,7 @@ async def connect(lab: Lab, nodes: Collection[str], timeout: float) -> None:
 def publish_ports(lab: Lab) -> None:
     """Open the published ports, and close those that are no longer published."""
     ports = [*port_publishing.ports_of_lab(lab.layout, lab.config.lab.nodes), *api_port.published(lab)]
-    port_publishing.publish(lab.layout, port_publishing.plan(ports, lab.config.lab.nodes, lab.state))
+    port_publishing.publish(lab.layout, port_publishing.plan(ports, lab.config.lab.nodes, lab.state, api_port.published(lab)))
 
 
 async def _publish_api(lab: Lab) -> None:
@@ -255,8 +256,11 @@ async def _power_on(lab: Lab, node: str, timeout: float) -> None:
 async def wait_until_started(lab: Lab, node: str, timeout: float) -> None:
     """Wait until the API answers and a node is Ready. Raises LabError, LabTimeout."""
     plan = lab.plan(node)
+    if plan.runs_etcd and not has_quorum(lab):
+        say(f"{node} is on; the API answers once most servers are")
+        return
     need_server(lab)
-    await _api(lab, timeout)
+    await api_readiness.wait(lab, [node] if plan.is_server else [], timeout)
     if plan.is_node:
         await ready(lab, {node}, timeout)
 
@@ -324,29 +328,6 @@ def _prepare(name: str, text: str, config: ClusterConfig, *, unnamed: bool) -> L
 
     require_possible(planned_changes(lab.layout, with_pools(text, lab.layout)), name)
     return lab
-
-
-async def _api(lab: Lab, timeout: float) -> None:
-    """Wait until the server answers. Raises LabTimeout, and LabError at once when the server ends again and again."""
-    client = HttpClient.from_kubeconfig(lab.layout.kubeconfig)
-    ended = node_files.ends(lab.layout, lab.server, "server")
-    try:
-        async with asyncio.timeout(timeout):
-            while True:
-                try:
-                    await client.list(NODES, limit=1)
-                    return
-                except (ApiError, OSError, TimeoutError):
-                    if node_files.ends(lab.layout, lab.server, "server") >= ended + MAX_SERVER_EXITS:
-                        last = node_files.last_lines(lab.layout, lab.server, "server")
-                        raise LabError(f"the server exits during start; its last lines:\n{last}") from None
-                    await asyncio.sleep(POLL_SECONDS)
-    except TimeoutError:
-        await asyncio.to_thread(reachability.require_unfiltered, lab)
-        last = node_files.last_lines(lab.layout, lab.server, "server")
-        raise LabTimeout(f"the server does not answer after {timeout:g}s; its last lines:\n{last}\nNext: moorings logs server") from None
-    finally:
-        await client.close()
 
 
 async def _start_machines(plans: Sequence[NodePlan], prepared: Path) -> None:

@@ -10,12 +10,16 @@ import asyncio
 import json
 import os
 import signal
+import ssl
 import sys
 from typing import Any
 
 Key = tuple[str, str, int]
 Address = tuple[str, int]
 CONNECT_SECONDS, IDLE_SECONDS = 2.0, 90.0
+PROBE_PERIOD = 0.5
+PROBE_SECONDS = 2.0
+PROBES_TO_RESET = 2
 CHUNK, CLIENTS = 1 << 16, 1024
 """Bytes that are read at once; senders of datagrams that are known at a time, for each port"""
 
@@ -48,6 +52,8 @@ class Stream:
     def __init__(self, targets: Targets) -> None:
         self.targets = targets
         self.server: asyncio.Server | None = None
+        self.connections: dict[asyncio.StreamWriter, asyncio.StreamWriter] = {}
+        """The side of the client, by that of the node"""
 
     async def open(self, ip: str, port: int) -> None:
         """Listen. Raises OSError."""
@@ -65,6 +71,7 @@ class Stream:
         except OSError:
             writer.transport.abort()
             return
+        self.connections[far_writer] = writer
         ways = [asyncio.ensure_future(carry(reader, far_writer)), asyncio.ensure_future(carry(far_reader, writer))]
         try:
             await asyncio.gather(*ways)
@@ -74,8 +81,58 @@ class Stream:
             writer.transport.abort()
             far_writer.transport.abort()
         finally:
+            del self.connections[far_writer]
             for way in ways:
                 way.cancel()
+
+
+class ProbedStream(Stream):
+    """A TCP port before HTTPS servers. One that is frozen or has lost its store still takes connections, so each is probed."""
+
+    def __init__(self, targets: Targets, path: str) -> None:
+        super().__init__(targets)
+        self.request = f"GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n".encode()
+        self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        self.tls.check_hostname = False
+        self.tls.verify_mode = ssl.CERT_NONE  # a probe carries no secret, and clients verify the server themselves
+        self.failures = dict.fromkeys(targets.addresses, 1)
+        self.probes: list[asyncio.Task[None]] = []
+
+    async def open(self, ip: str, port: int) -> None:
+        """Listen and probe. Raises OSError."""
+        await super().open(ip, port)
+        self.probes = [asyncio.create_task(self.follow(address)) for address in self.failures]
+
+    def close(self) -> None:
+        """Stop listening and probing."""
+        super().close()
+        for probe in self.probes:
+            probe.cancel()
+
+    async def follow(self, address: Address) -> None:
+        """Keep clients off a server that is not ready while another is. Their watches would wait for ever on one that is off."""
+        while True:
+            self.failures[address] = 0 if await self.is_ready(address) else self.failures[address] + 1
+            self.targets.addresses.sort(key=lambda target: self.failures.get(target) != 0)
+            if self.failures[address] >= PROBES_TO_RESET and 0 in self.failures.values():
+                for far_writer, writer in self.connections.items():
+                    if far_writer.get_extra_info("peername") == address:
+                        writer.transport.abort()
+                        far_writer.transport.abort()
+            await asyncio.sleep(PROBE_PERIOD)
+
+    async def is_ready(self, address: Address) -> bool:
+        """Whether a server answers the probe with 200."""
+        try:
+            async with asyncio.timeout(PROBE_SECONDS):
+                reader, writer = await asyncio.open_connection(*address, ssl=self.tls)
+                try:
+                    writer.write(self.request)
+                    return (await reader.read(CHUNK)).startswith(b"HTTP/1.1 200")
+                finally:
+                    writer.transport.abort()
+        except OSError:
+            return False
 
 
 async def carry(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -176,16 +233,18 @@ class Client(asyncio.DatagramProtocol):
 
 async def apply(text: str, ports: dict[Key, Stream | Datagrams]) -> dict[str, str]:
     """Open and close ports until they are those of the text; return what could not be opened, and why."""
-    wanted = {(p["protocol"], p["ip"], p["port"]): [(ip, port) for ip, port in p["targets"]] for p in json.loads(text)}
+    wanted = {(p["protocol"], p["ip"], p["port"]): p for p in json.loads(text)}
     for key in ports.keys() - wanted.keys():
         ports.pop(key).close()
     problems: dict[str, str] = {}
-    for key, addresses in wanted.items():
+    for key, entry in wanted.items():
+        addresses = [(ip, port) for ip, port in entry["targets"]]
         if key in ports:
             ports[key].targets.addresses = addresses
             continue
         protocol, ip, port = key
-        opened = (Stream if protocol == "tcp" else Datagrams)(Targets(addresses))
+        targets = Targets(addresses)
+        opened = ProbedStream(targets, entry["probe"]) if "probe" in entry else (Stream if protocol == "tcp" else Datagrams)(targets)
         try:
             await opened.open(ip, port)
             ports[key] = opened

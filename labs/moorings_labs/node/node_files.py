@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import json
 import sys
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 from pathlib import Path
 
 from moorings_core import atomic_files
@@ -15,7 +16,7 @@ from moorings_labs.image import golden_image
 from moorings_labs.layout import Layout
 from moorings_labs.networking import egress_layout
 
-from . import identity, root_plan
+from . import etcd_member, identity, root_plan
 
 PRIVATE = ("/run/containerd", "/var/lib/cni", "/run/cdi")
 """Directories that containerd, its shims and DRA drivers use regardless of their configuration: each node has its own."""
@@ -45,6 +46,10 @@ class NodePlan:
     crowded: bool = False
     """see `LabConfig.is_crowded`"""
     mounts: tuple[LabMount, ...] = ()
+    servers: Mapping[str, str] = field(default_factory=dict)
+    """the addresses of all servers, by node"""
+    server_port: int = 6443
+    runs_etcd: bool = False
 
     @property
     def root(self) -> Path:
@@ -103,6 +108,10 @@ def write_files(plan: NodePlan) -> None:
             cni=(root_plan.CNI_CONFIGURATION, root_plan.CNI_PLUGINS) if has_own_root else None,
         )
         atomic_files.write(plan.root / "containerd.toml", text.encode())
+    if plan.is_node and len(plan.servers) > 1:  # the first server may be lost before the agent has learnt of the others
+        urls = [f"https://{address}:{plan.server_port}" for address in plan.servers.values()]
+        if not (plan.root / "agent/servers.json").exists():
+            atomic_files.write(plan.root / "agent/servers.json", json.dumps(urls).encode())
     config = {
         "hostname": plan.node.name,
         **(_own_root(plan) if has_own_root else _shared_root(plan)),
@@ -149,6 +158,9 @@ def _children(plan: NodePlan) -> list[dict[str, object]]:
     program = [*PYTHON, "-m", "moorings_core.cli"]
     logs, pki = plan.root / "logs", plan.layout.pki
     found: list[dict[str, object]] = []
+    if plan.runs_etcd:
+        member = etcd_member.command(plan.layout, plan.node.name, plan.servers)
+        found.append({"name": "etcd", "command": member, "log": str(logs / "etcd.log"), "nice": FIRST})
     if plan.is_server:
         options = [
             "--config",

@@ -31,11 +31,14 @@ def end_unknown(layout: Layout, node: str) -> list[int]:
     return left
 
 
-def start_beside_nodes(layout: Layout, name: str, command: Sequence[str]) -> None:
-    """Start a process of the lab on the machine, with a directory and a cgroup as if it were a node. name: begins with a dot."""
+def start_beside_nodes(layout: Layout, name: str, command: Sequence[str], *, first: bool = False) -> None:
+    """Start a process of the lab on the machine, with a directory and a cgroup as if it were a node. name: begins with a dot.
+
+    first: it gets as much CPU time as a server.
+    """
     logs = layout.node_root(name) / "logs"
     logs.mkdir(parents=True, exist_ok=True)
-    joined = cgroups.joined(cgroups.make(layout.cgroup, name), command)
+    joined = cgroups.joined(cgroups.make(layout.cgroup, name, first=first), command)
     with (logs / f"{name.lstrip('.')}.log").open("ab") as log:
         process = subprocess.Popen(joined, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
     write_pid(layout, name, process.pid)

@@ -1,0 +1,53 @@
+"""Waits for a lab's servers."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+from dataclasses import replace
+
+from moorings_core.client import kubeconfig
+from moorings_core.client.http import HttpClient
+from moorings_core.client.resources import NODES
+from moorings_core.ports.errors import ApiError
+from moorings_labs.access import reachability
+from moorings_labs.lab import Lab, LabError, LabTimeout
+from moorings_labs.node import etcd_member, node_files
+
+POLL_SECONDS = 0.05
+MAX_EXITS = 2
+"""Times that a program may exit during start before `up` gives up: a missing prerequisite does not appear by itself"""
+
+
+async def wait(lab: Lab, servers: Sequence[str], timeout: float) -> None:
+    """Wait until these servers answer, and the address in the kubeconfig. Raises LabTimeout, and LabError when one keeps exiting."""
+    credentials = kubeconfig.load(lab.layout.kubeconfig)
+    server = lab.server
+    try:
+        async with asyncio.timeout(timeout):
+            for server in servers if len(lab.servers) > 1 else ():
+                await _answer(lab, server, replace(credentials, server=f"https://{lab.plan(server).address}:{lab.config.server.port}"))
+            await _answer(lab, server, credentials)
+    except TimeoutError:
+        if len(lab.servers) == 1:
+            await asyncio.to_thread(reachability.require_unfiltered, lab)
+        last = node_files.last_lines(lab.layout, server, "server")
+        raise LabTimeout(f"the server does not answer after {timeout:g}s; its last lines:\n{last}\nNext: moorings logs {server}") from None
+
+
+async def _answer(lab: Lab, server: str, credentials: kubeconfig.Credentials) -> None:
+    program = "etcd" if etcd_member.is_wanted(lab.config) else "server"  # a server may exit until its member has a quorum
+    exits = node_files.ends(lab.layout, server, program)
+    client = HttpClient(credentials)
+    try:
+        while True:
+            try:
+                await client.list(NODES, limit=1)
+                return
+            except (ApiError, OSError, TimeoutError):
+                if node_files.ends(lab.layout, server, program) >= exits + MAX_EXITS:
+                    last = node_files.last_lines(lab.layout, server, program)
+                    raise LabError(f"the {program} exits during start; its last lines:\n{last}") from None
+                await asyncio.sleep(POLL_SECONDS)
+    finally:
+        await client.close()
