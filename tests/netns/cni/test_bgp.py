@@ -17,6 +17,7 @@ from moorings_cni.transports.routed import learned
 from moorings_core.bird.configuration import router_id
 from moorings_core.bird.daemon import PODS, Bird
 from moorings_core.bird.sessions import Part
+from moorings_core.client.resources import NODES
 from moorings_core.kernel import rtnetlink, sysctl
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.ports.network import NetworkError
@@ -157,6 +158,39 @@ def test_a_route_reflector_with_the_nodes_own_number_leads_to_their_pods_and_a_k
         lost.terminate()
     assert "Deleted 10.64.2.0/24" not in lost.communicate(timeout=10)[0]
     echo.close()
+
+
+@pytest.mark.parametrize(
+    "spoken", [(ROUTER.replace("78.0/24 as 64512", "78.0/24 as 65002"), 64513, ("192.168.77.254", "192.168.78.254"))], ids=["racks"]
+)
+def test_one_file_gives_each_rack_its_router_and_asn_as_labels_change(net, spoken):
+    made, router = net
+    one, two = made.nodes
+
+    def label(node, rack):
+        node.submit(made.client.patch(NODES, node.name, "", {"metadata": {"labels": {"rack": rack}}}))
+
+    peers = [{"address": address, "asn": 64513, "nodeSelector": {"rack": rack}} for rack, address in zip("ab", spoken[2], strict=True)]
+    made.with_config(parameters={"bgp": {"peers": peers, "nodeASNs": [{"nodeSelector": {"rack": "b"}, "asn": 65002}]}})
+    label(one, "a")
+    for node in made.nodes:
+        node.stop()
+        node.start()
+    router.start()
+    made.swap("routed")
+    until(lambda: "a peer that selects this node" in two.annotations().get("moorings.dev/network-error", ""), what="no rack is reported")
+    label(two, "b")
+    made.settled("routed", 30)
+    assert "192.168.77.254" not in birdc(two.run_dir / "bgp", "show", "protocols", "all")
+    client = one.pod().add()
+    server = two.pod().add()
+    echo = Echo(server.path)
+    assert ask_udp(client.path, server.ip) == client.ip
+    echo.close()
+    label(two, "spare")
+    until(lambda: "10.64.2.0/24" not in router.routes(), what="the node has left its router")
+    label(two, "b")
+    until(lambda: "10.64.2.0/24" in router.routes(), what="the node is back")
 
 
 def test_a_route_that_the_router_withdraws_is_reported_by_the_periodic_comparison(net):

@@ -15,6 +15,7 @@ from tests.bare_metal_cluster import Routers, cluster, configure
 from moorings_cloud.metal.metallb import definitions as metallb
 from moorings_cloud.metal.pools import parse_pools
 from moorings_cni.bgp import parse_config, part
+from moorings_core.bird.configuration import AsnConflict
 from moorings_core.bird.daemon import BALANCERS, PODS, Bird
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SECRETS, SERVICES
 from moorings_core.kernel.namespaces import call_in
@@ -152,6 +153,34 @@ async def test_the_pod_network_shares_the_session_and_a_killed_bird_is_replaced_
             await until(lambda: "Established" in birdc(directory / "bird.ctl", "show", "protocols"), "its session is back")
         assert not any(ADDRESS in line for line in lost), "its route never changes"
         assert hops(segment) == {"n1", "n2"}
+
+
+async def test_labels_choose_the_peers_and_change_the_asn_of_a_shared_session(segment, client, router):
+    numbers = [{"nodeSelector": {"rack": "a"}, "asn": 64512}]
+    router.parameters = {"asn": 65000, "nodeASNs": numbers, "peers": [PEER | {"nodeSelector": {"edge": "yes"}}]}
+    directory = router.directory / "n1/bgp"
+    labels = {"edge": "yes", "rack": "a"}
+
+    def announce_pods(labels):
+        pods = part(parse_config({"bgp": router.parameters}).for_node(labels), ["10.64.1.0/24"], ["10.64.0.0/16"], lambda router: True)
+        call_in(segment.path("n1"), lambda: Bird(directory).ensure(PODS, pods, ("172.31.0.11",)))
+
+    async with cluster(segment, client, POOL, routers=router):
+        await client.patch(NODES, "n1", "", {"metadata": {"labels": {"edge": "yes"}}})
+        await client.patch(NODES, "n2", "", {"metadata": {"labels": labels}})
+        await until(lambda: "65000" in birdc(directory / "bird.ctl", "show", "protocols", "all"), "n1 has an AS that the router refuses")
+        await routed(segment, "n2")
+        try:
+            announce_pods({"edge": "yes"})
+            with pytest.raises(AsnConflict):
+                announce_pods(labels)
+            await client.patch(NODES, "n1", "", {"metadata": {"labels": labels}})
+            await routed(segment, "n1", "n2")
+            await until(lambda: segment.run("client", "ip", "route", "show", "10.64.1.0/24"), "pods are announced, too")
+        finally:
+            call_in(segment.path("n1"), lambda: Bird(directory).withdraw(PODS))
+        await client.patch(NODES, "n2", "", {"metadata": {"labels": {"edge": None}}})
+        await routed(segment, "n1")
 
 
 @contextlib.contextmanager
