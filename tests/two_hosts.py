@@ -1,4 +1,4 @@
-"""Two hosts with a bridge or a router between them, and traffic that the kernel times.
+"""Two hosts with a bridge or a router between them, and timed traffic.
 
 left (eth0) -- (left) middle (right) -- (eth0) right
 """
@@ -25,6 +25,7 @@ class TwoHosts(Net):
         super().__init__()
         self.directory = directory
         self.bridged = bridged
+        self.ping_prefix: tuple[str, ...] = ()
         self.shaper = Shaper(directory)
         self.port = End(self.path("middle"), "right")
         self.host = End(self.path("right"), "eth0")
@@ -57,7 +58,7 @@ class TwoHosts(Net):
 
     def ping(self, address: str = RIGHT, count: int = 5, interval: float = 0.02) -> dict[int, float]:
         """Return the round trips from the left in milliseconds, by sequence number in the order of arrival."""
-        output = self.run("left", "ping", "-n", "-W2", f"-c{count}", f"-i{interval}", address, check=False)
+        output = self.run("left", *self.ping_prefix, "ping", "-n", "-W2", f"-c{count}", f"-i{interval}", address, check=False)
         return {int(number): float(trip) for number, trip in re.findall(r"icmp_seq=(\d+) .*time=([\d.]+)", output)}
 
     def transfer(self, size: int, address: str = RIGHT, timeout: float = 20) -> float:

@@ -20,6 +20,8 @@ def main() -> None:
     """Print the figures."""
     print("by", "netem" if netem.is_available() else "the relay")
     with two_hosts(bridged=True) as hosts:
+        if hosts.run("left", "chrt", "--fifo", "2", "echo", "permitted", check=False):
+            hosts.ping_prefix = ("chrt", "--fifo", "2")  # or ping's own wait for a core counts as delay
         hosts.shaper.apply(hosts.port, hosts.host, LinkProperties(delay=DELAY_MS / 1000))
         for family, address in (("IPv4", RIGHT), ("IPv6", RIGHT6)):
             errors = [100 * abs(trip / DELAY_MS - 1) for trip in hosts.ping(address, PINGS, 0.013).values()]

@@ -6,6 +6,7 @@ import json
 import pytest
 
 from moorings_labs.lab import find_lab
+from tests.e2e.own_lab import own_lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
 SERVERS = ("server-1", "server-2", "server-3")
@@ -19,13 +20,12 @@ lab:
 
 @pytest.fixture(scope="module")
 def lab(tmp_path_factory):
-    with own_lab("servers", CLUSTER, tmp_path_factory) as lab:
-        yield lab
+    yield from own_lab("links-servers", CLUSTER, tmp_path_factory)
 
 
 def assert_the_node_follows(lab, name):
     """The pod names its node, which spares the wait for the scheduler's election."""
-    spec = {"nodeName": "node-1", "containers": [{"name": "main", "image": "busybox", "command": ["sleep", "3600"]}]}
+    spec = {"nodeName": "node-1", "containers": [{"name": "main", "image": "moorings.dev/busybox:1", "command": ["sleep", "3600"]}]}
     pod = json.dumps({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": spec})
     lab.wait_for("a write", lambda: lab.kubectl("apply", "--request-timeout=10s", "-f", "-", stdin=pod), 60)
     lab.wait_for("the pod runs", lambda: lab.get("pod", name)["status"]["phase"] == "Running", 60)
@@ -52,12 +52,12 @@ def test_servers_read_each_others_secrets_and_tokens(lab):
         assert lab.kubectl("create", "-f", "-", "-o", "jsonpath={.status.authenticated}", at(lab, server), stdin=review).stdout == "true"
 
 
-def test_the_kubeconfig_leaves_a_server_that_is_cut_off_from_the_others(lab):
-    address = json.loads(lab.kubectl("get", "--raw", "/api").stdout)["serverAddressByClientCIDRs"][0]["serverAddress"]
-    (current,) = (server for server in SERVERS if at(lab, server).endswith(address))
-    second, third = set(SERVERS) - {current}
-    with lab.fault("partition", current, peer=second), lab.fault("partition", current, peer=third):
-        assert_the_node_follows(lab, "partitioned")
+@pytest.mark.parametrize("server", SERVERS)
+def test_clients_leave_a_server_that_is_cut_off_from_the_others(lab, server):
+    second, third = set(SERVERS) - {server}
+    with lab.fault("partition", server, peer=second), lab.fault("partition", server, peer=third):
+        assert_the_node_follows(lab, f"apart-{server}")
+    lab.wait_for("it is back", lambda: lab.get("pod", f"apart-{server}", at(lab, server)), 60)
 
 
 def test_two_servers_bring_the_lab_back_without_the_first(lab):
@@ -68,5 +68,5 @@ def test_two_servers_bring_the_lab_back_without_the_first(lab):
     lab.moorings("node", "start", "server-2")
     lab.moorings("node", "start", "node-1")
     lab.moorings("node", "add", "late")
-    lab.kubectl("create", "deployment", "web", "--image=busybox", "--", "sleep", "3600")
+    lab.kubectl("create", "deployment", "web", "--image=moorings.dev/busybox:1", "--", "sleep", "3600")
     lab.kubectl("rollout", "status", "deployment/web", "--timeout=80s")
