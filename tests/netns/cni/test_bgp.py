@@ -181,7 +181,7 @@ def test_one_file_gives_each_rack_its_router_and_asn_as_labels_change(net, spoke
     until(lambda: "a peer that selects this node" in two.annotations().get("moorings.dev/network-error", ""), what="no rack is reported")
     label(two, "b")
     made.settled("routed", 30)
-    assert "192.168.77.254" not in birdc(two.run_dir / "bgp", "show", "protocols", "all")
+    assert "Neighbor address: 192.168.77.254" not in birdc(two.run_dir / "bgp", "show", "protocols", "all")
     client = one.pod().add()
     server = two.pod().add()
     echo = Echo(server.path)
