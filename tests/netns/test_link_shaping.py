@@ -157,7 +157,9 @@ def test_the_callers_own_namespace_is_refused(hosts):
 
 @pytest.mark.parametrize("is_healed_first", [False, True])
 async def test_a_dead_relay_cuts_its_links_and_is_reported_once(relayed, is_healed_first):
-    os.kill(relay_of(relayed), signal.SIGKILL)
+    relay = relay_of(relayed)
+    assert relay
+    os.kill(relay, signal.SIGKILL)
     await until(lambda: not relay_of(relayed), "the relay is dead")
     assert not relayed.ping(count=1)
     if is_healed_first:
