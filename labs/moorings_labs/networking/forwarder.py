@@ -17,7 +17,7 @@ from typing import Any
 Key = tuple[str, str, int]
 Address = tuple[str, int]
 CONNECT_SECONDS, IDLE_SECONDS = 2.0, 90.0
-PROBE_PERIOD = 0.5
+PROBE_PERIOD = 1.0
 PROBE_SECONDS = 2.0
 PROBES_TO_RESET = 2
 CHUNK, CLIENTS = 1 << 16, 1024
