@@ -70,6 +70,12 @@ def test_a_delay_is_set_twice_changed_and_removed(hosts):
     assert "tbf" not in hosts.run("middle", "tc", "qdisc")
 
 
+def test_ping_at_an_end_of_the_link_sees_both_directions(hosts):
+    hosts.shape(delay=0.02)
+    summary = hosts.run("right", "ping", "-qc3", "-i0.1", "10.9.1.2")
+    assert float(summary.partition(" = ")[2].partition("/")[0]) >= 40
+
+
 def test_jitter_varies_the_delay_and_keeps_the_order(hosts):
     hosts.shaper.apply(hosts.port, hosts.host, LinkProperties(delay=0.04, jitter=0.03))
     trips = hosts.ping(count=80)

@@ -7,9 +7,10 @@ conntrack entries. They have no --queue-bypass, so a link whose relay is dead ca
 from __future__ import annotations
 
 import subprocess
+from contextlib import suppress
 
 from moorings_core import programs
-from moorings_core.kernel import namespaces, sysctl
+from moorings_core.kernel import arrival_times, namespaces, sysctl
 
 from .directions import Direction
 from .ends import LinkError
@@ -28,6 +29,7 @@ def missing(*, is_bridged: bool = True) -> str:
 
 def put(direction: Direction) -> None:
     """Add the rules that are missing. Raises LinkError."""
+    _erase_arrival_times(direction, is_erased=True)
     for program in _programs():
         if not _run(program, "--check", direction):
             _run(program, "--append", direction)
@@ -38,6 +40,12 @@ def remove(direction: Direction) -> None:
     for program in _programs():
         if _run(program, "--check", direction):
             _run(program, "--delete", direction)
+    _erase_arrival_times(direction, is_erased=False)
+
+
+def _erase_arrival_times(direction: Direction, *, is_erased: bool) -> None:
+    with suppress(OSError):  # the link is gone, or the kernel is too old: packets are delayed all the same
+        namespaces.call_in(direction.receiver.netns, lambda: arrival_times.set_erased(direction.index, is_erased))
 
 
 def exist(direction: Direction) -> bool:
