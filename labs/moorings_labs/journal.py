@@ -27,11 +27,12 @@ class Entry:
     time: float
     source: str
     text: str
+    is_failure: bool = False
 
 
-def append(layout: Layout, source: str, text: str, at: float | None = None) -> None:
+def append(layout: Layout, source: str, text: str, at: float | None = None, *, is_failure: bool = False) -> None:
     """Add an entry, by default with the present time. A full disk or a removed lab loses it: that must not fail what it describes."""
-    entry = Entry(time.time() if at is None else at, source[:MAX_TEXT], text[:MAX_TEXT])
+    entry = Entry(time.time() if at is None else at, source[:MAX_TEXT], text[:MAX_TEXT], is_failure)
     path = layout.root / FILE
     with suppress(OSError), _locked(layout):
         if path.exists() and path.stat().st_size >= MAX_FILE_BYTES:

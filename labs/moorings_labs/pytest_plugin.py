@@ -18,6 +18,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, suppress
 from pathlib import Path
@@ -200,6 +201,12 @@ def _require_root() -> None:
     pytest.skip(reason)
 
 
+def _make_for_test(config: pytest.Config, name: str, file: Path) -> Watchdog:
+    watchdog = make(name, file)
+    config.stash.setdefault(failure_hooks.UP_TIMES, {})[name] = time.time()
+    return watchdog
+
+
 def _release(config: pytest.Config, name: str, watchdog: Watchdog) -> None:
     if config.getoption("--lab-keep"):
         watchdog.dismiss()
@@ -230,7 +237,7 @@ def lab(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
     if not given:
         file.write_text(DEFAULT)
     name = f"t{os.getpid()}"
-    watchdog = make(name, file)
+    watchdog = _make_for_test(request.config, name, file)
     yield Cluster(name)
     _release(request.config, name, watchdog)
 
@@ -276,7 +283,7 @@ def make_lab(tmp_path: Path, request: pytest.FixtureRequest, lab_backends: dict[
 
             text = backend_marker.with_backends(text, request.node.stash[_SELECTIONS])
         file.write_text(text)
-        made.callback(_release, request.config, name, make(name, file))
+        made.callback(_release, request.config, name, _make_for_test(request.config, name, file))
         request.node.stash.setdefault(failure_hooks.MADE_LABS, []).append(name)
         return Cluster(name)
 

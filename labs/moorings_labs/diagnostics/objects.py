@@ -34,7 +34,7 @@ async def read(lab: Lab, problems: list[str]) -> Collections:
     try:
         collections = await _from_api(lab, problems)
     except (MooringsError, OSError) as error:
-        problems.append(f"the API server does not answer ({str(error) or 'timeout'}), so objects are read from its disk")
+        problems.append(f"live objects: the API server does not answer ({str(error) or 'timeout'}), so its store is read from disk")
         try:
             collections = await asyncio.to_thread(_from_disk, lab)
         except (MooringsError, OSError, ValueError, sqlite3.Error) as disk_error:

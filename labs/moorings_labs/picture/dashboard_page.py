@@ -69,7 +69,7 @@ def _faults(scene: Scene, now: float) -> Rows:
         description = tag("span", shorten(f"{fault.kind} {fault.target} {fault.options} ", MAX_CELL), _toned(fault.problem, Tone.BAD))
         remaining = f", {max(0, fault.expires - now):.0f} s left" if fault.expires else ""
         duration = f"{max(0, now - fault.started):.0f} s{remaining}" if fault.phase == "active" else fault.phase
-        yield _toned(fault.id, Tone.BAD), description, f"{fault.hits:,} {fault.unit}", duration
+        yield _toned(fault.id, Tone.BAD), description, f"{fault.unit or 'hits'}: {fault.hits:,}", duration
 
 
 def _swap(swap: Object) -> Element:
@@ -82,8 +82,10 @@ def _swap(swap: Object) -> Element:
         passed = PHASES[: PHASES.index(phase)]
         steps = (tag("li", step.value, css="current" if step is phase else "passed" if step in passed else "") for step in PHASES)
         element.append(tag("ol", *steps, css="phases"))
-    if note := status.get("message") or status.get("waitingFor"):
-        element.append(_note(note))
+    if message := status.get("message"):
+        element.append(_note(message))
+    elif obstacle := status.get("waitingFor"):
+        element.append(_note(f"waiting for {obstacle}"))
     return element
 
 
@@ -98,7 +100,7 @@ def _services(scene: Scene) -> Rows:
     for service in sorted(scene.all(resources.SERVICES), key=key_of):
         spec = service["spec"]
         ingress = service.get("status", {}).get("loadBalancer", {}).get("ingress") or ()
-        addresses = ", ".join(spec.get("clusterIPs") or [spec.get("externalName", "")])
+        addresses = ", ".join(spec.get("clusterIPs") or [spec.get("externalName", "")]).replace("None", "headless")
         if spec.get("type") == "LoadBalancer":
             addresses += ", external " + (", ".join(entry.get("ip") or entry.get("hostname", "") for entry in ingress) or "pending")
         ports = ", ".join(f"{port['port']}/{port['protocol']}" for port in spec.get("ports") or ())

@@ -37,7 +37,7 @@ class Entry:
 def of_faults(faults: Iterable[FaultRecord], now: float) -> Iterator[Entry]:
     """Yield a span for each fault, and its end."""
     for fault in faults:
-        text = f"{fault}: hit {fault.hits:,} {fault.unit}".rstrip() + ("" if fault.ended else ", still active")
+        text = f"{fault}; {fault.unit} hit: {fault.hits:,}" + ("" if fault.ended else ", still active")
         yield Entry(fault.started, "fault", f"{fault.id} {fault.kind}", text, Tone.BAD, fault.ended or now)
         if fault.ended:
             yield Entry(fault.ended, "fault", f"{fault.id} {fault.kind}", f"ended: {fault.reason}", Tone.GOOD)
@@ -45,7 +45,8 @@ def of_faults(faults: Iterable[FaultRecord], now: float) -> Iterator[Entry]:
 
 def of_journal(lines: Iterable[journal.Entry]) -> Iterator[Entry]:
     """Yield what loads, captures and power switches have noted."""
-    return (Entry(line.time, line.source, "", line.text, Tone.INFO) for line in lines)
+    for line in lines:
+        yield Entry(line.time, line.source, "", line.text, Tone.BAD if line.is_failure else Tone.INFO)
 
 
 def of_objects(scene: Scene, now: float) -> Iterator[Entry]:

@@ -25,7 +25,7 @@ LANE_HEIGHT = 22
 
 @dataclass(frozen=True, slots=True)
 class Failure:
-    """A failed test. started: when its set-up began. called: when its body began, if it did."""
+    """A failed test. started: when its set-up began, or when its lab was up if that is later. called: when its body began, if it did."""
 
     test: str
     started: float
@@ -64,7 +64,7 @@ def render(scene: Scene, entries: Iterable[Entry], now: float, problems: Sequenc
             "section",
             tag("h2", "Entries"),
             tag("p", "The API rounds the times of events down to whole seconds.", css="muted"),
-            tag("label", tag("input", type="checkbox"), " hide normal events"),
+            tag("label", tag("input", type="checkbox"), " show normal events, too"),
             table(("seconds", "UTC", "source", "subject", "what happened"), rows),
             id="entries",
         ),
@@ -73,9 +73,10 @@ def render(scene: Scene, entries: Iterable[Entry], now: float, problems: Sequenc
 
 def _of_failure(failure: Failure | None) -> Iterator[Entry]:
     if failure:
-        yield Entry(failure.started, "test", "", "set-up", Tone.MUTED, failure.called or failure.failed)
+        if (failure.called or failure.failed) > failure.started:
+            yield Entry(failure.started, "test", "", "set-up", Tone.MUTED, failure.called or failure.failed)
         if failure.called:
-            yield Entry(failure.called, "test", "", "the test runs", Tone.INFO, failure.failed)
+            yield Entry(max(failure.called, failure.started), "test", "", "the test runs", Tone.INFO, failure.failed)
         yield Entry(failure.failed, "test", "", f"failed: {failure.message}", Tone.BAD)
 
 

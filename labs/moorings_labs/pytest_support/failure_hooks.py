@@ -27,6 +27,8 @@ class _Run:
 
 
 MADE_LABS = pytest.StashKey[list[str]]()
+UP_TIMES = pytest.StashKey[dict[str, float]]()
+"""By lab. A timeline leaves out the creation, which can take longer than the test"""
 _RUN = pytest.StashKey[_Run]()
 _FAILURES = pytest.StashKey[int]()
 
@@ -97,7 +99,9 @@ def _collect(item: pytest.Item, call: pytest.CallInfo[None], report: pytest.Test
     root = config.invocation_params.dir / option if option else config.rootpath / DEFAULT_FOLDER
     starts = item.stash[_RUN].starts
     message = call.excinfo.exconly() if call.excinfo else report.longreprtext
-    failure = Failure(item.nodeid, min(starts.values()), starts.get("call"), call.stop, message, report.longreprtext)
+    up_time = min(config.stash.get(UP_TIMES, {}).get(name, 0) for name in labs)
+    started = max(min(starts.values()), up_time)
+    failure = Failure(item.nodeid, started, starts.get("call"), call.stop, message, report.longreprtext)
     try:
         return "\n".join(failure_folder.write(root, labs, failure))
     except Exception as error:  # in a hook it would end the session and hide the test's own failure

@@ -241,9 +241,12 @@ def test_the_folder_has_the_objects_while_the_server_is_off(lab, tmp_path):
 
 def test_the_marker_swaps_the_sessions_lab_and_restores_it(lab, tmp_path):
     source = """
-@pytest.mark.lab_backends(network=["vxlan", "routed"], storage="hostpath")
+@pytest.mark.lab_backends(network=["vxlan", "routed"])
 def test_each(lab, lab_backends):
     assert bool(lab.node("node-1", "ip", "link", "show", "type", "vxlan")) == (lab_backends["network"] == "vxlan")
+
+@pytest.mark.lab_backends(storage="hostpath")
+def test_storage(lab):
     assert "hostpath" in lab.get("storageclass", "local")["provisioner"]
 
 def test_afterwards(lab):
@@ -251,7 +254,7 @@ def test_afterwards(lab):
     assert "image" in lab.get("storageclass", "local")["provisioner"]
 """
     result = run_tests(tmp_path, source, "--lab-reuse", lab.name)
-    assert (result.returncode, "3 passed" in result.stdout) == (0, True), result.stdout
+    assert (result.returncode, "4 passed" in result.stdout) == (0, True), result.stdout
 
 
 @pytest.mark.parametrize("ending", ["enter-with-keep", "interrupt"])

@@ -138,7 +138,7 @@ class Load:
         for outage in outages:
             causes = ", ".join(Counter(failure.cause for failure in outage))
             text = f"{self._title}: {len(outage)} failed in {outage[-1].time - outage[0].time:.2f} s ({causes})"
-            journal.append(self._layout, "load", text, at=outage[0].time)
+            journal.append(self._layout, "load", text, at=outage[0].time, is_failure=True)
 
 
 def start(lab: Lab, url: str, target: Target, source: str, *, rate: float, timeout: float, wait: float, namespace: str) -> Load:

@@ -59,6 +59,14 @@ def test_every_device_and_link_is_drawn_and_no_card_hides_another(name):
         assert a[2] <= b[0] or b[2] <= a[0] or a[3] <= b[1] or b[3] <= a[1]
 
 
+def test_a_second_interface_passes_no_card():
+    svg = ElementTree.fromstring(drawing.document(scene_of(FILES["mixed"])))
+    x, y, step, lane, far_x, far_y, _ = map(float, re.findall(r"\d+", svg.find("*[@data-link='edge-1:storage']").get("d")))
+    for (x1, y1), (x2, y2) in itertools.pairwise([(x + step, y), (x + step, lane), (far_x, lane), (far_x, far_y)]):
+        for left, top, right, bottom in boxes_of(svg).values():
+            assert max(x1, x2) < left or right < min(x1, x2) or max(y1, y2) < top or bottom < min(y1, y2)
+
+
 def test_markup_and_control_characters_leave_the_file_well_formed():
     fault = FaultRecord("f1", "loss", "<script>&\x1b\ud800", links=("node-1:switch",))
     svg = ElementTree.fromstring(drawing.document(replace(scene_of(), faults=[fault])))
