@@ -14,7 +14,7 @@ from moorings_labs.topology.model import Device, Link, Topology
 
 from .kind import Kind
 from .processes import FaultError
-from .records import FaultRecord, Pod
+from .records import FaultRecord, Pod, TargetType
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,7 +48,7 @@ class NetworkKind(Kind):
     """A kind whose `apply` can be repeated, and is whenever its wires have changed."""
 
     unit = "packets"
-    targets = ("node", "router", "switch", "rack", "link", "pods")
+    targets: tuple[TargetType, ...] = ("node", "router", "switch", "rack", "link", "pods")
     is_network = True
 
     def prepare(self, lab: Lab, fault: FaultRecord, others: Sequence[FaultRecord]) -> FaultRecord:
