@@ -164,6 +164,8 @@ async def _change(lab: Lab, text: str, timeout: float) -> None:
 async def down(name: str, *, dry_run: bool = False) -> None:
     """Remove a lab, complete or not; with dry_run only check it and say what would go. Raises NoSuchLab, LabError."""
     if layouts.load(name) is None:
+        if not dry_run:
+            removal.finish(name)
         raise no_such_lab(name)
     with faults_locked(name), locked(name):
         state = layouts.load(name)

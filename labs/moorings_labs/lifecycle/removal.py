@@ -9,6 +9,7 @@ import shutil
 import subprocess
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from pathlib import Path
 
 from moorings_core.kernel.mounts import mount_table
@@ -18,6 +19,8 @@ from moorings_labs.host import cgroups, leak_check
 from moorings_labs.lab import LabError
 from moorings_labs.layout import Layout, NameTaken, State, has_own_directory
 from moorings_labs.networking import network
+
+from .locks import locked
 
 FILES = (
     "cluster.yaml",
@@ -93,6 +96,14 @@ def remove(layout: Layout) -> None:
     state.unlink()
     if own:
         layout.root.rmdir()
+
+
+def finish(name: str) -> None:
+    """Remove the lock and the empty directory of a `down` that was killed just after it had removed the state."""
+    root = Layout(name, 0).root
+    if "/" not in name and has_own_directory(name) and root.with_name(f".{name}.lock").exists():
+        with suppress(LabError, OSError), locked(name):
+            root.rmdir()
 
 
 def _delete_disk(path: Path) -> None:
