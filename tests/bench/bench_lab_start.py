@@ -35,7 +35,11 @@ class Start(NamedTuple):
 def main() -> None:
     """Measure and print. The first round is left out: it fills the caches of images and bytecode."""
     ours = release.command(Path(sys.prefix))
-    labs = {RELEASED: (release.command(release.install(release.SECOND)), []), "default lab": (ours, []), "two racks": (ours, ["-f", "two-racks"])}
+    labs = {
+        RELEASED: (release.command(release.install(release.SECOND)), []),
+        "default lab": (ours, []),
+        "two racks": (ours, ["-f", "two-racks"]),
+    }
     starts: dict[str, list[Start]] = {title: [] for title in labs}
     for number in range(1 + int(sys.argv[1] if sys.argv[1:] else ROUNDS)):
         for title in reversed(labs) if number % 2 else labs:

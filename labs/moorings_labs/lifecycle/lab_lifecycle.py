@@ -184,6 +184,8 @@ async def down(name: str, *, dry_run: bool = False) -> None:
         bytecode.compile_missing(layout, dict(state.nodes))
         groups = [path.name for parent in cgroups.directories(layout.cgroup) for path in parent.glob("*") if path.is_dir()]
         nodes = {*dict(state.nodes), *state.devices, *groups, port_publishing.FORWARDER, DAEMON}
+        for node, _ in state.nodes:  # while their disks can be read
+            written_files.release_loops(node_processes.first_process(layout, node), layout.node_root(node))
         await asyncio.gather(*(power.cut(disk, len(nodes)) for disk in disks_of(layout)))
         await asyncio.gather(*(node_processes.kill(layout, node, len(nodes)) for node in nodes))
         await asyncio.to_thread(Shaper(layout.run).stop)
@@ -333,9 +335,13 @@ def _prepare(name: str, text: str, config: ClusterConfig, *, unnamed: bool) -> L
 
 
 async def _start_machines(plans: Sequence[NodePlan], prepared: Path) -> None:
-    forked = {plan.node.name: plan for plan in plans if plan.crowded and not plan.is_server}
-    await asyncio.gather(*(asyncio.to_thread(_make_disk if plan.node.name in forked else start_machine, plan, prepared) for plan in plans))
-    await asyncio.to_thread(node_namespaces.fork_all, list(forked.values()))
+    forked = {plan.node.name: plan for plan in plans if plan.is_node and not plan.is_server}
+
+    async def fork() -> None:
+        await asyncio.gather(*(asyncio.to_thread(_make_disk, plan, prepared) for plan in forked.values()))
+        await asyncio.to_thread(node_namespaces.fork_all, list(forked.values()))
+
+    await asyncio.gather(*(asyncio.to_thread(start_machine, plan, prepared) for plan in plans if plan.node.name not in forked), fork())
 
 
 def start_machine(plan: NodePlan, prepared: Path) -> None:

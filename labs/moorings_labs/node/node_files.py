@@ -115,6 +115,7 @@ def write_files(plan: NodePlan) -> None:
     config = {
         "hostname": plan.node.name,
         **(_own_root(plan) if has_own_root else _shared_root(plan)),
+        "crowded": plan.crowded,
         "booted": str(plan.booted),
         "fixed": oci_runtime.fixed(),
         "hidden": oci_runtime.hidden(),

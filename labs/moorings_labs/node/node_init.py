@@ -157,11 +157,31 @@ class Child:
         self.pid, self.due = 0, time.monotonic() + self.delay
 
 
+class WaitingAgent(Child):
+    """An agent that `node_zygote` has forked before this program was executed. It waits for its descriptors and variables."""
+
+    def spawn(self, descriptors: list[int]) -> int:
+        """Let it run, or execute the next one, and return its id."""
+        if len(sys.argv) < 4:
+            return super().spawn(descriptors)
+        channel = _socket.socket(fileno=int(sys.argv.pop()))
+        pid = int(sys.argv.pop())
+        rights = b"".join(descriptor.to_bytes(4, sys.byteorder) for descriptor in descriptors)
+        try:
+            channel.sendmsg([b"\0"], [(_socket.SOL_SOCKET, _socket.SCM_RIGHTS, rights)])
+            channel.sendall(json.dumps(self.variables()).encode())
+        finally:
+            channel.close()
+        return pid
+
+
 def main() -> None:
-    """Run the node of the command line."""
+    """Run the node of the command line: CONFIG, and for a `WaitingAgent` its id and the descriptor of a socket to it."""
     with open(sys.argv[1]) as file:
         config = json.load(file)
-    run(config, {})
+    if sys.argv[3:]:
+        os.set_inheritable(int(sys.argv[3]), False)
+    run(config, {"agent": WaitingAgent})
 
 
 def run(config: dict[str, Any], kinds: dict[str, type[Child]]) -> None:

@@ -1,14 +1,16 @@
-"""The zygote of a large lab: imports the agent once, forks the nodes, and ends. Their agents skip the imports and share their memory.
+"""The zygote of a lab: imports the agent once, forks the nodes, and ends. Their agents skip the imports and share their memory.
 
 A node gets the processes that `node_namespaces.start` gives it by nsenter and unshare. An agent that restarts is executed as usual.
 """
 
 from __future__ import annotations
 
+import fcntl
 import gc
 import json
 import os
 import signal
+import socket
 import sys
 from importlib import import_module
 from pathlib import Path
@@ -43,27 +45,38 @@ class ForkedAgent(node_init.Child):
 
     def __init__(self, spec: dict[str, Any]) -> None:
         super().__init__(spec)
-        self._arguments: list[str] = spec["command"]
+        self._spec = spec
 
     def spawn(self, descriptors: list[int]) -> int:
         """Start the agent, and return its id."""
         if self.started:
             return super().spawn(descriptors)
-        return os.fork() or self._run(descriptors)
+        return os.fork() or _be_agent(self._spec, descriptors, self.variables())
 
-    def _run(self, descriptors: list[int]) -> NoReturn:
-        for number, descriptor in enumerate(descriptors, 1):
-            os.dup2(descriptor, number)
-        os.closerange(len(descriptors) + 1, max(descriptors) + 1)
-        os.environ.clear()
-        os.environ.update(self.variables(), LISTEN_PID=str(os.getpid()))
-        os.setpriority(os.PRIO_PROCESS, 0, self.nice)  # its first threads may start before PID 1 runs again
-        signal.pthread_sigmask(signal.SIG_SETMASK, ())
-        process_title.set_arguments(self._arguments)
-        sys.orig_argv = self._arguments
-        sys.argv = self._arguments[self._arguments.index(cli.__name__) :]
-        cli.main()
-        sys.exit()
+
+def _be_agent(spec: dict[str, Any], descriptors: list[int], variables: dict[str, str]) -> NoReturn:
+    copies = [fcntl.fcntl(descriptor, fcntl.F_DUPFD, node_init.FIRST_HELD) for descriptor in descriptors]
+    for number, descriptor in enumerate(copies, 1):
+        os.dup2(descriptor, number)
+    os.closerange(len(copies) + 1, max(copies) + 1)
+    os.environ.clear()
+    os.environ.update(variables, LISTEN_PID=str(os.getpid()))
+    os.setpriority(os.PRIO_PROCESS, 0, spec.get("nice", 0))  # its first threads may start before PID 1 runs again
+    signal.pthread_sigmask(signal.SIG_SETMASK, ())
+    arguments = spec["command"]
+    process_title.set_arguments(arguments)
+    sys.orig_argv = arguments
+    sys.argv = arguments[arguments.index(cli.__name__) :]
+    cli.main()
+    sys.exit()
+
+
+def _be_waiting_agent(spec: dict[str, Any], channel: socket.socket) -> NoReturn:
+    with channel, channel.makefile("rb") as stream:
+        _, descriptors, _, _ = socket.recv_fds(channel, 1, node_init.FIRST_HELD)
+        variables = json.load(stream)
+    os.chdir("/proc/1/cwd")  # the inherited one is outside of the node's root
+    _be_agent(spec, descriptors, variables)
 
 
 def preload() -> None:
@@ -85,15 +98,32 @@ def _hold(launch: Launch) -> NoReturn:
         Path(group, "cgroup.procs").write_text("0")
     process_title.set_arguments([sys.executable, str(INIT), launch.config])
     namespaces.enter(launch.netns)
-    namespaces.unshare(namespaces.CLONE_NEWNS | namespaces.CLONE_NEWPID | namespaces.CLONE_NEWUTS | namespaces.CLONE_NEWIPC)
-    os.waitpid(os.fork() or _be_init(launch), 0)
+    namespaces.unshare(namespaces.CLONE_NEWPID | namespaces.CLONE_NEWUTS | namespaces.CLONE_NEWIPC)
+    config = json.loads(Path(launch.config).read_bytes())
+    first = os.fork() or _be_init(launch, config)
+    if not config["crowded"]:  # see `_be_init`
+        os.execv(sys.executable, [sys.executable, "-I", "-S", "-c", "import posix; posix.wait()", launch.config])
+    os.waitpid(first, 0)
     os._exit(0)
 
 
-def _be_init(launch: Launch) -> NoReturn:
+def _be_init(launch: Launch, config: dict[str, Any]) -> NoReturn:
     parent_death_signal.request()
-    node_init.run(json.loads(Path(launch.config).read_bytes()), {"agent": ForkedAgent})
-    os._exit(0)
+    namespaces.unshare(namespaces.CLONE_NEWNS)
+    if config["crowded"]:
+        node_init.run(config, {"agent": ForkedAgent})
+        os._exit(0)
+    # An interpreter of its own costs 4 MB, but with the zygote's pages PID 1 would look as large to the OOM killer as the agent.
+    command = [sys.executable, "-I", "-S", str(INIT), launch.config]
+    ours, theirs = socket.socketpair()
+    for spec in config["children"]:
+        if spec["name"] == "agent":
+            if not (pid := os.fork()):
+                ours.close()
+                _be_waiting_agent(spec, theirs)
+            ours.set_inheritable(True)
+            command += [str(pid), str(ours.fileno())]
+    os.execv(sys.executable, command)
 
 
 def main() -> None:
