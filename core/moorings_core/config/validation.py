@@ -221,6 +221,8 @@ def _unfit(config: ClusterConfig, machine: Machine, wrong: Collection[str]) -> I
             given["root"] = str(machine.directory / str(given.get("root") or ""))
         if section in wrong or use.backend not in installed(use.port):
             continue
+        if (use.port, use.backend) == ("runtime", "cri"):  # it has no check, and importing gRPC would be a tenth of `up`'s own time
+            continue
         try:
             check(use.port, use.backend, given)
         except MooringsError as error:

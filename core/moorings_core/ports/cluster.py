@@ -328,7 +328,7 @@ class LabConfig:
 
     @property
     def is_crowded(self) -> bool:
-        """Whether nodes save memory and PIDs in ways that a host does not: they are forked from a zygote, and have one shim each."""
+        """Whether nodes save memory and PIDs in ways that a host does not: PID 1 shares the zygote's pages, and pods share a shim."""
         return self.crowd > UNCROWDED_NODES
 
     @property
