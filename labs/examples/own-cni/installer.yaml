@@ -17,7 +17,7 @@ spec:
         - sh
         - -ec
         - |
-          install /config/my-cni /reference/ptp /reference/host-local /reference/loopback /opt/cni/bin
+          cp -f /config/my-cni /reference/ptp /reference/host-local /reference/loopback /opt/cni/bin
           while read address range; do
             if [ $address = $NODE_IP ]; then subnet=$range; else ip route replace $range via $address; fi
           done </config/nodes
@@ -33,7 +33,7 @@ spec:
         - {name: networks, mountPath: /etc/cni/net.d}
       containers: [{name: pause, image: "moorings.dev/pause:1"}]
       volumes:
-      - {name: config, configMap: {name: my-cni}}
+      - {name: config, configMap: {name: my-cni, defaultMode: 0755}}
       - {name: reference, hostPath: {path: REFERENCE_PLUGINS, type: Directory}}
       - {name: plugins, hostPath: {path: /opt/cni/bin}}
       - {name: networks, hostPath: {path: /etc/cni/net.d}}

@@ -1,13 +1,16 @@
 """A DaemonSet installs the plugin `my-cni` into each node's /opt/cni/bin and /etc/cni/net.d, and that plugin wires the pods."""
 
 import json
+from collections.abc import Callable
 from pathlib import Path
+
+from moorings_labs.cluster import Cluster
 
 HERE = Path(__file__).parent
 NODES = r'jsonpath={range .items[*]}{.status.addresses[0].address} {.spec.podCIDR}{"\n"}{end}'
 
 
-def test_my_plugin_wires_the_pods(make_lab):
+def test_my_plugin_wires_the_pods(make_lab: Callable[[Path], Cluster]) -> None:
     reference = next(Path("/usr").glob("lib*/cni/ptp"), None)
     assert reference, "install the package containernetworking-plugins"
     lab = make_lab(HERE)

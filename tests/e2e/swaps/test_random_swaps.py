@@ -97,7 +97,7 @@ async def swap_at_random(lab, kubeconfig):
     return surprises
 
 
-def test_random_swaps_with_kills_lose_nothing(lab, etcd):
+def test_random_swaps_with_kills_lose_nothing(lab, etcd, tmp_path):
     lab.apply(places.web("echo", one="node-1", two="node-2") + ENTRANCES)
     client, server = places.pods(lab, "default", "one", "two")
     database = Writers(lab, "default").start()

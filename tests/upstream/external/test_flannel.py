@@ -1,4 +1,4 @@
-"""Flannel, installed by the manifest that it publishes. Only the images are made here, with nft in place of iptables."""
+"""Flannel, installed by the manifest that it publishes. The images are made here and lack iptables' extensions, so it uses nftables."""
 
 import re
 
@@ -31,7 +31,8 @@ spec:
 def test_flannel_wires_the_pods_also_after_a_reboot(make_lab, tmp_path):
     assert FLANNEL.exists(), "`scripts/upstream.sh flannel` builds it"
     manifest = (FLANNEL / "kube-flannel.yml").read_text().replace('"EnableNFTables": false', '"EnableNFTables": true')
-    files = _with_libraries({"opt/bin/flanneld": FLANNEL / "flanneld", "usr/sbin/nft": _program("nft")}) | {"flannel": FLANNEL / "flannel"}
+    tools = {f"usr/sbin/{name}": _program(name) for name in ("nft", "iptables", "ip6tables")}
+    files = _with_libraries({"opt/bin/flanneld": FLANNEL / "flanneld", **tools}) | {"flannel": FLANNEL / "flannel"}
     write_archive(tmp_path / "image.tar", Image(tuple(set(re.findall(r"image: (\S+)", manifest))), files=files))
     lab = make_lab(CLUSTER)
     lab.moorings("load", str(tmp_path / "image.tar"))

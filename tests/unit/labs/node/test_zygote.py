@@ -1,4 +1,4 @@
-"""What the nodes of a large lab inherit from their zygote."""
+"""What the nodes of a lab inherit from their zygote."""
 
 import subprocess
 import sys
