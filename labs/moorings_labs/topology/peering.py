@@ -36,7 +36,7 @@ def pool_segment(lab: LabConfig) -> int:
 def labels(layout: Layout, config: ClusterConfig, node: LabNode) -> dict[str, str]:
     """Return what a topology adds to a node's labels. A node must not take an address whose ARP requests it never hears."""
     own = {SWITCH_LABEL: node.switches[0]}
-    pools = config.cloud.parameters.get("pools") or ()
+    pools = config.cloud.parameters.get("pools") or []
     for index, switch in enumerate(config.lab.topology.switches):
         is_pool = len(pools) == 1 and str(pools[0]).startswith(f"{layout.address(FIRST_BALANCER, index)}-")
         if is_pool and switch.name not in node.switches:

@@ -149,7 +149,7 @@ async def _ensure_route(netlink: AsyncIPRoute, route: Route) -> None:
 
 
 async def _serve() -> None:
-    while sys.stdin.buffer.peek(1):  # type: ignore[attr-defined]
+    while True:
         request = pickle.load(sys.stdin.buffer)  # noqa: S301  from the parent
         answer: object
         try:
@@ -163,4 +163,5 @@ async def _serve() -> None:
 
 if __name__ == "__main__":
     _home = os.open(namespaces.own(), os.O_RDONLY)
-    asyncio.run(_serve())
+    with suppress(EOFError):
+        asyncio.run(_serve())
