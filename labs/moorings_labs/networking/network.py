@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import socket
+import subprocess
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 from ipaddress import IPv4Address, IPv4Network
 from pathlib import Path
 
 from moorings_cni.transports.underlay import send_gratuitous_arp
-from moorings_core.kernel import mounts
 from moorings_core.kernel.namespaces import call_in, is_netns
 from moorings_core.kernel.rtnetlink import connect
 from moorings_core.kernel.rtnetlink.messages import delete_link
@@ -115,17 +115,12 @@ def remove_link(namespace: str, name: str) -> None:
 
 async def remove_namespaces(*names: str) -> None:
     """Remove those of some network namespaces that exist. Raises NetworkError."""
-    await asyncio.gather(*(asyncio.to_thread(_remove_namespace, NETNS / name) for name in names))
-
-
-def _remove_namespace(path: Path) -> None:
-    """Unlinking also removes the copies of the mount in other mount namespaces. Source: mount_namespaces(7)."""
-    try:
-        if is_netns(str(path)):
-            mounts.unmount(path, detach=True)
-        path.unlink(missing_ok=True)
-    except OSError as error:
-        raise NetworkError(f"can't remove {path}: {error.strerror}") from error
+    if lines := [f"netns delete {name}" for name in names if (NETNS / name).exists()]:
+        outer = netns_exec.outer_mount_namespace()  # under `ip netns exec` a name has a second mount, which is out of reach from there
+        command = [*(["nsenter", f"--mount={outer}"] if outer else []), "ip", "-batch", "-"]
+        result = await asyncio.to_thread(subprocess.run, command, input="\n".join(lines), capture_output=True, text=True, timeout=30)
+        if result.returncode:
+            raise NetworkError(result.stderr.strip())
 
 
 def _announce(node: Device, address: str) -> None:
