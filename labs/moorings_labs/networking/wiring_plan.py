@@ -49,7 +49,7 @@ def _routes(layout: Layout, topology: Topology, routing: Routing, device: Device
         # IPv6 does not leave a lab. But without a route to a Service, a process is refused before the service proxy sees its packets.
         is_on_link = path.destination == DEFAULT_6 and path.hops[0].neighbour.kind == "switch"
         yield Route(path.destination, tuple(NextHop(hop.interface, "" if is_on_link else hop.gateway) for hop in path.hops))
-    if device.kind == "router" and routing.depth(device.name) == 0:  # or the main switch would send back what has no route
+    if device.kind == "router":  # or what has lost its route would follow the default route, and come back
         yield Route(topology.block, ())
         if routing.has_ipv6:
             yield Route(layout.prefix6(topology.block), ())

@@ -84,9 +84,9 @@ class Routing:
         return self._distances[str(self._layout.subnet)][router]
 
     def paths(self, device: Device) -> list[Path]:
-        """Return a device's paths. Without BGP, those that its default route covers are left out."""
+        """Return a device's paths. Only a router has those that its default route would cover."""
         default = self._default(device)
-        paths = [default, *(path for path in self._specific(device) if device.asn or path.hops != default.hops)]
+        paths = [default, *(path for path in self._specific(device) if device.kind == "router" or path.hops != default.hops)]
         paths = [path for path in paths if path.hops]
         return [*paths, *map(self._mirrored, paths)] if self.has_ipv6 else paths
 

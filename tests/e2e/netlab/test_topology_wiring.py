@@ -129,6 +129,13 @@ def test_flows_use_both_spines_and_survive_one(routing):
         assert ip(lab, "spine-1", "route show proto static").split().count("via") == routes.split().count("via")
 
 
+def test_packets_for_a_lost_rack_do_not_circle():
+    with wired("lab: {racks: {count: 1, spines: 1, nodes: 1, routing: static}}") as lab:
+        ip(lab, "spine-1", "link set eth1 down")
+        assert sender_seen(lab, "server", "node-1", timeout=0.3) is None
+        assert json.loads(ip(lab, "spine-1", "-j -s link show eth0"))[0]["stats64"]["tx"]["packets"] < 25
+
+
 def test_missing_route_is_named_and_the_next_run_waits_again():
     with recorded("lab: {racks: {count: 1, nodes: 1}}") as lab:
         network.build(lab.layout, lab.topology, ())
