@@ -22,8 +22,14 @@ import socket
 import sys
 import time
 from datetime import datetime, timedelta
+from functools import cache
 from itertools import cycle
 from urllib.parse import urlsplit
+
+from dns.message import make_query
+
+from moorings_labs.instruments.loads import targets
+from moorings_labs.instruments.loads.clients import Client
 
 SO_RCVBUFFORCE = 33
 TIMEOUT = 10.0
@@ -56,7 +62,7 @@ class Report:
         started = time.monotonic()
         try:
             async with asyncio.timeout(TIMEOUT):
-                kinds = {"keep": self.ask_kept, "pages": self.get_kept, "new": greet, "http": get, "lookup": look_up}
+                kinds = {"keep": self.ask_kept, "pages": self.get_kept, "new": greet, "http": ask_once, "lookup": ask_once}
                 await kinds[url.partition(":")[0]](url)
             self.answered += 1
         except BROKEN as error:
@@ -82,18 +88,9 @@ class Report:
             pool[1].append((reader, writer))
 
     async def get_kept(self, url):
-        """Get a page over the connection that has been unused for longest; one that the server has closed meanwhile is not used."""
-        limit, idle = self.kept.setdefault(url, [asyncio.Semaphore(KEPT), []])
-        async with limit:
-            while idle and idle[0][0].at_eof():
-                idle.pop(0)[1].close()
-            reader, writer = idle.pop(0) if idle else await connect(url)
-            try:
-                stays = await exchange(reader, writer, url)
-            except BaseException:
-                writer.close()
-                raise
-            idle.append((reader, writer)) if stays else writer.close()
+        """Get a page over one of at most KEPT connections."""
+        async with self.kept.setdefault(url, asyncio.Semaphore(KEPT)):
+            await ask_once(url)
 
     async def stream(self, url):
         """Send numbers, or blocks, and have them back in order."""
@@ -149,19 +146,21 @@ async def ask(url, counts):
         transport.close()
 
 
-async def look_up(url):
-    parts = urlsplit(url)
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK) as sock:
-        sock.connect((parts.hostname, 53))
-        sock.send(os.urandom(2) + question(parts.path[1:]))
-        if (await asyncio.get_running_loop().sock_recv(sock, 512))[6:8] == bytes(2):
-            raise ValueError("the answer has no address")
+async def ask_once(url):
+    await client_of(url).request()
 
 
+@cache
+def client_of(url):
+    """Return the client that `moorings load` uses."""
+    address = url.replace("pages://", "http://").replace("lookup://", "dns://")
+    return Client(targets.parse(address, keep_alive=url.startswith("pages://")))
+
+
+@cache
 def question(name):
     """Return a DNS query for an A record without its first two bytes."""
-    labels = b"".join(bytes([len(part)]) + part.encode() for part in name.split("."))
-    return b"\1\0\0\1\0\0\0\0\0\0" + labels + b"\0\0\1\0\1"
+    return make_query(name, "A").to_wire()[2:]
 
 
 async def connect(url):
@@ -228,30 +227,6 @@ async def greeted(url):
 async def greet(url):
     _, writer = await greeted(url)
     writer.close()
-
-
-async def get(url):
-    parts = urlsplit(url)
-    reader, writer = await connect(url)
-    try:
-        writer.write(f"GET {parts.path} HTTP/1.0\r\nHost: {parts.netloc}\r\n\r\n".encode())
-        answer = await reader.read()
-        if b" 200 " not in answer.split(b"\r\n", 1)[0]:
-            raise ValueError(f"answered {answer[:60]!r}")
-    finally:
-        writer.close()
-
-
-async def exchange(reader, writer, url):
-    """Get a page that has a Content-Length, and return whether the connection stays."""
-    parts = urlsplit(url)
-    writer.write(f"GET {parts.path} HTTP/1.1\r\nHost: {parts.netloc}\r\n\r\n".encode())
-    status, *lines = (await reader.readuntil(b"\r\n\r\n")).lower().split(b"\r\n")
-    if b" 200 " not in status:
-        raise ValueError(f"answered {status[:60]!r}")
-    headers = dict(line.partition(b": ")[::2] for line in lines)
-    await reader.readexactly(int(headers.get(b"content-length", b"none")))
-    return headers.get(b"connection") != b"close"
 
 
 async def main(rate, urls):

@@ -11,8 +11,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from moorings_core.kernel.bpf import cgroups
-from moorings_labs.host.cgroups import SYSTEM
+from moorings_labs.host.cgroups import joined
 
 from .places import Place
 
@@ -23,7 +22,8 @@ READY_SECONDS, REPORT_SECONDS = 60.0, 60.0
 @contextmanager
 def load(place: Place, rate: float, *urls: str) -> Iterator[dict[str, Any]]:
     """Send requests while the block runs; the yielded mapping has the report afterwards."""
-    command = [*_inside(place), "nsenter", f"--net={place.netns}", sys.executable, str(SCRIPT), str(rate), *urls]
+    command = ["nsenter", f"--net={place.netns}", sys.executable, str(SCRIPT), str(rate), *urls]
+    command = joined([place.cgroup] if place.cgroup else [], command)
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
         try:
             assert process.stdout is not None
@@ -36,14 +36,3 @@ def load(place: Place, rate: float, *urls: str) -> Iterator[dict[str, Any]]:
             report.update(json.loads(text))
         finally:
             process.kill()
-
-
-def _inside(place: Place) -> list[str]:
-    """Return what starts a command among the node's own processes, for a pod's place: some proxies know their clients by the cgroup."""
-    root, process = cgroups(), Path(place.netns).parents[1]
-    if root is None or not (process / "cgroup").exists():
-        return []
-    lines = (process / "cgroup").read_text().splitlines()
-    names = next(line for line in lines if line.startswith("0:")).split(":", 2)[2].split("/")
-    group = root.joinpath(*names[1:3], SYSTEM)
-    return ["sh", "-c", 'echo $$ > "$0" && exec "$@"', str(group / "cgroup.procs")] if group.is_dir() else []

@@ -17,8 +17,11 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from moorings_core.kernel.namespaces import call_in
+from moorings_labs import endpoints
 from moorings_labs import layout as layouts
 from moorings_labs.cluster import Cluster
+from moorings_labs.instruments.sources import cgroup_of
+from moorings_labs.lab import find_lab
 from moorings_labs.layout import Layout
 from tests.traffic import Echo
 
@@ -49,6 +52,8 @@ class Place:
     name: str
     netns: str
     address: str
+    cgroup: Path | None = None
+    """what a client in a pod has to join"""
 
 
 def layout(lab: Cluster) -> Layout:
@@ -66,7 +71,9 @@ def web(app: str, **nodes: str) -> str:
 def pods(lab: Cluster, namespace: str, *names: str) -> list[Place]:
     """Wait until pods are ready and return where they are."""
     lab.wait_ready(*names, namespace=namespace)
-    return [Place(name, _netns(lab, namespace, name), lab.pod_ip(name, namespace)) for name in names]
+    state = find_lab(lab.name)
+    sandboxes = [endpoints.resolve(state, f"pod/{name}", namespace) for name in names]
+    return [Place(pod.name, f"/proc/{pod.pid}/ns/net", lab.pod_ip(pod.name, namespace), cgroup_of(state.layout, pod)) for pod in sandboxes]
 
 
 def node(lab: Cluster, name: str) -> Place:
@@ -74,24 +81,6 @@ def node(lab: Cluster, name: str) -> Place:
     state = layouts.load(lab.name)
     assert state is not None
     return Place(name, f"/run/netns/{layout(lab).namespace(name)}", dict(state.nodes)[name])
-
-
-def _netns(lab: Cluster, namespace: str, pod: str) -> str:
-    """Return the network namespace of a pod by way of any process in it: its mount is hidden in the node."""
-    wanted = lab.exec(pod, "readlink", "/proc/self/ns/net", namespace=namespace).stdout.strip()
-    for pid in filter(str.isdigit, os.listdir("/proc")):
-        path = f"/proc/{pid}/ns/net"
-        try:
-            if os.readlink(path) == wanted and _stays(pid):
-                return path
-        except OSError:
-            continue  # it has ended meanwhile
-    raise LookupError(f"no process of {namespace}/{pod}")
-
-
-def _stays(pid: str) -> bool:
-    with open(f"/proc/{pid}/comm") as file:
-        return file.read().strip() in ("sleep", "httpd")
 
 
 @contextmanager
