@@ -6,6 +6,7 @@ import os
 import selectors
 import socket
 import threading
+from contextlib import suppress
 
 from moorings_core.kernel.namespaces import call_in
 
@@ -50,7 +51,8 @@ class Echo:
             self.udp.sendto(peer[0].encode() + self._suffix + b" " + data, peer)
         elif sock is self.tcp:
             connection, peer = self.tcp.accept()
-            connection.sendall(peer[0].encode() + self._suffix + b"\n")
+            with suppress(ConnectionError):  # the client has reset it already
+                connection.sendall(peer[0].encode() + self._suffix + b"\n")
             wanted.register(connection, selectors.EVENT_READ)
         elif not _echo(sock):
             wanted.unregister(sock)

@@ -23,8 +23,10 @@ LOAD_WORD = 0x20
 JUMP = 0x05
 JUMP_IF_EQUAL = 0x15
 RETURN = 0x06
-INTERFACE_INDEX = 0xFFFFF000 + 8
-"""SKF_AD_OFF + SKF_AD_IFINDEX"""
+SKF_AD_OFF = 0xFFFFF000
+PACKET_TYPE = SKF_AD_OFF + 4
+INTERFACE_INDEX = SKF_AD_OFF + 8
+LOOPBACK_INDEX = 1
 EVERYTHING = INSTRUCTION.pack(RETURN, 0, 0, SNAP_LENGTH)
 NOTHING = INSTRUCTION.pack(RETURN, 0, 0, 0)
 
@@ -57,8 +59,15 @@ def compile_expression(expression: str) -> bytes:
 
 
 def on_interfaces(indexes: Collection[int], program: bytes) -> bytes:
-    """Return a program that rejects the frames of all other interfaces first."""
-    instructions = [(LOAD_WORD, 0, 0, INTERFACE_INDEX)]
+    """Return a program that rejects the frames of all other interfaces first, and the outgoing copy of each frame on loopback."""
+    instructions = [
+        (LOAD_WORD, 0, 0, INTERFACE_INDEX),
+        (JUMP_IF_EQUAL, 0, 3, LOOPBACK_INDEX),
+        (LOAD_WORD, 0, 0, PACKET_TYPE),
+        (JUMP_IF_EQUAL, 0, 1, socket.PACKET_OUTGOING),
+        (RETURN, 0, 0, 0),
+        (LOAD_WORD, 0, 0, INTERFACE_INDEX),
+    ]
     for position, index in enumerate(indexes):
         instructions += [(JUMP_IF_EQUAL, 0, 1, index), (JUMP, 0, 0, 2 * (len(indexes) - position) - 1)]
     return b"".join(INSTRUCTION.pack(*instruction) for instruction in instructions) + NOTHING + program

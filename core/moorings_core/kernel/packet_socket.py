@@ -18,7 +18,6 @@ PACKET_STATISTICS = 6
 PACKET_AUXDATA = 8
 SO_RCVBUFFORCE = 33
 SO_TIMESTAMPNS = 35
-ARPHRD_LOOPBACK = 772
 TP_STATUS_VLAN_VALID = 1 << 4
 TIMESPEC = struct.Struct("ll")
 STATISTICS = struct.Struct("II")
@@ -67,13 +66,10 @@ class PacketSocket:
 
     def receive(self) -> Frame | None:
         """Return the next frame, None if none is queued. Its interface is "" if that has been deleted since."""
-        while True:
-            try:
-                size, control, _, (interface, _, kind, hardware, _) = self._socket.recvmsg_into([self._buffer], CONTROL_BYTES)
-            except BlockingIOError:
-                return None
-            if (hardware, kind) != (ARPHRD_LOOPBACK, socket.PACKET_OUTGOING):  # loopback shows each frame twice
-                break
+        try:
+            size, control, _, (interface, _, kind, _, _) = self._socket.recvmsg_into([self._buffer], CONTROL_BYTES)
+        except BlockingIOError:
+            return None
         by_level = {level: value for level, _, value in control}
         seconds, nanoseconds = TIMESPEC.unpack(by_level[socket.SOL_SOCKET])
         status, tag, protocol = AUXDATA.unpack(by_level[SOL_PACKET])

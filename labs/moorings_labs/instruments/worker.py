@@ -14,6 +14,7 @@ import weakref
 from collections.abc import Callable
 from contextlib import suppress
 from multiprocessing.connection import Connection, Pipe
+from pathlib import Path
 from typing import Generic, TypeVar, cast
 
 from moorings_core.ports.errors import reason_of
@@ -26,7 +27,7 @@ REPORT = "report"
 STOP = "stop"
 ANSWER_SECONDS = 60.0
 EXIT_SECONDS = 5.0
-NICE = -15
+NICE = -10
 """Ahead of what it measures"""
 
 
@@ -132,8 +133,9 @@ class Owner:
 def serve(work: Callable[[Plan, Owner], object]) -> None:
     """Be a worker. `work` answers the plan once it has begun, and each REPORT; it returns the answer to STOP."""
     signal.signal(signal.SIGTERM, lambda number, frame: sys.exit(128 + number))
-    with suppress(PermissionError):
+    with suppress(OSError):
         os.setpriority(os.PRIO_PROCESS, 0, NICE)
+        Path("/proc/self/autogroup").write_text(str(NICE))  # between sessions only this one counts: sched(7)
     owner = Owner()
     try:
         owner.answer(work(cast("Plan", owner.receive(ANSWER_SECONDS)), owner))

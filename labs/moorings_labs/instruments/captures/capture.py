@@ -5,10 +5,10 @@ from __future__ import annotations
 import shutil
 import time
 import warnings
+import weakref
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
-from types import TracebackType
-from typing import TYPE_CHECKING, Self, overload
+from typing import TYPE_CHECKING, overload
 
 from moorings_core.kernel import packet_filter
 from moorings_core.kernel.namespaces import call_in_new
@@ -16,6 +16,7 @@ from moorings_core.kernel.packet_socket import Frame
 from moorings_labs import journal
 from moorings_labs.host import host_packages
 from moorings_labs.instruments.errors import BadArgument, IncompleteMeasurement, InstrumentError, InstrumentTimeout, require_range
+from moorings_labs.instruments.measurement import Measurement
 from moorings_labs.instruments.worker import Worker
 from moorings_labs.lab import Lab
 
@@ -30,7 +31,7 @@ MAX_COUNT = 1_000_000
 POLL_SECONDS = 0.02
 
 
-class Capture(Sequence["Packet"]):
+class Capture(Measurement, Sequence["Packet"]):
     """The packets so far, decoded by scapy when they are read. Listens from its creation until `stop`, or the end of a `with` block."""
 
     def __init__(self, lab: Lab, target: str, expression: str, *, interface: str, count: int, namespace: str) -> None:
@@ -44,6 +45,7 @@ class Capture(Sequence["Packet"]):
         self._frames: list[Frame] = []
         self._vxlan_ports: frozenset[int] = frozenset()
         self._file = files.create(lab.layout, point.name)
+        weakref.finalize(self, self._file.close)
         self.path = Path(self._file.name)
         plan = Plan(lab.state.name, f"capture on {self._title}", point, program, self.path, files.MAX_FILE_BYTES, count)
         try:
@@ -54,23 +56,6 @@ class Capture(Sequence["Packet"]):
             raise
         self.pid = self._worker.pid
         journal.append(lab.layout, "capture", f"{self._title}: started")
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
-        try:
-            self.stop()
-        except (InstrumentError, IncompleteMeasurement) as problem:
-            if error is None:
-                raise
-            error.add_note(str(problem))
-
-    def __repr__(self) -> str:
-        try:
-            return f"<capture on {self._title}: {self.report}>"
-        except InstrumentError as error:
-            return f"<{error}>"
 
     def __len__(self) -> int:
         return self.report.packets

@@ -26,7 +26,8 @@ CLOSE_SECONDS = 1.0
 TOTAL_RETRANSMITS = struct.Struct("100xI")
 """Source: linux/tcp.h, tcp_info.tcpi_total_retrans"""
 RESET_ON_CLOSE = struct.pack("ii", 1, 0)
-"""SO_LINGER. Who closes first keeps the port for 60 s, so that a client would run out of ports at 470 connections a second"""
+MAX_ORDERLY_RATE = 200
+"""Who closes first keeps the port for 60 s, so a client runs out of ports at 470 connections a second, unless it resets them"""
 DNS_HEADER = struct.Struct("!2sH2xH4x")
 """ID, flags, answers. Source: RFC 1035, 4.1.1"""
 
@@ -98,6 +99,10 @@ class _Connection:
     writer: asyncio.StreamWriter
     retransmits: int = 0
 
+    def send(self, data: bytes) -> None:
+        if not self.writer.is_closing():  # uvloop would raise RuntimeError; the next read says what has happened
+            self.writer.write(data)
+
     def close(self) -> None:
         if not self.reader.at_eof() and not self.writer.is_closing():
             with suppress(OSError):
@@ -108,10 +113,11 @@ class _Connection:
 class Client:
     """Sends requests to one target, any number at a time."""
 
-    def __init__(self, target: Target) -> None:
+    def __init__(self, target: Target, rate: float = 0) -> None:
         self.retransmits = 0
         """TCP segments of answered requests that the kernel has sent again"""
         self._target = target
+        self._rate = rate
         self._idle: deque[_Connection] = deque()
         self._closing: set[asyncio.Task[None]] = set()
         self._query = dns.message.make_query(target.name, target.record_type, use_edns=0).to_wire() if target.scheme == "dns" else b""
@@ -137,7 +143,7 @@ class Client:
         connection = self._idle.popleft() if self._idle else await self._connect()
         response = _Response(self._target.expect)
         try:
-            connection.writer.write(self._target.request)
+            connection.send(self._target.request)
             await response.read(connection.reader)
         except BaseException:
             connection.close()
@@ -146,19 +152,28 @@ class Client:
         if self._target.keep_alive and response.keeps_alive:
             self._idle.append(connection)
         else:
-            task = asyncio.create_task(_close_after_server(connection))
-            self._closing.add(task)
-            task.add_done_callback(self._closing.discard)
+            self._close_later(connection)
+
+    def _close_later(self, connection: _Connection) -> None:
+        task = asyncio.create_task(_close_after_server(connection))
+        self._closing.add(task)
+        task.add_done_callback(self._closing.discard)
 
     async def _tcp(self) -> None:
         connection = await self._connect()
         try:
             if self._target.request or self._target.expect:
-                connection.writer.write(self._target.request)
+                connection.send(self._target.request)
                 await _read_answer(connection.reader, self._target.expect)
-            self._count_retransmits(connection)
-        finally:
+        except BaseException:
             connection.close()
+            raise
+        self._count_retransmits(connection)
+        if self._rate > MAX_ORDERLY_RATE or connection.writer.is_closing():
+            connection.close()
+        else:
+            connection.writer.write_eof()
+            self._close_later(connection)
 
     async def _udp(self) -> None:
         search = _Search(self._target.expect)
@@ -209,7 +224,8 @@ async def _close_after_server(connection: _Connection) -> None:
     try:
         with suppress(OSError):
             async with asyncio.timeout(CLOSE_SECONDS):
-                await connection.reader.read(1)
+                while await connection.reader.read(CHUNK):
+                    pass
     finally:
         connection.close()
 

@@ -40,7 +40,7 @@ class Generator:
     def __init__(self, plan: Plan, owner: worker.Owner) -> None:
         self._plan = plan
         self._owner = owner
-        self._client = Client(plan.target)
+        self._client = Client(plan.target, plan.rate)
         self._report = Report(time.time())
         self._start = time.monotonic()
         self._end = math.inf

@@ -6,13 +6,12 @@ import time
 import warnings
 from collections import Counter
 from dataclasses import replace
-from types import TracebackType
-from typing import Self
 
 from moorings_labs import journal
 from moorings_labs.endpoints import Endpoint
 from moorings_labs.instruments import names, sources
 from moorings_labs.instruments.errors import IncompleteMeasurement, InstrumentError, InstrumentTimeout, require_range
+from moorings_labs.instruments.measurement import Measurement
 from moorings_labs.instruments.worker import Worker
 from moorings_labs.lab import Lab
 from moorings_labs.layout import Layout
@@ -30,7 +29,7 @@ OUTAGE_PAUSE = 1.0
 MAX_OUTAGES = 50
 
 
-class Load:
+class Load(Measurement):
     """Requests that are sent until `stop`, or the end of a `with` block. Every figure raises InstrumentError if the generator has died."""
 
     def __init__(self, layout: Layout, title: str, plan: Plan) -> None:
@@ -41,23 +40,6 @@ class Load:
         self._worker: Worker[Report] = Worker(f"load of {title}", f"{__package__}.generator", plan, plan.wait + plan.timeout)
         self.pid = self._worker.pid
         journal.append(layout, "load", f"{title}: started, {plan.rate:g} requests a second")
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
-        try:
-            self.stop()
-        except (InstrumentError, IncompleteMeasurement) as problem:
-            if error is None:
-                raise
-            error.add_note(str(problem))
-
-    def __repr__(self) -> str:
-        try:
-            return f"<load of {self._title}: {self.report}>"
-        except InstrumentError as error:
-            return f"<{error}>"
 
     def stop(self) -> Report:
         """Stop sending, and wait until each request is answered or has failed. Warns if the rate was not held."""
