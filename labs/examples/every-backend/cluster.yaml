@@ -7,6 +7,6 @@ lab:
   profile: default
   nodes:
   - {name: server, roles: [server]}
-  - {count: 2}
+  - {count: 2, cpu: 2}
   hosts: [{name: client}]
   manifests: [shop.yaml]

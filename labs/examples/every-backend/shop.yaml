@@ -12,7 +12,8 @@ spec:
       - name: web
         image: moorings.dev/busybox:1
         command: [sh, -c, "hostname > /tmp/index.html && exec httpd -f -p 8080 -h /tmp"]
-        readinessProbe: {httpGet: {port: 8080}, periodSeconds: 1}
+        readinessProbe: {httpGet: {port: 8080}, periodSeconds: 1, timeoutSeconds: 10}
+        resources: {requests: {cpu: 500m}}   # without it, starting pods starve httpd until its short listen queue overflows
 ---
 apiVersion: v1
 kind: Service

@@ -16,9 +16,9 @@ def test_a_rolling_restart_loses_no_request(make_lab, lab_backends):
     old_pods = lab.kubectl("get", "pods", "-l", "app=shop", "-o", "name").stdout.split()
 
     with (
-        lab.load("http://shop/", source="client", rate=50, expect="shop-") as outside,
-        lab.load("http://shop/", source="pod/visitor", rate=50, expect="shop-") as inside,
-        lab.load("dns:///shop", source="pod/visitor", rate=50) as dns,
+        lab.load("http://shop/", source="client", rate=20, timeout=5, expect="shop-") as outside,
+        lab.load("http://shop/", source="pod/visitor", rate=20, timeout=5, expect="shop-") as inside,
+        lab.load("dns:///shop", source="pod/visitor", rate=20, timeout=5) as dns,
     ):
         lab.kubectl("rollout", "restart", "deploy/shop")
         lab.kubectl("rollout", "status", "deploy/shop")

@@ -12,6 +12,7 @@ from moorings_labs import endpoints, journal
 from moorings_labs.instruments.errors import IncompleteMeasurement, InstrumentError
 from moorings_labs.lab import find_lab
 from tests.e2e.lab.places import web
+from tests.e2e.own_lab import own_lab
 
 from .instrument_lab import endpoint, is_running, shop_lab, stopped, verb
 
@@ -146,3 +147,13 @@ def test_the_verb_says_what_is_wrong(lab, words, code, message):
     result = lab.moorings("load", *words.split(), check=False)
     assert message in result.stdout + result.stderr
     assert result.returncode == code
+
+
+def test_down_ends_loads_and_captures(tmp_path_factory):
+    for lab in own_lab("instruments-down", "lab: {nodes: [{name: server, roles: [server, node]}]}", tmp_path_factory):
+        instruments = [lab.load("tcp://server:6443", "server", rate=5), lab.capture("server")]
+    for instrument in instruments:
+        lab.wait_for("its end", lambda pid=instrument.pid: not is_running(pid))
+        with pytest.raises(InstrumentError):
+            instrument.stop()
+    assert not lab.kubeconfig.parent.exists()

@@ -55,8 +55,9 @@ class Recorder:
         next_look = 0.0
         while True:
             poll = select.poll()
-            for source in filter(None, (owner, self._tap.socket)):
-                poll.register(source, select.POLLIN)
+            poll.register(owner, select.POLLIN)
+            if self._tap.socket:
+                poll.register(self._tap.socket, select.POLLIN)
             poll.poll(FOLLOW_SECONDS * 1000)
             command = owner.receive()
             if command == worker.STOP:

@@ -18,7 +18,7 @@ MAX_BYTES = 65_535
 MAX_PARTS = 500
 """Nodes of the syntax tree; it bounds the depth of recursion, too"""
 FORM = """write layers with literal fields, such as IP(dst="pod/web")/UDP(dport=[53, 80])/("x" * 100)"""
-LAYERS: dict[str, type[Packet]] = {
+LAYERS: dict[str, Callable[..., Packet]] = {
     name: layer
     for module in (l2, inet, inet6, dns, sctp, vxlan)
     for name, layer in vars(module).items()
