@@ -26,7 +26,7 @@ def document(scene: Scene) -> str:
     picture.set("xmlns", "http://www.w3.org/2000/svg")
     picture.insert(0, tag("style", asset("topology.css")))
     indent(picture, space="")
-    return tostring(picture, encoding="us-ascii").decode() + "\n"
+    return tostring(picture).decode() + "\n"
 
 
 def draw(scene: Scene) -> Element:

@@ -99,7 +99,7 @@ def _chart(entries: Sequence[Entry], lanes: dict[str, list[int]], start: float, 
         return LEFT + WIDTH * max(0, moment - start) / (end - start)
 
     height = LANE_HEIGHT * len(lanes)
-    background = []
+    background: list[Element] = []
     marks = []
     for position, (name, numbers) in enumerate(lanes.items()):
         y = position * LANE_HEIGHT
