@@ -49,8 +49,8 @@ def start(plan: NodePlan) -> int:
     if known := pid_of(plan.layout, plan.node.name):
         return known
     launch = _prepare(plan)
-    flags = ["--mount", "--pid", "--fork", "--uts", "--ipc", "--kill-child=SIGKILL", "--propagation", "private"]
-    inside = [sys.executable, "-I", "-S", str(INIT), launch.config]
+    flags = ["--pid", "--fork", "--uts", "--ipc", "--kill-child=SIGKILL"]
+    inside = ["unshare", "--mount", "--propagation", "private", sys.executable, "-I", "-S", str(INIT), launch.config]
     command = cgroups.joined(launch.groups, ["nsenter", f"--net={launch.netns}", "unshare", *flags, *inside])
     with open(launch.log, "ab") as log:
         process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)

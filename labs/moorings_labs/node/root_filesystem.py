@@ -39,7 +39,7 @@ def _check(result: int, path: str) -> None:
 
 
 class RootFilesystem:
-    """The root of the node whose PID 1 this process is."""
+    """The root of the node whose PID 1 this process is. Its parent must be in the machine's mount namespace."""
 
     def __init__(self, plan: RootPlan) -> None:
         self._plan = plan
@@ -48,8 +48,10 @@ class RootFilesystem:
         self._overlays: dict[str, int] = {}
         self._layers: list[Layer] = []
         self._resolv_conf = b""
-        self._machine_mounts = os.open(f"/proc/{plan['launcher']}/mountinfo", os.O_RDONLY)
-        self.machine_namespace = os.open(f"/proc/{plan['launcher']}/ns/mnt", os.O_RDONLY)
+        with open("/proc/self/stat") as status:  # still the machine's /proc; getppid(2) is 0 across PID namespaces
+            holder = status.read().rpartition(")")[2].split()[1]
+        self._machine_mounts = os.open(f"/proc/{holder}/mountinfo", os.O_RDONLY)
+        self.machine_namespace = os.open(f"/proc/{holder}/ns/mnt", os.O_RDONLY)
 
     def enter(self) -> None:
         """Replace the root of this mount namespace, whose mounts must be private."""

@@ -57,11 +57,10 @@ class Bind(TypedDict):
 
 
 class RootPlan(TypedDict):
-    """launcher: a process in the machine's mount namespace. fresh: types and places of new file systems."""
+    """fresh: types and places of new file systems."""
 
     directory: str
     source: str
-    launcher: int
     working_directory: str
     resolv_conf: str
     layers: list[Layer]
@@ -107,7 +106,6 @@ def prepare(layout: Layout, node: str, mounts: Sequence[LabMount]) -> RootPlan:
     return RootPlan(
         directory=str(directory.resolve()),
         source=SOURCE,
-        launcher=int(os.readlink("/proc/self")),
         working_directory=os.readlink("/proc/self/cwd"),
         resolv_conf=str(egress_layout.resolv_conf(layout)),
         layers=layers(table, [*empty, *OWN, *files, "/etc/resolv.conf"], layout.root.parent.resolve()),
