@@ -114,6 +114,7 @@ def _captures(lab: Lab, target: Path, since: float, problems: list[str]) -> None
 
 def _files(lab: Lab, target: Path, problems: list[str]) -> None:
     _write(target / "cluster.yaml", passwords.extract_passwords(lab.layout.cluster_file.read_text())[0])
+    _copy(lab.layout.run.glob("links/*.log"), lab.layout.run / "links", target / "network")
     for root in sorted(lab.layout.root.glob("nodes/*")):
         with _reported(f"logs of {root.name}", problems):
             _copy(root.glob("logs/*.log"), root / "logs", target / "nodes" / root.name)
