@@ -165,7 +165,7 @@ def finish(name: str, watchdog: Watchdog) -> None:
 
 
 def text_of(source: Source) -> str:
-    """Return the text of a cluster file that is given as text, path, an example's name or dict. Raises OSError."""
+    """Return the text of a cluster file that is given as text, path, an example's name or dict. Raises MooringsError, OSError."""
     if isinstance(source, Mapping):
         import yaml
 
@@ -173,9 +173,10 @@ def text_of(source: Source) -> str:
     if isinstance(source, str) and cluster_files.is_yaml(source):
         return source
     from moorings_core.config.lab_manifests import with_absolute_manifests
+    from moorings_core.config.yaml_documents import read
 
     file = cluster_files.find(source)
-    return with_absolute_manifests(file.read_text(), file)
+    return with_absolute_manifests(read(file), file)
 
 
 def take_down(name: str) -> None:
@@ -282,7 +283,7 @@ def make_lab(tmp_path: Path, request: pytest.FixtureRequest, lab_backends: dict[
             from .pytest_support import backend_marker
 
             text = backend_marker.with_backends(text, request.node.stash[_SELECTIONS])
-        file.write_text(text)
+        file.write_text(text, encoding="utf-8")
         made.callback(_release, request.config, name, _make_for_test(request.config, name, file))
         request.node.stash.setdefault(failure_hooks.MADE_LABS, []).append(name)
         return Cluster(name)

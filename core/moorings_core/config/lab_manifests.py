@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+from contextlib import suppress
 from pathlib import Path
 
 import yaml
@@ -32,4 +34,11 @@ def with_absolute_manifests(document: str, source: Path) -> str:
             raise entry.fail(f"{path} does not exist")
     tree = yaml.safe_load(document)
     tree["lab"]["manifests"] = list(map(str, paths))
-    return yaml.safe_dump(tree, sort_keys=False)
+    # In place, so that later errors name the user's lines, and a field that is given twice is still refused.
+    for path, entry in zip(reversed(paths), reversed(field.items()), strict=True):
+        quoted = json.dumps(str(path), ensure_ascii=False)
+        document = document[: entry.node.start_mark.index] + quoted + document[entry.node.end_mark.index :]
+    with suppress(yaml.YAMLError):
+        if yaml.safe_load(document) == tree:
+            return document
+    return yaml.safe_dump(tree, sort_keys=False)  # a path was an alias or a block scalar
