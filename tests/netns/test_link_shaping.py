@@ -54,6 +54,17 @@ def has_ended(pid):
     return subprocess.run(["grep", "-qs", "links.relay", f"/proc/{pid}/cmdline"], check=False).returncode != 0
 
 
+def test_a_link_and_its_fault_change_independently(hosts):
+    hosts.shaper.apply(hosts.port, hosts.host, LinkProperties(delay=0.1), layer="faults")
+    hosts.shape(delay=0.02)
+    assert 140 <= shortest_trip(hosts) < 170
+    hosts.shape()
+    assert 100 <= shortest_trip(hosts) < 120
+    hosts.shape(delay=0.01)
+    hosts.shaper.apply(hosts.port, hosts.host, LinkProperties(), layer="faults")
+    assert 20 <= shortest_trip(hosts) < 40
+
+
 @either_middle
 def test_a_delay_is_set_twice_changed_and_removed(hosts):
     hosts.shape(delay=0.02)

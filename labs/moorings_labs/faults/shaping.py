@@ -110,9 +110,9 @@ def _shape(lab: Lab, fault: FaultRecord, faults: Sequence[FaultRecord]) -> None:
     for wire, ends in _directions(topology, fault):
         if wire.exists():
             with suppress(LinkGone):
-                links.apply(*ends, reduce(LinkProperties.combined, newest.get(ends, {}).values(), wire.properties))
+                links.apply(*ends, reduce(LinkProperties.combined, newest.get(ends, {}).values(), LinkProperties()), layer="faults")
         elif not wire.port.find():  # else a new pod has a port of that name
-            links.apply(*ends, LinkProperties())
+            links.apply(*ends, LinkProperties(), layer="faults")
 
 
 KINDS = {"delay": Shaping(), "rate": Shaping(), "mtu": Mtu()}

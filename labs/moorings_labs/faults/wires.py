@@ -4,9 +4,8 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Collection, Iterable, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 
-from moorings_core.ports.links import LinkProperties
 from moorings_labs.lab import Lab
 from moorings_labs.links.ends import End
 from moorings_labs.node import node_processes
@@ -27,7 +26,6 @@ class Wire:
     """None for a pod"""
     outer_device: Device
     link: str = ""
-    properties: LinkProperties = field(default_factory=LinkProperties)
 
     def exists(self) -> bool:
         """Whether the pair is there: it goes with its pod, or with its node's power."""
@@ -105,4 +103,4 @@ def _wire(topology: Topology, link: Link, device: str) -> Wire:
     inner = topology.device(device)
     outer = topology.device(link.peer(device).device)
     ends = (End(inner.netns or "", link.end(device).name), End(outer.netns or "", link.peer(device).name))
-    return Wire(*ends, inner, outer, link.name, link.properties)
+    return Wire(*ends, inner, outer, link.name)

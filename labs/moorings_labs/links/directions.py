@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
 from moorings_core import atomic_files
@@ -41,6 +41,8 @@ class Direction:
     former_mtu: int
     is_bridged: bool
     is_relayed: bool
+    layers: dict[str, LinkProperties] = field(default_factory=dict)
+    """what `properties` is combined of, by who has given it"""
 
     @property
     def queue(self) -> int:
@@ -90,7 +92,8 @@ def load(directory: Path, key: str) -> Direction | None:
     except FileNotFoundError:
         return None
     ends = {name: End(**fields[name]) for name in ("sender", "receiver")}
-    return Direction(**fields | ends | {"properties": LinkProperties(**fields["properties"])})
+    layers = {name: LinkProperties(**values) for name, values in fields.get("layers", {}).items()}
+    return Direction(**fields | ends | {"properties": LinkProperties(**fields["properties"]), "layers": layers})
 
 
 def load_all(directory: Path) -> list[Direction]:

@@ -6,6 +6,7 @@ import fcntl
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
+from functools import reduce
 from pathlib import Path
 
 from moorings_core.kernel import namespaces, rtnetlink
@@ -31,21 +32,24 @@ class Shaper:
         self._directory = run / "links"
         self._death_note = self._directory / "relay.died"
 
-    def apply(self, sender: End, receiver: End, properties: LinkProperties) -> None:
-        """Give one direction of a veth exactly these properties. Raises LinkError, RtnetlinkError, OSError.
+    def apply(self, sender: End, receiver: End, properties: LinkProperties, layer: str = "link") -> None:
+        """Give one direction of a veth these properties, on top of those of other layers. Raises LinkError, RtnetlinkError, OSError.
 
+        The cluster file and the faults have a layer each, as they change a link from different processes.
         An MTU is the sender's, so give it to both directions. Default properties undo all but `disable_offload`, even if the link is gone.
         """
-        is_plain = properties == LinkProperties()
-        if is_plain and not self._directory.exists():
+        if properties == LinkProperties() and not self._directory.exists():
             return
         with self._locked():
             previous = directions.load(self._directory, directions.key_of(receiver))
+            layers = (previous.layers if previous and previous.exists() else {}) | {layer: properties}
+            total = reduce(LinkProperties.combined, layers.values())
+            is_plain = total == LinkProperties()
             if previous and (is_plain or not previous.exists()):
                 self._remove(previous)
                 previous = None
             if not is_plain:
-                self._change(previous, _plan(sender, receiver, properties, previous))
+                self._change(previous, replace(_plan(sender, receiver, total, previous), layers=layers))
 
     def counters(self, sender: End, receiver: End) -> Counters:
         """Return the counters of a direction: zeros unless it is shaped, and from zero again after the relay has died."""

@@ -1,6 +1,6 @@
 """Gives links the properties of the cluster file.
 
-What was given is noted below /run, so that a repeated `up` leaves alone a link that a fault has changed since.
+What was given is noted below /run, so that a repeated `up` touches only the links that change.
 """
 
 from __future__ import annotations
