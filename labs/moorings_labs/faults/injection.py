@@ -6,13 +6,16 @@ change was interrupted, and heals it.
 
 from __future__ import annotations
 
+import asyncio
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 
 from moorings_core.ports.errors import MooringsError
+from moorings_core.terminal.progress import say
 from moorings_labs.lab import Lab, LabError
+from moorings_labs.lifecycle import convergence
 from moorings_labs.lifecycle.locks import faults_locked
 from moorings_labs.node import node_processes
 
@@ -22,6 +25,7 @@ from .records import FaultRecord
 
 MAX_ACTIVE = 200
 HEAL_SECONDS = 60.0
+ROUTING_SECONDS = 30.0
 
 
 def inject(lab: Lab, request: planning.Request) -> FaultRecord:
@@ -56,8 +60,13 @@ def heal(lab: Lab, is_chosen: Callable[[FaultRecord], bool]) -> list[FaultRecord
     return faults
 
 
-def wait_until_healed(lab: Lab, faults: Iterable[FaultRecord], timeout: float) -> None:
-    """Wait for the nodes and programs that the end of some faults has started. Raises LabError."""
+def wait_until_healed(lab: Lab, faults: Sequence[FaultRecord], timeout: float) -> None:
+    """Wait for the routes, nodes and programs that the end of some faults brings back. Raises LabError."""
+    if _cuts_bgp(lab, faults) and not _cuts_bgp(lab, records.active(lab)):
+        try:
+            asyncio.run(convergence.of_subnets(lab, min(timeout, ROUTING_SECONDS)))
+        except LabError as error:  # the fault is healed; the test itself may have stopped a bird or a session
+            say(f"warning: {error}")
     for fault in faults:
         kinds.of(fault).wait_until_healed(lab, _without_removed_nodes(lab, fault), timeout)
 
@@ -104,6 +113,13 @@ def due(lab: Lab, fault: FaultRecord) -> str:
     if fault.boots and not any(map(node_processes.pid_with, fault.boots.values())):
         return "powered off"
     return "over" if kinds.of(fault).is_over(lab, _without_removed_nodes(lab, fault)) else ""
+
+
+def _cuts_bgp(lab: Lab, faults: Iterable[FaultRecord]) -> bool:
+    """Whether one of some faults drops packets on a link of a BGP router, and so may cost it routes."""
+    topology = lab.topology
+    links = {link.name for router in topology.of_kind("router") if router.asn for link in topology.links_of(router.name)}
+    return any(fault.kind in ("partition", "loss", "link-down") and links.intersection(fault.links) for fault in faults)
 
 
 def _settle(lab: Lab) -> list[FaultRecord]:

@@ -35,11 +35,16 @@ async def of_routers(lab: Lab, timeout: float) -> None:
     """Wait for the routes to the lab's own subnets, if a router is new: otherwise a fault may hold them back. Raises LabError."""
     marker = routers.unconverged_marker(lab.layout)
     if marker.exists():
-        topology = lab.topology
-        routing = Routing(lab.layout, topology)
-        paths = [(router, path) for router in topology.devices if router.asn for path in routing.paths(router)]
-        await _wait(lab, [Expected(router.name, path.destination, path.gateways) for router, path in paths], timeout)
+        await of_subnets(lab, timeout)
         marker.unlink()
+
+
+async def of_subnets(lab: Lab, timeout: float) -> None:
+    """Wait for the routes to the lab's own subnets. Raises LabError."""
+    topology = lab.topology
+    routing = Routing(lab.layout, topology)
+    paths = [(router, path) for router in topology.devices if router.asn for path in routing.paths(router)]
+    await _wait(lab, [Expected(router.name, path.destination, path.gateways) for router, path in paths], timeout)
 
 
 async def of_pod_ranges(lab: Lab, nodes: Collection[str], timeout: float) -> None:

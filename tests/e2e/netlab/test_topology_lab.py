@@ -56,6 +56,12 @@ def test_pods_of_two_racks_reach_each_other_without_a_tunnel(machine):
     assert inside(machine, "leaf-1", "birdc show protocols").count("Established") == 3
 
 
+def test_routes_are_back_when_a_partition_is_healed(machine):
+    route = "moorings exec $LAB/leaf-1 -- ip route show 172.20.10.0/24"
+    machine.run(f"moorings fault partition $LAB/spine-2; while {route} | grep -q nexthop; do sleep 0.2; done")
+    assert machine.output(f"moorings fault heal $LAB/spine-2; {route}").count("nexthop") == 2
+
+
 def test_addresses_were_known_before_up(machine):
     predicted = json.loads(machine.output("cat predicted.json"))
     assert predicted == json.loads(machine.output("moorings addresses $LAB -o json"))
