@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from contextlib import ExitStack, suppress
+from dataclasses import dataclass
 
 from moorings_core.kernel import filesystems
 from moorings_labs.node import node_processes
@@ -10,6 +12,13 @@ from moorings_labs.node import node_processes
 from . import throttle, volumes
 from .disk import Disk
 from .watcher import Watcher
+
+
+@dataclass(frozen=True, slots=True)
+class _OpenDisk:
+    disk: Disk
+    root: int
+    volume_roots: list[int]
 
 
 def write_out(disk: Disk) -> None:
@@ -22,29 +31,48 @@ def write_out(disk: Disk) -> None:
 
 
 async def cut(disk: Disk, together: int = 1) -> None:
-    """Kill a node and shut its disk down, which `mounting.provide` mounts anew. Does nothing without a disk, or if the node is off.
+    """Kill a node and shut its disk down, which `mounting.provide` mounts anew. Does nothing without a disk, or if the node is off."""
+    if disk.is_mounted():
+        await cut_at_once([disk], together)
+
+
+async def cut_at_once(disks: Sequence[Disk], together: int) -> None:
+    """Kill nodes in the same instant, and `cut` those that have a disk. together: see `node_processes.kill`.
 
     The processes die first, so that none sees an error. Their mount namespace is kept until the disk is shut down: unmounting a
-    volume or an overlay would sync it. together: see `node_processes.kill`.
+    volume or an overlay would sync it.
     """
-    first = node_processes.first_process(disk.layout, disk.node)
-    if not first or not disk.is_mounted():
-        return
-    with disk.opened() as root, volumes.held(disk), ExitStack() as stack:
-        with suppress(FileNotFoundError, ProcessLookupError):  # it has just died
-            stack.enter_context(filesystems.opened(f"/proc/{first}/ns/mnt"))
-        volume_roots = []
-        for mount in volumes.mounted(disk):
-            with suppress(OSError):  # unmounted meanwhile, or failed
-                volume_roots.append(stack.enter_context(volumes.opened(disk, mount)))
-        node_processes.send(first)
-        # Processes that wait for a slow disk, or for a volume that is frozen for a snapshot, do not die.
-        throttle.limit(disk, 0)
-        for descriptor in volume_roots:
-            with suppress(OSError):
-                filesystems.thaw(f"/proc/self/fd/{descriptor}")
-        await node_processes.kill(disk.layout, disk.node, together)
-        filesystems.shut_down(root)
-        volumes.detach(disk)
-    for fills in (False, True):
-        await Watcher(disk, fills).stop()
+    running = [(disk, first) for disk in disks if (first := node_processes.first_process(disk.layout, disk.node))]
+    with ExitStack() as stack:
+        open_disks = [_open(stack, disk, first) for disk, first in running if disk.is_mounted()]
+        for _, first in running:
+            node_processes.send(first)
+        for open_disk in open_disks:
+            await _shut_down(open_disk, together)
+    for open_disk in open_disks:
+        for fills in (False, True):
+            await Watcher(open_disk.disk, fills).stop()
+
+
+def _open(stack: ExitStack, disk: Disk, first: int) -> _OpenDisk:
+    root = stack.enter_context(disk.opened())
+    stack.enter_context(volumes.held(disk))
+    with suppress(FileNotFoundError, ProcessLookupError):  # it has just died
+        stack.enter_context(filesystems.opened(f"/proc/{first}/ns/mnt"))
+    volume_roots = []
+    for mount in volumes.mounted(disk):
+        with suppress(OSError):  # unmounted meanwhile, or failed
+            volume_roots.append(stack.enter_context(volumes.opened(disk, mount)))
+    return _OpenDisk(disk, root, volume_roots)
+
+
+async def _shut_down(open_disk: _OpenDisk, together: int) -> None:
+    disk = open_disk.disk
+    # Processes that wait for a slow disk, or for a volume that is frozen for a snapshot, do not die.
+    throttle.limit(disk, 0)
+    for descriptor in open_disk.volume_roots:
+        with suppress(OSError):
+            filesystems.thaw(f"/proc/self/fd/{descriptor}")
+    await node_processes.kill(disk.layout, disk.node, together)
+    filesystems.shut_down(open_disk.root)
+    volumes.detach(disk)

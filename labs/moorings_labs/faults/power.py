@@ -5,7 +5,8 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Sequence
 
-from moorings_labs.lab import Lab
+from moorings_core.ports.errors import MooringsError
+from moorings_labs.lab import Lab, LabError
 from moorings_labs.lifecycle import lab_lifecycle
 from moorings_labs.node import node_processes
 
@@ -23,8 +24,7 @@ class Kill(Kind):
     def apply(self, lab: Lab, fault: FaultRecord, others: Sequence[FaultRecord]) -> int:
         """Return how many nodes were running."""
         running = sum(bool(node_processes.pid_of(lab.layout, node)) for node in fault.nodes)
-        for node in fault.nodes:
-            asyncio.run(lab_lifecycle.power_off(lab, node))
+        asyncio.run(lab_lifecycle.power_off_at_once(lab, fault.nodes))
         return running
 
     def is_over(self, lab: Lab, fault: FaultRecord) -> bool:
@@ -34,10 +34,16 @@ class Kill(Kind):
     def heal(self, lab: Lab, fault: FaultRecord, others: Sequence[FaultRecord]) -> None:
         """Start the nodes that no other fault keeps off."""
         held = {node for other in others if _is_power_off(other) for node in other.nodes}
+        problems = []
         for node in fault.nodes:
             if node not in held and not node_processes.pid_of(lab.layout, node):
-                asyncio.run(lab_lifecycle.power_off(lab, node))  # `apply` may have been interrupted
-                asyncio.run(lab_lifecycle.power_on(lab, node))
+                try:
+                    asyncio.run(lab_lifecycle.power_off(lab, node))  # `apply` may have been interrupted
+                    asyncio.run(lab_lifecycle.power_on(lab, node))
+                except (MooringsError, OSError) as error:  # one full disk must not keep a rack off
+                    problems.append(f"{node} does not start: {str(error) or repr(error)}")
+        if problems:
+            raise LabError("; ".join(problems))
 
     def wait_until_healed(self, lab: Lab, fault: FaultRecord, timeout: float) -> None:
         """Wait until the nodes are Ready, unless another fault prevents that."""

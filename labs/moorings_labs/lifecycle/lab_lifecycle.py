@@ -199,15 +199,23 @@ async def down(name: str, *, dry_run: bool = False) -> None:
 
 async def power_off(lab: Lab, node: str) -> None:
     """Power a node off abruptly: it loses its processes, its network state, and unsynced data on a disk of its own. Raises LabError."""
-    plan = lab.plan(node)
+    await power_off_at_once(lab, [node])
+
+
+async def power_off_at_once(lab: Lab, nodes: Sequence[str]) -> None:
+    """Power nodes off so that none has time to react to the end of another. Raises LabError."""
+    plans = {node: lab.plan(node) for node in nodes}
     with locked(lab.state.name):
-        if first := node_processes.first_process(lab.layout, node):
-            journal.append(lab.layout, "power", f"{node} is powered off")
-            written_files.release_loops(first, plan.root)  # while its disk can be read
-        await power.cut(Disk(lab.layout, plan.node.name))
-        await node_processes.power_off(lab.layout, plan.node.name)
-        await network.unplug(lab.layout, lab.topology, plan.node.name)
-        await provide_disk(plan)
+        for node, plan in plans.items():
+            if first := node_processes.first_process(lab.layout, node):
+                journal.append(lab.layout, "power", f"{node} is powered off")
+                written_files.release_loops(first, plan.root)  # while its disk can be read
+        await power.cut_at_once([Disk(lab.layout, node) for node in nodes], len(nodes))
+        for node in nodes:
+            await node_processes.power_off(lab.layout, node)
+            await network.unplug(lab.layout, lab.topology, node)
+        for plan in plans.values():
+            await provide_disk(plan)
 
 
 async def provide_disk(plan: NodePlan) -> None:
