@@ -83,6 +83,8 @@ class RootFilesystem:
             self._follow_unmounts()
         for descriptor in self._overlays.values():
             _libc.mount(b"", b"/proc/self/fd/%d" % descriptor, b"", ctypes.c_ulong(MS_REMOUNT), None)
+        if not self._plan["resolv_conf"]:
+            return
         try:
             with open(self._plan["resolv_conf"], "rb") as file:
                 content = file.read()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import threading
 from collections.abc import Iterable, Sequence
 from pathlib import Path, PurePosixPath
 from typing import TypedDict
@@ -18,6 +19,10 @@ from . import identity
 
 SOURCE = "moorings-node"
 """The source of a node's overlays in its mount table"""
+MARKER = "own-roots"
+"""A file of the lab, with the directory in which it was first started"""
+RESOLV_CONF = "/etc/resolv.conf"
+DBUS_ID = "/var/lib/dbus/machine-id"
 CNI_CONFIGURATION = "/etc/cni/net.d"
 CNI_PLUGINS = "/opt/cni/bin"
 OWN = {
@@ -36,6 +41,8 @@ SKIPPED_PLACES = ("/proc", "/sys", "/var/lib/docker", "/var/lib/containers", "/r
 SKIPPED_TYPES = ("autofs", "devpts", "hugetlbfs", "mqueue", "nsfs", "proc", "rpc_pipefs", "sysfs")
 UNCOVERED = "/run/containerd/kernel"
 """A user namespace may mount proc and sysfs only if a mount of each has no file covered. Source: fs/namespace.c, mount_too_revealing"""
+_CLAIMING = threading.Lock()
+"""Nodes start in threads, which would share the marker's temporary file"""
 
 
 class Layer(TypedDict):
@@ -57,7 +64,7 @@ class Bind(TypedDict):
 
 
 class RootPlan(TypedDict):
-    """fresh: types and places of new file systems."""
+    """fresh: types and places of new file systems; resolv_conf: is copied to the node's, unless that is the user's file."""
 
     directory: str
     source: str
@@ -75,10 +82,10 @@ def claim_own_roots(layout: Layout) -> bool:
 
     Not in a lab that an earlier release made: its pods may keep data on the machine, which `down` must not begin to delete.
     """
-    marker = layout.root / "own-roots"
-    if not marker.exists() and not any(layout.root.glob("nodes/*/init.json")):
-        marker.touch()
-        atomic_files.sync_directory(layout.root)
+    marker = layout.root / MARKER
+    with _CLAIMING:
+        if not marker.exists() and not any(layout.root.glob("nodes/*/init.json")):
+            atomic_files.write(marker, os.readlink(b"/proc/self/cwd"))
     return marker.exists()
 
 
@@ -95,6 +102,11 @@ def prepare(layout: Layout, node: str, mounts: Sequence[LabMount]) -> RootPlan:
         path.mkdir(parents=True, exist_ok=True)
     table = mount_table()
     files = {"/etc/machine-id": f"{identity.machine_id(layout, node)}\n", "/etc/hostname": f"{node}\n"}
+    if os.path.exists(DBUS_ID):
+        files[DBUS_ID] = files["/etc/machine-id"]
+    has_mounted_resolver = any(mount.node_path == RESOLV_CONF for mount in mounts)
+    if has_mounted_resolver:
+        files[RESOLV_CONF] = ""  # the mount would follow a symbolic link
     empty = [*RUNTIME_STATE, *filter(os.path.isdir, FOREIGN_STATE)]
     binds = [
         *(_bind(mount.host_path, mount.node_path, read_only=mount.read_only, recursive=not mount.read_only) for mount in mounts),
@@ -106,9 +118,9 @@ def prepare(layout: Layout, node: str, mounts: Sequence[LabMount]) -> RootPlan:
     return RootPlan(
         directory=str(directory.resolve()),
         source=SOURCE,
-        working_directory=os.readlink("/proc/self/cwd"),
-        resolv_conf=str(egress_layout.resolv_conf(layout)),
-        layers=layers(table, [*empty, *OWN, *files, "/etc/resolv.conf"], layout.root.parent.resolve()),
+        working_directory=_working_directory(layout),
+        resolv_conf="" if has_mounted_resolver else str(egress_layout.resolv_conf(layout)),
+        layers=layers(table, [*empty, *OWN, *files, RESOLV_CONF], layout.root.parent.resolve()),
         fresh=[*(("tmpfs", path) for path in empty), ("sysfs", "/sys"), ("proc", "/proc"), *_kernel_filesystems(table)],
         links={"/run/containerd/containerd.sock": str(layout.node_run(node) / "containerd.sock")},
         files=files,
@@ -129,6 +141,12 @@ def layers(table: Sequence[Mount], replaced: Iterable[str], labs: Path) -> list[
         Layer(path=path, name=quote(os.fsencode(path), safe=""), device=device, is_volatile=_is_within(path, VOLATILE))
         for path, device in sorted(devices.items())
     ]
+
+
+def _working_directory(layout: Layout) -> str:
+    """Relative paths of the cluster file must mean the same at every start, also at one by the faults' keeper."""
+    original = os.fsdecode((layout.root / MARKER).read_bytes())
+    return original if os.path.isdir(original) else os.readlink("/proc/self/cwd")
 
 
 def _kernel_filesystems(table: Sequence[Mount]) -> list[tuple[str, str]]:

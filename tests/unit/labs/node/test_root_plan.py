@@ -7,6 +7,7 @@ import pytest
 from moorings_core.config import ConfigError, load_text
 from moorings_core.config.validation import Machine, validate
 from moorings_core.kernel.mounts import Mount
+from moorings_core.ports.cluster import LabMount
 from moorings_labs import layout
 from moorings_labs.node import root_plan
 
@@ -51,3 +52,25 @@ def test_wrong_mounts_are_refused(entries, error):
 def test_a_missing_directory_is_named_before_a_lab_is_made(tmp_path):
     with pytest.raises(ConfigError, match=r"lab.mounts\[0\].*create it first"):
         validate(f"lab: {{mounts: [{tmp_path}/absent]}}", "file", Machine(tmp_path, {}, 10))
+
+
+@pytest.fixture
+def new_lab(tmp_path, monkeypatch):
+    monkeypatch.setenv(layout.ROOT, str(tmp_path))
+    monkeypatch.setattr(layout.Layout, "node_run", lambda *_: tmp_path)
+    monkeypatch.chdir(tmp_path)
+    place = layout.Layout("lab", 1)
+    place.root.mkdir()
+    root_plan.claim_own_roots(place)
+    return place
+
+
+def test_a_mounted_resolv_conf_is_not_overwritten(new_lab, tmp_path):
+    mount = LabMount(host_path=str(tmp_path / "resolv.conf"), node_path="/etc/resolv.conf")
+    assert root_plan.prepare(new_lab, "server", [])["resolv_conf"]
+    assert not root_plan.prepare(new_lab, "server", [mount])["resolv_conf"]
+
+
+def test_every_start_has_the_directory_of_the_first(new_lab, tmp_path, monkeypatch):
+    monkeypatch.chdir("/")
+    assert root_plan.prepare(new_lab, "server", [])["working_directory"] == str(tmp_path)
