@@ -6,7 +6,6 @@ Source: networking/packet_mmap.rst; net/packet/af_packet.c, tpacket_rcv; net/cor
 
 from __future__ import annotations
 
-import ctypes
 import mmap
 import socket
 import struct
@@ -15,6 +14,7 @@ from contextlib import ExitStack
 from typing import NamedTuple
 
 from .namespaces import call_in
+from .packet_filter import attach
 from .packet_patterns import Pattern, as_bpf
 
 ETH_P_ALL = 3
@@ -22,7 +22,6 @@ SOL_PACKET = 263
 PACKET_RX_RING = 5
 PACKET_VERSION = 10
 TPACKET_V2 = 1
-SO_ATTACH_FILTER = 26
 FRAME_BYTES = 512
 FRAMES = 2048
 _HEADER = struct.Struct("=I4xIHHII8x4xi2xB")
@@ -59,9 +58,7 @@ class PacketRing:
 
     def listen(self, patterns: Iterable[Pattern]) -> None:
         """Record the frames that match from now on."""
-        code = as_bpf(patterns, FRAME_BYTES)
-        buffer = ctypes.create_string_buffer(code, len(code))
-        self._socket.setsockopt(socket.SOL_SOCKET, SO_ATTACH_FILTER, struct.pack("HP", len(code) // 8, ctypes.addressof(buffer)))
+        attach(self._socket, as_bpf(patterns, FRAME_BYTES))
 
     def frames(self) -> list[Frame]:
         """Return all that was recorded."""

@@ -33,7 +33,7 @@ class Leg:
 
 def leg_of(observation: Observation, belongs: Callable[[Packet], bool], network: NetworkState) -> Leg:
     """Return the leg of the packets that a test accepts."""
-    transmissions: dict[tuple[int, bytes], list[Sighting]] = defaultdict(list)
+    transmissions: dict[bytes, list[Sighting]] = defaultdict(list)
     for sighting in observation.sightings:
         if belongs(sighting.packet):
             transmissions[_transmission(sighting.packet)].append(sighting)
@@ -42,10 +42,10 @@ def leg_of(observation: Observation, belongs: Callable[[Packet], bool], network:
     return Leg(sightings, hits, len(transmissions))
 
 
-def _transmission(packet: Packet) -> tuple[int, bytes]:
-    """Return what tells TCP's retransmissions apart, which may take other paths."""
+def _transmission(packet: Packet) -> bytes:
+    """Return TCP's timestamp, since a retransmission may take another path. The size is no key: offload changes it on the way."""
     packet = (packet.quoted or packet).inner
-    return packet.size, packet.body[20:40].partition(TCP_TIMESTAMP)[2][:4] if packet.protocol == socket.IPPROTO_TCP else b""
+    return packet.body[20:40].partition(TCP_TIMESTAMP)[2][:4] if packet.protocol == socket.IPPROTO_TCP else b""
 
 
 def _resembles(hit: RuleHit, last: Sighting) -> bool:

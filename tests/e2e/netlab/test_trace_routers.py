@@ -65,6 +65,12 @@ def test_the_rule_that_makes_a_black_hole_is_named(lab, place, hook):
     assert f"the ICMP error was dropped at {place}: `icmp type" in str(trace)
 
 
+def test_tcp_gets_through_by_path_mtu_discovery(lab):
+    trace = lab.trace("laptop", "node-2:30080", size=1400)
+    assert (trace.outcome, trace.path[0], trace.hops[-1].size) == ("reached", "laptop", 1300)
+    assert "branch-router first answered with ICMP too big" in str(trace)
+
+
 def test_an_mtu_fault_on_a_switch_is_a_black_hole(lab):
     with lab.fault("mtu", "desk:switch", mtu=1300) as fault:
         trace = lab.trace("server", "desk", size=1400, timeout=BRIEF)
