@@ -41,7 +41,6 @@ UP_SECONDS, UNDO_SECONDS = 180.0, 90.0
 Source = str | os.PathLike[str] | Mapping[str, Any]
 """A cluster file: its text, its path, or its content as a dict"""
 counter = itertools.count()
-_SELECTIONS = pytest.StashKey["tuple[Selection, ...]"]()
 _KEPT_LABS = pytest.StashKey[list[str]]()
 DEFAULT = """
 cloud: {backend: metal}
@@ -158,8 +157,8 @@ def finish(name: str, watchdog: Watchdog) -> None:
     """Take a lab down; the watchdog stays until that is done, as this may be interrupted."""
     try:
         take_down(name)
-    except pytest.fail.Exception:
-        watchdog.dismiss()
+    except pytest.fail.Exception:  # a leak, or pytest-timeout's alarm in the middle of `down`
+        watchdog.act()
         raise
     watchdog.dismiss()
 
@@ -208,8 +207,14 @@ def _make_for_test(config: pytest.Config, name: str, file: Path) -> Watchdog:
     return watchdog
 
 
+def _selections(request: pytest.FixtureRequest) -> tuple[Selection, ...]:
+    """Read the test's parameter: an autouse fixture may call make_lab before `lab_backends` is set up."""
+    call = getattr(request.node, "callspec", None)
+    return tuple(call.params.get("lab_backends", ())) if call else ()
+
+
 def _release(config: pytest.Config, name: str, watchdog: Watchdog) -> None:
-    if config.getoption("--lab-keep"):
+    if config.getoption("--lab-keep", False):  # a conftest may import make_lab without the plugin
         watchdog.dismiss()
         config.stash.setdefault(_KEPT_LABS, []).append(name)
     else:
@@ -246,8 +251,7 @@ def lab(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
 @pytest.fixture(autouse=True)
 def lab_backends(request: pytest.FixtureRequest) -> Iterator[dict[str, str]]:
     """Return the marker's backends by port. `lab` is swapped to them for the test, and `make_lab` creates its labs with them."""
-    selections: tuple[Selection, ...] = getattr(request, "param", ())
-    request.node.stash[_SELECTIONS] = selections
+    selections = _selections(request)
     with ExitStack() as stack:
         if selections and "lab" in request.fixturenames:
             from .pytest_support import backend_marker
@@ -272,17 +276,17 @@ def namespace(lab: Cluster) -> Iterator[str]:
 
 
 @pytest.fixture
-def make_lab(tmp_path: Path, request: pytest.FixtureRequest, lab_backends: dict[str, str]) -> Iterator[Callable[[Source], Cluster]]:
+def make_lab(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Callable[[Source], Cluster]]:
     """Return a function that makes a lab from a cluster file: its text, its path, or a dict."""
 
     def build(source: Source = "", *, text: str = "") -> Cluster:
         name = f"t{os.getpid()}-{next(counter)}"
         file = tmp_path / f"{name}.yaml"
         text = text or text_of(source)
-        if lab_backends:
+        if selections := _selections(request):
             from .pytest_support import backend_marker
 
-            text = backend_marker.with_backends(text, request.node.stash[_SELECTIONS])
+            text = backend_marker.with_backends(text, selections)
         file.write_text(text, encoding="utf-8")
         made.callback(_release, request.config, name, _make_for_test(request.config, name, file))
         request.node.stash.setdefault(failure_hooks.MADE_LABS, []).append(name)

@@ -9,6 +9,8 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 if TYPE_CHECKING:
+    from pluggy import Result
+
     from .api import InMemoryApi
 
 try:
@@ -26,11 +28,13 @@ else:
             yield started
 
 
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+@pytest.hookimpl(hookwrapper=True)  # pluggy 1.0, Debian 12's, has no `wrapper`
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Result[pytest.TestReport], None]:
     """Show what a port promises where a test of its contract fails."""
-    report = yield
+    outcome = yield
+    if outcome.excinfo:
+        return
+    report = outcome.get_result()
     promise: Any = getattr(getattr(item, "cls", None), "promise", None)
     if report.failed and promise is not None and (said := promise(getattr(item, "function", None))):
         report.sections.append(said)
-    return report

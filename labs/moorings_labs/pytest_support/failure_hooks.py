@@ -6,12 +6,16 @@ import sys
 from collections.abc import Generator
 from contextlib import suppress
 from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
 
 import pytest
 
 from moorings_core.ports.errors import MooringsError
 from moorings_labs import layout
 from moorings_labs.cluster import Cluster
+
+if TYPE_CHECKING:
+    from pluggy import Result
 
 DEFAULT_FOLDER = "lab-failures"
 MAX_FOLDERS = 20
@@ -33,22 +37,15 @@ _RUN = pytest.StashKey[_Run]()
 _FAILURES = pytest.StashKey[int]()
 
 
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_call(item: pytest.Item) -> Generator[None]:
-    """Fail a test whose links lost their properties: it has not tested what it says."""
-    try:
-        yield
-    finally:
-        for name in _labs_of(item):
-            from moorings_labs.links.shaper import Shaper
-
-            Shaper(layout.find(name).run).check()
-
-
-@pytest.hookimpl(wrapper=True, tryfirst=True)
-def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+@pytest.hookimpl(hookwrapper=True, tryfirst=True)  # pluggy 1.0, Debian 12's, has no `wrapper`
+def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Result[pytest.TestReport], None]:
     """Collect the folder at a test's first failure. As the outermost wrapper it sees the outcome that xfail has left."""
-    report = yield
+    if call.when == "call":
+        _check_links(item, call)
+    outcome = yield
+    if outcome.excinfo:
+        return
+    report = outcome.get_result()
     if call.when == "setup":
         item.stash[_RUN] = _Run()
     run = item.stash.setdefault(_RUN, _Run())
@@ -58,7 +55,6 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
         if hasattr(item.config.hook, "pytest_timeout_cancel_timer"):  # its alarm within a hook would end the session
             item.config.hook.pytest_timeout_cancel_timer(item=item)
         report.sections.append(("moorings lab", _collect(item, call, report, labs)))
-    return report
 
 
 @pytest.hookimpl(trylast=True)
@@ -73,6 +69,19 @@ def pytest_exception_interact(node: pytest.Item | pytest.Collector, report: pyte
         capture.suspend(in_=True)  # pytest resumes it for the next phase
     print(*lines, f"Paused after {node.nodeid}. Enter continues, Ctrl-C ends the run.", sep="\n", flush=True)
     sys.stdin.readline()
+
+
+def _check_links(item: pytest.Item, call: pytest.CallInfo[None]) -> None:
+    """Fail a test whose links lost their properties: it has not tested what it says."""
+    for name in _labs_of(item):
+        try:
+            from moorings_labs.links.shaper import Shaper
+
+            Shaper(layout.find(name).run).check()
+        except (Exception, pytest.fail.Exception) as error:  # in a hook it would end the session
+            if call.excinfo:
+                error.__context__ = call.excinfo.value
+            call.excinfo = pytest.ExceptionInfo.from_current()
 
 
 def _labs_of(node: pytest.Item | pytest.Collector) -> list[str]:

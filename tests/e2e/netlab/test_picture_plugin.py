@@ -56,3 +56,14 @@ def test_markers_multiply_and_wrong_ones_are_refused_at_collection(tmp_path):
 
 def test_the_pause_is_refused_with_xdist(tmp_path):
     assert "add -n 0" in run_pytest(tmp_path, "--lab-pause", "-n", "2").stderr
+
+
+def test_make_lab_can_be_imported_without_the_plugin(tmp_path):
+    (tmp_path / "conftest.py").write_text("from moorings_labs.pytest_plugin import make_lab")
+    (tmp_path / "test_mine.py").write_text("def test(make_lab): make_lab('netwrok: {}')")
+    assert "CommandFailed" in run_pytest(tmp_path, "--tb=line", PYTEST_DISABLE_PLUGIN_AUTOLOAD="1").stdout
+
+
+def test_the_hooks_use_only_what_pluggy_1_0_has(pytestconfig):
+    hooks = [hook for caller in vars(pytestconfig.hook).values() for hook in caller.get_hookimpls()]
+    assert {hook.wrapper for hook in hooks if hook.function.__module__.startswith("moorings_")} == {False}
