@@ -8,7 +8,7 @@ from __future__ import annotations
 import ctypes
 import socket
 import struct
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from contextlib import suppress
 from functools import cache
 
@@ -70,7 +70,12 @@ def on_interfaces(indexes: Collection[int], program: bytes) -> bytes:
     ]
     for position, index in enumerate(indexes):
         instructions += [(JUMP_IF_EQUAL, 0, 1, index), (JUMP, 0, 0, 2 * (len(indexes) - position) - 1)]
-    return b"".join(INSTRUCTION.pack(*instruction) for instruction in instructions) + NOTHING + program
+    return assemble(instructions) + NOTHING + program
+
+
+def assemble(instructions: Iterable[tuple[int, int, int, int]]) -> bytes:
+    """Return the program of instructions: operation, jump if true, jump if false, operand."""
+    return b"".join(INSTRUCTION.pack(*instruction) for instruction in instructions)
 
 
 def attach(sock: socket.socket, program: bytes) -> None:

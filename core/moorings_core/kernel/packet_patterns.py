@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import struct
 from collections.abc import Iterable
 from typing import NamedTuple
 
-LOAD = {1: 0x30, 2: 0x28, 4: 0x20}
-JUMP_IF_EQUAL = 0x15
-RETURN = 0x06
-SKF_AD_PROTOCOL = -0x1000
+from .packet_filter import JUMP_IF_EQUAL, LOAD_WORD, NOTHING, RETURN, SKF_AD_OFF, assemble
+
+LOAD = {1: 0x30, 2: 0x28, 4: LOAD_WORD}
+SKF_AD_PROTOCOL = SKF_AD_OFF
 SKF_NET_OFF = -0x100000
 
 
@@ -46,4 +45,4 @@ def as_bpf(patterns: Iterable[Pattern], length: int) -> bytes:
             jumps = (0, to_next_pattern) if test.is_equal else (to_next_pattern, 0)
             code += [(LOAD[len(test.value)], 0, 0, test.offset & 0xFFFFFFFF), (JUMP_IF_EQUAL, *jumps, int.from_bytes(test.value))]
         code.append((RETURN, 0, 0, length))
-    return b"".join(struct.pack("=HBBI", *instruction) for instruction in [*code, (RETURN, 0, 0, 0)])
+    return assemble(code) + NOTHING

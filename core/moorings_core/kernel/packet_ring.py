@@ -16,9 +16,8 @@ from typing import NamedTuple
 from .namespaces import call_in
 from .packet_filter import attach
 from .packet_patterns import Pattern, as_bpf
+from .packet_socket import ETH_P_ALL, SOL_PACKET
 
-ETH_P_ALL = 3
-SOL_PACKET = 263
 PACKET_RX_RING = 5
 PACKET_VERSION = 10
 TPACKET_V2 = 1

@@ -10,6 +10,7 @@ import click
 
 from moorings_core.cli.options import DRY_RUN, OUTPUT, WAIT
 
+from .instrument_options import parse_seconds
 from .lab_argument import OPTION, complete_nodes, node_of, resolve, with_lab_argument
 
 if TYPE_CHECKING:
@@ -37,11 +38,9 @@ def fault() -> None:
 
 
 def _seconds(context: click.Context, parameter: click.Parameter, text: str | None) -> float:
-    from moorings_core.values.durations import seconds_of
-
     if text is None:
         return 0
-    seconds = seconds_of(f"{text}s" if text.replace(".", "").isdecimal() else text)
+    seconds = parse_seconds(text)
     if not seconds or seconds > MAX_DURATION_DAYS * 86400:
         raise click.BadParameter(f"expected a duration above 0 and up to {MAX_DURATION_DAYS}d, such as 30s, got {text[:40]!r}")
     return seconds

@@ -1,4 +1,4 @@
-"""Options that `capture`, `send` and `load` share."""
+"""Options that the instruments and `fault` share."""
 
 from __future__ import annotations
 
@@ -10,13 +10,16 @@ import click
 NAMESPACE = click.option("-n", "--namespace", default="default", show_default=True, help="of pods and Services that are named without one")
 
 
-def seconds(context: click.Context, parameter: click.Parameter, text: str | None) -> float:
-    """Read a duration, or a number of seconds; without one there is no end."""
+def parse_seconds(text: str) -> float | None:
+    """Return the seconds of a duration or a bare number; None for anything else."""
     from moorings_core.values.durations import seconds_of
 
-    if text is None:
-        return math.inf
-    value = seconds_of(f"{text}s" if text[-1:].isdigit() else text)
+    return seconds_of(f"{text}s" if text.replace(".", "").isdecimal() else text)
+
+
+def seconds(context: click.Context, parameter: click.Parameter, text: str | None) -> float:
+    """Read a duration, or a number of seconds; without one there is no end."""
+    value = math.inf if text is None else parse_seconds(text)
     if value is None:
         raise click.BadParameter(f"{text!r} is not a duration such as 500ms, 10s or 2m")
     return value

@@ -10,6 +10,7 @@ import click
 
 from moorings_core.cli.options import TEXT_OUTPUT
 
+from .instrument_options import NAMESPACE, seconds
 from .lab_argument import OPTION, Verb, resolve
 
 
@@ -17,8 +18,8 @@ def _probe_options(verb: Verb) -> Verb:
     options = (
         click.option("--size", default=0, metavar="BYTES", help="of the IP packet, 80 to 65000; it is not fragmented"),
         click.option("--family", type=click.Choice([4, 6]), help="default: that of the destination's first address"),
-        click.option("--timeout", default=2.0, show_default=True, help="seconds to wait for an answer, at most 60"),
-        click.option("-n", "--namespace", default="default", show_default=True, help="of pods and Services given without one"),
+        click.option("--timeout", default="2s", show_default=True, callback=seconds, metavar="DURATION", help="for an answer, at most 60s"),
+        NAMESPACE,
         TEXT_OUTPUT,
         OPTION,
     )
