@@ -12,9 +12,13 @@ from collections.abc import Collection, Iterable
 from contextlib import suppress
 from functools import cache
 
+from . import rtnetlink
+from .namespaces import call_in_new
+
 LIBRARY_NAMES = ("libpcap.so.0.8", "libpcap.so.1")
 """Debian's and upstream's name of the same library"""
 ETHERNET = 1
+ERROR_BYTES = 256
 SNAP_LENGTH = 262_144
 NETMASK_UNKNOWN = 0xFFFFFFFF
 SO_ATTACH_FILTER = 26
@@ -41,13 +45,23 @@ def is_available() -> bool:
 
 
 def compile_expression(expression: str) -> bytes:
-    """Return the program for Ethernet frames. libpcap resolves host names. Raises ValueError with its words, FileNotFoundError."""
+    """Return the program for Ethernet frames. Host names are not resolved. Raises ValueError with libpcap's words, OSError."""
     library = _library()
     if library is None:
         raise FileNotFoundError("libpcap is not installed")
     if "\0" in expression:
         raise ValueError("it contains a NUL")
-    handle = ctypes.c_void_p(library.pcap_open_dead(ETHERNET, SNAP_LENGTH))
+    return call_in_new(lambda: _compile_on_loopback(library, expression))  # where `host web` can't ask the machine's DNS server
+
+
+def _compile_on_loopback(library: ctypes.CDLL, expression: str) -> bytes:
+    """The kernel keeps a received VLAN tag beside the frame, and libpcap looks for it there only with a live handle."""
+    with rtnetlink.connect() as connection:
+        connection.apply([rtnetlink.set_link(LOOPBACK_INDEX, up=True)])
+    reason = ctypes.create_string_buffer(ERROR_BYTES)
+    handle = ctypes.c_void_p(library.pcap_open_live(b"lo", SNAP_LENGTH, 0, 0, reason))
+    if not handle.value:
+        raise OSError(f"libpcap: {reason.value.decode(errors='replace')}")
     program = _Program()
     try:
         if library.pcap_compile(handle, ctypes.byref(program), expression.encode(), 1, ctypes.c_uint(NETMASK_UNKNOWN)):
@@ -89,7 +103,7 @@ def _library() -> ctypes.CDLL | None:
     for name in LIBRARY_NAMES:
         with suppress(OSError):
             library = ctypes.CDLL(name)
-            library.pcap_open_dead.restype = ctypes.c_void_p
+            library.pcap_open_live.restype = ctypes.c_void_p
             library.pcap_geterr.restype = ctypes.c_char_p
             return library
     return None

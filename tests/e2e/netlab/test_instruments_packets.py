@@ -166,7 +166,7 @@ def test_ipv6_arp_dns_and_whole_frames(lab):
 
 def test_a_frame_arrives_byte_for_byte(lab):
     frame = Ether() / Dot1Q(vlan=7) / IP(dst=endpoint(lab, "node-2").addresses[0], chksum=1) / ICMP()
-    with lab.capture("node-2", "icmp") as packets:
+    with lab.capture("node-2", "vlan 7 and icmp") as packets:
         answers = lab.send("node-1", frame, timeout=0.2)
         assert bytes(packets.wait_for()) == bytes(answers.unanswered[0])
     assert (packets[0].vlan, packets[0][IP].chksum, answers) == (7, 1, [])

@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, overload
 
 from moorings_core.kernel import packet_filter
-from moorings_core.kernel.namespaces import call_in_new
 from moorings_core.kernel.packet_socket import Frame
 from moorings_labs import journal
 from moorings_labs.host import host_packages
@@ -138,6 +137,6 @@ def _compile(expression: str) -> bytes:
     if not packet_filter.is_available():
         raise InstrumentError(f"capture filters need libpcap ({host_packages.hint('libpcap0.8')})")
     try:
-        return call_in_new(lambda: packet_filter.compile_expression(expression))  # where `host web` can't ask the machine's DNS server
+        return packet_filter.compile_expression(expression)
     except ValueError as error:
         raise BadArgument(f"filter {expression!r}: {error}. See pcap-filter(7), and give hosts by address") from None
