@@ -8,7 +8,7 @@ from typing import get_args
 
 from moorings_core.terminal.output import aligned
 
-from .destinations import parse_port
+from .destinations import parse_port, split_port
 from .result import Outcome
 
 Key = tuple[str, str] | tuple[str, str, str | int]
@@ -38,6 +38,9 @@ class Matrix:
 
     def select(self, source: str = "*", destination: str = "*", port: str | int = "*") -> list[Cell]:
         """Return the cells that match. Raises KeyError if there is none, so that a typo cannot pass a test."""
+        if port == "*":
+            destination, own_port = split_port(destination)
+            port = own_port or "*"
         words = set() if port == "*" else {str(word) for word in parse_port(port) if word}
         cells = [
             cell

@@ -14,7 +14,7 @@ MATRIX = Matrix(
 
 
 def test_cells_are_found_by_short_names_and_selectors():
-    assert MATRIX["web", "db"] == MATRIX["pod/web", "svc/db", 80] == "reached"
+    assert MATRIX["web", "db"] == MATRIX["pod/web", "svc/db", 80] == MATRIX["web", "svc/db:80"] == "reached"
     assert MATRIX["app=web", "*", "tcp"] == "dropped+reached"
     assert not MATRIX
 
