@@ -56,4 +56,5 @@ def _start_bird(layout: Layout, router: Device, configuration: str) -> None:
     atomic_files.write(file, configuration.encode())
     unconverged_marker(layout).touch()
     bird = [program("bird"), "-f", "-c", str(file), "-s", str(_control_socket(layout, router))]
-    node_processes.start_beside_nodes(layout, router.name, ["nsenter", f"--net={router.netns}", *bird])
+    # A busy server has priority, and must not make a router miss its hold time or BFD's.
+    node_processes.start_beside_nodes(layout, router.name, ["nsenter", f"--net={router.netns}", *bird], first=True)
