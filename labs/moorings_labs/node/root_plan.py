@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import threading
 from collections.abc import Iterable, Sequence
-from pathlib import Path, PurePosixPath
+from pathlib import Path
 from typing import TypedDict
 from urllib.parse import quote
 
@@ -134,7 +134,7 @@ def layers(table: Sequence[Mount], replaced: Iterable[str], labs: Path) -> list[
     devices = {
         mount.path: mount.device
         for mount in table
-        if mount.fs_type not in SKIPPED_TYPES and not _is_within(mount.path, skipped) and labs not in PurePosixPath(mount.path).parents
+        if mount.fs_type not in SKIPPED_TYPES and not _is_within(mount.path, skipped) and labs not in Path(mount.path).parents
     }
     devices = dict.fromkeys(("/", *VOLATILE), devices.get("/", "")) | devices
     return [

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 
 from scapy.fields import IP6Field, IPField
 from scapy.layers import dns, inet, inet6, l2, sctp, vxlan
@@ -18,7 +18,7 @@ MAX_BYTES = 65_535
 MAX_PARTS = 500
 """Nodes of the syntax tree; it bounds the depth of recursion, too"""
 FORM = """write layers with literal fields, such as IP(dst="pod/web")/UDP(dport=[53, 80])/("x" * 100)"""
-LAYERS: dict[str, Callable[..., Packet]] = {
+LAYERS: Mapping[str, Callable[..., Packet]] = {
     name: layer
     for module in (l2, inet, inet6, dns, sctp, vxlan)
     for name, layer in vars(module).items()
