@@ -20,7 +20,7 @@ def test_the_journal_drops_its_oldest_entries(layout, monkeypatch):
     monkeypatch.setattr(journal, "MAX_FILE_BYTES", 500)
     for time in range(100):
         journal.append(layout, "load", "two\nlines", at=time)
-    assert 10 <= len(journal.read(layout)) <= 20
+    assert 500 <= sum(file.stat().st_size for file in layout.root.glob("journal*.jsonl")) <= 2 * (500 + 100)
     assert journal.read(layout, since=90) == [journal.Entry(time, "load", "two\nlines") for time in range(90, 100)]
 
 
