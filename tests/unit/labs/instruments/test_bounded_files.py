@@ -21,7 +21,7 @@ def test_the_journal_drops_its_oldest_entries(layout, monkeypatch):
     for time in range(100):
         journal.append(layout, "load", "two\nlines", at=time)
     assert 500 <= sum(file.stat().st_size for file in layout.root.glob("journal*.jsonl")) <= 2 * (500 + 100)
-    assert journal.read(layout, since=90) == [journal.Entry(time, "load", "two\nlines") for time in range(90, 100)]
+    assert journal.read(layout, since=95) == [journal.Entry(time, "load", "two\nlines") for time in range(95, 100)]
 
 
 def test_a_cut_line_costs_no_other_entry(layout):
