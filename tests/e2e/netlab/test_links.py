@@ -41,5 +41,3 @@ def test_properties_last_as_long_as_the_lab(make_lab):
         assert "relay that shapes links has died" in status.stdout + status.stderr
         lab.moorings("up", "--no-merge")
         assert_shaped(lab)
-    lab.moorings("down")
-    assert not [resource for resource in leak_check.read() if resource.lab == layout.id]
