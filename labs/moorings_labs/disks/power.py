@@ -7,7 +7,8 @@ from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 
 from moorings_core.kernel import filesystems
-from moorings_labs.node import node_processes
+from moorings_labs.host import cgroups
+from moorings_labs.node import node_processes, written_files
 
 from . import throttle, volumes
 from .disk import Disk
@@ -39,16 +40,21 @@ async def cut(disk: Disk, together: int = 1) -> None:
 async def cut_at_once(disks: Sequence[Disk], together: int) -> None:
     """Kill nodes in the same instant, and `cut` those that have a disk. together: see `node_processes.kill`.
 
-    The processes die first, so that none sees an error. Their mount namespace is kept until the disk is shut down: unmounting a
-    volume or an overlay would sync it.
+    The processes are killed first, so that none sees an error, and awaited last, so that writeback gains no time. Their mount namespace
+    is kept until the disk is shut down: unmounting a volume or an overlay would sync it.
     """
     running = [(disk, first) for disk in disks if (first := node_processes.first_process(disk.layout, disk.node))]
+    for disk, first in running:
+        written_files.release_loops(first, disk.mount_point)  # while its files can be read
     with ExitStack() as stack:
         open_disks = [_open(stack, disk, first) for disk, first in running if disk.is_mounted()]
         for _, first in running:
             node_processes.send(first)
         for open_disk in open_disks:
-            await _shut_down(open_disk, together)
+            _shut_down(open_disk)
+        for open_disk in open_disks:
+            await node_processes.kill(open_disk.disk.layout, open_disk.disk.node, together)
+            volumes.detach(open_disk.disk)
     for open_disk in open_disks:
         for fills in (False, True):
             await Watcher(open_disk.disk, fills).stop()
@@ -66,13 +72,20 @@ def _open(stack: ExitStack, disk: Disk, first: int) -> _OpenDisk:
     return _OpenDisk(disk, root, volume_roots)
 
 
-async def _shut_down(open_disk: _OpenDisk, together: int) -> None:
-    disk = open_disk.disk
+def _shut_down(open_disk: _OpenDisk) -> None:
+    _signal_all(open_disk.disk)
     # Processes that wait for a slow disk, or for a volume that is frozen for a snapshot, do not die.
-    throttle.limit(disk, 0)
+    throttle.limit(open_disk.disk, 0)
+    filesystems.shut_down(open_disk.root)
     for descriptor in open_disk.volume_roots:
         with suppress(OSError):
             filesystems.thaw(f"/proc/self/fd/{descriptor}")
-    await node_processes.kill(disk.layout, disk.node, together)
-    filesystems.shut_down(open_disk.root)
-    volumes.detach(disk)
+
+
+def _signal_all(disk: Disk) -> None:
+    """A process with a pending SIGKILL returns from no system call. The holder stays, to reap PID 1."""
+    signalled = {node_processes.pid_of(disk.layout, disk.node)}
+    while pids := set(cgroups.members(disk.layout.cgroup, disk.node)) - signalled:
+        for pid in pids:
+            node_processes.send(pid)
+        signalled |= pids

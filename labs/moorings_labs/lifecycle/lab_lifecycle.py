@@ -39,7 +39,7 @@ from moorings_labs.layout import DAEMON, FAULT_KEEPER, Layout
 from moorings_labs.links.shaper import Shaper
 from moorings_labs.networking import network
 from moorings_labs.networking.load_balancer_pool import with_pools
-from moorings_labs.node import bytecode, identity, node_files, node_namespaces, node_overrides, node_processes, written_files
+from moorings_labs.node import bytecode, identity, node_files, node_namespaces, node_overrides, node_processes
 from moorings_labs.node.node_files import NodePlan
 
 from . import api_readiness, certificates, convergence, lab_needs, name_validation, preflight, removal, routers
@@ -184,8 +184,6 @@ async def down(name: str, *, dry_run: bool = False) -> None:
         bytecode.compile_missing(layout, dict(state.nodes))
         groups = [path.name for parent in cgroups.directories(layout.cgroup) for path in parent.glob("*") if path.is_dir()]
         nodes = {*dict(state.nodes), *state.devices, *groups, port_publishing.FORWARDER, DAEMON}
-        for node, _ in state.nodes:  # while their disks can be read
-            written_files.release_loops(node_processes.first_process(layout, node), layout.node_root(node))
         await asyncio.gather(*(power.cut(disk, len(nodes)) for disk in disks_of(layout)))
         await asyncio.gather(*(node_processes.kill(layout, node, len(nodes)) for node in nodes))
         await asyncio.to_thread(Shaper(layout.run).stop)
@@ -206,10 +204,9 @@ async def power_off_at_once(lab: Lab, nodes: Sequence[str]) -> None:
     """Power nodes off so that none has time to react to the end of another. Raises LabError."""
     plans = {node: lab.plan(node) for node in nodes}
     with locked(lab.state.name):
-        for node, plan in plans.items():
-            if first := node_processes.first_process(lab.layout, node):
+        for node in nodes:
+            if node_processes.first_process(lab.layout, node):
                 journal.append(lab.layout, "power", f"{node} is powered off")
-                written_files.release_loops(first, plan.root)  # while its disk can be read
         await power.cut_at_once([Disk(lab.layout, node) for node in nodes], len(nodes))
         for node in nodes:
             await node_processes.power_off(lab.layout, node)

@@ -1,6 +1,7 @@
 """Nodes with disks of their own: faults reach a pod's own process wherever it writes, and a power cut loses what was not synced."""
 
 import re
+import subprocess
 import time
 from pathlib import Path
 
@@ -32,8 +33,7 @@ WRITER = """
 cp /bin/busybox /memory/; cd /memory; mkdir -p /root
 for place in {places}; do
   while :; do
-    test -e pause && echo paused >> $place ||
-      echo $(./busybox dd if=/dev/zero of=/$place/file bs=8k count=1 conv=fsync status=none 2>&1 && echo written) >> $place
+    echo $(./busybox dd if=/dev/zero of=/$place/file bs=8k count=1 conv=fsync status=none 2>&1 && echo written) >> $place
     ./busybox usleep 100000
   done &
 done
@@ -93,17 +93,22 @@ def wait_for_results(lab, pattern):
 
 
 def test_a_power_cut_keeps_what_was_synced_and_loses_the_rest(lab, pods):
-    pods.sh("writer", "touch /memory/pause")
-    wait_for_results(lab, "paused")
+    """It writes until the cut: the machine may write its dirty pages back at any time."""
     each_place = f"for place in {' '.join(PLACES[1:])}; do cd /$place; %s; done"
-    pods.sh(
-        "writer", each_place % "echo kept > synced; touch unsynced; sync synced unsynced ." + "; " + each_place % "echo lost > unsynced"
-    )
-    with lab.fault("power-cut", "node-1"):
-        devices = [Path(item.name).name for item in leak_check.read() if (item.kind, item.lab) == ("loop", places.layout(lab).id)]
-        assert sorted(devices) == ["btrfs.img", "disk.img", "disk.img"], "only the other node's pool is left"
+    pods.sh("writer", each_place % "echo kept > synced; touch unsynced; sync synced unsynced .")
+    append = f"while {each_place % 'echo >> unsynced'}; do echo; usleep 10000; done"
+    with subprocess.Popen([*lab.kubectl_command(), "exec", "writer", "--", "sh", "-c", append], stdout=subprocess.PIPE) as client:
+        try:
+            written = client.stdout.read(10)
+            with lab.fault("power-cut", "node-1"):
+                devices = [Path(item.name).name for item in leak_check.read() if (item.kind, item.lab) == ("loop", places.layout(lab).id)]
+        finally:
+            client.kill()
+        written += client.stdout.read()
     wait_for_results(lab, "written")
-    assert lab.wait_for("exec", lambda: pods.sh("writer", each_place % "cat synced unsynced")).split() == ["kept"] * 4
+    assert lab.wait_for("exec", lambda: pods.sh("writer", each_place % "cat synced")).split() == ["kept"] * 4
+    assert max(map(int, pods.sh("writer", each_place % "wc -c < unsynced").split())) < len(written)
+    assert sorted(devices) == ["btrfs.img", "disk.img", "disk.img"], "only the other node's pool is left"
 
 
 def test_the_node_reports_the_size_of_its_disk(lab):

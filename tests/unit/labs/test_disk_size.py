@@ -1,0 +1,19 @@
+"""`disk` in the cluster file."""
+
+import pytest
+
+from moorings_core.config import ConfigError, load_text
+from moorings_core.operations.apply.change_plan import plan
+
+CLUSTER = "lab:\n  nodes: [{name: one, disk: %s}]"
+
+
+@pytest.mark.parametrize("size", ["10", "127Mi", "2Ti", "-1Gi", "2GB", "true", "{size: 1Gi}"])
+def test_a_wrong_size_is_refused_with_the_limits(size):
+    with pytest.raises(ConfigError, match=r"disk.*from 128Mi to 1Ti"):
+        load_text(CLUSTER % size)
+
+
+def test_a_node_keeps_its_disk():
+    (change,) = plan(load_text(CLUSTER % "1Gi"), load_text(CLUSTER % "2Gi"), "lab", ["one"])
+    assert "keeps the disk" in str(change)
