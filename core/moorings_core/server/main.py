@@ -336,8 +336,15 @@ def components(server: ApiServer, config: ClusterConfig, controllers: Run, turn:
         from moorings_core.scheduler.scheduler import Scheduler
 
         client = server.client("system:kube-scheduler")
-        scheduler = Scheduler(client, configuration(config.server.scheduler), gangs=config.server.has_gate(GENERIC_WORKLOAD))
-        found["scheduler"] = turn.of(client, "kube-scheduler", scheduler.run)
+        settings = configuration(config.server.scheduler)
+        gangs = config.server.has_gate(GENERIC_WORKLOAD)
+        unused = [Scheduler(client, settings, gangs=gangs)]  # now, so that wrong settings stop the start
+
+        async def schedule() -> None:
+            """Each term has its own: one that is cancelled never returns to the pods that it was deciding or writing."""
+            await (unused.pop() if unused else Scheduler(client, settings, gangs=gangs)).run()
+
+        found["scheduler"] = turn.of(client, "kube-scheduler", schedule)
     return found
 
 
