@@ -2,13 +2,14 @@ apiVersion: apps/v1
 kind: Deployment
 metadata: {name: shop}
 spec:
-  replicas: 2
+  replicas: 6   # busybox's httpd queues only 9 connections, so fewer pods drop SYNs when the machine is busy
+  strategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 0}}
   selector: {matchLabels: {app: shop}}
   template:
     metadata: {labels: {app: shop}}
     spec:
       terminationGracePeriodSeconds: 5
-      topologySpreadConstraints:   # one pod in each rack
+      topologySpreadConstraints:   # half of the pods in each rack
       - maxSkew: 1
         topologyKey: moorings.dev/switch
         whenUnsatisfiable: DoNotSchedule
