@@ -48,7 +48,6 @@ def test_an_old_name_runs_as_a_program_with_its_arguments(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.filterwarnings("ignore::pytest.PytestAssertRewriteWarning")  # the contracts register themselves while they are imported
 def test_every_module_of_the_last_release_imports():
     """Of 94d2a0b only the recorded modules are kept: 06c70b10 had already renamed its internal ones."""
     listing = subprocess.run(["git", "ls-tree", "-r", "--name-only", "06c70b10"], cwd=ROOT, capture_output=True, text=True)

@@ -14,6 +14,8 @@ from packaging.utils import canonicalize_name
 
 PROJECT = tomllib.loads((Path(__file__).parents[2] / "pyproject.toml").read_text())
 OURS = ("moorings_core", "moorings_cni", "moorings_csi", "moorings_proxy", "moorings_cloud", "moorings_labs", "moorings_testing")
+BESIDE_SCRIPTS = ("root_filesystem",)
+"""Our modules that a node's PID 1 imports without their package"""
 NODE = ("moorings_core.cli.agent", "moorings_core.cri", "moorings_core.volume_copy")
 PARTS = {
     "proxy": ("moorings_proxy",),
@@ -36,7 +38,7 @@ def imported(graph, roots) -> set[str]:
     """Return the distributions whose modules these packages import, and what they import: at their start or later."""
     inside = {module for root in roots for module in (root, *graph.find_descendants(root))}
     reached = inside.union(*map(graph.find_upstream_modules, inside))
-    outside = {module.split(".")[0] for module in reached} - set(OURS) - sys.stdlib_module_names
+    outside = {module.split(".")[0] for module in reached} - {*OURS, *BESIDE_SCRIPTS} - sys.stdlib_module_names
     return {DISTRIBUTIONS[module] for module in outside} - of_extras()
 
 
@@ -73,7 +75,7 @@ def required(entries) -> dict[str, str]:
 
 
 def test_the_whole_needs_what_is_imported(graph) -> None:
-    runners = {"pytest", "pytest-asyncio", "dnspython"}  # whoever runs the plugins and contracts of the test kit brings them
+    runners = {"pytest", "pytest-asyncio"}  # whoever runs the plugins and contracts of the test kit brings them
     assert set(required(PROJECT["project"]["dependencies"])) == imported(graph, OURS) - runners
 
 

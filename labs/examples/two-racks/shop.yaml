@@ -20,7 +20,7 @@ spec:
         image: moorings.dev/busybox:1
         command: [sh, -c, "hostname > /tmp/index.html && exec httpd -f -p 8080 -h /tmp"]
         readinessProbe: {httpGet: {port: 8080}, periodSeconds: 1, timeoutSeconds: 10}
-        resources: {requests: {cpu: 500m}}
+        resources: {requests: {cpu: 300m}}
 ---
 apiVersion: v1
 kind: Service

@@ -6,7 +6,9 @@
         backend = "mine"
 
 Imports core, no backend: which one is tested is told by its name. Needs pytest and pytest-asyncio, in any of its modes; what makes
-network namespaces, mounts or containers needs root, and that of DNS needs dnspython; they are skipped without it.
+network namespaces, mounts or containers needs root, and is skipped without it.
+
+PYTEST_DONT_REWRITE: this file has no assertions, and pytest would warn that it is imported before it is registered.
 """
 
 import pytest

@@ -43,8 +43,8 @@ def inside(machine, device, command):
 
 
 def ping_between_pods(machine):
-    first, second = json.loads(machine.output("kubectl get pods -l app=shop -o json"))["items"]
-    assert first["spec"]["nodeName"] != second["spec"]["nodeName"]
+    pods = json.loads(machine.output("kubectl get pods -l app=shop -o json"))["items"]
+    first, second = {pod["spec"]["nodeName"]: pod for pod in pods}.values()
     assert len(second["status"]["podIPs"]) == 2
     for address in second["status"]["podIPs"]:
         machine.run(f"kubectl exec {first['metadata']['name']} -- ping -c1 {address['ip']}")
