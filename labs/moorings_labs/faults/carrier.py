@@ -2,18 +2,24 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Sequence
+from contextlib import suppress
 from functools import partial
 
 from moorings_core.kernel import rtnetlink
-from moorings_labs.lab import Lab
+from moorings_labs.lab import Lab, LabError
+from moorings_labs.lifecycle import convergence
 from moorings_labs.links.ends import End
 from moorings_labs.networking import network
+from moorings_labs.topology.routing import Routing
 
 from . import wires
 from .processes import wait_until
 from .records import FaultRecord
 from .wires import NetworkKind, Wire
+
+DOWNLINK_SECONDS = 10.0
 
 
 class LinkDown(NetworkKind):
@@ -36,14 +42,30 @@ class LinkDown(NetworkKind):
         topology = lab.topology
         held = [wire for other in others if other.kind == fault.kind for wire in wires.of(topology, other)]
         released = [wire for wire in filter(Wire.exists, wires.of(topology, fault)) if all(wire.port != other.port for other in held)]
-        for wire in released:
-            wire.port.configure(rtnetlink.set_link(wire.port.require().index, up=True))
+        if fault.target_type == "router" and topology.device(fault.target).asn:
+            _restore_downlinks(lab, fault.target, released)
+        _set_up(released)
         for wire in released:
             if all(wire.link != other.link for other in held):
                 for end in (wire.inner, wire.outer):
                     wait_until(partial(_is_back, end), f"{end} has no carrier")
         if topology.of_kind("router"):
             network.restore_routes(lab.layout, topology)
+
+
+def _restore_downlinks(lab: Lab, router: str, released: Sequence[Wire]) -> None:
+    """A spine that gets traffic while it knows only some leaves sends a load balancer's flows to other nodes, which reset them."""
+    routing = Routing(lab.layout, lab.topology)
+    downlinks = [wire for wire in released if wire.outer_device.asn and routing.depth(wire.outer_device.name) > routing.depth(router)]
+    if downlinks:
+        _set_up(downlinks)
+        with suppress(LabError):  # another fault may keep a session down
+            asyncio.run(convergence.of_interfaces(lab, router, {wire.inner.interface for wire in downlinks}, DOWNLINK_SECONDS))
+
+
+def _set_up(released: Sequence[Wire]) -> None:
+    for wire in released:
+        wire.port.configure(rtnetlink.set_link(wire.port.require().index, up=True))
 
 
 def _is_back(end: End) -> bool:

@@ -47,6 +47,14 @@ async def of_subnets(lab: Lab, timeout: float) -> None:
     await _wait(lab, [Expected(router.name, path.destination, path.gateways) for router, path in paths], timeout)
 
 
+async def of_interfaces(lab: Lab, router: str, interfaces: Collection[str], timeout: float) -> None:
+    """Wait for those of a router's routes that use only some of its interfaces. Raises LabError."""
+    topology = lab.topology
+    paths = Routing(lab.layout, topology).paths(topology.device(router))
+    reachable = [path for path in paths if all(hop.interface in interfaces for hop in path.hops)]
+    await _wait(lab, [Expected(router, path.destination, path.gateways) for path in reachable], timeout)
+
+
 async def of_pod_ranges(lab: Lab, nodes: Collection[str], timeout: float) -> None:
     """Wait until routers and running nodes have the pod ranges of some nodes, where those are announced to them. Raises LabError."""
     if not nodes or not is_peered(lab, lab.config.network.parameters):
