@@ -44,7 +44,7 @@ def anchors(page):
 
 
 def test_every_field_of_the_cluster_file_is_documented():
-    page = "".join((ROOT / "docs" / name).read_text() for name in ("configuration.md", "simulated-nodes.md"))
+    page = "".join((ROOT / "docs" / name).read_text() for name in ("configuration.md", "simulated-nodes.md", "topologies.md", "lab-links.md"))
     assert [field for field in fields(schema()) if f"`{field}`" not in page and f".{field}`" not in page] == []
 
 
@@ -67,5 +67,6 @@ def test_every_parameter_of_the_built_in_backends_is_documented():
 def test_files_that_documents_name_exist():
     command = ["git", "-c", f"safe.directory={ROOT}", "ls-files"]  # root may run the tests in a user's clone
     tracked = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout.split()
+    tracked += ["failure.txt", "doctor.txt"]  # in the folder of a failed test
     names = {(document.name, name) for document in DOCUMENTS for name in re.findall(r"`([\w/]+\.(?:py|pl|sh|txt))`", document.read_text())}
     assert [found for found in sorted(names) if not any(f"/{path}".endswith(f"/{found[1]}") for path in tracked)] == []
