@@ -9,6 +9,7 @@ from tests.unit.cloud.controlled import addresses, balanced, found, given
 from tests.unit.cloud.test_cloud_swap import choose, served, uses
 
 from moorings_cloud.controller import service_sync
+from moorings_core.api.apiextensions import backend_swap_crd
 from moorings_core.config import with_cloud
 from moorings_core.swaps.cloud import server as cloud_swap
 from moorings_testing import config_map, node
@@ -83,7 +84,7 @@ async def test_one_manifest_on_three_clouds_and_nothing_is_left_in_those_before(
     monkeypatch.setattr(service_sync, "START_SECONDS", 0.2)
     before = [cloud.state() for cloud, _ in (gce, aws)]
     text = with_cloud("", "gce", gce[1])
-    await api.create(node("n1"), node("n2"))
+    await api.create(node("n1"), node("n2"), *(crd for _, crd in backend_swap_crd.objects()))
     await api.create(config_map("moorings", "kube-system", data={"cluster.yaml": text}), balanced(), balanced("dns", ports=[53]))
     async with served(api, text):
         assert "." in (await given(api))[0]
