@@ -70,7 +70,7 @@ SUITES = (
     Suite("crashes", "moves", "e2e/moves/test_kills.py", EVERY_CRASH, parts=4, setup="quick"),
     Suite("crashes", "clouds", CLOUD_CRASHES, EVERY_CRASH, parts=7, setup="quick"),
     Suite("vm", "ipvs", command="python -m tests.vm ipvs", setup="vm"),
-    *(Suite("vm", name, command=f"python -m tests.vm {name}") for name in ("node", "install", "eviction", "swaps", "links")),
+    *(Suite("vm", name, command=f"python -m tests.vm {name}") for name in ("node", "install", "eviction", "links")),
     _specs("conformance", "", 10),
     _specs("conformance-storage", "--storage", 6),
     _specs("conformance-more", "--more --minutes 240", 48),

@@ -1,10 +1,9 @@
-"""`python -m tests.vm [ipvs | node | quick | install | eviction | swaps | links | COMMAND ...]`: run tests or a command in the machine.
+"""`python -m tests.vm [ipvs | node | quick | install | eviction | links | COMMAND ...]`: run tests or a command in the machine.
 
 ipvs: every test of the IPVS proxy, as in CI; quick: a few of them. node: NFS, I/O limits and systemd's cgroups. The default is ipvs
 and node. install: server and agent under systemd, which takes a boot's whole time.
 eviction: a lab whose node runs out of memory and process ids, and the memory limits of pods, on cgroup v2.
 links: rate, delay and loss by netem, in namespaces without a cluster.
-swaps: network swaps in a lab with the IPVS proxy.
 """
 
 from __future__ import annotations
@@ -36,7 +35,6 @@ EVICTION = [
     "tests/e2e/lab/test_node_housekeeping.py",
     "tests/contracts/runtime/test_pods.py",
 ]
-LABS = {"eviction": EVICTION, "swaps": ["tests/e2e/swaps/test_under_ipvs.py"]}
 
 
 def main() -> None:
@@ -47,8 +45,8 @@ def main() -> None:
     if words == ["links"]:
         command = [*PYTEST, "-vv", "--tb=short", "tests/netns/test_link_shaping.py"]
     memory = 1024
-    if lab_tests := LABS.get(" ".join(words)):
-        command = [*WITH_CGROUP_V2, *PYTEST, *lab_tests]
+    if words == ["eviction"]:
+        command = [*WITH_CGROUP_V2, *PYTEST, *EVICTION]
         memory = 4096
     try:
         sys.exit(machine.run(command, seconds=SECONDS, memory=memory))

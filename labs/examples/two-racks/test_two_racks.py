@@ -1,4 +1,7 @@
-"""A rolling update while one of two spines is down. For your own copy of cluster.yaml, write `make_lab(Path(__file__).parent)`."""
+"""A rolling update while one of two spines is down. For your own copy of cluster.yaml, write `make_lab(Path(__file__).parent)`.
+
+It needs two cores to itself: on a busier machine single requests time out.
+"""
 
 from scapy.layers.vxlan import VXLAN
 
