@@ -44,7 +44,9 @@ def anchors(page):
 
 
 def test_every_field_of_the_cluster_file_is_documented():
-    page = "".join((ROOT / "docs" / name).read_text() for name in ("configuration.md", "simulated-nodes.md", "topologies.md", "lab-links.md"))
+    page = "".join(
+        (ROOT / "docs" / name).read_text() for name in ("configuration.md", "simulated-nodes.md", "topologies.md", "lab-links.md")
+    )
     assert [field for field in fields(schema()) if f"`{field}`" not in page and f".{field}`" not in page] == []
 
 
