@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import reduce
 
-from moorings_core.config import link_properties
+from moorings_core.config import link_properties, topology_checks
 from moorings_core.ports.links import LinkProperties
 from moorings_labs.lab import Lab
 from moorings_labs.links import shaper
@@ -17,9 +17,6 @@ from . import wires
 from .processes import FaultError
 from .records import FaultRecord, Options
 from .wires import NetworkKind, Wire
-
-IPV6_MIN_MTU = 1280
-"""Below it the kernel deletes an interface's IPv6 addresses. Source: RFC 8200, 5"""
 
 
 class Shaping(NetworkKind):
@@ -57,7 +54,7 @@ class Mtu(Shaping):
 
     def prepare(self, lab: Lab, fault: FaultRecord, others: Sequence[FaultRecord]) -> FaultRecord:
         """Refuse an MTU that is no fault, or would remove addresses."""
-        least = IPV6_MIN_MTU if lab.config.has_lab_ipv6 else link_properties.MIN_MTU
+        least = topology_checks.IPV6_MTU if lab.config.has_lab_ipv6 else link_properties.MIN_MTU
         for wire in filter(Wire.exists, wires.of(lab.topology, fault)):
             present = wire.port.require().mtu
             if not least <= fault.options.mtu < present:
