@@ -149,7 +149,7 @@ def sync(path: str | Path) -> None:
 
 
 def shut_down(descriptor: int) -> None:
-    """Stop the whole file system of a descriptor without writing anything out; all I/O fails until it is mounted anew.
+    """Stop the whole file system of a descriptor without writing anything out; all I/O fails until it is mounted again.
 
     Source: ioctl_xfs_goingdown(2); ext4 has the same request.
     """

@@ -32,7 +32,7 @@ def write_out(disk: Disk) -> None:
 
 
 async def cut(disk: Disk, together: int = 1) -> None:
-    """Kill a node and shut its disk down, which `mounting.provide` mounts anew. Does nothing without a disk, or if the node is off."""
+    """Kill a node and shut its disk down, which `mounting.provide` mounts again. Does nothing without a disk, or if the node is off."""
     if disk.is_mounted():
         await cut_at_once([disk], together)
 

@@ -65,7 +65,7 @@ def opened(disk: Disk, mount: Mount) -> Iterator[int]:
 
 
 def has_failed(disk: Disk, mount: Mount) -> bool:
-    """Whether the file system of one of `mounted` has given up after an error, and needs to be mounted anew."""
+    """Whether the file system of one of `mounted` has given up after an error, and needs to be mounted again."""
     try:
         with opened(disk, mount) as root, filesystems.opened(f"/proc/self/fd/{root}", os.O_TMPFILE | os.O_WRONLY) as file:
             os.fsync(file)

@@ -92,7 +92,7 @@ class FullDisk(DiskFault):
     error = "ENOSPC"
 
     def adjust(self, lab: Lab, disk: Disk, faults: Sequence[FaultRecord]) -> None:
-        """A file system in a sparse file gives up when the disk below is full; only a reboot mounts it anew."""
+        """A file system in a sparse file gives up when the disk below is full; only a reboot mounts it again."""
         if faults:
             Watcher(disk, fills=True).start()
             return

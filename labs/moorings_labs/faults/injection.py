@@ -1,6 +1,6 @@
 """The life of a fault: injecting, active, healing, ended.
 
-Each change holds the faults' lock from its first record to its last. Whoever gets the lock and finds a fault in between knows that the
+Each change holds the faults' lock from its first record to its last. A process that locks and finds a fault in between knows that the
 change was interrupted, and heals it.
 """
 

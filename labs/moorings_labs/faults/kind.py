@@ -48,7 +48,7 @@ class Kind(ABC):
         return False
 
     def heal(self, lab: Lab, fault: FaultRecord, others: Sequence[FaultRecord]) -> None:
-        """Leave only the effects of `others`. It may be repeated, follow half an `apply`, and find its nodes off or started anew."""
+        """Leave only the effects of `others`. It may be repeated, follow half an `apply`, and find its nodes off or started again."""
         return
 
     def wait_until_healed(self, lab: Lab, fault: FaultRecord, timeout: float) -> None:

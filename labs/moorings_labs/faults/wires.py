@@ -61,7 +61,7 @@ class NetworkKind(Kind):
         return replace(fault, links=tuple(wire.link for wire in wires if wire.link), notes=self._notes(lab, fault, others))
 
     def maintain(self, lab: Lab, fault: FaultRecord, others: Sequence[FaultRecord]) -> FaultRecord:
-        """Apply the fault to new pods, and to the links of nodes that were started anew."""
+        """Apply the fault to new pods, and to the links of nodes that were started again."""
         notes = self._notes(lab, fault, others)
         hits = self.apply(lab, fault, others) if notes != fault.notes else 0
         return replace(fault, notes=notes, hits=fault.hits + (hits or 0))

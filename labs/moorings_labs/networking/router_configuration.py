@@ -23,7 +23,7 @@ add rule inet site forward iifname eth1 ct state { new, invalid } counter drop c
 
 
 def bird_configuration(topology: Topology, routing: Routing, router: Device) -> str:
-    """Return the configuration of a router that peers with its neighbours, and with whoever calls it on one of its switches."""
+    """Return the configuration of a router that peers with its neighbours, and with any node or host on one of its switches."""
     families = ("ipv4", "ipv6") if routing.has_ipv6 else ("ipv4",)
     lines = [f"router id {topology.address(router.name)};", "log stderr all;", "protocol device { }", "protocol bfd { }"]
     beyond_bgp = [path for path in routing.paths(router) if not path.hops[0].neighbour.asn]

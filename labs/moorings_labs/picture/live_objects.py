@@ -31,7 +31,7 @@ WATCHED = (
 
 
 class LiveObjects:
-    """A watch of a frozen or cut-off server is merely silent, so the server is probed, and all watches start anew after a failure."""
+    """A watch of a frozen or cut-off server is merely silent, so the server is probed, and all watches start again after a failure."""
 
     def __init__(self, kubeconfig: Path) -> None:
         self._kubeconfig = kubeconfig

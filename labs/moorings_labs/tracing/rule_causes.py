@@ -1,4 +1,4 @@
-"""Names what is behind a rule that a packet has matched: a NetworkPolicy, a Service, a fault, or somebody's firewall."""
+"""Names what is behind a rule that a packet has matched: a NetworkPolicy, a Service, a fault, or a user's firewall."""
 
 from __future__ import annotations
 

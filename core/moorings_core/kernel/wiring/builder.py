@@ -132,7 +132,7 @@ async def _create_interface(netlink: AsyncIPRoute, interface: Interface, peer_ma
 
 
 async def _ensure_route(netlink: AsyncIPRoute, route: Route) -> None:
-    """A plain route that exists stays, whoever has changed it. Next hops on interfaces that are down would be refused."""
+    """A plain route that exists stays, even if another program has changed it. Next hops on interfaces that are down would be refused."""
     family = socket.AF_INET6 if ":" in route.destination else socket.AF_INET
     hops = [{"oif": _index(hop.interface), **({"gateway": hop.gateway} if hop.gateway else {})} for hop in route.hops]
     usable = [hop for hop in hops if hop["oif"] and (await netlink.link("get", index=hop["oif"]))[0]["flags"] & IFF_UP]

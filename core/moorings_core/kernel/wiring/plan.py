@@ -11,7 +11,7 @@ RouteTable = dict[str, frozenset[str]]
 
 @dataclass(frozen=True, slots=True)
 class Interface:
-    """An interface. One that has its alias is finished, and is left as it is found: somebody may have set it down on purpose.
+    """An interface. One that has its alias is finished, and is left as it is found: a fault may have set it down on purpose.
 
     peer: namespace and name of a veth's other end, which the plan has, too. mtu 0: the kernel's default.
     """
