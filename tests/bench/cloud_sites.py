@@ -10,7 +10,7 @@ from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
-from tests.cloud_doubles.aws import AwsDouble
+from moorings_labs.clouds.aws import AwsDouble
 from tests.differential import peers
 from tests.token_kubeconfig import KUBECONFIG
 from tests.upstream.clouds import aws_programs, gce_programs
@@ -73,7 +73,7 @@ class Gce:
     annotations: dict[str, str] = {}  # noqa: RUF012
 
     def __init__(self) -> None:
-        from tests.cloud_doubles.gce import GceDouble
+        from moorings_labs.clouds.gce import GceDouble
 
         self.double: Any = GceDouble()
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, Self
 
+from moorings_labs.clouds.aws import AwsDouble
+from moorings_labs.clouds.aws.balancers import forwarded
 from moorings_labs.layout import FIRST_NODE, Layout
-from tests.cloud_doubles.aws import AwsDouble
-from tests.cloud_doubles.aws.balancers import forwarded
 
 from .fabric import Check, Fabric, Frontend, Permission
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, Self
 
+from moorings_labs.clouds.gce import GceDouble
+from moorings_labs.clouds.gce.groups import members
 from moorings_labs.layout import FIRST_NODE, Layout
-from tests.cloud_doubles.gce import GceDouble
-from tests.cloud_doubles.gce.groups import members
 
 from .fabric import Check, Fabric, Frontend, Permission
 

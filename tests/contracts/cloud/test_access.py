@@ -1,14 +1,14 @@
 """A restriction that can't be applied closes a load balancer, and no Service takes what is another's. Controllers run on the doubles."""
 
 import pytest
-from tests.cloud_doubles.aws import AwsDouble
-from tests.cloud_doubles.gce import GceDouble
-from tests.cloud_doubles.gce.errors import invalid
 from tests.unit.cloud.controlled import addresses, balanced, controlled, found, given, reason
 
 from moorings_cloud.aws.shared_access import needs
 from moorings_cloud.gce import create_provider
 from moorings_core.client.resources import NAMESPACES, SERVICES
+from moorings_labs.clouds.aws import AwsDouble
+from moorings_labs.clouds.gce import GceDouble
+from moorings_labs.clouds.gce.errors import invalid
 from moorings_testing import node, until
 
 from .aws_account import Account, Cluster, clients_for

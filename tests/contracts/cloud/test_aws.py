@@ -6,7 +6,6 @@ from collections import Counter
 
 import boto3
 import pytest
-from tests.cloud_doubles.aws import AwsDouble
 from tests.unit.cloud.aws_objects import port, service
 
 from moorings_cloud import aws
@@ -15,6 +14,7 @@ from moorings_cloud.engine.members import MemberChange
 from moorings_cloud.engine.stacks import StackError
 from moorings_core.config import load_text
 from moorings_core.ports.server import ServerContext
+from moorings_labs.clouds.aws import AwsDouble
 
 from .aws_account import Account, Cluster, Killed, clients_for
 

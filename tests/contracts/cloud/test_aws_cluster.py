@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import pytest
-from tests.cloud_doubles.aws import AwsDouble
 from tests.unit.cloud.controlled import balanced, controlled, found, gone, reason
 
 from moorings_cloud.controller.node_plan import has_taint
 from moorings_core.client.resources import NODES, SERVICES
 from moorings_core.ports.cloud import UNINITIALIZED
+from moorings_labs.clouds.aws import AwsDouble
 from moorings_testing import node, until
 
 from .aws_account import Account, Cluster, clients_for

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import os
 
-from tests.cloud_doubles.aws import AwsDouble
 from tests.cloud_doubles.crash_search import CrashSearch
 from tests.gates.rotation import offset
 from tests.unit.cloud.aws_objects import port, service
 
 from moorings_cloud.aws import network_load_balancer
+from moorings_labs.clouds.aws import AwsDouble
 
 from .aws_account import Account, Cluster, clients_for
 

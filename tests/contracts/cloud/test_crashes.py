@@ -7,9 +7,7 @@ from contextlib import AsyncExitStack
 
 import boto3
 import pytest
-from tests.cloud_doubles.aws import AwsDouble
 from tests.cloud_doubles.crash_search import CrashSearch
-from tests.cloud_doubles.gce import GceDouble
 from tests.gates.rotation import offset
 
 from moorings_cloud import aws, gce
@@ -18,6 +16,8 @@ from moorings_cloud.controller.component import CloudController
 from moorings_cloud.controller.context import Timing
 from moorings_core.client.resources import SERVICES
 from moorings_core.ports.errors import NotFound
+from moorings_labs.clouds.aws import AwsDouble
+from moorings_labs.clouds.gce import GceDouble
 from moorings_testing import in_memory_api, node, service
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(3600)]

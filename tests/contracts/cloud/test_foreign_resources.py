@@ -1,8 +1,6 @@
 """Resources that other cloud controllers have wrongly deleted or left behind, by their public bug reports."""
 
 import pytest
-from tests.cloud_doubles.aws import AwsDouble
-from tests.cloud_doubles.gce import GceDouble
 from tests.unit.cloud.aws_objects import port, service
 
 from moorings_cloud.controller.component import delete_stacks
@@ -10,6 +8,8 @@ from moorings_cloud.engine.intents import NoIntents
 from moorings_cloud.engine.provider import ClusterView
 from moorings_cloud.engine.stacks import StackError, Stacks
 from moorings_cloud.gce import create_provider
+from moorings_labs.clouds.aws import AwsDouble
+from moorings_labs.clouds.gce import GceDouble
 from moorings_testing import node
 
 from .aws_account import Account, Cluster, clients_for

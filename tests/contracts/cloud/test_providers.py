@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import pytest
-from tests.cloud_doubles.aws import AwsDouble
-from tests.cloud_doubles.gce import GceDouble
 from tests.unit.cloud.controlled import addresses, balanced, found, given
 from tests.unit.cloud.test_cloud_swap import choose, served, uses
 
@@ -12,6 +10,8 @@ from moorings_cloud.controller import service_sync
 from moorings_core.api.apiextensions import backend_swap_crd
 from moorings_core.config import with_cloud
 from moorings_core.swaps.cloud import server as cloud_swap
+from moorings_labs.clouds.aws import AwsDouble
+from moorings_labs.clouds.gce import GceDouble
 from moorings_testing import config_map, node
 from moorings_testing.contracts.cloud import CloudContract
 

@@ -4,10 +4,10 @@ import json
 
 import pytest
 from click.testing import CliRunner
-from tests.cloud_doubles.aws import AwsDouble
-from tests.cloud_doubles.gce import GceDouble
 
 from moorings_cloud.cli import cloud
+from moorings_labs.clouds.aws import AwsDouble
+from moorings_labs.clouds.gce import GceDouble
 
 from .aws_account import Account, clients_for
 

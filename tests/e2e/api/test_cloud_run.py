@@ -11,8 +11,8 @@ import pytest
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import LEASES, NODES, SERVICES
 from moorings_core.ports.errors import NotFound
+from moorings_labs.clouds.gce import GceDouble
 from moorings_testing import node, service, until
-from tests.cloud_doubles.gce import GceDouble
 from tests.cloud_doubles.loopback_only import loopback_only
 
 MOORINGS = (sys.executable, "-m", "moorings_core.cli")

@@ -11,12 +11,12 @@ from click.testing import CliRunner
 
 from moorings_cloud.cli import cloud
 from moorings_core.ports.errors import MooringsError
+from moorings_labs.clouds.aws import AwsDouble
+from moorings_labs.clouds.gce import GceDouble
 from moorings_testing import node, service
-from tests.cloud_doubles.aws import AwsDouble
 from tests.cloud_doubles.cloud_calls import Answer, operation_of
 from tests.cloud_doubles.fault_proxy import Fault, FaultProxy
 from tests.cloud_doubles.fixtures import *  # noqa: F403
-from tests.cloud_doubles.gce import GceDouble
 from tests.e2e.access.server_process import Server
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(600)]

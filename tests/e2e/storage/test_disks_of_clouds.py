@@ -10,9 +10,9 @@ import grpc.aio
 import pytest
 
 from moorings_core.protos import csi_pb2 as csi
+from moorings_labs.clouds.aws import AwsDouble
+from moorings_labs.clouds.gce import GceDouble
 from tests.cloud_devices import Devices
-from tests.cloud_doubles.aws import AwsDouble
-from tests.cloud_doubles.gce import GceDouble
 
 from .driver_process import RECONNECT, DriverProcess
 from .volume import Volume

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 from botocore.exceptions import ClientError
-from tests.cloud_doubles.aws import AwsDouble
+
+from moorings_labs.clouds.aws import AwsDouble
 
 ZONE = "eu-central-1a"
 

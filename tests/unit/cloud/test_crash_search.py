@@ -7,8 +7,9 @@ import asyncio
 import pytest
 from botocore.config import Config
 from botocore.exceptions import ClientError
-from tests.cloud_doubles.aws import AwsDouble
 from tests.cloud_doubles.crash_search import CrashSearch
+
+from moorings_labs.clouds.aws import AwsDouble
 
 pytestmark = pytest.mark.slow
 ZONE = "eu-central-1a"

@@ -10,9 +10,10 @@ import pytest
 from botocore.config import Config
 from botocore.exceptions import ClientError, ConnectionClosedError, HTTPClientError
 from botocore.parsers import ResponseParserError
-from tests.cloud_doubles.aws import AwsDouble
 from tests.cloud_doubles.cloud_calls import Answer, Request, is_read, one_a_page, operation_of, still_running
 from tests.cloud_doubles.fault_proxy import Fault, FaultProxy, load, replay
+
+from moorings_labs.clouds.aws import AwsDouble
 
 ZONE = "eu-central-1a"
 

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import pytest
-from tests.cloud_doubles.gce import GceDouble
 
 from moorings_cloud.engine.provider import ClusterView
 from moorings_cloud.gce import create_provider
 from moorings_core.client.resources import NODES, SERVICES
 from moorings_core.ports.cloud import UNINITIALIZED
+from moorings_labs.clouds.gce import GceDouble
 from moorings_testing import node, until
 
 from .controlled import balanced, controlled, given, gone

@@ -6,7 +6,8 @@ import threading
 import uuid
 
 import pytest
-from tests.cloud_doubles.gce import FOREVER, GceDouble, GceError
+
+from moorings_labs.clouds.gce import FOREVER, GceDouble, GceError
 
 from .gce_asking import ask, done, refusal
 

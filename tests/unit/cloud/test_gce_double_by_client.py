@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import pytest
-from tests.cloud_doubles.gce import GceDouble
+
+from moorings_labs.clouds.gce import GceDouble
 
 pytestmark = pytest.mark.slow
 

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import pytest
-from tests.cloud_doubles.gce import FOREVER, GceDouble
+
+from moorings_labs.clouds.gce import FOREVER, GceDouble
 
 from .gce_asking import ask, done, refusal
 

@@ -7,7 +7,6 @@ import copy
 import itertools
 
 import pytest
-from tests.cloud_doubles.gce import FOREVER, GceDouble, GceError
 
 from moorings_cloud.engine.errors import AccessDenied, CloudError, ForeignResource, InvalidConfiguration, OutcomeUnknown, QuotaExceeded
 from moorings_cloud.engine.intents import Intent, NoIntents
@@ -15,6 +14,7 @@ from moorings_cloud.engine.members import MemberChange
 from moorings_cloud.engine.model import Resource
 from moorings_cloud.engine.stacks import StackError, Stacks
 from moorings_cloud.gce import create_provider
+from moorings_labs.clouds.gce import FOREVER, GceDouble, GceError
 
 from .gce_objects import CLUSTER, INTERNAL, PROJECT, REGION, SETTINGS, ZONE, node, port, service, view
 

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from tests.cloud_doubles.aws import AwsDouble
+from moorings_labs.clouds.aws import AwsDouble
 
 UPSTREAM = Path(__file__).parents[3] / "build" / "upstream"
 CLUSTER = "test"

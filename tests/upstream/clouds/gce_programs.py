@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.cloud_doubles.gce import GceDouble
+from moorings_labs.clouds.gce import GceDouble
 
 UPSTREAM = Path(__file__).parents[3] / "build" / "upstream"
 NOWHERE = "http://127.0.0.1:9"

@@ -6,7 +6,7 @@ import pytest
 
 from moorings_core.kubelet.csi.client import CsiClient, CsiError
 from moorings_core.protos import csi_pb2 as csi
-from tests.cloud_doubles.aws import AwsDouble
+from moorings_labs.clouds.aws import AwsDouble
 from tests.differential import peers
 from tests.differential.peers import Request
 from tests.token_kubeconfig import KUBECONFIG

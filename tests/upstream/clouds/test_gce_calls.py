@@ -6,8 +6,8 @@ import pytest
 
 from moorings_cloud.gce import create_provider
 from moorings_core.client.resources import SERVICES
+from moorings_labs.clouds.gce import GceDouble
 from moorings_testing import in_memory_api, node, until
-from tests.cloud_doubles.gce import GceDouble
 from tests.differential.peers import Request
 from tests.unit.cloud.controlled import balanced, controlled, given, gone
 

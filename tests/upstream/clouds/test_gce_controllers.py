@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.cloud_doubles.gce import GceDouble
+from moorings_labs.clouds.gce import GceDouble
 from tests.differential import peers
 from tests.differential.peers import Request
 from tests.token_kubeconfig import KUBECONFIG

@@ -6,7 +6,7 @@ import pytest
 
 from moorings_core.kubelet.csi.client import CsiClient, CsiError
 from moorings_core.protos import csi_pb2 as csi
-from tests.cloud_doubles.gce import GceDouble
+from moorings_labs.clouds.gce import GceDouble
 
 from .gce_programs import Program, cloud_config
 

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import pytest
-from tests.cloud_doubles.aws import AwsDouble
 from tests.cloud_doubles.fixtures import nothing_refused, only_loopback  # noqa: F401
-from tests.cloud_doubles.gce import GceDouble
 
 from moorings_cloud.aws.client import Api as AwsApi
 from moorings_cloud.aws.disks import EbsDisks
 from moorings_cloud.gce.api import Api as GceApi
 from moorings_cloud.gce.disks import GceDisks
 from moorings_cloud.gce.settings import read_settings
+from moorings_labs.clouds.aws import AwsDouble
+from moorings_labs.clouds.gce import GceDouble
 
 ZONE = "europe-west4-a"
 

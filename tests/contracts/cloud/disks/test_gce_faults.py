@@ -7,9 +7,9 @@ from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from tests.cloud_doubles.gce import FOREVER, GceError
 
 from moorings_core.ports.disks import DiskError, DiskExists, DiskInUse, DiskNotFound, DiskRefused, DiskRequest
+from moorings_labs.clouds.gce import FOREVER, GceError
 
 GIB = 1 << 30
 ZONE = "europe-west4-a"
