@@ -1,21 +1,21 @@
 """Makes, mounts and removes disks. Each step may be killed and repeated.
 
+Each holds the lock on the disk's directory, because two devices of one image would destroy its file system.
 The loop device lives only as long as a mount of it. Every mount namespace that was made meanwhile has a copy of the mount; removing
 the mount point ends them all. Source: mount_namespaces(7), "Restrictions on mount namespaces"; loop(4), LO_FLAGS_AUTOCLEAR.
 """
 
 from __future__ import annotations
 
-import fcntl
 import os
 import shutil
 import subprocess
 import time
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 
 from moorings_core.atomic_files import sync_directory
 from moorings_core.kernel import filesystems, loop_devices, mounts
+from moorings_labs.file_lock import exclusive
 from moorings_labs.host import volume_loops
 from moorings_labs.layout import Layout
 from moorings_labs.node import node_processes
@@ -37,7 +37,7 @@ def provide(disk: Disk, size: int) -> None:
     if not disk.exists():
         _require_empty(disk)
     (disk.directory / "logs").mkdir(parents=True, exist_ok=True)
-    with _locked(disk):
+    with exclusive(disk.directory):
         if not disk.exists():
             _make(disk, size)
         is_usable = disk.is_mounted() and not disk.has_failed()
@@ -51,25 +51,17 @@ def mount_all(layout: Layout) -> None:
     for disk in disks_of(layout):
         with suppress(DiskError, OSError):
             if not disk.is_mounted():
-                with _locked(disk):
+                with exclusive(disk.directory):
                     _mount(disk)
 
 
 def remove(disk: Disk) -> None:
     """Delete the disk of a node that is off, if it has one. Raises DiskError."""
     if disk.directory.exists():
-        with _locked(disk):
+        with exclusive(disk.directory):
             if disk.exists():
                 _release(disk)
             shutil.rmtree(disk.directory)
-
-
-@contextmanager
-def _locked(disk: Disk) -> Iterator[None]:
-    """Two devices of one image would destroy its file system."""
-    with filesystems.opened(disk.directory) as descriptor:
-        fcntl.flock(descriptor, fcntl.LOCK_EX)
-        yield
 
 
 def _make(disk: Disk, size: int) -> None:

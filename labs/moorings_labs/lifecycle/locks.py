@@ -6,9 +6,10 @@ import fcntl
 import os
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 
 from moorings_labs import layout as layouts
+from moorings_labs.file_lock import exclusive
 from moorings_labs.lab import LabError, LabTimeout, no_such_lab
 
 FAULTS_WAIT_SECONDS = 100.0
@@ -51,15 +52,9 @@ def locked(name: str) -> Iterator[None]:
             path.unlink(missing_ok=True)
 
 
-@contextmanager
-def numbering() -> Iterator[None]:
+def numbering() -> AbstractContextManager[None]:
     """Lock the allocation of lab numbers."""
-    directory = os.open(layouts.root(), os.O_RDONLY | os.O_CLOEXEC)
-    try:
-        fcntl.flock(directory, fcntl.LOCK_EX)
-        yield
-    finally:
-        os.close(directory)
+    return exclusive(layouts.root())
 
 
 @contextmanager

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import fcntl
-from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager
 from dataclasses import replace
 from functools import reduce
 from pathlib import Path
@@ -12,6 +10,7 @@ from pathlib import Path
 from moorings_core.kernel import namespaces, rtnetlink
 from moorings_core.kernel.rtnetlink import emulation
 from moorings_core.ports.links import LinkProperties
+from moorings_labs.file_lock import exclusive
 
 from . import directions, netem, queue_rules, relay_client
 from .directions import Counters, Direction
@@ -136,12 +135,9 @@ class Shaper:
         if not relay_client.pid(self._directory):
             relay_client.start(self._directory)
 
-    @contextmanager
-    def _locked(self) -> Iterator[None]:
+    def _locked(self) -> AbstractContextManager[None]:
         self._directory.mkdir(mode=0o700, parents=True, exist_ok=True)
-        with (self._directory / "lock").open("w") as file:
-            fcntl.flock(file, fcntl.LOCK_EX)
-            yield
+        return exclusive(self._directory / "lock", create=True)
 
 
 def _plan(sender: End, receiver: End, properties: LinkProperties, previous: Direction | None) -> Direction:

@@ -11,13 +11,13 @@ the next capture there does.
 from __future__ import annotations
 
 import fcntl
-import os
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from moorings_core.kernel import ethtool
 from moorings_core.kernel.namespaces import call_in, identity
+from moorings_labs.file_lock import exclusive
 from moorings_labs.links.ends import End, LinkGone
 
 WAS_ON = b"on"
@@ -28,7 +28,7 @@ def suspended(directory: Path, sender: End) -> Iterator[None]:
     """Turn offload off during a block. Raises OSError, LinkGone."""
     directory.mkdir(exist_ok=True)
     path = directory / _key(sender)
-    with _locked(directory):
+    with exclusive(directory):
         file = path.open("ab", buffering=0)
         fcntl.flock(file, fcntl.LOCK_SH)
     try:
@@ -37,7 +37,7 @@ def suspended(directory: Path, sender: End) -> Iterator[None]:
             call_in(sender.netns, lambda: ethtool.set_transmit_checksum(sender.interface, False))
         yield
     finally:
-        with file, suppress(BlockingIOError, FileNotFoundError), _locked(directory):  # another capture runs, or the lab is gone
+        with file, suppress(BlockingIOError, FileNotFoundError), exclusive(directory):  # another capture runs, or the lab is gone
             fcntl.flock(file, fcntl.LOCK_UN)
             fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
             with suppress(OSError, LinkGone):
@@ -48,13 +48,3 @@ def suspended(directory: Path, sender: End) -> Iterator[None]:
 
 def _key(end: End) -> str:
     return f"{identity(end.netns)[1]}-{end.require().index}"
-
-
-@contextmanager
-def _locked(directory: Path) -> Iterator[None]:
-    descriptor = os.open(directory, os.O_RDONLY | os.O_CLOEXEC)
-    try:
-        fcntl.flock(descriptor, fcntl.LOCK_EX)
-        yield
-    finally:
-        os.close(descriptor)
