@@ -14,9 +14,19 @@ def has_shaped_links(config: ClusterConfig) -> bool:
     return any(node.link.is_shaped for node in config.lab.nodes) or any(link.properties.is_shaped for link in config.lab.topology.links)
 
 
+def shaping_refusal(config: ClusterConfig) -> str:
+    """Return why this machine can't shape the lab's links, or "". Only links on a switch need the bridge's netfilter hooks."""
+    if not has_shaped_links(config):
+        return ""
+    topology = config.lab.topology
+    shaped = {link for link in topology.links if link.properties.is_shaped}
+    is_bridged = any(node.link.is_shaped for node in config.lab.nodes) or not shaped.issubset(topology.router_links)
+    return shaper.missing(is_bridged=is_bridged)
+
+
 def require(config: ClusterConfig) -> None:
     """Raise LabError where something is missing."""
     if etcd_member.is_wanted(config) and not programs.find("etcd"):
         raise LabError("etcd is not installed (Debian: apt-get install etcd-server): a lab with several servers needs it")
-    if has_shaped_links(config) and (reason := shaper.missing()):
+    if reason := shaping_refusal(config):
         raise LabError(f"links can't have a rate, delay or loss here: {reason}")

@@ -13,6 +13,8 @@ from moorings_labs.host import kubectl_program
 from moorings_labs.networking import network
 from moorings_labs.topology import peering
 
+from . import lab_needs
+
 
 def errors(config: ClusterConfig, root: Cursor) -> Iterator[ConfigError]:
     """Yield what prevents a lab. root: the document of the configuration."""
@@ -53,11 +55,5 @@ def _bridges(lab: Cursor) -> Iterator[ConfigError]:
 
 
 def _shaping(config: ClusterConfig, lab: Cursor) -> Iterator[ConfigError]:
-    topology = config.lab.topology
-    shaped = {link for link in topology.links if link.properties.is_shaped}
-    is_bridged = any(node.link.is_shaped for node in config.lab.nodes) or not shaped.issubset(topology.router_links)
-    if shaped or is_bridged:
-        from moorings_labs.links.shaper import missing
-
-        if reason := missing(is_bridged=is_bridged):
-            yield next((value for value in lab.leaves() if value.path.endswith((".rate", ".delay", ".loss"))), lab).fail(reason)
+    if reason := lab_needs.shaping_refusal(config):
+        yield next((value for value in lab.leaves() if value.path.endswith((".rate", ".delay", ".loss"))), lab).fail(reason)
