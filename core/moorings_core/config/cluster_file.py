@@ -44,6 +44,7 @@ from . import lab_disk, lab_manifests, lab_mounts, lab_network, lab_topology, pu
 from .backends import UnknownBackend, installed
 from .errors import ConfigError
 from .kubelet_section import for_lab, kubelet
+from .machines_section import machines
 from .yaml_documents import read
 from .yaml_reader import (
     Cursor,
@@ -466,6 +467,7 @@ _ROOT: dict[str, tuple[str, Parser[Any]]] = {
     "kubelet": ("kubelet", kubelet),
     "addons": ("addons", list_of(_addon)),
     "lab": ("lab", _LAB),
+    "machines": ("machines", machines),
 }
 
 FIELDS: Parser[dict[str, Any]] = record(dict, _ROOT)

@@ -61,7 +61,8 @@ def _share(cursor: Cursor) -> float:
     return float(written[1]) / 100
 
 
-def _taint(cursor: Cursor) -> Mapping[str, str]:
+def taint(cursor: Cursor) -> Mapping[str, str]:
+    """Parse KEY[=VALUE]:EFFECT."""
     found = re.fullmatch(TAINT, text(cursor))
     if not found:
         raise cursor.fail(f"expected a taint such as gpu=true:NoSchedule, got {cursor.describe()}")
@@ -87,7 +88,7 @@ for _parser in (_seconds, _span):
     with_schema(_parser, {"type": ["string", "integer"], "examples": ["200ms", "1h30m"]})
 with_schema(amount, {"type": ["string", "integer"], "examples": ["256Gi"]})
 with_schema(_share, {"type": "string", "pattern": "^[0-9.]+%$"})
-with_schema(_taint, {"type": "string", "pattern": f"^{TAINT}$"})
+with_schema(taint, {"type": "string", "pattern": f"^{TAINT}$"})
 with_schema(_resources, {"type": ["object", "null"], "additionalProperties": schema_of(amount)})
 with_schema(_zone, schema_of(text))
 GROUP_FIELDS: dict[str, tuple[str, Parser[Any]]] = {
@@ -102,7 +103,7 @@ GROUP_FIELDS: dict[str, tuple[str, Parser[Any]]] = {
     "resources": ("resources", _resources),
     "labels": ("labels", labels),
     "zones": ("zones", list_of(_zone)),
-    "taints": ("taints", list_of(_taint)),
+    "taints": ("taints", list_of(taint)),
 }
 
 
@@ -117,7 +118,7 @@ def group(cursor: Cursor) -> SimulatedGroup:
     if values.get("cpu", 0) > 1e6:
         raise cursor.at("cpu").fail("expected at most 1000000 cores")
     own = values.get("taints", ())
-    values["taints"] = own if any(taint["key"] == SIMULATED for taint in own) else (*SimulatedGroup().taints, *own)
+    values["taints"] = own if any(entry["key"] == SIMULATED for entry in own) else (*SimulatedGroup().taints, *own)
     return SimulatedGroup(**({"name": f"{prefix}-"} | values))
 
 

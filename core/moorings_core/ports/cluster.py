@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from .links import LinkProperties
+from .machines import MachinesConfig
 from .released import accept_released_order
 from .simulation import SimulatedGroup, SimulationConfig
 from .topology import MAIN_SWITCH, TopologyConfig
@@ -377,6 +378,7 @@ class ClusterConfig:
     timing: Timing = field(default_factory=Timing)
     kubelet: KubeletConfig = field(default_factory=KubeletConfig)
     gateway: GatewayConfig = field(default_factory=GatewayConfig)
+    machines: MachinesConfig = field(default_factory=MachinesConfig)
 
     @property
     def has_lab_ipv6(self) -> bool:
