@@ -1,19 +1,15 @@
-"""The server, its clock, and what holds for every call: one at a time, idempotent by token, in pages."""
+"""The server, and what holds for every call: one at a time, idempotent by token, in pages."""
 
 from __future__ import annotations
 
-import heapq
 import itertools
 import logging
 import os
-import threading
-import time
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Self
 from unittest import mock
 
 import boto3
-from moto.core.base_backend import BackendDict
 from moto.core.exceptions import ServiceException
 from moto.core.responses import ActionResult, BaseResponse
 from moto.core.utils import camelcase_to_underscores, get_pagination_model
@@ -21,41 +17,19 @@ from moto.moto_api._internal import moto_api_backend
 from moto.server import ThreadedMotoServer
 
 from . import balancers, disks, network, prefixes, state  # noqa: F401  their rules are noted by import
+from .account import Account
 from .rules import PATCHES, RULES, Call
 
-ACCOUNT = "123456789012"
-LIMITS = {
-    "network-load-balancers": 50,
-    "target-groups": 3000,
-    "listeners-per-network-load-balancer": 50,
-    "targets-per-target-group": 1000,
-    "volumes": 5000,
-    "attachments-per-instance": 28,
-    "addresses-per-interface": 10,
-    "routes-per-route-table": 50,
-    "rules-per-security-group": 60,
-    "modifications-per-volume-and-day": 4,
-}
-"""Default quotas, and what an m5.large has; tests change them. Source: the user guides of Elastic Load Balancing, EBS, EC2 and VPC"""
 _original = BaseResponse.call_action
 
 
-class AwsDouble:
-    """One region of one account, empty but for the default VPC. There can be one at a time in a process.
-
-    settle: seconds for which what was asked for is under way (creating, attaching, provisioning, initial); `pass_time` shortens them.
-    healthy: says whether a target answers health checks, by instance id and port. page_size: the most items that an answer has.
-    lock: nothing changes while it is held.
-    """
+class AwsDouble(Account):
+    """One region of one account, empty but for the default VPC. There can be one at a time in a process."""
 
     def __init__(self, region: str = "eu-central-1", settle: float = 0.0) -> None:
-        self.region, self.settle = region, settle
-        self.limits, self.page_size = dict(LIMITS), 1000
-        self.healthy: Callable[[str, int], bool] = lambda instance, port: True
+        super().__init__(region, settle)
         self._server = ThreadedMotoServer("127.0.0.1", 0, verbose=False)
-        self.lock = threading.RLock()
         self._patches = [mock.patch.object(*each, create=True) for each in (*PATCHES, (BaseResponse, "call_action", self._entry()))]
-        self._clear()
 
     def __enter__(self) -> Self:
         os.environ["MOTO_EC2_LOAD_DEFAULT_AMIS"] = "false"  # half a second
@@ -77,16 +51,6 @@ class AwsDouble:
     def url(self) -> str:
         """The endpoint of all services."""
         return f"http://127.0.0.1:{self._server.get_host_and_port()[1]}"
-
-    @property
-    def ec2(self) -> Any:
-        """What moto keeps of EC2: for set-up and checks that are no calls."""
-        return self._backend("ec2")
-
-    @property
-    def elb(self) -> Any:
-        """What moto keeps of load balancers."""
-        return self._backend("elbv2")
 
     def client(self, service: str, url: str = "", config: Any = None) -> Any:
         """Return a client of boto3. url: of a proxy before this double."""
@@ -120,21 +84,6 @@ class AwsDouble:
                 made.append(found.instances[0].id)
         return made
 
-    @property
-    def now(self) -> float:
-        """The present time of this double, in seconds."""
-        return time.monotonic() + self._passed
-
-    def pass_time(self, seconds: float) -> None:
-        """Let time pass here and nowhere else."""
-        with self.lock:
-            self._passed += seconds
-            self._advance()
-
-    def later(self, seconds: float, change: Callable[[], object]) -> None:
-        """Make a change with the first call after some time."""
-        heapq.heappush(self._changes, (self.now + seconds, next(self._numbers), change))
-
     def _connect(self) -> None:
         """Give the default VPC the way to the internet that it has in a new account."""
         gateway = self.ec2.create_internet_gateway()
@@ -143,21 +92,8 @@ class AwsDouble:
         self.ec2.create_route(table.id, "0.0.0.0/0", gateway_id=gateway.id)
 
     def _clear(self) -> None:
-        self._passed = 0.0
-        self.lingering: list[Any] = []  # deleted load balancers whose network interfaces are still there
-        self._numbers = itertools.count()
-        self._changes: list[tuple[float, int, Callable[[], object]]] = []
+        super()._clear()
         self._answers: dict[tuple[str, str], tuple[Any, ActionResult]] = {}
-
-    def _advance(self) -> None:
-        while self._changes and self._changes[0][0] <= self.now:
-            heapq.heappop(self._changes)[2]()
-
-    def _backend(self, service: str) -> Any:
-        from moto.backends import get_backend
-
-        found: BackendDict[Any] = get_backend(service)  # type: ignore[call-overload]
-        return found[ACCOUNT][self.region]
 
     def _entry(self) -> Callable[[Any], Any]:
         def call_action(response: Any) -> Any:

@@ -4,20 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from moto.core.exceptions import ServiceException
 from moto.core.responses import ActionResult
 
-if TYPE_CHECKING:
-    from .double import AwsDouble
+from .account import Account
 
 
 @dataclass(frozen=True)
 class Call:
     """One call. proceed: returns moto's answer; parameters: by their names in botocore."""
 
-    double: AwsDouble
+    double: Account
     operation: str
     parameters: dict[str, Any]
     proceed: Callable[[], ActionResult]

@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
+from .account import Account
 from .balancers import forwarded
 
-if TYPE_CHECKING:
-    from .double import AwsDouble
 
-
-def describe(double: AwsDouble) -> dict[str, Any]:
+def describe(double: Account) -> dict[str, Any]:
     """Return everything but instances, their root volumes, and what a new account has."""
     ec2, elb = double.ec2, double.elb
     names = _names(double)
@@ -63,7 +61,7 @@ class _Found(dict[str, Any]):
         super().__setitem__(name, facts)
 
 
-def _names(double: AwsDouble) -> dict[str, str]:
+def _names(double: Account) -> dict[str, str]:
     """Return names that are the same in each run for ids: the resource's own, else its tags."""
     ec2, elb = double.ec2, double.elb
     found = {each.arn: each.name for each in elb.target_groups.values()}
@@ -74,7 +72,7 @@ def _names(double: AwsDouble) -> dict[str, str]:
     return found
 
 
-def _instances(double: AwsDouble) -> list[Any]:
+def _instances(double: Account) -> list[Any]:
     return [each for reservation in double.ec2.reservations.values() for each in reservation.instances]
 
 
