@@ -9,11 +9,14 @@ from __future__ import annotations
 import functools
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
 from moorings_core.cli.options import DRY_RUN
+
+if TYPE_CHECKING:
+    from moorings_cloud.engine.permissions import Role
 
 FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 OUTPUT = click.option("-o", "--output", type=click.Choice(["table", "json"]), default="table", show_default=True)
@@ -135,6 +138,25 @@ def status(kubeconfig: Path, config: Path | None, output: str) -> None:
     from . import verbs
 
     show.status(asyncio.run(verbs.status(kubeconfig, config)), output)
+
+
+@cloud.command()
+@click.argument("name", metavar="CLOUD", type=click.Choice(["aws", "gce"]))
+@click.option(
+    "--role",
+    type=click.Choice(["creator", "server"]),
+    default="server",
+    show_default=True,
+    help="creator: whoever runs `moorings cluster`; server: the machines that run the server",
+)
+def permissions(name: str, role: Role) -> None:
+    """Print the permissions that moorings needs in a cloud (aws or gce), as a file for the cloud's own command line. Nodes need none.
+
+    Example: moorings cloud permissions aws --role creator > policy.json
+    """
+    from moorings_cloud.engine.permissions import permissions_of
+
+    click.echo(permissions_of(name).policy(role))
 
 
 @cloud.command()

@@ -81,12 +81,20 @@ class ClusterView:
     facts: Any = None
 
 
-class Provider(Protocol):
-    """One cloud."""
+class ResourceTypes(Protocol):
+    """All that the engine needs of a cloud."""
 
     name: str
     types: Mapping[str, ResourceType]
     """The types of resources by name, in an order in which each refers only to those before it"""
+
+    def settle(self, intents: Sequence[Intent]) -> None:
+        """Wait until calls that an earlier process has begun can't take effect any more."""
+
+
+class Provider(ResourceTypes, Protocol):
+    """One cloud, as the controllers need it."""
+
     load_balancer_class: str
     """The loadBalancerClass of Services that are this provider's beside those without one. `other_classes`, a set that a provider may have,
     holds those of other controllers of the same cloud, which users have in their manifests"""
@@ -111,9 +119,6 @@ class Provider(Protocol):
 
     def instances(self) -> Sequence[Instance]:
         """Return all machines that may be nodes of the cluster."""
-
-    def settle(self, intents: Sequence[Intent]) -> None:
-        """Wait until calls that an earlier process has begun can't take effect any more."""
 
     def quotas(self) -> Sequence[Quota]:
         """Return the quotas that the resources here count towards."""

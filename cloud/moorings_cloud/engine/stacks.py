@@ -13,7 +13,7 @@ from .intents import IntentLog
 from .inventory import GRACE, Inventory
 from .model import Observed, Resource, ResourceKey
 from .plan import Step, plan
-from .provider import Provider
+from .provider import ResourceTypes
 
 THREADS, DELETING_THREADS = 16, 4
 ROUNDS = 3
@@ -38,7 +38,7 @@ class StackError(CloudError):
 class Stacks:
     """All stacks of one cluster in one cloud."""
 
-    def __init__(self, provider: Provider, intents: IntentLog) -> None:
+    def __init__(self, provider: ResourceTypes, intents: IntentLog) -> None:
         self._provider, self._intents = provider, intents
         self._threads = ThreadPoolExecutor(THREADS, thread_name_prefix=f"cloud-{provider.name}")
         self._deleting = ThreadPoolExecutor(DELETING_THREADS, thread_name_prefix=f"cloud-{provider.name}-deletes")
