@@ -111,6 +111,8 @@ class AgentOptions:
     labels: Mapping[str, str] = field(default_factory=dict)
     resolv_conf: Path = Path("/etc/resolv.conf")
     kubelet: Path | None = None
+    taints: Sequence[Mapping[str, str]] = ()
+    provider_id: str = ""
 
     @property
     def pods_root(self) -> Path:
@@ -196,7 +198,16 @@ class Agent:
         limits = (options.cpu, options.memory)
         awaits_cloud = initializes_nodes(config.cloud.backend)
         self._facts = NodeFacts(
-            options.node_name, options.addresses, options.labels, options.root, *limits, PORT, awaits_cloud, config.kubelet
+            options.node_name,
+            options.addresses,
+            options.labels,
+            options.root,
+            *limits,
+            PORT,
+            awaits_cloud,
+            config.kubelet,
+            options.taints,
+            options.provider_id,
         )
         self._dns = DnsSwap(context, options.resolv_conf)
         settings = PodSettings(

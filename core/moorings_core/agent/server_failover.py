@@ -18,6 +18,7 @@ from moorings_core.client.http import HttpClient
 from moorings_core.client.kubeconfig import Credentials
 from moorings_core.client.resources import ENDPOINT_SLICES
 from moorings_core.log import RepeatFilter, get_logger
+from moorings_core.pki.kubeconfig import SERVER_NAME
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Object
 
@@ -28,8 +29,6 @@ LONGEST_PAUSE = 10.0
 DISCOVERY_SECONDS = 10.0
 """The endpoints are read and not watched: without HTTP/2 a watch is a connection"""
 MAX_SERVERS = 16
-SERVER_NAME = "kubernetes.default.svc"
-"""Only servers have it in their certificates; the address that one had may be a node's by now"""
 
 
 class ServerFailover:

@@ -67,6 +67,8 @@ class Context:
     """Whether the client reads warnings: components in this process don't"""
     validates: bool = True
     """Whether a new object is validated: not the server's own CustomResourceDefinitions, which are constants"""
+    uid: str = ""
+    """Of the object that is created, if the server itself chooses it; never from a request"""
 
     def annotate(self, key: str, value: str) -> None:
         """Add an audit annotation; the first value of a key stays."""

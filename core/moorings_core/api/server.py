@@ -14,7 +14,7 @@ from datetime import UTC, datetime
 from prometheus_client.registry import Collector
 
 from moorings_core.api.local_client import LocalClient
-from moorings_core.client.resources import SECRETS
+from moorings_core.client.resources import NAMESPACES, SECRETS
 from moorings_core.http.server import HttpServer
 from moorings_core.log import get_logger
 from moorings_core.monitoring.histogram import compilations, evaluations
@@ -46,7 +46,7 @@ from .authentication import Authenticator
 from .bootstrap import create_missing, objects, token_tracking, with_stored_storage
 from .collectors import HistogramCollector
 from .component_statuses import ComponentStatuses
-from .context import MASTERS, SYSTEM, User
+from .context import MASTERS, SYSTEM, Context, User
 from .early_authentication import EarlyAuthentication
 from .fast_path import FastPathReads
 from .flowcontrol.dangling import DanglingCondition
@@ -85,6 +85,8 @@ class ServerOptions:
     audit: AuditLog | None = None
     proxy_identity: ProxyIdentity | None = None
     """The client certificate for aggregated API servers (front proxy); None: a new one at each start"""
+    cluster_uid: str = ""
+    """The UID that the namespace kube-system gets if it does not exist yet; "": a random one"""
 
 
 class ApiServer:
@@ -228,6 +230,10 @@ class ApiServer:
     async def _bootstrap(self, wanted: list[tuple[Resource, Object]]) -> None:
         """Create the bootstrap objects that are missing. Raises ApiError."""
         client = self.client("system:apiserver")
+        if self._options.cluster_uid:
+            namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "kube-system"}}
+            with suppress(AlreadyExists):
+                await self.core.writer.create(self.core.kind(NAMESPACES), "", namespace, Context(uid=self._options.cluster_uid))
         wanted = await with_stored_storage(client, wanted)
         definitions = [each for each in wanted if each[0].kind == "CustomResourceDefinition"]
         await create_missing(client, [each for each in wanted if each[0].kind != "CustomResourceDefinition"])

@@ -71,7 +71,7 @@ class WritePlanner:
         metadata = obj["metadata"]
         if not metadata.get("name") and metadata.get("generateName"):
             metadata["name"] = generate_name(metadata["generateName"])
-        metadata["uid"], metadata["creationTimestamp"] = new_uid(), now()
+        metadata["uid"], metadata["creationTimestamp"] = context.uid or new_uid(), now()
         if context.reads_warnings:
             context.warnings.extend(warnings.of_given(resource, obj))
         obj, kept = strategy.prepare_create(obj)

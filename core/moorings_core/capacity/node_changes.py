@@ -18,13 +18,13 @@ from moorings_core.scheduler.pod_resources import CPU, MEMORY, PODS, STORAGE
 from moorings_core.scheme.selectors import parse_labels
 from moorings_core.suggestions import nearest
 from moorings_core.values.names import HUGE_PAGES
+from moorings_core.values.taints import TAINT
 
 from . import trace_values
 from .errors import BadInput
 
 HOSTNAME, OF_CONDITIONS = "kubernetes.io/hostname", ("node.kubernetes.io/", "node.cloudprovider.kubernetes.io/")
 KEYS = (CPU, MEMORY, PODS, STORAGE, "like", "label", "taint")
-TAINT = re.compile(r"([^=:]+)(?:=([^:]*))?:(NoSchedule|PreferNoSchedule|NoExecute)")
 
 
 class NewNode(NamedTuple):

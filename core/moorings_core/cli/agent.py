@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import socket
+from dataclasses import replace
 from pathlib import Path
 
 import click
@@ -30,6 +31,21 @@ class NoCredentials(MooringsError):
     """The node's credentials are missing."""
 
 
+def _taints(context: click.Context, parameter: click.Parameter, texts: tuple[str, ...]) -> tuple[dict[str, str], ...]:
+    if not texts:
+        return ()
+    from moorings_core.values.taints import parse_taint
+
+    taints = {}
+    for text in texts:
+        try:
+            taint = parse_taint(text)
+        except ValueError as error:
+            raise click.BadParameter(f"{text}: {error}", context, parameter) from None
+        taints[taint["key"], taint["effect"]] = taint
+    return tuple(taints.values())
+
+
 @click.command()
 @click.option(
     "--credentials", type=PATH, default=Path("/etc/moorings"), show_default=True, help="directory written by `moorings credentials`"
@@ -44,6 +60,8 @@ class NoCredentials(MooringsError):
 @click.option("--memory", type=int, default=0, help="bytes of memory available to pods; 0: all")
 @click.option("--cgroup", default="", help="parent cgroup of all pods, in every hierarchy; default: the root")
 @click.option("--label", "labels", multiple=True, metavar="KEY=VALUE", help="label of the Node; may be repeated")
+@click.option("--taint", "taints", multiple=True, callback=_taints, metavar="KEY=VALUE:EFFECT", help="taint of a new Node; may be repeated")
+@click.option("--provider-id", default="", help="the node's machine in its cloud, such as gce://PROJECT/ZONE/NAME; default: looked up")
 @click.option(
     "--resolv-conf", type=PATH, default=RESOLV_CONF, envvar="MOORINGS_AGENT_RESOLV_CONF", help="used without services.dns.resolvConf"
 )
@@ -62,6 +80,8 @@ def command(
     labels: tuple[str, ...],
     log_level: str,
     resolv_conf: Path = RESOLV_CONF,
+    taints: tuple[dict[str, str], ...] = (),
+    provider_id: str = "",
 ) -> None:
     """Run a node: pods, network, services, volumes.
 
@@ -81,6 +101,7 @@ def command(
         raise NotMounted(f"{kubelet} is not {root}: run `mount --bind {root} {kubelet}` first")
     given = (node_name, found, root, run_directory, containerd_socket, addresses)
     options = AgentOptions(*given, cpu=cpu, memory=memory, cgroup=cgroup, labels=pairs, kubelet=kubelet, resolv_conf=resolv_conf)
+    options = replace(options, taints=taints, provider_id=provider_id)
     reap_inherited_children()
     try:
         asyncio.run(until_stopped(run_agent(options)))

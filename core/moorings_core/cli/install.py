@@ -72,7 +72,7 @@ def server(
 
 
 @command.command()
-@click.option("--join", "url", metavar="URL", help="an API server, such as https://192.0.2.10:6443; without it --credentials must be there")
+@click.option("--join", "url", metavar="URL", help="an API server, such as https://192.0.2.10:6443; a node that has joined needs no token")
 @click.option("--token", envvar=TOKEN_VARIABLE, help="from `moorings token create`; or in MOORINGS_TOKEN, which `ps` does not show")
 @click.option("--credentials", type=DIRECTORY, default=ETC, show_default=True, help="directory of the node's certificate and key")
 @click.option("--node-name", "node", callback=node_name, default=socket.gethostname, show_default="the host's name")
@@ -110,6 +110,8 @@ def agent(
     if dry_run:
         if plan.must_join():
             click.echo(f"would join {plan.url} and write new credentials to {plan.files.directory}")
+        if plan.changes_server():
+            click.echo(f"would use the server {plan.url}")
         click.echo(f"would start: moorings agent {shlex.join(plan.flags.words())}")
         return
     agent_installation.install(plan, wait, foreground=foreground)

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from pathlib import Path
+from uuid import UUID
 
 import click
 
 from moorings_core.log import setup_logging
 from moorings_core.moved_modules import names_moved_to
-from moorings_core.server.main import run_server
+from moorings_core.server.main import Identity, run_server
+from moorings_core.values.names import certificate_name
 
 
 @click.command()
@@ -16,11 +18,28 @@ from moorings_core.server.main import run_server
 @click.option("--data", type=click.Path(file_okay=False, path_type=Path), default=Path("/var/lib/moorings/server"), show_default=True)
 @click.option("--advertise", required=True, help="the address at which nodes and pods reach this server")
 @click.option("--bind", default="", help="the address to listen on; default: all")
+@click.option(
+    "--certificate-name",
+    "names",
+    multiple=True,
+    type=certificate_name,
+    metavar="NAME",
+    help="a further DNS name or address in the server's certificate; may be repeated",
+)
+@click.option("--cluster-uid", type=click.UUID, help="the UID of a new cluster (of its namespace kube-system); default: a random one")
 @click.option("--log-level", default="INFO", show_default=True)
-def command(config_file: Path | None, data: Path, advertise: str, bind: str, log_level: str) -> None:
+def command(
+    config_file: Path | None,
+    data: Path,
+    advertise: str,
+    bind: str,
+    log_level: str,
+    names: tuple[str, ...] = (),
+    cluster_uid: UUID | None = None,
+) -> None:
     """Run a control plane: store, API, controllers, scheduler."""
     setup_logging(log_level)
-    run_server(config_file, data, advertise, bind)
+    run_server(config_file, data, advertise, bind, Identity(str(cluster_uid or ""), names))
 
 
 __getattr__ = names_moved_to("moorings_core.server.main")

@@ -378,12 +378,23 @@ def _scheduler(cursor: Cursor) -> str | dict[str, Any]:
     return free_form(cursor)
 
 
+def _certificate_name(cursor: Cursor) -> str:
+    from moorings_core.values.names import certificate_name
+
+    try:
+        return certificate_name(text(cursor))
+    except ValueError as error:
+        raise cursor.fail(str(error)) from None
+
+
 with_schema(_scheduler, {"type": ["object", "string", "null"]})
+with_schema(_certificate_name, {"type": "string"})
 _SERVER = record(
     ServerConfig,
     {
         "run": ("run", list_of(choice("api", "controllers", "scheduler"))),
         "port": ("port", integer(1, 65535)),
+        "certificateNames": ("certificate_names", list_of(_certificate_name)),
         "store": ("store", _STORE),
         "oidc": ("oidc", list_of(_oidc)),
         "audit": ("audit", _AUDIT),

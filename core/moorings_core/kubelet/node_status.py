@@ -80,6 +80,9 @@ class NodeFacts:
     port: int = 10250
     awaits_cloud: bool = False
     kubelet: KubeletConfig = field(default_factory=KubeletConfig)
+    taints: Sequence[Mapping[str, str]] = ()
+    """Only a new Node gets them: a node may not change its taints"""
+    provider_id: str = ""
 
     def size(self) -> tuple[float, int]:
         """Return its cores and bytes of memory."""
@@ -152,12 +155,17 @@ class NodeStatus:
         node = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": self._facts.name, **known}, "spec": {}, "status": status}
         taints = [{"key": "node.kubernetes.io/not-ready", "effect": "NoSchedule"}]
         taints += [{"key": UNINITIALIZED, "value": "true", "effect": "NoSchedule"}] if self._facts.awaits_cloud else []
-        node["spec"] = {"taints": taints}
+        reserved_keys = {taint["key"] for taint in taints}
+        taints += [dict(taint) for taint in self._facts.taints if taint["key"] not in reserved_keys]
+        machine_id = {"providerID": self._facts.provider_id} if self._facts.provider_id else {}
+        node["spec"] = {"taints": taints, **machine_id}
         try:
             return await self._client.create(NODES, node)
         except AlreadyExists:
             there = await self._client.get(NODES, self._facts.name)
             patch = {"metadata": known | {"labels": {**own, **node_labels.changed(given, there)}}}
+            if machine_id and not (there.get("spec") or {}).get("providerID"):  # the API lets it be set once
+                patch["spec"] = machine_id
         try:
             return await self._client.patch(NODES, self._facts.name, "", patch)
         except Forbidden as error:  # the node's pods still need their agent

@@ -128,8 +128,13 @@ class Authority:
 
 def hosts_of(pem: bytes) -> set[str]:
     """Return the names and addresses that a certificate is valid for. Raises ValueError."""
+    return set(ordered_hosts(pem))
+
+
+def ordered_hosts(pem: bytes) -> list[str]:
+    """Return the same in the certificate's order. Raises ValueError."""
     extensions = (extension.value for extension in x509.load_pem_x509_certificate(pem).extensions)
-    return {str(host.value) for hosts in extensions if isinstance(hosts, x509.SubjectAlternativeName) for host in hosts}
+    return [str(host.value) for hosts in extensions if isinstance(hosts, x509.SubjectAlternativeName) for host in hosts]
 
 
 def _builder(

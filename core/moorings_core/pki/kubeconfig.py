@@ -4,13 +4,18 @@ from __future__ import annotations
 
 import base64
 from typing import TYPE_CHECKING, Any
+from urllib.parse import urlsplit
 
 import yaml
+
+from moorings_core.addresses import url_host
 
 if TYPE_CHECKING:
     from .authority import Certificate
 
 CERTIFICATE, AUTHORITY = "client-certificate-data", "certificate-authority-data"
+SERVER_NAME = "kubernetes.default.svc"
+"""Every server has it in its certificate, and nobody else: it verifies a server under any name or address, also through NAT"""
 
 
 def kubeconfig(name: str, server: str, ca_pem: bytes, user: str, certificate: Certificate) -> bytes:
@@ -44,6 +49,24 @@ def with_authority(text: bytes, bundle: bytes) -> bytes:
     for entry in document.get("clusters") or ():
         if AUTHORITY in entry.get("cluster", ()):
             entry["cluster"][AUTHORITY] = _base64(bundle)
+    return yaml.safe_dump(document, sort_keys=False).encode()
+
+
+def with_server(text: bytes, url: str, server_name: str) -> bytes:
+    """Return such a kubeconfig for another URL, whose certificate is verified for `server_name`. Raises ValueError."""
+    document = _parse(text)
+    for entry in document.get("clusters") or ():
+        entry["cluster"] |= {"server": url, "tls-server-name": server_name}
+    return yaml.safe_dump(document, sort_keys=False).encode()
+
+
+def with_moved_server(text: bytes, former: str, address: str) -> bytes:
+    """Return such a kubeconfig with a server's new address; one that names another host stays as it is. Raises ValueError."""
+    document = _parse(text)
+    for entry in document.get("clusters") or ():
+        url = urlsplit(entry["cluster"].get("server", ""))
+        if url.hostname == former:
+            entry["cluster"]["server"] = f"https://{url_host(address)}:{url.port or 443}"
     return yaml.safe_dump(document, sort_keys=False).encode()
 
 

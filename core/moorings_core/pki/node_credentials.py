@@ -69,13 +69,20 @@ class NodeCredentials:
         """Write them, in place of any that are there. Blocks. Raises OSError."""
         from moorings_core import atomic_files
 
-        from .kubeconfig import kubeconfig
+        from .kubeconfig import SERVER_NAME, kubeconfig, with_server
 
         file_set.discard(self.directory)
         self.former_authorities.unlink(missing_ok=True)
         certificate.write(self.directory, "node")
         atomic_files.write(self.authority, authority)
-        atomic_files.write(self.kubeconfig, kubeconfig(cluster, url, authority, node, certificate))
+        atomic_files.write(self.kubeconfig, with_server(kubeconfig(cluster, url, authority, node, certificate), url, SERVER_NAME))
+
+    def point_at(self, url: str) -> None:
+        """Name another server in the kubeconfig. Blocks. Raises OSError, ValueError."""
+        from .kubeconfig import SERVER_NAME, with_server
+
+        file_set.finish(self.directory)
+        file_set.replace(self.directory, {self.kubeconfig.name: with_server(self.kubeconfig.read_bytes(), url, SERVER_NAME)})
 
     def read(self) -> Certificate:
         """Return the node's certificate and key. Raises OSError, and ValueError where the kubeconfig has another certificate."""

@@ -108,6 +108,8 @@ class ServerConfig:
     scheduler: str | Mapping[str, Any] = ""
     """A KubeSchedulerConfiguration, or the path of one"""
     feature_gates: Mapping[str, bool] = field(default_factory=dict)
+    certificate_names: tuple[str, ...] = ()
+    """Further DNS names and addresses in the certificate of every server"""
 
     def has_gate(self, name: str) -> bool:
         """Whether a feature gate of `feature_gates.py` is on."""

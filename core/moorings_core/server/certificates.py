@@ -3,16 +3,15 @@
 from __future__ import annotations
 
 import asyncio
-import ipaddress
 import ssl
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime
 from pathlib import Path
 
 from prometheus_client.core import GaugeMetricFamily
 from prometheus_client.registry import Collector
 
-from moorings_core import atomic_files
+from moorings_core import atomic_files, release
 from moorings_core.addresses import url_host
 from moorings_core.client.events import EventRecorder
 from moorings_core.http.tls import serving_context
@@ -25,21 +24,24 @@ from moorings_core.pki.validity import Validity, validity
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.objects import Object
 
+from .serving_names import follow_names, wanted_names
+
 log = get_logger(__name__)
-SERVICE_NAMES = ("kubernetes", "kubernetes.default", "kubernetes.default.svc", "kubernetes.default.svc.cluster.local")
 SERVING, AGENT_CLIENT, ADMIN, AUTHORITY = "server.crt", "agent-client.crt", "admin.kubeconfig", "ca.crt"
 CHECK_SECONDS = 3600.0
 """The clock may be set, and files be replaced by hand: so the next look is an hour away at most"""
 
 
-def prepare_pki(pki: Path, config: ClusterConfig, advertise: str) -> None:
+def prepare_pki(pki: Path, config: ClusterConfig, advertise: str, extra_names: Sequence[str] = ()) -> None:
     """Create what is missing: the CA, the serving certificate, the client certificate for agents, the administrator's kubeconfig."""
+    hosts = wanted_names(config, advertise, extra_names)
     if all((pki / name).exists() for name in (AUTHORITY, SERVING, AGENT_CLIENT)):
+        release.require_directory_format("pki", pki)
+        follow_names(pki, hosts)
         return
     authority = Authority.load_or_create(pki, config.name)
     file_set.discard(pki)
-    first = str(ipaddress.ip_network(config.services.cidrs[0])[1])
-    authority.issue("kube-apiserver", hosts=[advertise, "127.0.0.1", "localhost", first, *SERVICE_NAMES]).write(pki, "server")
+    authority.issue("kube-apiserver", hosts=hosts).write(pki, "server")
     authority.issue(KUBELET_CLIENT).write(pki, "agent-client")
     admin = authority.issue("admin", organizations=[ADMINISTRATORS])
     url = f"https://{url_host(advertise)}:{config.server.port}"

@@ -9,7 +9,7 @@ import os
 import signal
 import sys
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -98,7 +98,18 @@ class Paths:
         return self.data / "store"
 
 
-def run_server(config_file: Path | None, data: Path, advertise: str, bind: str) -> None:
+@dataclass(frozen=True, slots=True)
+class Identity:
+    """What flags say of a server beyond its address. cluster_uid: of a new cluster, "" for a random one."""
+
+    cluster_uid: str = ""
+    certificate_names: tuple[str, ...] = ()
+
+
+NO_FLAGS = Identity()
+
+
+def run_server(config_file: Path | None, data: Path, advertise: str, bind: str, flags: Identity = NO_FLAGS) -> None:
     """Prepare this process and serve until SIGTERM. Raises ConfigError."""
     import uvloop
 
@@ -109,7 +120,7 @@ def run_server(config_file: Path | None, data: Path, advertise: str, bind: str) 
     settings = AppliedSettings(config_file, data)
     try:
         config = configuration(settings.text, str(config_file or "cluster.yaml"), is_new=not (data / "pki" / "ca.crt").exists())
-        uvloop.run(serve(config, settings.text, Paths(data), advertise, bind, settings))
+        uvloop.run(serve(config, settings.text, Paths(data), advertise, bind, settings, flags))
     except RestartDue:
         reexec()
     except Exception as error:  # whatever new settings cause, the server has to come back
@@ -134,10 +145,18 @@ def configuration(text: str, source: str, *, is_new: bool) -> ClusterConfig:
     return found.config
 
 
-async def serve(config: ClusterConfig, text: str, paths: Paths, advertise: str, bind: str, settings: AppliedSettings | None = None) -> None:
+async def serve(
+    config: ClusterConfig,
+    text: str,
+    paths: Paths,
+    advertise: str,
+    bind: str,
+    settings: AppliedSettings | None = None,
+    flags: Identity = NO_FLAGS,
+) -> None:
     """Serve until SIGTERM. Raises RestartDue, if it is given the settings of its process."""
     choice = server_store.choose(paths.data, config.server.store)
-    prepare_pki(paths.pki, config, advertise)
+    prepare_pki(paths.pki, config, advertise, flags.certificate_names)
     release.require_directory_format("pki", paths.pki)
     file_set.finish(paths.pki)
     if (":" in advertise) != (":" in config.services.cidrs[0]):
@@ -146,6 +165,7 @@ async def serve(config: ClusterConfig, text: str, paths: Paths, advertise: str, 
     keyring = Keyring.load_or_create(paths.pki / "encryption.json")
     store = EncryptedStore(exchangeable, keyring, [stored_under(resource) for resource in config.server.encryption.resources])
     await server_store.require_own_cluster(paths.data, choice, store)
+    await server_store.require_uid(store, flags.cluster_uid)
     signer = TokenSigner.load_or_create(paths.pki / "sa.key", ISSUER)
     front_proxy = ProxyIdentity.load_or_create(paths.pki / "front-proxy", (paths.pki / "ca.crt").read_bytes())
     certificates = ServerCertificates(paths.pki)
@@ -153,7 +173,7 @@ async def serve(config: ClusterConfig, text: str, paths: Paths, advertise: str, 
     addon_tokens, stage_token = AddonTokens.create(config), StageToken(config)
     tokens = static_tokens(paths.pki) | addon_tokens.users | stage_token.users
     options = ServerOptions(config, text, signer, advertise, certificates.serving, certificates.to_agents, tokens, audit, front_proxy)
-    server = ApiServer(options, store)
+    server = ApiServer(replace(options, cluster_uid=flags.cluster_uid), store)
     server.register_metrics(certificates)
     port = await server.start(bind or None, config.server.port)
     choice = await server_store.record(paths.data, choice, store)

@@ -69,6 +69,12 @@ async def require_own_cluster(data: Path, choice: ActiveStore, store: Store) -> 
         raise WrongStore(f"the {choice.backend} store is empty, and {data} has a cluster in sqlite: set server.store back; {SWAP_ADVICE}")
 
 
+async def require_uid(store: Store, uid: str) -> None:
+    """Raise WrongStore if the store holds another cluster than --cluster-uid names: cloud resources carry that UID as their owner."""
+    if uid and (cluster := await cluster_id(store)) not in ("", uid):
+        raise WrongStore(f"--cluster-uid is {uid}, but the store holds the cluster {cluster}: correct the flag or server.store")
+
+
 async def holds_cluster(data: Path, choice: ActiveStore) -> bool:
     """Whether a store holds the server's cluster, or any cluster if none is recorded. Raises StoreError if it cannot be read."""
     with suppress(WrongStore):

@@ -96,6 +96,18 @@ def address(name: str) -> str:
     return "" if name == canonical else f'must be in canonical form ("{canonical}")'
 
 
+def certificate_name(name: str) -> str:
+    """Return a DNS name, a wildcard or an address as a certificate has it. Raises ValueError."""
+    name = name.strip().lower()
+    try:
+        return str(ipaddress.ip_address(name))
+    except ValueError:
+        name = name.removesuffix(".")
+    if (subdomain(name) and wildcard(name)) or name.rpartition(".")[2].isdigit():
+        raise ValueError("expected a DNS name or an IP address, without a scheme or a port")
+    return name
+
+
 def path_segment(name: str) -> str:
     """Anything that can stand in a URL's path, as RBAC names."""
     if name in (".", ".."):

@@ -207,3 +207,15 @@ async def test_an_agent_starts_although_a_new_label_is_refused(api, status, tmp_
     problem = problems.current()["labels"]
     problems.clear("labels")
     assert "edge" not in node["metadata"]["labels"] and "kubectl label" in problem
+
+
+async def test_a_new_node_gets_its_taints_and_any_node_a_provider_id_that_it_lacks(client, tmp_path):
+    async def register(**flags):
+        facts = NodeFacts("n", ("192.0.2.1",), {}, tmp_path, **flags)
+        return (await NodeStatus(client, facts, Runtime(), Timing(), str, EventRecorder(client, "kubelet")).register())["spec"]
+
+    taint = {"key": "gpu", "value": "true", "effect": "NoSchedule"}
+    assert taint in (await register(taints=[taint]))["taints"]
+    spec = await register(provider_id="gce://p/z/a")
+    assert taint in spec["taints"] and spec["providerID"] == "gce://p/z/a"
+    assert (await register(provider_id="gce://p/z/b"))["providerID"] == "gce://p/z/a"

@@ -49,6 +49,10 @@ class AgentPlan:
         """Whether the token will be used."""
         return self.token is not None and not join.has_joined(self.files, self.token, self.node, self.addresses)
 
+    def changes_server(self) -> bool:
+        """Whether a node that keeps its credentials is pointed at another URL."""
+        return not self.must_join() and load(self.files.kubeconfig).server != self.url
+
 
 def plan(installed: Flags | None, request: AgentRequest, *, reset: bool) -> AgentPlan:
     """Merge the request into the installed flags. Raises BadArgument, InstallRefused."""
@@ -56,7 +60,7 @@ def plan(installed: Flags | None, request: AgentRequest, *, reset: bool) -> Agen
     flags = process.kept_flags(installed, reset=reset).updated(request.flags.values)
     files = NodeCredentials(Path(flags.get("--credentials", request.credentials)))
     node = request.node
-    if bool(request.url) != bool(request.token) or not (request.url or files.exist()):
+    if not (request.url if request.token else files.exist()):
         raise BadArgument(f"give --join and --token, or copy what `moorings credentials {node}` has made to {files.directory}")
     if not request.is_named and (installed or not request.token):
         node = files.node_name() or flags.get("--node-name", node)
@@ -78,6 +82,9 @@ def check_unit(agent: AgentPlan) -> None:
 
 def install(agent: AgentPlan, wait: float, *, foreground: bool) -> None:
     """Join if there is a token, and start the agent. Raises NotReady."""
+    if agent.changes_server():
+        asyncio.run(join.point_at(agent.url, agent.files))
+        say(f"{agent.node} now uses the server {agent.url}")
     if agent.token:
         _join(agent.url, agent.token, agent.files, agent.node, agent.addresses)
     restart = process.start("agent", agent.flags, foreground=foreground)

@@ -10,6 +10,7 @@ from moorings_core.config import installation, load_file
 from moorings_core.config.diff import changed_fields
 from moorings_core.config.installation import Flags
 from moorings_core.pki.authority import hosts_of
+from moorings_core.pki.join_request import MAX_NAME
 from moorings_core.pki.node_credentials import NodeCredentials
 from moorings_core.ports.cluster import ClusterConfig, StoreConfig
 from moorings_core.ports.errors import MooringsError
@@ -54,8 +55,11 @@ def check_server(installed: Flags | None, flags: Flags, config: ClusterConfig) -
             raise InstallRefused(f"the address ranges of a cluster cannot change ({change})")
     address = flags.get("--advertise")
     certificate = data / "pki" / "server.crt"
-    if installed and address != installed.get("--advertise") and certificate.exists() and address not in hosts_of(certificate.read_bytes()):
-        raise InstallRefused(f"--advertise {address} is not in {certificate}: delete that file to have a new one issued")
+    if not (data / "pki" / "ca.key").exists() and certificate.exists() and address not in hosts_of(certificate.read_bytes()):
+        raise InstallRefused(f"--advertise {address} is not in {certificate}, and this server has no ca.key to issue another")
+    recorded = active_store.recorded(data)
+    if recorded and recorded.cluster and flags.get("--cluster-uid", recorded.cluster).lower() != recorded.cluster:
+        raise InstallRefused(f"--cluster-uid {flags.get('--cluster-uid')}: this server's cluster is {recorded.cluster}")
 
 
 def check_agent(installed: Flags | None, flags: Flags, *, joins: bool) -> None:
@@ -65,6 +69,8 @@ def check_agent(installed: Flags | None, flags: Flags, *, joins: bool) -> None:
     if files.node_name() not in ("", name) and (installed or not joins):
         advice = f"to join under another name, drain the node and delete {files.certificate}"
         raise InstallRefused(f"this host is the node {files.node_name()}, not {name}: {advice}")
+    if len(name) > MAX_NAME and not files.exist():
+        raise InstallRefused(f"the node name {name} has more than {MAX_NAME} characters: give a shorter one with --node-name")
     root = Path(flags.get("--root", AGENT_ROOT))
     old_root = Path((installed or flags).get("--root", AGENT_ROOT))
     if (old_root / "pods").is_dir() and not (root / "pods").is_dir():

@@ -6,6 +6,7 @@ import asyncio
 import socket
 import ssl
 from collections.abc import Sequence
+from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any
 from urllib.parse import urlsplit
@@ -16,13 +17,14 @@ from cryptography.hazmat.primitives.asymmetric import ec
 
 from moorings_core import atomic_files
 from moorings_core.client.http import HttpClient
-from moorings_core.client.kubeconfig import Credentials, Pem
+from moorings_core.client.kubeconfig import Credentials, Pem, load
 from moorings_core.client.signing_requests import certificate_for
 from moorings_core.pki import join_request, renewal
 from moorings_core.pki.authority import Certificate, hosts_of, key_pem
 from moorings_core.pki.join_token import JoinToken, fingerprint
+from moorings_core.pki.kubeconfig import SERVER_NAME
 from moorings_core.pki.node_credentials import NodeCredentials
-from moorings_core.ports.errors import MooringsError, Unauthorized
+from moorings_core.ports.errors import ApiError, MooringsError, Unauthorized
 
 CONNECT_SECONDS, ANSWER_SECONDS = 10.0, 60.0
 PENDING_KEY = "join.key"
@@ -52,7 +54,7 @@ async def join(url: str, token: JoinToken, files: NodeCredentials, node: str, ad
     pending = files.directory / PENDING_KEY
     if not pending.exists():
         atomic_files.write(pending, key_pem(ec.generate_private_key(ec.SECP256R1())))
-    key, client = pending.read_bytes(), HttpClient(Credentials(url, Pem(data=authority), token=token.bearer))
+    key, client = pending.read_bytes(), HttpClient(Credentials(url, Pem(data=authority), token=token.bearer, server_name=SERVER_NAME))
     try:
         async with asyncio.timeout(ANSWER_SECONDS):
             certificate = await certificate_for(client, join_request.create(node, addresses, key))
@@ -67,6 +69,20 @@ async def join(url: str, token: JoinToken, files: NodeCredentials, node: str, ad
         await client.close()
     files.write("moorings", url, authority, node, Certificate(certificate, key))
     pending.unlink()
+
+
+async def point_at(url: str, files: NodeCredentials) -> None:
+    """Name another server in a node's kubeconfig, once it has proved to be of the node's cluster. Raises JoinFailed, OSError."""
+    client = HttpClient(replace(load(files.kubeconfig), server=url, server_name=SERVER_NAME))
+    try:
+        async with asyncio.timeout(CONNECT_SECONDS), client.stream("GET", "/version") as response:
+            await response.read()
+    except (ApiError, OSError) as error:
+        cause = str(error) or "no answer"
+        raise JoinFailed(f"{url} does not answer as a server of this node's cluster: {cause}. Nothing was changed") from None
+    finally:
+        await client.close()
+    files.point_at(url)
 
 
 def discover(url: str, token: JoinToken) -> bytes:

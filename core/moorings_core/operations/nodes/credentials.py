@@ -9,6 +9,7 @@ from moorings_core.addresses import url_host
 from moorings_core.config import installation, load_file
 from moorings_core.operations.errors import BadArgument
 from moorings_core.pki.authority import Authority
+from moorings_core.pki.join_request import MAX_NAME
 from moorings_core.pki.node_credentials import NodeCredentials
 from moorings_core.ports.errors import MooringsError
 
@@ -23,6 +24,8 @@ def issue(
     """Write the credentials to `out`. host: the server's address. Raises NoAuthority, BadArgument."""
     if not (data / "pki" / "ca.key").exists():
         raise NoAuthority(f"{data}/pki/ca.key does not exist: run this where `moorings server` has run, or give its --data")
+    if len(node) > MAX_NAME:
+        raise BadArgument(f"the node name {node} has more than {MAX_NAME} characters: choose a shorter one, and give it as --node-name")
     files = NodeCredentials(out)
     if not force and ((out / "ca.key").exists() or (files.exist() and files.node_name() != node)):
         raise BadArgument(f"--out {out} has credentials that are not those of {node}: choose another directory, or give --force")

@@ -1,0 +1,65 @@
+"""The names and addresses in a server's certificate. They follow --advertise and the extra names at every start.
+
+The first one is the advertised address, in the certificates of every release: that tells which address the server had before.
+"""
+
+from __future__ import annotations
+
+import ipaddress
+from collections.abc import Sequence
+from contextlib import suppress
+from pathlib import Path
+
+from moorings_core import problems
+from moorings_core.log import get_logger
+from moorings_core.pki import ca_rotation, file_set, renewal
+from moorings_core.pki.authority import Authority, ordered_hosts
+from moorings_core.pki.kubeconfig import with_moved_server
+from moorings_core.ports.cluster import ClusterConfig
+
+log = get_logger(__name__)
+SERVICE_NAMES = ("kubernetes", "kubernetes.default", "kubernetes.default.svc", "kubernetes.default.svc.cluster.local")
+
+
+def wanted_names(config: ClusterConfig, advertise: str, extra: Sequence[str] = ()) -> list[str]:
+    """Return what the certificate of a server must be valid for. Pure."""
+    service = str(ipaddress.ip_network(config.services.cidrs[0])[1])
+    with suppress(ValueError):
+        advertise = str(ipaddress.ip_address(advertise))
+    return list(dict.fromkeys([advertise, "127.0.0.1", "localhost", service, *SERVICE_NAMES, *config.server.certificate_names, *extra]))
+
+
+def follow_names(pki: Path, wanted: Sequence[str]) -> None:
+    """Issue the certificate again if it lacks a name or the address has changed. A failure is reported, and the server starts."""
+    try:
+        file_set.finish(pki)
+        present = ordered_hosts((pki / "server.crt").read_bytes())
+        has_moved = bool(present) and _is_address(present[0]) and present[0] != wanted[0]
+        if has_moved or not set(wanted) <= set(present):
+            _issue(pki, present, wanted)
+    except (OSError, ValueError) as error:
+        log.warning("the server's certificate keeps its names", error=str(error))
+        problems.report("certificate", f"{pki}/server.crt was not issued for {', '.join(wanted)}: {error}")
+
+
+def _issue(pki: Path, present: Sequence[str], wanted: Sequence[str]) -> None:
+    """Other names stay, because an administrator may have added them by hand; the former address may be another host's by now."""
+    rotation = ca_rotation.load(pki)
+    authority = rotation.serving[0].authority() if rotation else Authority.load_or_create(pki, "")
+    if not rotation and not renewal.is_issued_by(authority.cert_pem, (pki / "server.crt").read_bytes()):
+        raise ValueError("it is not from the cluster's authority: replace it, or delete it to have a new one issued")
+    former = present[0] if present and _is_address(present[0]) else ""
+    hosts = list(dict.fromkeys([*wanted, *(host for host in present if host != former)]))
+    certificate = authority.issue("kube-apiserver", hosts=hosts)
+    files = {"server.crt": certificate.cert_pem, "server.key": certificate.key_pem}
+    with suppress(FileNotFoundError, ValueError):
+        files["admin.kubeconfig"] = with_moved_server((pki / "admin.kubeconfig").read_bytes(), former, wanted[0])
+    file_set.replace(pki, files)
+    log.info("certificate issued for new names", names=",".join(hosts))
+
+
+def _is_address(host: str) -> bool:
+    with suppress(ValueError):
+        ipaddress.ip_address(host)
+        return True
+    return False
