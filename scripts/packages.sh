@@ -27,7 +27,7 @@ missing_rows() {
 
 # Prints the folders of build/ that are missing. Each holds whole packages, which tests run without installing them.
 missing_trees() {
-    for entry in vm:nfs vm:vm tests:bind tests:podman tests:docker tests:postgresql tests:ufw; do
+    for entry in vm:nfs vm:lvm vm:vm tests:bind tests:podman tests:docker tests:postgresql tests:ufw; do
         if wanted "${entry%:*}" && [ ! -d "build/${entry#*:}" ]; then echo "${entry#*:}"; fi
     done
 }
@@ -90,6 +90,7 @@ tree_packages() {
         vm) dependencies '^linux-image-' linux-image-cloud-amd64; return ;;
         podman) set -- podman conmon ;;
         nfs) set -- nfs-common nfs-kernel-server ;;
+        lvm) set -- lvm2 dmsetup cryptsetup-bin thin-provisioning-tools udev ;;
         docker) set -- docker.io $(apt-cache pkgnames docker-cli | grep -x docker-cli) ;;
         postgresql) set -- $(dependencies '^postgresql-(client-)?[0-9]' postgresql postgresql-client) libpq5 ;;
     esac
