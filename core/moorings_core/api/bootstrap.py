@@ -8,6 +8,7 @@ from contextlib import suppress
 from datetime import date
 
 from moorings_core.client.resources import CONFIG_MAPS, CSI_DRIVERS, SECRETS, STORAGE_CLASSES
+from moorings_core.component_helpers.class_secrets import with_secrets
 from moorings_core.config import ConfigError, cluster_map, load_text
 from moorings_core.config.backends import UnknownBackend
 from moorings_core.config.parameters import declaration
@@ -56,8 +57,9 @@ def storage_objects(storage: StorageConfig) -> list[tuple[Resource, Object]]:
     driver = str(parameters.get("driver") or f"{storage.backend}.csi.moorings.dev")
     declared = declaration("storage", storage.backend)
     of_class = ("fsType", "thin") if declared is None else [each.name for each in declared.parameters if each.in_class]
+    storage_class = _storage_class(storage.name, driver, storage.default, parameters, of_class)
     return [
-        (STORAGE_CLASSES, _storage_class(storage.name, driver, storage.default, parameters, of_class)),
+        (STORAGE_CLASSES, with_secrets(storage_class, parameters, declared.parameters if declared else ())),
         (CSI_DRIVERS, _csi_driver(driver, parameters, declared.csi_driver if declared else {})),
     ]
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ipaddress
+import re
 import shutil
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -68,6 +69,13 @@ def one_of(*allowed: str) -> Check:
 def text(value: Any) -> str:
     """Take any text; numbers are read as text."""
     return "expected a text" if isinstance(value, Mapping | list) else ""
+
+
+def secret_name(value: Any) -> str:
+    """Take NAMESPACE/NAME; either may have templates of CSI's secret references, such as ${pvc.namespace}."""
+    literal = re.sub(r"\$\{[^${}]+\}", "x", str(value))
+    is_valid = re.fullmatch(r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?/[a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?", literal)
+    return "" if is_valid else "expected NAMESPACE/NAME of a Secret, such as kube-system/storage"  # the value may be the key itself
 
 
 def mapping(value: Any) -> str:

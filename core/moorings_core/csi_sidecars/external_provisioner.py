@@ -16,7 +16,7 @@ from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.keyed_worker import MAX_BACKOFF, KeyedWorker
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, STORAGE_CLASSES, VOLUME_ATTRIBUTES_CLASSES
-from moorings_core.component_helpers import csi_secrets
+from moorings_core.component_helpers import class_secrets, csi_secrets
 from moorings_core.component_helpers.storage_class import MADE_WITH, allows_topology, class_of
 from moorings_core.kubelet.csi import secrets
 from moorings_core.kubelet.csi.client import CsiError
@@ -201,7 +201,11 @@ class Provisioner:
     async def _secrets(self, claim: Object, storage_class: Object) -> dict[str, str]:
         """Return the driver's secret for making and deleting. Raises ValueError, ApiError."""
         secret = csi_secrets.of_claim(csi_secrets.PROVISIONER, storage_class.get("parameters") or {}, claim)
-        return await secrets.read(self._client, secret)
+        try:
+            return await secrets.read(self._client, secret)
+        except NotFound as error:
+            advice = class_secrets.missing_secret_advice(secret, storage_class) if secret else ""
+            raise NotFound("; ".join(filter(None, (error.message, advice)))) from None
 
     async def _take(self, claim: Object) -> None:
         """Choose this node for a claim that waits for none; of several nodes that try, the API lets one win."""

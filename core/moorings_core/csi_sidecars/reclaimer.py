@@ -72,7 +72,10 @@ class Reclaimer:
 
     async def _delete(self, volume: Object, driver: Driver) -> None:
         """Have the driver delete a volume. Raises CsiError, ApiError."""
-        confided = await secrets.read(self._client, csi_secrets.for_deletion("PersistentVolume", volume))
+        try:
+            confided = await secrets.read(self._client, csi_secrets.for_deletion("PersistentVolume", volume))
+        except NotFound:
+            confided = {}  # as external-provisioner does: the Secret may have gone with its namespace, and the driver may not need it
         try:
             await driver.client.call("DeleteVolume", volume_id=volume["spec"]["csi"]["volumeHandle"], secrets=confided)
         except CsiError as error:

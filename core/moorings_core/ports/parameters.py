@@ -18,12 +18,26 @@ Check = Callable[[Any], str]
 
 
 @dataclass(frozen=True, slots=True)
+class SecretUse:
+    """How a storage driver gets the Secret that a parameter names as NAMESPACE/NAME: in the field `secrets` of CSI calls.
+
+    calls: KIND of the StorageClass' parameters csi.storage.k8s.io/KIND-secret-name, such as "provisioner" or "node-stage". A call has
+    one Secret: that of the first parameter that lists it. keys: those that the Secret must have, for the advice when it is missing.
+    only_if: a parameter of the class that has to be true.
+    """
+
+    calls: Sequence[str]
+    keys: Sequence[str] = ()
+    only_if: str = ""
+
+
+@dataclass(frozen=True, slots=True)
 class Parameter:
     """A parameter. type: in words, as users read it ("true or false", "amount such as 2Gi"); default: as it is written in the file.
 
     check judges the value as YAML gives it. required: the backend works only with it. shared: a node runs the backend once, with the value
     of its first entry in `storage`, whatever the others say. in_class: of storage backends: the StorageClass has it as well.
-    live: a shared parameter that may change while the driver has volumes.
+    live: a shared parameter that may change while the driver has volumes. secret: of storage backends: it names a Secret.
     """
 
     name: str
@@ -35,6 +49,7 @@ class Parameter:
     shared: bool = False
     in_class: bool = False
     live: bool = False
+    secret: SecretUse | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,6 +6,7 @@ from contextlib import suppress
 
 from moorings_core.api.bootstrap import DEFAULT_CLASS
 from moorings_core.client.resources import CSI_DRIVERS, STORAGE_CLASSES
+from moorings_core.component_helpers import class_secrets
 from moorings_core.component_helpers.storage_class import DEFAULT, is_default
 from moorings_core.config.storage_choice import OF_CLASS
 from moorings_core.ports.client import Client
@@ -49,7 +50,10 @@ async def find_helper(client: Client, name: str, suffix: str) -> Object | None:
 async def put_helper(client: Client, original: Object, suffix: str) -> Object:
     """Make a helper class a copy of another class, and return it. Raises SwapFailed, ApiError."""
     name = original["metadata"]["name"]
-    helper = original | {"metadata": {"name": f"{name}-{suffix}", "labels": {HELPER_LABELS[suffix]: "true"}}}
+    metadata: Object = {"name": f"{name}-{suffix}", "labels": {HELPER_LABELS[suffix]: "true"}}
+    if keys := (original["metadata"].get("annotations") or {}).get(class_secrets.KEYS):
+        metadata["annotations"] = {class_secrets.KEYS: keys}
+    helper = original | {"metadata": metadata}
     await put_class(client, helper, await find_helper(client, name, suffix))
     return helper
 
