@@ -18,6 +18,8 @@ CLUSTER_FORMATS = dict.fromkeys(("sqlite", "etcd", "backup", "pki", "cni", "csi"
 LAB_FORMATS = {"lab": 2}
 FORMATS = CLUSTER_FORMATS | LAB_FORMATS
 FORMAT_FILE = "format"
+ON_DEMAND = {"csi": 2}
+"""Versions that a directory gets only with the first data that needs them, so that others can still be downgraded. csi 2: encryption"""
 
 
 class UnknownFormat(MooringsError):
@@ -28,8 +30,9 @@ class UnknownFormat(MooringsError):
 
 def require_format(name: str, found: object, where: object) -> None:
     """Raise UnknownFormat unless this release can read a format version. found: None for data without one."""
-    if found is not None and str(found).strip() not in map(str, range(1, FORMATS[name] + 1)):
-        known = f"moorings {VERSION} reads up to {FORMATS[name]}"
+    newest = ON_DEMAND.get(name, FORMATS[name])
+    if found is not None and str(found).strip() not in map(str, range(1, newest + 1)):
+        known = f"moorings {VERSION} reads up to {newest}"
         raise UnknownFormat(f"{where} has the {name} format {str(found).strip()[:20]!r}, and {known}: install the release that wrote it")
 
 
@@ -41,3 +44,8 @@ def require_directory_format(name: str, directory: Path) -> None:
     if not found:
         with suppress(OSError):  # data has to open on a full or read-only disk, too
             atomic_files.write(file, f"{FORMATS[name]}\n".encode())
+
+
+def raise_directory_format(name: str, directory: Path) -> None:
+    """Give a directory its version of ON_DEMAND, which earlier releases refuse to open. Blocks. Raises OSError."""
+    atomic_files.write(directory / FORMAT_FILE, f"{ON_DEMAND[name]}\n".encode())

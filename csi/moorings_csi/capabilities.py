@@ -73,8 +73,8 @@ def check_mutable(parameters: Mapping[str, str], features: Features) -> None:
             raise InvalidRequest(f"{name} is {value!r}; known: {', '.join(COMPRESSIONS)}")
 
 
-def class_parameters(given: Mapping[str, str]) -> tuple[str, bool | None]:
-    """Return (fsType, thin) of a class' parameters. Raises InvalidRequest for others."""
+def class_parameters(given: Mapping[str, str], others: Sequence[str] = ()) -> tuple[str, bool | None]:
+    """Return (fsType, thin) of a class' parameters. Raises InvalidRequest for any beyond `others`."""
     fs_type, thin = "", None
     for name, value in given.items():
         if name.lower() == "fstype":  # as external-provisioner reads it
@@ -83,8 +83,8 @@ def class_parameters(given: Mapping[str, str]) -> tuple[str, bool | None]:
             thin = value.lower() == "true"
         elif name == "thin":
             raise InvalidRequest(f"parameter thin is {value!r}; expected true or false")
-        elif not name.startswith(PREFIX):
-            raise InvalidRequest(f"parameter {name!r} of the StorageClass is unknown; {hint(name, ('fsType', 'thin'))}")
+        elif name not in others and not name.startswith(PREFIX):
+            raise InvalidRequest(f"parameter {name!r} of the StorageClass is unknown; {hint(name, ('fsType', 'thin', *others))}")
     return fs_type, thin
 
 

@@ -52,6 +52,8 @@ def csi(
     if scheme != "unix" or not path.startswith("/"):
         raise click.UsageError(f"--endpoint {endpoint}: expected unix:// and an absolute path")
     given, part = dict(_pair(p) for p in parameters), cast("Role", role)
+    if "encrypted" in given:
+        raise click.UsageError("--parameter encrypted: this is a parameter of the StorageClass, beside its Secret; see docs/encryption.md")
     setup_logging(log_level)
     open_file_limit.raise_limit()
     if pool in installed("disks"):

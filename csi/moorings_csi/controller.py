@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
-import asyncio
+from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import partial
 
 from moorings_core.protos import csi_pb2 as csi
 
-from . import capabilities
+from . import capabilities, encryption
 from .errors import InvalidRequest, NoSuchVolume, PoolFull
 from .ledger import id_of
 from .messages import paged, require
 from .pool import Features, VolumeRequest
 from .records import VolumeRecord
 from .snapshots import Snapshots
+from .threads import in_thread
 from .volume_locks import VolumeLocks
 from .volumes import Volumes
 
@@ -55,8 +57,7 @@ class Controller:
         wanted = self._wanted(request)
         self._check_topology(request)
         kind, _, source = wanted.source.partition(":")
-        with self._locks.holding(id_of("vol", request.name), shared=[source] if kind else []):
-            record = await asyncio.to_thread(self._volumes.create, wanted)
+        record = await self._locks.run(partial(self._volumes.create, wanted), id_of("vol", request.name), shared=[source] if kind else [])
         volume = self._volume(record)
         if request.HasField("volume_content_source"):
             volume.content_source.CopyFrom(request.volume_content_source)
@@ -65,8 +66,7 @@ class Controller:
     async def DeleteVolume(self, request: csi.DeleteVolumeRequest) -> csi.DeleteVolumeResponse:
         """Delete a volume; succeeds for an unknown one."""
         require(request, "volume_id")
-        with self._locks.holding(request.volume_id):
-            await asyncio.to_thread(self._volumes.delete, request.volume_id)
+        await self._locks.run(partial(self._volumes.delete, request.volume_id), request.volume_id)
         return csi.DeleteVolumeResponse()
 
     async def ControllerPublishVolume(self, request: csi.ControllerPublishVolumeRequest) -> csi.ControllerPublishVolumeResponse:
@@ -77,17 +77,14 @@ class Controller:
         if self._place.topology.segments and request.node_id != self._place.node:
             raise NoSuchVolume(f"no node {request.node_id!r}: the volumes of this driver are on {self._place.node}")
         exclusive = request.volume_capability.access_mode.mode in capabilities.SINGLE_NODE
-        with self._locks.holding(request.volume_id):
-            await asyncio.to_thread(
-                self._volumes.publish, request.volume_id, request.node_id, read_only=request.readonly, exclusive=exclusive
-            )
+        publish = partial(self._volumes.publish, request.volume_id, request.node_id, read_only=request.readonly, exclusive=exclusive)
+        await self._locks.run(publish, request.volume_id)
         return csi.ControllerPublishVolumeResponse()
 
     async def ControllerUnpublishVolume(self, request: csi.ControllerUnpublishVolumeRequest) -> csi.ControllerUnpublishVolumeResponse:
         """Detach the volume from a node; succeeds if it is not attached."""
         require(request, "volume_id")
-        with self._locks.holding(request.volume_id):
-            await asyncio.to_thread(self._volumes.unpublish, request.volume_id, request.node_id)
+        await self._locks.run(partial(self._volumes.unpublish, request.volume_id, request.node_id), request.volume_id)
         return csi.ControllerUnpublishVolumeResponse()
 
     async def ValidateVolumeCapabilities(self, request: csi.ValidateVolumeCapabilitiesRequest) -> csi.ValidateVolumeCapabilitiesResponse:
@@ -111,15 +108,15 @@ class Controller:
     async def ListVolumes(self, request: csi.ListVolumesRequest) -> csi.ListVolumesResponse:
         """Return volumes by id; the token is the last id of the page before."""
         page, token = paged(self._volumes.list(), request.starting_token, request.max_entries)
-        stored = await asyncio.to_thread(self._volumes.stored)
-        entries = [csi.ListVolumesResponse.Entry(volume=self._volume(r), status=self._status(r, stored)) for r in page]
+        statuses = await in_thread(partial(self._statuses, page))
+        entries = [csi.ListVolumesResponse.Entry(volume=self._volume(r), status=status) for r, status in zip(page, statuses, strict=True)]
         return csi.ListVolumesResponse(entries=entries, next_token=token)
 
     async def ControllerGetVolume(self, request: csi.ControllerGetVolumeRequest) -> csi.ControllerGetVolumeResponse:
         """Return a volume and its condition."""
         require(request, "volume_id")
         record = self._volumes.get(request.volume_id)
-        found = self._status(record, await asyncio.to_thread(self._volumes.stored))
+        (found,) = await in_thread(partial(self._statuses, [record]))
         status = csi.ControllerGetVolumeResponse.VolumeStatus(
             published_node_ids=found.published_node_ids, volume_condition=found.volume_condition
         )
@@ -130,26 +127,31 @@ class Controller:
         elsewhere = request.HasField("accessible_topology") and not self._is_here(request.accessible_topology)
         if elsewhere or capabilities.unsupported(request.volume_capabilities, self._features):
             return csi.GetCapacityResponse(available_capacity=0)
-        return csi.GetCapacityResponse(available_capacity=await asyncio.to_thread(self._volumes.available))
+        parameters = dict(request.parameters)
+        try:
+            _, thin = capabilities.class_parameters(parameters, self._features.class_parameters)
+            available = await in_thread(partial(self._volumes.available, parameters, thin, encryption.requested(parameters)))
+        except InvalidRequest:  # with some capacity, a claim gets as far as CreateVolume, whose refusal its user sees
+            available = await in_thread(self._volumes.available)
+        return csi.GetCapacityResponse(available_capacity=available)
 
     async def ControllerExpandVolume(self, request: csi.ControllerExpandVolumeRequest) -> csi.ControllerExpandVolumeResponse:
-        """Expand a volume; the file system on a device is grown on the node."""
+        """Expand a volume; its device and file system are grown on the node."""
         require(request, "volume_id")
         if not request.capacity_range.required_bytes:
             raise InvalidRequest("capacity_range has no required_bytes")
         size = request.capacity_range
-        with self._locks.holding(request.volume_id):
-            record = await asyncio.to_thread(self._volumes.expand, request.volume_id, size.required_bytes, size.limit_bytes)
-        on_node = self._features.block and not record.block
-        return csi.ControllerExpandVolumeResponse(capacity_bytes=record.size, node_expansion_required=on_node)
+        record = await self._locks.run(
+            partial(self._volumes.expand, request.volume_id, size.required_bytes, size.limit_bytes), request.volume_id
+        )
+        return csi.ControllerExpandVolumeResponse(capacity_bytes=record.capacity, node_expansion_required=self._features.block)
 
     async def ControllerModifyVolume(self, request: csi.ControllerModifyVolumeRequest) -> csi.ControllerModifyVolumeResponse:
         """Change parameters of a volume in use."""
         require(request, "volume_id")
         self._volumes.get(request.volume_id)
         capabilities.check_mutable(request.mutable_parameters, self._features)
-        with self._locks.holding(request.volume_id):
-            await asyncio.to_thread(self._volumes.modify, request.volume_id, dict(request.mutable_parameters))
+        await self._locks.run(partial(self._volumes.modify, request.volume_id, dict(request.mutable_parameters)), request.volume_id)
         return csi.ControllerModifyVolumeResponse()
 
     async def ControllerGetCapabilities(self, _: csi.ControllerGetCapabilitiesRequest) -> csi.ControllerGetCapabilitiesResponse:
@@ -163,7 +165,10 @@ class Controller:
         reason = capabilities.unsupported(request.volume_capabilities, self._features)
         if reason:
             raise InvalidRequest(reason)
-        fs_type, thin = capabilities.class_parameters(request.parameters)
+        fs_type, thin = capabilities.class_parameters(request.parameters, self._features.class_parameters)
+        derivation = encryption.requested(request.parameters)
+        if derivation and request.secrets:
+            encryption.passphrase(request.secrets)  # reported on the claim, before a pod is bound to this node
         asked = capabilities.fs_type(request.volume_capabilities) or fs_type
         if asked and asked not in self._features.fs_types:
             raise InvalidRequest(f"fsType {asked!r} can not be made here; available: {', '.join(self._features.fs_types) or 'none'}")
@@ -178,6 +183,8 @@ class Controller:
             capabilities.is_block(request.volume_capabilities),
             self._source(request),
             dict(request.mutable_parameters),
+            derivation,
+            dict(request.parameters),
         )
 
     def _source(self, request: csi.CreateVolumeRequest) -> str:
@@ -200,13 +207,17 @@ class Controller:
 
     def _volume(self, record: VolumeRecord) -> csi.Volume:
         here = [self._place.topology] if self._place.topology.segments else []
-        volume = csi.Volume(volume_id=record.id, capacity_bytes=record.size, accessible_topology=here)
+        volume = csi.Volume(volume_id=record.id, capacity_bytes=record.capacity, accessible_topology=here)
         kind, _, source = record.source.partition(":")
         if kind == "snapshot":
             volume.content_source.snapshot.snapshot_id = source
         elif kind == "volume":
             volume.content_source.volume.volume_id = source
         return volume
+
+    def _statuses(self, records: Sequence[VolumeRecord]) -> list[csi.ListVolumesResponse.VolumeStatus]:
+        stored = self._volumes.stored()
+        return [self._status(record, stored) for record in records]
 
     def _status(self, record: VolumeRecord, stored: frozenset[str]) -> csi.ListVolumesResponse.VolumeStatus:
         wrong = self._volumes.condition(record, stored)

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Sequence
+from functools import partial
 
 from moorings_core.protos import csi_pb2 as csi
 
@@ -23,15 +23,17 @@ class SnapshottingController(Controller):
     async def CreateSnapshot(self, request: csi.CreateSnapshotRequest) -> csi.CreateSnapshotResponse:
         """Keep what a volume holds now."""
         require(request, "name", "source_volume_id")
-        with self._locks.holding(id_of("snap", request.name), shared=[request.source_volume_id]):
-            record = await asyncio.to_thread(self._snapshots.create, request.name, request.source_volume_id)
+        record = await self._locks.run(
+            partial(self._snapshots.create, request.name, request.source_volume_id),
+            id_of("snap", request.name),
+            shared=[request.source_volume_id],
+        )
         return csi.CreateSnapshotResponse(snapshot=message(record))
 
     async def DeleteSnapshot(self, request: csi.DeleteSnapshotRequest) -> csi.DeleteSnapshotResponse:
         """Remove a snapshot; an unknown one is gone already."""
         require(request, "snapshot_id")
-        with self._locks.holding(request.snapshot_id):
-            await asyncio.to_thread(self._snapshots.delete, request.snapshot_id)
+        await self._locks.run(partial(self._snapshots.delete, request.snapshot_id), request.snapshot_id)
         return csi.DeleteSnapshotResponse()
 
     async def ListSnapshots(self, request: csi.ListSnapshotsRequest) -> csi.ListSnapshotsResponse:
@@ -68,15 +70,19 @@ class GroupController:
         """Keep what the volumes hold at one moment."""
         require(request, "name", "source_volume_ids")
         volumes = list(request.source_volume_ids)
-        with self._locks.holding(id_of("group", request.name), shared=volumes):
-            group = await asyncio.to_thread(self._snapshots.create_group, request.name, volumes)
+        group = await self._locks.run(
+            partial(self._snapshots.create_group, request.name, volumes), id_of("group", request.name), shared=volumes
+        )
         return csi.CreateVolumeGroupSnapshotResponse(group_snapshot=self._message(group))
 
     async def DeleteVolumeGroupSnapshot(self, request: csi.DeleteVolumeGroupSnapshotRequest) -> csi.DeleteVolumeGroupSnapshotResponse:
         """Remove a group with its snapshots; an unknown one is gone already."""
         require(request, "group_snapshot_id")
-        with self._locks.holding(request.group_snapshot_id, *request.snapshot_ids):
-            await asyncio.to_thread(self._snapshots.delete_group, request.group_snapshot_id, list(request.snapshot_ids))
+        await self._locks.run(
+            partial(self._snapshots.delete_group, request.group_snapshot_id, list(request.snapshot_ids)),
+            request.group_snapshot_id,
+            *request.snapshot_ids,
+        )
         return csi.DeleteVolumeGroupSnapshotResponse()
 
     async def GetVolumeGroupSnapshot(self, request: csi.GetVolumeGroupSnapshotRequest) -> csi.GetVolumeGroupSnapshotResponse:
@@ -95,7 +101,7 @@ class GroupController:
 def message(record: SnapshotRecord) -> csi.Snapshot:
     """Return a snapshot as the specification words it."""
     return csi.Snapshot(
-        size_bytes=record.size,
+        size_bytes=record.capacity,
         snapshot_id=record.id,
         source_volume_id=record.volume,
         creation_time=timestamp(record.created),

@@ -13,6 +13,7 @@ import asyncio
 import math
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -70,14 +71,21 @@ class Driver:
         """Open the pool, recover, serve until cancelled. Raises StorageError where the pool cannot work on this machine."""
         options = self._options
         ledger = await asyncio.to_thread(open_ledger, options)
+        locks = VolumeLocks()
+        monitor = asyncio.create_task(ledger.manager.monitor()) if ledger.manager else None
         try:
-            services = await asyncio.to_thread(_services, options, ledger)
+            services = await locks.run(partial(_services, options, ledger, locks))
             while True:
                 async with serving(options.socket, services), registered(options.name, options.socket, options.registry):
                     log.info("CSI driver is serving", driver=options.name, role=options.role, socket=str(options.socket))
                     await until_deleted(options.name, options.socket, options.registry)
         finally:
-            ledger.close()
+            if monitor is not None:
+                monitor.cancel()
+            try:
+                await locks.drain()  # a successor would undo what the threads are still doing
+            finally:
+                ledger.close()
 
     def check_takeover(self) -> None:
         """Raise StorageError if the pool can't get the sizes of these parameters."""
@@ -151,13 +159,13 @@ def _pool(options: DriverOptions) -> Pool:
     raise StorageError(f"no pool {options.pool!r}; known: {', '.join(POOLS)}")
 
 
-def _services(options: DriverOptions, ledger: Ledger) -> list[Service]:
+def _services(options: DriverOptions, ledger: Ledger, locks: VolumeLocks) -> list[Service]:
     """Probe, recover what the role owns, and return what the role serves."""
     given, role = options.parameters, options.role
     features = ledger.pool.probe()
     limit = int(given.get("attachLimit", 0))
     volumes = Volumes(ledger, features, thin=str(given.get("thin", False)).lower() == "true", attach_limit=limit)
-    snapshots, locks = Snapshots(ledger), VolumeLocks()
+    snapshots = Snapshots(ledger)
     if role != "node":
         volumes.recover()
         snapshots.recover()

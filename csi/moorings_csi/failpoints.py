@@ -45,6 +45,9 @@ POINTS = (
     "unpublish.unbound",
     "unstage.unmounted",
 )
+LUKS_POINTS = ("luks.marked", "luks.formatted", "luks.opened", "luks.finished")
+LVM_POINTS = ("lvm.allocated", "lvm.temporary", "lvm.filled", "lvm.zeroed")
+"""These need a kernel with the device-mapper"""
 
 
 def failpoint(name: str) -> None:

@@ -13,7 +13,7 @@ from collections.abc import Sequence
 from contextlib import AbstractContextManager
 from pathlib import Path
 
-from . import mkfs
+from . import encryption, mkfs
 from .loop_files import LIMITS, READ_AHEAD, LoopFiles
 from .pool import Features, Space, Usage
 from .records import Record, SnapshotRecord, VolumeRecord
@@ -31,10 +31,12 @@ class ImagePool:
     def probe(self) -> Features:
         """Attach a loop to a file of this pool. Raises StorageError where that fails."""
         direct, types = self._files.probe_loop(), mkfs.available_types()
-        grows = frozenset(t for t in types if t != "ext4" or _may_resize_ext4())
+        grows = growing_types(types)
         shares = self._files.shares_blocks()
         mutable = (READ_AHEAD, *(LIMITS if self._files.probe_limits() else ()))
-        return Features(types, True, direct, snapshots=shares, groups=shares, grows=grows, mutable=mutable)
+        return Features(
+            types, True, direct, snapshots=shares, groups=shares, grows=grows, mutable=mutable, class_parameters=encryption.CLASS_PARAMETERS
+        )
 
     def default_fs_type(self) -> str:
         """Return the configured file system, or ext4."""
@@ -117,6 +119,11 @@ def usage_of(path: Path) -> Usage:
     unit = found.f_frsize
     used = (found.f_blocks - found.f_bfree) * unit
     return Usage(found.f_blocks * unit, used, found.f_bavail * unit, found.f_files, found.f_files - found.f_ffree)
+
+
+def growing_types(fs_types: Sequence[str]) -> frozenset[str]:
+    """Return the file systems that this process can grow while they are mounted."""
+    return frozenset(fs_type for fs_type in fs_types if fs_type != "ext4" or _may_resize_ext4())
 
 
 def _may_resize_ext4() -> bool:

@@ -15,7 +15,7 @@ from moorings_core import release
 
 from .errors import PoolFull, StorageError
 from .journal import Journal
-from .pool import Pool
+from .pool import Pool, VolumeManager
 from .records import FormatRecord, GroupRecord, SnapshotRecord, VolumeRecord
 
 RESERVE = 64 << 20
@@ -42,6 +42,11 @@ class Ledger:
         self.groups = Journal(meta / "groups", GroupRecord, owned=owned)
         self.formats = Journal(meta / "formats", FormatRecord, owned=role == "both" and not shared)
         self.admission = threading.RLock()
+        self.manager = pool if isinstance(pool, VolumeManager) else None
+
+    def allow_encryption(self) -> None:
+        """Keep earlier releases from opening the pool: they would hand ciphertext to pods."""
+        release.raise_directory_format("csi", self._root / "meta")
 
     @contextmanager
     def changing(self) -> Iterator[None]:
@@ -78,6 +83,8 @@ class Ledger:
 
     def admit(self, size: int) -> None:
         """Raise PoolFull unless `size` more bytes can be promised. Called with `admission` held until the promise is written."""
+        if self.manager is not None:
+            return
         available = self.available()
         if size > available:
             raise PoolFull(f"{size} bytes asked for, {available} available in {self._root}")

@@ -12,6 +12,7 @@ from moorings_core.atomic_files import sync_directory
 from moorings_core.kernel import filesystems, io_limits, loop_devices, mounts
 from moorings_core.log import get_logger
 
+from . import luks
 from .errors import PoolFull, StorageError
 from .failpoints import failpoint
 from .mkfs import Templates
@@ -84,7 +85,7 @@ class LoopFiles:
                 with filesystems.opened(self.path(source)) as origin:
                     filesystems.share(origin, descriptor)
             _size(descriptor, record.size, thin=record.thin)
-            if source is None and not record.block:
+            if source is None and not record.block and not record.encryption:
                 formatted = self._templates.write(record.fs_type, record.size, descriptor)
         if source is not None:
             failpoint("clone.data")
@@ -161,19 +162,26 @@ class LoopFiles:
         for volume in volumes:
             file = self.path(volume)
             device = places.get(loop_devices.identity(file)) if file.exists() else None
+            device = self._top_device(volume) if device and volume.encryption else device
             if device in by_source and filesystems.thaw(by_source[device]):
                 log.warning("file system was left frozen by an interrupted snapshot, thawed", volume=volume.id)
 
-    def _write_out(self, volume: VolumeRecord) -> None:
+    def _top_device(self, volume: VolumeRecord) -> str | None:
+        """Return the device that a volume's users have."""
+        if volume.encryption:
+            plaintext = luks.find(volume.data)
+            return str(plaintext) if plaintext else None
         loop = loop_devices.find(loop_devices.identity(self.path(volume)), volume.data)
-        if loop is not None:
-            with filesystems.opened(loop.path) as device:
-                os.fsync(device)
+        return loop.path if loop else None
+
+    def _write_out(self, volume: VolumeRecord) -> None:
+        if device := self._top_device(volume):
+            with filesystems.opened(device) as descriptor:
+                os.fsync(descriptor)
 
     def _mounted(self, volume: VolumeRecord) -> str | None:
-        loop = loop_devices.find(loop_devices.identity(self.path(volume)), volume.data)
-        found = (mount.path for mount in mounts.mount_table() if loop is not None and mount.source == loop.path)
-        return next(found, None)
+        device = self._top_device(volume)
+        return next((mount.path for mount in mounts.mount_table() if mount.source == device), None)
 
 
 @contextmanager

@@ -6,14 +6,14 @@ entered again after a crash at any point.
 
 from __future__ import annotations
 
-import asyncio
+from functools import partial
 from pathlib import Path
 
 from moorings_core.kernel import mounts
 from moorings_core.log import get_logger
 from moorings_core.protos import csi_pb2 as csi
 
-from . import capabilities, target_path
+from . import capabilities, luks, target_path
 from .controller import DriverTopology
 from .ephemeral import Ephemeral
 from .errors import FailedPrecondition, InvalidRequest, NoSuchVolume
@@ -21,6 +21,7 @@ from .ledger import Ledger
 from .messages import require
 from .records import VolumeRecord
 from .staging import Staging
+from .threads import in_thread
 from .volume_locks import VolumeLocks
 from .volumes import Volumes
 
@@ -61,15 +62,13 @@ class Node:
         require(request, "volume_id", "staging_target_path")
         self._check(request.volume_capability)
         self._volumes.get(request.volume_id)
-        with self._locks.holding(request.volume_id):
-            await asyncio.to_thread(self._stage, request)
+        await self._locks.run(partial(self._stage, request), request.volume_id)
         return csi.NodeStageVolumeResponse()
 
     async def NodeUnstageVolume(self, request: csi.NodeUnstageVolumeRequest) -> csi.NodeUnstageVolumeResponse:
         """Unmount and give the device back; whatever is not there any more is done already."""
         require(request, "volume_id", "staging_target_path")
-        with self._locks.holding(request.volume_id):
-            await asyncio.to_thread(self._staging.unstage, request.volume_id, Path(request.staging_target_path))
+        await self._locks.run(partial(self._staging.unstage, request.volume_id, Path(request.staging_target_path)), request.volume_id)
         return csi.NodeUnstageVolumeResponse()
 
     async def NodePublishVolume(self, request: csi.NodePublishVolumeRequest) -> csi.NodePublishVolumeResponse:
@@ -77,21 +76,18 @@ class Node:
         require(request, "volume_id", "target_path")
         self._check(request.volume_capability)
         if Ephemeral.is_asked_for(request):
-            with self._locks.holding(request.volume_id):
-                await asyncio.to_thread(self._ephemeral.publish, request)
+            await self._locks.run(partial(self._ephemeral.publish, request), request.volume_id)
             return csi.NodePublishVolumeResponse()
         self._volumes.get(request.volume_id)
         if not request.staging_target_path:
             raise FailedPrecondition("staging_target_path is missing: the volume must be staged first")
-        with self._locks.holding(request.volume_id):
-            await asyncio.to_thread(self._publish, request)
+        await self._locks.run(partial(self._publish, request), request.volume_id)
         return csi.NodePublishVolumeResponse()
 
     async def NodeUnpublishVolume(self, request: csi.NodeUnpublishVolumeRequest) -> csi.NodeUnpublishVolumeResponse:
         """Undo publish. Files found under an unmounted target are the user's: then nothing is removed."""
         require(request, "volume_id", "target_path")
-        with self._locks.holding(request.volume_id):
-            await asyncio.to_thread(self._unpublish, request.volume_id, Path(request.target_path))
+        await self._locks.run(partial(self._unpublish, request.volume_id, Path(request.target_path)), request.volume_id)
         return csi.NodeUnpublishVolumeResponse()
 
     async def NodeExpandVolume(self, request: csi.NodeExpandVolumeRequest) -> csi.NodeExpandVolumeResponse:
@@ -101,9 +97,8 @@ class Node:
         path = Path(request.volume_path)
         if not path.exists():
             raise NoSuchVolume(f"{path} does not exist")
-        with self._locks.holding(request.volume_id):
-            await asyncio.to_thread(self._staging.grow, record, path)
-        return csi.NodeExpandVolumeResponse(capacity_bytes=record.size)
+        await self._locks.run(partial(self._staging.grow, record, path), request.volume_id)
+        return csi.NodeExpandVolumeResponse(capacity_bytes=record.capacity)
 
     async def NodeGetVolumeStats(self, request: csi.NodeGetVolumeStatsRequest) -> csi.NodeGetVolumeStatsResponse:
         """Return bytes and inodes of the mounted file system, or the size of the device; and whether all is well."""
@@ -114,7 +109,7 @@ class Node:
             raise NoSuchVolume(f"{path} does not exist")
         if path.is_dir() and not mounts.is_mount_point(path):
             raise NoSuchVolume(f"{path} is not a mount of {request.volume_id}")
-        usage, wrong = await asyncio.to_thread(self._look_at, record, path)
+        usage, wrong = await in_thread(partial(self._look_at, record, path))
         condition = csi.VolumeCondition(abnormal=bool(wrong), message=wrong or "healthy")
         return csi.NodeGetVolumeStatsResponse(usage=usage, volume_condition=condition)
 
@@ -132,13 +127,13 @@ class Node:
         record, block = self._volumes.get(request.volume_id), request.volume_capability.HasField("block")
         if record.block != block:
             raise InvalidRequest(f"{record.id} is a {'block' if record.block else 'file system'} volume")
-        self._staging.stage(record, Path(request.staging_target_path), request.volume_capability.mount)
+        self._staging.stage(record, Path(request.staging_target_path), request.volume_capability.mount, request.secrets)
 
     def _publish(self, request: csi.NodePublishVolumeRequest) -> None:
         target, staging = Path(request.target_path), Path(request.staging_target_path)
         record, mode = self._volumes.get(request.volume_id), request.volume_capability.access_mode.mode
         if record.block:
-            source = self._pool.attach(record)
+            source = luks.require_open(record.data) if record.encryption else self._pool.attach(record)
         elif not mounts.is_mount_point(staging):
             raise FailedPrecondition(f"{request.volume_id} is not staged at {staging}")
         else:

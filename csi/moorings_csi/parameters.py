@@ -8,6 +8,8 @@ from typing import Any
 from moorings_core.config import parameter_types
 from moorings_core.ports.parameters import Check, Declaration, Parameter
 
+from . import encryption
+
 FS_TYPES = ("ext4", "xfs", "btrfs")
 SMALLEST_POOL = 512 << 20
 PREFIX = "csi.storage.k8s.io/"
@@ -35,11 +37,16 @@ CSI_DRIVER = (
 )
 
 
-def _own_class(value: Any) -> str:
-    if wrong := parameter_types.mapping(value):
-        return wrong
-    unknown = [name for name in value or () if name not in ("fsType", "thin") and not str(name).startswith(PREFIX)]
-    return f"{unknown[0]!r} is not a parameter of its StorageClasses; known: fsType, thin" if unknown else ""
+def class_parameter(*known: str) -> Parameter:
+    """Return the parameter `class` of a backend whose StorageClasses have these parameters."""
+
+    def check(value: Any) -> str:
+        if wrong := parameter_types.mapping(value):
+            return wrong
+        unknown = [name for name in value or () if name not in known and not str(name).startswith(PREFIX)]
+        return f"{unknown[0]!r} is not a parameter of its StorageClasses; known: {', '.join(known)}" if unknown else ""
+
+    return Parameter("class", "mapping", f"parameters of the StorageClass, in place of {', '.join(known[:-1])} and {known[-1]}", "", check)
 
 
 def _not_shared(value: Any) -> str:
@@ -50,11 +57,11 @@ def _not_shared(value: Any) -> str:
     )
 
 
-def _pool(shared: Check) -> tuple[Parameter, ...]:
+def _pool(shared: Check, of_class: Sequence[str] = ()) -> tuple[Parameter, ...]:
     return (
         *CLASS,
         *CSI_DRIVER,
-        Parameter("class", "mapping", "parameters of the StorageClass, in place of fsType and thin", "", _own_class),
+        class_parameter("fsType", "thin", *of_class),
         Parameter(
             "root",
             parameter_types.PATH,
@@ -103,7 +110,8 @@ def _file_pool(fs_types: Sequence[str]) -> tuple[Parameter, ...]:
 IMAGE = Declaration(
     (
         *_file_pool(FS_TYPES),
-        *_pool(_not_shared),
+        *_pool(_not_shared, encryption.CLASS_PARAMETERS),
+        *encryption.declared_parameters(),
         Parameter(
             "ioCgroup",
             parameter_types.PATH,

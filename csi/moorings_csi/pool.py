@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Protocol
+from typing import Protocol, runtime_checkable
 
 from .records import Record, SnapshotRecord, VolumeRecord
 
@@ -23,7 +23,8 @@ COMPRESSIONS = ("none", "zstd", "lzo", "zlib")
 class VolumeRequest:
     """A volume to make; sizes in bytes, limit 0: none. fs_type "" leaves the choice to the pool; block: no file system.
 
-    source: "snapshot:ID", "volume:ID" or "". thin None leaves the choice to the pool.
+    source: "snapshot:ID", "volume:ID" or "". thin None leaves the choice to the pool. parameters: the mutable ones.
+    encryption: the key derivation, "" for none.
     """
 
     name: str
@@ -34,6 +35,8 @@ class VolumeRequest:
     block: bool = False
     source: str = ""
     parameters: Mapping[str, str] | None = None
+    encryption: str = ""
+    class_parameters: Mapping[str, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,7 +45,7 @@ class Features:
 
     grows: the file systems that grow while they are mounted; mutable: parameters that can be changed while a volume is in use;
     shared_access: several nodes, or pods that do not know of each other, may write at once; groups: the writers of several volumes
-    can be held, so that snapshots of them are of one moment.
+    can be held, so that snapshots of them are of one moment. class_parameters: those of StorageClasses beyond fsType and thin.
     """
 
     fs_types: tuple[str, ...]
@@ -54,6 +57,7 @@ class Features:
     enforces_size: bool = True
     shared_access: bool = False
     groups: bool = False
+    class_parameters: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,3 +135,23 @@ class Pool(Protocol):
 
     def close(self) -> None:
         """Let another process open the pool."""
+
+
+@runtime_checkable
+class VolumeManager(Protocol):
+    """A pool that is not a file system, and allocates space itself in several locations: `create` and `resize` raise PoolFull."""
+
+    def locate(self, parameters: Mapping[str, str], *, thin: bool) -> str:
+        """Return the location of a StorageClass' volumes. Changes nothing. Raises InvalidRequest; PoolFull if this node lacks it."""
+
+    def extent_size(self, location: str) -> int:
+        """Return the bytes that sizes are a multiple of."""
+
+    def available(self, location: str) -> int:
+        """Return the size of the largest volume that can be created."""
+
+    def condition(self, record: VolumeRecord) -> str:
+        """Return what is wrong with a volume, or ""."""
+
+    async def monitor(self) -> None:
+        """Report problems of the locations until cancelled, and then interrupt the calls that take long."""

@@ -7,6 +7,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Literal
 
+from .encryption import HEADER
+
 State = Literal["creating", "ready", "deleting"]
 
 
@@ -15,7 +17,8 @@ class VolumeRecord:
     """A volume: size in bytes; digest stands for the request that made it; data is its name in the pool's directory.
 
     target: the size that an expansion under way leads to, else 0. published: node id to whether it is read-only there.
-    born: the bytes of the file system that it was made with, 0 without one.
+    born: the bytes of the file system that it was made with, 0 without one. encryption: the key derivation of an encrypted volume,
+    whose size includes the LUKS header. location: where a `VolumeManager` keeps it.
     """
 
     id: str
@@ -32,6 +35,13 @@ class VolumeRecord:
     born: int = 0
     parameters: Mapping[str, str] = field(default_factory=dict)
     published: Mapping[str, bool] = field(default_factory=dict)
+    encryption: str = ""
+    location: str = ""
+
+    @property
+    def capacity(self) -> int:
+        """The bytes that its users can have."""
+        return self.size - overhead(self.encryption)
 
     @property
     def promised(self) -> int:
@@ -56,6 +66,13 @@ class SnapshotRecord:
     group: str = ""
     created: float = 0
     state: State = "creating"
+    encryption: str = ""
+    location: str = ""
+
+    @property
+    def capacity(self) -> int:
+        """The bytes that the users of its volume could have."""
+        return self.size - overhead(self.encryption)
 
     @property
     def promised(self) -> int:
@@ -85,6 +102,11 @@ class FormatRecord:
 
 
 Record = VolumeRecord | SnapshotRecord
+
+
+def overhead(encryption: str) -> int:
+    """Return the bytes of a volume that its users can't have."""
+    return HEADER if encryption else 0
 
 
 def is_data_name(name: str) -> bool:

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
+from . import luks
 from .errors import StorageError
 from .mkfs import MKFS, available_types
 from .pool_filesystem import type_of
@@ -25,8 +26,15 @@ def check(parameters: Mapping[str, Any], always: str = "") -> None:
     root = Path(str(parameters.get("root") or ""))
     if pool and root.is_absolute() and not parameters.get("poolSize"):
         found += _on_another(root, pool)
+    if is_encrypted(parameters):
+        found += filter(None, [luks.problem()])
     if found:
         raise StorageError("; ".join(found))
+
+
+def is_encrypted(parameters: Mapping[str, Any], switch: str = "encrypted") -> bool:
+    """Whether an entry of `storage` asks for LUKS."""
+    return any(str(source.get(switch)).lower() == "true" for source in (parameters, parameters.get("class") or {}))
 
 
 def _lacking(fs_type: str) -> str:

@@ -162,6 +162,8 @@ class Snapshots:
             formatted=formatted,
             fs_size=known.size if known is not None and formatted else 0,
             group=group,
+            encryption=volume.encryption,
+            location=volume.location,
         )
 
     def _volume(self, volume_id: str) -> VolumeRecord:

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from pathlib import Path
 
-from moorings_core.kernel import filesystems, mounts
+from moorings_core.kernel import block_devices, filesystems, mounts
 from moorings_core.log import get_logger
 from moorings_core.protos import csi_pb2 as csi
 
-from . import mkfs, target_path
+from . import luks, mkfs, target_path
 from .errors import FailedPrecondition, InvalidRequest, NameTaken
 from .failpoints import failpoint
 from .ledger import Ledger
@@ -27,12 +28,17 @@ class Staging:
         self._ledger, self._pool, self._features = ledger, ledger.pool, features
         self._formats = VolumeFilesystems(ledger.formats)
 
-    def stage(self, record: VolumeRecord, target: Path, wanted: csi.VolumeCapability.MountVolume) -> None:
+    def stage(
+        self, record: VolumeRecord, target: Path, wanted: csi.VolumeCapability.MountVolume, secrets: Mapping[str, str] | None = None
+    ) -> None:
         """Mount a volume at target; for a block volume there is only a device to make. Raises NameTaken, FailedPrecondition."""
-        source = self._pool.attach(record)
+        device = self._pool.attach(record)
         failpoint("stage.attached")
-        if record.block:
-            return
+        with luks.unlocked(device, record.data, secrets or {}, record.encryption, discard=record.thin) as source:
+            if not record.block:
+                self._stage_filesystem(record, source, target, wanted)
+
+    def _stage_filesystem(self, record: VolumeRecord, source: Path, target: Path, wanted: csi.VolumeCapability.MountVolume) -> None:
         if wanted.fs_type and wanted.fs_type != record.fs_type:
             raise NameTaken(f"{record.id} holds {record.fs_type}, not {wanted.fs_type}")
         target.mkdir(parents=True, exist_ok=True, mode=0o750)
@@ -54,12 +60,16 @@ class Staging:
     def release(self, volume_id: str) -> None:
         """Give a volume's device back."""
         record = self._ledger.volumes.get(volume_id)
+        if record is not None and record.encryption:
+            luks.close(record.data)
         if record is not None and not self._pool.detach(record):
-            log.warning("loop device still held", volume=volume_id)
+            log.warning("device still held", volume=volume_id)
 
     def grow(self, record: VolumeRecord, path: Path) -> None:
         """Let the file system at path fill its device. Raises FailedPrecondition where that takes an unmounted one."""
         device = self._pool.attach(record)
+        if record.encryption:
+            device = luks.grow(record.data)
         failpoint("grow.device")
         if record.block or device.is_dir() or self._formats.size(record) == record.size:
             return
@@ -69,7 +79,7 @@ class Staging:
             raise FailedPrecondition(
                 f"{record.fs_type} can't grow here while it is mounted: it will be grown when the volume is staged next"
             )
-        filesystems.grow(path, record.fs_type, record.size)
+        filesystems.grow(path, record.fs_type, block_devices.size(device))
         failpoint("grow.grown")
         self._formats.grown(record)
 
@@ -85,7 +95,7 @@ class Staging:
         target_path.mount_device(source, target, record.fs_type, flags, record.id)
         if made.size < record.size and "ro" not in flags:
             if record.fs_type != "ext4":
-                filesystems.grow(target, record.fs_type, record.size)
+                filesystems.grow(target, record.fs_type, block_devices.size(source))
             self._formats.grown(record)
 
 

@@ -150,7 +150,7 @@ def read_only_reason(path: Path) -> str:
 def usage(pool: Pool, record: VolumeRecord, path: Path) -> list[csi.VolumeUsage]:
     """Return bytes and inodes of a volume, or the size of a device."""
     if not path.is_dir():
-        return [csi.VolumeUsage(total=record.size, unit=csi.VolumeUsage.BYTES)]
+        return [csi.VolumeUsage(total=record.capacity, unit=csi.VolumeUsage.BYTES)]
     return usage_message(pool.usage(record, path))
 
 

@@ -9,12 +9,22 @@ from uuid import uuid4
 
 from moorings_core.log import get_logger
 
-from . import mkfs
-from .errors import AttachLimit, FailedPrecondition, InvalidRequest, NameTaken, NoSuchSnapshot, NoSuchVolume, SizeOutOfRange, StorageError
+from . import luks, mkfs
+from .errors import (
+    AttachLimit,
+    FailedPrecondition,
+    InvalidRequest,
+    NameTaken,
+    NoSuchSnapshot,
+    NoSuchVolume,
+    PoolFull,
+    SizeOutOfRange,
+    StorageError,
+)
 from .failpoints import failpoint
 from .ledger import Ledger, exclusive, id_of
 from .pool import Features, VolumeRequest
-from .records import Record, SnapshotRecord, VolumeRecord, is_data_name
+from .records import Record, SnapshotRecord, VolumeRecord, is_data_name, overhead
 from .volume_filesystems import VolumeFilesystems
 
 log = get_logger(__name__)
@@ -65,6 +75,7 @@ class Volumes:
         volume_id = id_of("vol", request.name)
         thin = self._thin if request.thin is None else request.thin
         digest = f"{request.required}/{request.limit}/{request.fs_type}/{thin}/{request.block}/{request.source}"
+        digest += f"/{request.encryption}" if request.encryption else ""
         known = self._ledger.volumes.get(volume_id)
         if known is not None and known.state == "ready":
             return _same(known, digest, request)
@@ -72,11 +83,17 @@ class Volumes:
             self._remove(known)  # what an earlier call could neither finish nor undo
         source = self._source(request.source)
         fs_type = _fs_type(request, source, self._pool.default_fs_type())
-        size = self._size(request, fs_type, source)
+        if request.encryption and (reason := luks.problem()):
+            raise PoolFull(reason)  # the scheduler then tries another node
+        manager = self._ledger.manager
+        location = manager.locate(request.class_parameters, thin=thin) if manager else ""
+        size = self._size(request, fs_type, source, self._extent_size(location))
         data = f"{volume_id}-{uuid4()}"
         draft = VolumeRecord(volume_id, request.name, size, fs_type, thin, digest, data, block=request.block, source=request.source)
-        draft = replace(draft, parameters=dict(request.parameters or {}))
+        draft = replace(draft, parameters=dict(request.parameters or {}), encryption=request.encryption, location=location)
         with self._ledger.admission:
+            if draft.encryption:
+                self._ledger.allow_encryption()
             if not thin:
                 self._ledger.admit(size)
             record = self._ledger.volumes.put(draft)
@@ -95,8 +112,10 @@ class Volumes:
             return
         if record.published:
             raise FailedPrecondition(f"{volume_id} is published on {', '.join(record.published)}")
+        if record.encryption:
+            luks.close(record.data)
         if not self._pool.detach(record):
-            raise FailedPrecondition(f"{volume_id} is in use: its loop device is still open")
+            raise FailedPrecondition(f"{volume_id} is in use: its device is still open")
         self._ledger.volumes.put_unless_full(replace(record, state="deleting"))
         failpoint("delete.recorded")
         self._remove(record)
@@ -113,17 +132,26 @@ class Volumes:
         """Return the volumes that are ready, by id."""
         return sorted((r for r in self._ledger.volumes if r.state == "ready"), key=lambda r: r.id)
 
-    def available(self) -> int:
-        """Return the bytes that can still be promised."""
-        with self._ledger.admission:
-            return self._ledger.available()
+    def available(self, parameters: Mapping[str, str] | None = None, thin: bool | None = None, encryption: str = "") -> int:
+        """Return the bytes that can still be promised to a volume of a StorageClass."""
+        manager = self._ledger.manager
+        if manager is None:
+            with self._ledger.admission:
+                space = self._ledger.available()
+        else:
+            try:
+                space = manager.available(manager.locate(parameters or {}, thin=self._thin if thin is None else thin))
+            except PoolFull:
+                return 0
+        return max(space - overhead(encryption), 0)
 
     @exclusive
     def expand(self, volume_id: str, required: int, limit: int) -> VolumeRecord:
         """Let a volume hold at least `required` bytes; one that does is left as it is."""
         record = self.get(volume_id)
-        size = -(-required // ROUND_TO) * ROUND_TO
-        if limit and (required > limit or size > limit):
+        header = overhead(record.encryption)
+        size = _rounded(required + header, self._extent_size(record.location))
+        if limit and (required > limit or size - header > limit):
             raise SizeOutOfRange(f"{size} bytes are more than the limit {limit}")
         if size <= record.size:
             return record
@@ -177,6 +205,8 @@ class Volumes:
 
     def condition(self, record: VolumeRecord, stored: Collection[str] | None = None) -> str:
         """Return what is wrong with a volume, or ""; stored: what is in the pool, where the caller knows it."""
+        if self._ledger.manager is not None:
+            return self._ledger.manager.condition(record)
         if record.data not in (self._pool.stored() if stored is None else stored):
             return "the volume's data is missing from the pool"
         space = self._pool.space()
@@ -225,23 +255,31 @@ class Volumes:
             return found
         return self.get(name) if kind == "volume" else None
 
-    def _size(self, request: VolumeRequest, fs_type: str, source: Record | None) -> int:
+    def _extent_size(self, location: str) -> int:
+        return max(self._ledger.manager.extent_size(location) if self._ledger.manager else 0, ROUND_TO)
+
+    def _size(self, request: VolumeRequest, fs_type: str, source: Record | None, extent_size: int) -> int:
         if request.limit and request.required > request.limit:
             raise SizeOutOfRange(f"required {request.required} is more than the limit {request.limit}")
-        default = source.size if source is not None else min(DEFAULT_SIZE, request.limit or DEFAULT_SIZE)
+        default = source.capacity if source is not None else min(DEFAULT_SIZE, request.limit or DEFAULT_SIZE)
         wanted = max(request.required or default, self._pool.minimum_size(fs_type, block=request.block))
-        size = -(-wanted // ROUND_TO) * ROUND_TO
-        if source is not None and size < source.size:
-            raise SizeOutOfRange(f"{size} bytes are less than the {source.size} of {source.id}")
-        if request.limit and size > request.limit:
-            raise SizeOutOfRange(f"volumes of this kind have at least {size} bytes, the limit is {request.limit}")
-        return size
+        header = overhead(request.encryption)
+        capacity = _rounded(wanted + header, extent_size) - header
+        if source is not None and capacity < source.capacity:
+            raise SizeOutOfRange(f"{capacity} bytes are less than the {source.capacity} of {source.id}")
+        if request.limit and capacity > request.limit:
+            raise SizeOutOfRange(f"volumes of this kind have at least {capacity} bytes, the limit is {request.limit}")
+        return capacity + header
 
     def _remove(self, record: VolumeRecord) -> None:
         self._pool.remove(record)
         failpoint("delete.data")
         self._ledger.formats.drop(record.id)
         self._ledger.volumes.drop(record.id)
+
+
+def _rounded(size: int, unit: int) -> int:
+    return -(-size // unit) * unit
 
 
 def _fs_type(request: VolumeRequest, source: Record | None, default: str) -> str:
@@ -252,6 +290,9 @@ def _fs_type(request: VolumeRequest, source: Record | None, default: str) -> str
         return fs_type
     if source.block != request.block:
         raise InvalidRequest(f"{source.id} is a {'block' if source.block else 'file system'} volume and cannot become the other")
+    if bool(source.encryption) != bool(request.encryption):
+        difference = "is encrypted and the StorageClass is not" if source.encryption else "is not encrypted and the StorageClass is"
+        raise InvalidRequest(f"{source.id} {difference}: copy it into a class like its own, then change that with `moorings volume move`")
     if request.fs_type not in ("", source.fs_type):
         raise InvalidRequest(f"{source.id} holds {source.fs_type}, not {request.fs_type}")
     return source.fs_type

@@ -9,11 +9,12 @@ from typing import TypeVar
 from moorings_core.ports.disks import Disk, Disks, Feature
 from moorings_core.protos import csi_pb2 as csi
 from moorings_csi import capabilities
+from moorings_csi.encryption import ENCRYPTED
 from moorings_csi.errors import InvalidRequest, NoSuchSnapshot, NoSuchVolume
 from moorings_csi.failpoints import failpoint
 from moorings_csi.messages import entries, require
 
-from . import volume_request
+from . import luks_volumes, volume_request
 from .operations import Operations, in_thread
 from .volume_request import ZONE, volume
 
@@ -42,7 +43,8 @@ T = TypeVar("T")
 class Controller:
     """Manages the disks of one cloud."""
 
-    def __init__(self, disks: Disks, operations: Operations) -> None:
+    def __init__(self, disks: Disks, operations: Operations, luks_switch: str = ENCRYPTED) -> None:
+        self._luks_switch = luks_switch
         self._disks, self._operations = disks, operations
         self._features = volume_request.features(shared="multi_attach" in disks.features)
 
@@ -51,11 +53,14 @@ class Controller:
         require(request, "name")
         volume_request.check(request.volume_capabilities, self._features)
         capabilities.is_block(request.volume_capabilities)
+        context = luks_volumes.take_parameters(request, self._luks_switch)
         least = await self._source_size(request.volume_content_source)
         wanted = volume_request.disk_request(request, (self._disks.topology_key, ZONE), least)
         topic = f"creation of {request.name}"
         made = await self._operations.run(topic, wanted, done(partial(self._disks.create, wanted), "create.ready"), request.name)
-        return csi.CreateVolumeResponse(volume=volume(made))
+        created = volume(made)
+        created.volume_context.update(context)
+        return csi.CreateVolumeResponse(volume=created)
 
     async def DeleteVolume(self, request: csi.DeleteVolumeRequest) -> csi.DeleteVolumeResponse:
         """Delete a disk; succeeds for one that is gone."""
@@ -120,8 +125,9 @@ class Controller:
         disk, size = request.volume_id, volume_request.size_of(request.capacity_range)
         work = done(partial(self._disks.resize, disk, size), "expand.done")
         grown = await self._operations.run(f"size of {disk}", size, work)
-        on_node = not request.volume_capability.HasField("block")
-        return csi.ControllerExpandVolumeResponse(capacity_bytes=grown, node_expansion_required=on_node)
+        return csi.ControllerExpandVolumeResponse(
+            capacity_bytes=grown, node_expansion_required=True
+        )  # also a raw device: it may be encrypted
 
     async def ControllerModifyVolume(self, request: csi.ControllerModifyVolumeRequest) -> csi.ControllerModifyVolumeResponse:
         """Change type, throughput and the like of a disk in use."""

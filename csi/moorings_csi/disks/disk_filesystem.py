@@ -15,7 +15,7 @@ from pathlib import Path
 
 from moorings_core.kernel import block_devices, filesystems, mounts
 from moorings_core.log import get_logger
-from moorings_csi import mkfs, target_path
+from moorings_csi import direct_io, mkfs, target_path
 from moorings_csi.errors import FailedPrecondition
 from moorings_csi.failpoints import failpoint
 
@@ -106,9 +106,7 @@ def _ext4_size(device: Path) -> int:
 
 def _samples(device: Path, descriptor: int) -> Iterator[tuple[int, bytes]]:
     """Yield blocks from all over a device: offset and content."""
-    size = block_devices.size(device)
-    for number in range(1, MARKS + 1):
-        offset = size * number // (MARKS + 1) // BLOCK * BLOCK
+    for offset in direct_io.sample_offsets(block_devices.size(device), MARKS):
         yield offset, os.pread(descriptor, BLOCK, offset)
 
 

@@ -24,7 +24,7 @@ from moorings_csi.ledger import Role
 from moorings_csi.registration import registered, until_deleted
 from moorings_csi.server import Service, serving
 
-from . import volume_request
+from . import luks_volumes, volume_request
 from .controller import Controller
 from .node import Node
 from .node_machine import NodeMachine
@@ -74,7 +74,7 @@ class DiskDriver:
         operations = Operations()
         if self.role != "node":
             kind = SnapshottingController if "snapshots" in disks.features else Controller
-            services.append((CONTROLLER, kind(disks, operations)))
+            services.append((CONTROLLER, kind(disks, operations, luks_volumes.switch_of(self.backend))))
         if self.role != "controller":
             services.append((NODE, Node(disks, machine, operations, int(self.parameters.get("attachLimit") or 0))))
         return services

@@ -12,11 +12,11 @@ from typing import TypeVar
 
 from google.protobuf.message import Message
 
-from moorings_core.kernel import block_devices, mounts
+from moorings_core.kernel import block_devices, device_mapper, mounts
 from moorings_core.ports.disks import Disks
 from moorings_core.ports.errors import ApiError
 from moorings_core.protos import csi_pb2 as csi
-from moorings_csi import capabilities, target_path
+from moorings_csi import capabilities, luks, target_path
 from moorings_csi.errors import FailedPrecondition, NoSuchVolume, Unavailable
 from moorings_csi.failpoints import failpoint
 from moorings_csi.image_pool import usage_of
@@ -25,6 +25,7 @@ from moorings_csi.mkfs import available_types
 
 from . import devices, disk_filesystem, volume_request
 from .controller import ATTACHED
+from .luks_volumes import LUKS
 from .node_machine import NodeMachine
 from .operations import Operations, in_thread
 from .volume_request import ZONE
@@ -66,7 +67,9 @@ class Node:
     async def NodeUnstageVolume(self, request: csi.NodeUnstageVolumeRequest) -> csi.NodeUnstageVolumeResponse:
         """Unmount the disk; whatever is not there any more is done already."""
         require(request, "volume_id", "staging_target_path")
-        await self._run(request.volume_id, "staging", request, partial(_unstage, Path(request.staging_target_path)))
+        await self._run(
+            request.volume_id, "staging", request, partial(_unstage, Path(request.staging_target_path), self._mapping(request.volume_id))
+        )
         return csi.NodeUnstageVolumeResponse()
 
     async def NodePublishVolume(self, request: csi.NodePublishVolumeRequest) -> csi.NodePublishVolumeResponse:
@@ -88,7 +91,7 @@ class Node:
     async def NodeExpandVolume(self, request: csi.NodeExpandVolumeRequest) -> csi.NodeExpandVolumeResponse:
         """Let the file system fill what the cloud has made of the disk."""
         require(request, "volume_id", "volume_path")
-        size = await self._run(request.volume_id, "size", request, partial(_expand, request))
+        size = await self._run(request.volume_id, "size", request, partial(_expand, request, self._mapping(request.volume_id)))
         return csi.NodeExpandVolumeResponse(capacity_bytes=size)
 
     async def NodeGetVolumeStats(self, request: csi.NodeGetVolumeStatsRequest) -> csi.NodeGetVolumeStatsResponse:
@@ -105,18 +108,23 @@ class Node:
             raise FailedPrecondition(reason)
 
     def _stage(self, request: csi.NodeStageVolumeRequest) -> None:
-        device = self._device(request)
+        disk = self._device(request)
         failpoint("stage.attached")
-        if request.volume_capability.HasField("mount"):
-            wanted = request.volume_capability.mount
-            disk_filesystem.mount(device, Path(request.staging_target_path), wanted.fs_type, list(wanted.mount_flags), request.volume_id)
-            failpoint("stage.mounted")
+        volume = request.volume_id
+        with luks.unlocked(disk, self._mapping(volume), request.secrets, request.volume_context.get(LUKS, ""), discard=True) as device:
+            if request.volume_capability.HasField("mount"):
+                wanted = request.volume_capability.mount
+                disk_filesystem.mount(device, Path(request.staging_target_path), wanted.fs_type, list(wanted.mount_flags), volume)
+                failpoint("stage.mounted")
+
+    def _mapping(self, volume: str) -> str:
+        return f"{self._machine.node}/{volume}"
 
     def _publish(self, request: csi.NodePublishVolumeRequest) -> None:
         target, staging = Path(request.target_path), Path(request.staging_target_path)
         mode = request.volume_capability.access_mode.mode
         if request.volume_capability.HasField("block"):
-            source = self._device(request)
+            source = luks.require_open(self._mapping(request.volume_id)) if LUKS in request.volume_context else self._device(request)
         elif not mounts.is_mount_point(staging):
             raise FailedPrecondition(f"{request.volume_id} is not staged at {staging}")
         else:
@@ -135,16 +143,21 @@ class Node:
         return await self._operations.run(f"{topic} of {volume} here", wanted, work, f"{volume} here")
 
 
-def _unstage(staging: Path) -> None:
+def _unstage(staging: Path, mapping: str) -> None:
     mounts.unmount_all(staging)
     failpoint("unstage.unmounted")
+    luks.close(mapping)
     target_path.remove_empty(staging)
 
 
-def _expand(request: csi.NodeExpandVolumeRequest) -> int:
+def _expand(request: csi.NodeExpandVolumeRequest, mapping: str) -> int:
     path, volume = Path(request.volume_path), request.volume_id
     device = _mounted_device(path, volume)
-    size = devices.wait_for_size(device, request.capacity_range.required_bytes, volume)
+    is_encrypted = luks.find(mapping) is not None
+    disk = block_devices.of_number(min(device_mapper.lower_devices(device))) if is_encrypted else device
+    size = devices.wait_for_size(disk, request.capacity_range.required_bytes, volume)
+    if is_encrypted:
+        luks.grow(mapping)
     failpoint("grow.device")
     if path.is_dir():
         try:

@@ -8,11 +8,17 @@ from typing import Any
 
 from moorings_core.config import parameter_types
 from moorings_core.ports.parameters import Declaration, Parameter
+from moorings_csi import encryption
 from moorings_csi.parameters import CLASS, FS_TYPES
 
 
-def disks_declaration(meaning: str, of_class: Sequence[Parameter] = (), of_driver: Sequence[Parameter] = ()) -> Declaration:
-    """Return the declaration of a storage backend whose volumes are disks of a cloud. of_class: what the cloud makes disks by."""
+def disks_declaration(
+    meaning: str, of_class: Sequence[Parameter] = (), of_driver: Sequence[Parameter] = (), *, luks_switch: str = ""
+) -> Declaration:
+    """Return the declaration of a storage backend whose volumes are disks of a cloud. of_class: what the cloud makes disks by.
+
+    luks_switch: the parameter that turns LUKS on; "" if `of_class` has it, or there is none.
+    """
     types, limit = FS_TYPES, parameter_types.whole(0, 1 << 31)
     own = (
         Parameter("fsType", " or ".join(types), "file system of volumes", types[0], parameter_types.one_of(*types, "")),
@@ -21,6 +27,7 @@ def disks_declaration(meaning: str, of_class: Sequence[Parameter] = (), of_drive
     return Declaration(
         (
             *(replace(each, in_class=True) for each in own),
+            *(encryption.declared_parameters(luks_switch) if luks_switch else ()),
             *CLASS,
             Parameter("class", "mapping", "parameters of the StorageClass, in place of those above", "", parameter_types.mapping),
             Parameter(
@@ -78,6 +85,7 @@ GCE = disks_declaration(
         ),
         ENDPOINT,
     ),
+    luks_switch=encryption.ENCRYPTED,
 )
 AWS = disks_declaration(
     "a volume is one of EBS",
@@ -99,9 +107,11 @@ AWS = disks_declaration(
         Parameter("region", "text", "region of the machines", "that of `cloud`", parameter_types.text),
         ENDPOINT,
     ),
+    luks_switch="luks",
 )
 LIBVIRT = disks_declaration(
     "a volume is a qcow2 file in a storage pool of the hypervisor",
     (*_texts(pool="storage pool of the volumes, `default` without one"),),
     (Parameter("hypervisors", "list of URIs, or {name: URI}", "libvirt daemons", "those of `cloud`, else the machine's own"),),
+    luks_switch=encryption.ENCRYPTED,
 )

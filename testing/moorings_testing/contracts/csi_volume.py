@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
@@ -17,6 +18,10 @@ class CsiDriver:
 
     def __init__(self, client: CsiClient, name: str, abilities: frozenset[str], node: str) -> None:
         self.call, self.name, self.abilities, self.node = client.call, name, abilities, node
+        self.class_parameters: Mapping[str, str] = {}
+        """Of the StorageClass of its volumes"""
+        self.secrets: Mapping[str, str] = {}
+        """The data of that class' Secret"""
 
     @classmethod
     async def ask(cls, client: CsiClient, name: str) -> CsiDriver:
@@ -41,6 +46,7 @@ class CsiVolume:
         """Make the volume and return its id."""
         more: dict[str, Any] = {"volume_capabilities": [MOUNT], "capacity_range": csi.CapacityRange(required_bytes=self._size)}
         more |= {"volume_content_source": self._source} if self._source is not None else {}
+        more |= {"parameters": self._driver.class_parameters, "secrets": self._driver.secrets}
         answer = await self._driver.call("CreateVolume", name=self._name, **more)
         self.id, self._about = answer.volume.volume_id, dict(answer.volume.volume_context)
         return self.id
@@ -48,6 +54,7 @@ class CsiVolume:
     async def publish(self, *, read_only: bool = False) -> Path:
         """Attach, stage and mount the volume; return where."""
         given: dict[str, Any] = {"volume_id": self.id, "volume_capability": MOUNT, "volume_context": self._about}
+        given["secrets"] = self._driver.secrets
         if "PUBLISH_UNPUBLISH_VOLUME" in self._driver.abilities:
             answer = await self._driver.call("ControllerPublishVolume", node_id=self._driver.node, **given)
             self._attached = dict(answer.publish_context)
@@ -66,11 +73,12 @@ class CsiVolume:
         if "STAGE_UNSTAGE_VOLUME" in self._driver.abilities:
             await self._driver.call("NodeUnstageVolume", volume_id=self.id, staging_target_path=str(self.staging))
         if "PUBLISH_UNPUBLISH_VOLUME" in self._driver.abilities:
-            await self._driver.call("ControllerUnpublishVolume", volume_id=self.id, node_id=self._driver.node)
+            await self._driver.call("ControllerUnpublishVolume", volume_id=self.id, node_id=self._driver.node, secrets=self._driver.secrets)
 
     async def grow(self, size: int) -> bool:
         """Give a volume that is mounted more room; return False where it gets that with its next mount only."""
         fields: dict[str, Any] = {"volume_id": self.id, "capacity_range": csi.CapacityRange(required_bytes=size)}
+        fields["secrets"] = self._driver.secrets
         answer = await self._driver.call("ControllerExpandVolume", volume_capability=MOUNT, **fields)
         if answer.node_expansion_required:
             fields |= {"staging_target_path": str(self.staging)} if "STAGE_UNSTAGE_VOLUME" in self._driver.abilities else {}
@@ -84,4 +92,4 @@ class CsiVolume:
 
     async def delete(self) -> None:
         """Remove the volume with its data."""
-        await self._driver.call("DeleteVolume", volume_id=self.id)
+        await self._driver.call("DeleteVolume", volume_id=self.id, secrets=self._driver.secrets)

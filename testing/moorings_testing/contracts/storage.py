@@ -10,7 +10,7 @@ import asyncio
 import os
 import shutil
 import tempfile
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
 from pathlib import Path
 from typing import Any, ClassVar
@@ -18,7 +18,7 @@ from typing import Any, ClassVar
 import pytest
 import pytest_asyncio
 
-from moorings_core.kernel import loop_devices, mounts
+from moorings_core.kernel import device_mapper, loop_devices, mounts
 from moorings_core.kubelet.csi.client import CsiClient, CsiError
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
@@ -44,6 +44,10 @@ class StorageContract(Contract):
     port: ClassVar[str] = "storage"
     size: ClassVar[int] = 64 * MIB
     """Of the volumes that the tests make: two at a time, which grow by half"""
+    class_parameters: ClassVar[Mapping[str, str]] = {}
+    """Of the volumes' StorageClass"""
+    secrets: ClassVar[Mapping[str, str]] = {}
+    """The data of the Secret that calls about volumes get"""
 
     @pytest.fixture
     def root(self) -> Iterator[Path]:
@@ -67,7 +71,15 @@ class StorageContract(Contract):
         except MooringsError as error:
             pytest.skip(str(error))
         context = NodeContext("n1", ("192.0.2.1",), NOTHING, ClusterConfig(), root, root / "run")
-        return lambda: registered(make_storage(self.backend, context, parameters).run(), root / "plugins_registry")
+
+        @asynccontextmanager
+        async def run() -> AsyncIterator[CsiDriver]:
+            async with registered(make_storage(self.backend, context, parameters).run(), root / "plugins_registry") as driver:
+                driver.class_parameters = self.class_parameters
+                driver.secrets = self.secrets
+                yield driver
+
+        return run
 
     @pytest_asyncio.fixture
     async def driver(self, running: Running) -> AsyncIterator[CsiDriver]:
@@ -219,7 +231,8 @@ async def _offered(task: asyncio.Future[None], registry: Path) -> Any:
 def _detach_files(directory: Path) -> None:
     """Free the loop devices that a test which failed has left on files below a directory."""
     for file in directory.rglob("*"):
-        if file.is_file() and loop_devices.find(identity := loop_devices.identity(file)):
+        if file.is_file() and (loop := loop_devices.find(identity := loop_devices.identity(file))):
+            device_mapper.remove_holders(loop.path)
             loop_devices.detach(identity)
 
 
