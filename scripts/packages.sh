@@ -131,6 +131,8 @@ unpack_programs() {
         [ -n "$file" ] || fail "none of these packages contains $program: $*"
         mv "$file" build/bin/
     done
+    # From OpenSSH 9.8 on, sshd runs these for each connection.
+    find "$scratch/programs" -type f \( -name sshd-session -o -name sshd-auth \) -exec mv {} build/bin/ \;
 }
 
 with_apt() {

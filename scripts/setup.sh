@@ -125,7 +125,7 @@ else
     python_environment
 fi
 # moorings also looks for programs next to its Python, so .venv/bin/moorings works without build/bin in PATH.
-for program in haproxy bird birdc; do
+for program in haproxy bird birdc sshd; do
     [ ! -x "build/bin/$program" ] || ln -sf "../../build/bin/$program" .venv/bin/
 done
 if wanted tests; then

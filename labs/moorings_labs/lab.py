@@ -10,11 +10,13 @@ from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.simulation import CUT_OFF
 
 from . import layout as layouts
+from . import platform_record
 from .disks import mounting
 from .layout import Layout, State
 from .node import etcd_member, node_overrides, node_processes
 from .node.node_files import NodePlan
-from .topology import peering
+from .platform_record import Platform
+from .topology import peering, platform_addresses
 from .topology.derivation import derive
 from .topology.model import Topology
 
@@ -48,6 +50,8 @@ class Lab:
     layout: Layout
     state: State
     config: ClusterConfig
+    platform: Platform | None = None
+    """what it imitates, if it was made with `--like`"""
 
     def plan(self, name: str) -> NodePlan:
         """Return the plan of a node. Raises NoSuchNode."""
@@ -58,7 +62,7 @@ class Lab:
             raise NoSuchNode(f"lab {self.state.name} has no node {name!r}; it has {', '.join(n for n, _ in self.state.nodes)}")
         if self.state.devices:
             found = replace(found, labels={**found.labels, **peering.labels(self.layout, self.config, found)})
-        addresses = dict(self.state.nodes)
+        addresses = self.addresses
         address = addresses[name]
         six = self.layout.address6(address) if has_ipv6(self.config) else ""
         advertise = six if ":" in self.config.services.cidrs[0] else address
@@ -67,7 +71,7 @@ class Lab:
             self.layout,
             found,
             address,
-            addresses[self.server],
+            addresses[self.server] if servers else "",
             six,
             advertise,
             self.config.lab.is_crowded,
@@ -75,12 +79,29 @@ class Lab:
             servers=servers,
             server_port=self.config.server.port,
             runs_etcd=name in servers and etcd_member.is_wanted(self.config),
+            platform=self.platform,
+            hosts=self._hosts(name),
         )
+
+    @property
+    def addresses(self) -> dict[str, str]:
+        """The IPv4 address of each node and host."""
+        machines = self.platform.machines if self.platform else {}
+        return dict(self.state.nodes) | {name: machine.nic.ip for name, machine in machines.items() if machine.nic}
+
+    def _hosts(self, name: str) -> dict[str, str]:
+        """Machines of a cloud come and go, so each knows only its own name."""
+        if self.platform is None:
+            return {}
+        hostnames = {other: machine.hostname for other, machine in self.platform.machines.items()}
+        known = {other: address for other, address in self.addresses.items() if other == name or not self.platform.is_cloud}
+        return {host: address for other, address in known.items() for host in (other, hostnames.get(other, other))}
 
     @property
     def topology(self) -> Topology:
         """Its devices and links, computed at each access."""
-        return derive(self.state, self.config)
+        topology = derive(self.state, self.config)
+        return platform_addresses.applied(topology, self.layout, self.platform) if self.platform else topology
 
     @property
     def plans(self) -> list[NodePlan]:
@@ -90,7 +111,12 @@ class Lab:
 
     @property
     def server(self) -> str:
-        """The name of the first server's node."""
+        """The name of the first server's node. Raises LabError on an empty platform."""
+        if not self.servers:
+            name = self.state.name
+            raise LabError(
+                f"lab {name} has no cluster of its own: use one that you created in it by `moorings exec {name}/client -- COMMAND`"
+            )
         return self.servers[0]
 
     @property
@@ -111,7 +137,8 @@ def find_lab(name: str) -> Lab:
         raise no_such_lab(name)
     layout = Layout(state.name, state.number)
     mounting.mount_all(layout)
-    return Lab(layout, state, node_overrides.apply(layout, load_text(layout.cluster_file.read_text(), str(layout.cluster_file))))
+    config = node_overrides.apply(layout, load_text(layout.cluster_file.read_text(), str(layout.cluster_file)))
+    return Lab(layout, state, config, platform_record.load(layout))
 
 
 def no_such_lab(name: str) -> NoSuchLab:

@@ -35,6 +35,10 @@ def exec_(node_name: str, command: tuple[str, ...], name: str | None) -> None:
         from moorings_labs.lifecycle import routers
 
         become_inside(*routers.command_in(lab.layout, lab.topology.device(node), words))
-    lab.plan(node)
+    plan = lab.plan(node)
+    if plan.platform:
+        from moorings_labs.like import client
+
+        words = client.prepare_command(plan, words)
     node_settings.adopt_proxy(lab)
     become_inside(node_namespaces.enter(lab.layout, node), [*clocks.command_prefix(lab, node), *words])

@@ -17,6 +17,7 @@ from .lab_argument import with_lab_argument
 
 if TYPE_CHECKING:
     from moorings_labs.lab import Lab
+    from moorings_labs.platform_record import Like
 
 
 @click.command()
@@ -33,8 +34,20 @@ if TYPE_CHECKING:
 @click.option("--kubeconfig", type=click.Path(dir_okay=False, path_type=Path), help="add the context to this file; default: yours")
 @click.option("-p", "--port", "ports", multiple=True, metavar="HOST:NODE", help="publish a node's port on this machine's 127.0.0.1")
 @click.option("--merge/--no-merge", default=True, help="add the lab's context to your kubeconfig")
+@click.option("--like", type=click.Choice(["gce", "aws", "metal"]), help="imitate a platform, with a client outside; the lab is closed")
+@click.option("--empty", is_flag=True, help="with --like: no cluster, to rehearse `moorings cluster create`; implied by `machines`")
+@click.option("--hosts", type=click.IntRange(1, 100), help="with --like metal: so many bare hosts; default with --empty: 3")
 def up(
-    file: Path | None, name: str | None, wait: float, retain: bool, kubeconfig: Path | None, ports: tuple[str, ...], merge: bool
+    file: Path | None,
+    name: str | None,
+    wait: float,
+    retain: bool,
+    kubeconfig: Path | None,
+    ports: tuple[str, ...],
+    merge: bool,
+    like: Like | None = None,
+    empty: bool = False,
+    hosts: int | None = None,
 ) -> None:
     """Create a lab, or complete an existing one. After a reboot `moorings up LAB` starts all of its nodes.
 
@@ -51,7 +64,7 @@ def up(
     from moorings_labs.host import doctor
     from moorings_labs.lifecycle import lab_lifecycle, preflight
 
-    from . import lab_argument
+    from . import lab_argument, like_options
 
     try:
         publish = [published_ports.parse(port) for port in ports]
@@ -65,19 +78,25 @@ def up(
         text = layout.find(name).cluster_file.read_text()  # a lab that is there stays as it is
     elif file is None and name in lab_argument.topologies():
         click.echo(f"note: this creates the default lab under the name {name}; the example is `moorings up -f {name}`", err=True)
+    blueprint = like_options.blueprint(name, text, config if file else None, like, empty=empty, hosts=hosts or 0)
+    text = blueprint.text if blueprint else text
     preflight.check(name, text, str(file or "cluster.yaml"))
     if file:
         text = with_absolute_manifests(text, file)
     begun: list[str] = []
     with ended_by_signals():
         try:
-            lab = asyncio.run(lab_lifecycle.up(name, text, wait, unnamed=unnamed, publish=publish, begun=begun.append))
+            create = blueprint.up if blueprint else lab_lifecycle.up
+            lab = asyncio.run(create(name, text, wait, unnamed=unnamed, publish=publish, begun=begun.append))
         except BaseException:
             if begun and not retain and layout.load(name) is not None:
                 _undo(name)
             raise
-    _say_how_to_use(lab, kubeconfig, merge)
-    _say_how_to_reach_ingresses(lab)
+    if lab.servers:
+        _say_how_to_use(lab, kubeconfig, merge)
+        _say_how_to_reach_ingresses(lab)
+    if lab.platform:
+        like_options.say_how_to_use(lab, file)
 
 
 def _start_network_builder() -> None:

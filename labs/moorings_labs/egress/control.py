@@ -56,6 +56,8 @@ def _warnings(config: ClusterConfig, variables: dict[str, str]) -> Iterator[str]
 async def apply(lab: Lab, wanted: Settings, timeout: float, *, optional: bool = False) -> None:
     """Bring a lab whose switch exists to some settings. optional: close it where it can't be opened. Raises LabError, NetworkError."""
     layout = lab.layout
+    if wanted.is_open and lab.platform:
+        raise mode.BadEgress(f"lab.egress: a lab like {lab.platform.like} stays closed, so that nothing in it can reach a real cloud")
     if wanted.is_open:
         node_settings.require_current_nodes(lab)
     settings.save(layout, wanted)

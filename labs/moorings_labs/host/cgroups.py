@@ -4,6 +4,7 @@ LAB                 the limit of PIDs
 LAB/NODE            the caps; no process of its own, since v2 allows none where groups below are counted
 LAB/NODE/system     PID 1, the runtime, the agent
 LAB/NODE/kubepods   the pods, made by the runtime
+LAB/NODE/machine    what a bare machine sees as the root
 """
 
 from __future__ import annotations
@@ -48,6 +49,18 @@ def make(lab: str, node: str, cpu: float = 0, memory: int = 0, *, first: bool = 
         _limit(hierarchy / lab / node, cpu, memory, first=first)
         found.append(hierarchy / lab / node / SYSTEM)
     return found
+
+
+def make_root(lab: str, node: str) -> dict[Path, Path]:
+    """Create the group that a bare machine takes for the root, with `system` in it; return it by hierarchy."""
+    make(lab, node)
+    roots = {hierarchy: hierarchy / lab / node / "machine" for hierarchy in _hierarchies()}
+    for root in roots.values():
+        _clear(root)  # on v2 no process can join a group that has delegated its controllers
+        for group in (root, root / SYSTEM):
+            group.mkdir(exist_ok=True)
+            _inherit(group)
+    return roots
 
 
 def joined(groups: Sequence[str | Path], command: Sequence[str]) -> list[str]:

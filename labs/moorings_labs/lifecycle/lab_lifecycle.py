@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 import os
 import signal
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -19,12 +19,12 @@ from moorings_core.config import load_text, with_lab
 from moorings_core.config.cidr_checks import AGENT_PORT
 from moorings_core.config.validation import validate
 from moorings_core.ports.backend import EXTERNAL_NAMES
-from moorings_core.ports.cluster import ClusterConfig, PublishedPort
+from moorings_core.ports.cluster import ClusterConfig, LabNode, PublishedPort
 from moorings_core.ports.errors import ApiError, MooringsError
 from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.terminal.progress import say, step
-from moorings_labs import journal
+from moorings_labs import journal, platform_record
 from moorings_labs import layout as layouts
 from moorings_labs.access import api_port, kubeconfig_contexts, port_publishing, reachability
 from moorings_labs.disks import mounting, power
@@ -41,6 +41,7 @@ from moorings_labs.networking import network
 from moorings_labs.networking.load_balancer_pool import with_pools
 from moorings_labs.node import bytecode, identity, node_files, node_namespaces, node_overrides, node_processes
 from moorings_labs.node.node_files import NodePlan
+from moorings_labs.platform_record import Platform
 
 from . import api_readiness, certificates, convergence, lab_needs, name_validation, preflight, removal, routers
 from .lab_status import is_ready
@@ -69,17 +70,20 @@ async def up(
     unnamed: bool = False,
     publish: Sequence[PublishedPort] = (),
     begun: Callable[[str], None] | None = None,
+    platform: Platform | None = None,
+    connected: Callable[[Lab], Awaitable[None]] | None = None,
 ) -> Lab:
     """Create or complete a lab; return when every node is Ready. Raises LabError, BadName, BadPort, PortTaken, ConfigError, UnknownBackend.
 
     unnamed: verbs without a name are to mean this lab. publish: ports of the machine, in addition to those of the cluster file.
     begun: is called with the name of a lab that was not there, before anything of it is made.
+    platform: what a new lab imitates. connected: is awaited when the network exists, before machines start.
     """
     text = with_lab(text)
     config = load_text(text)
     state = layouts.load(name)
     variables = egress_settings.machine_variables(egress_settings.load(layouts.find(name)).variables if state else {})
-    way_out = egress.plan(config, variables, open_by_default=state is None or state.open_by_default)
+    way_out = egress.plan(config, variables, open_by_default=state.open_by_default if state else platform is None)
     lab_needs.require(config)
     if state is None:
         name_validation.check_lab(name)
@@ -90,7 +94,7 @@ async def up(
     with locked(name):
         if begun is not None and layouts.load(name) is None:
             begun(name)
-        lab = _prepare(name, text, config, unnamed=unnamed)
+        lab = _prepare(name, text, config, platform, unnamed=unnamed)
         changed = replace(lab, config=node_overrides.apply(lab.layout, config))
         port_publishing.probe(lab.layout, port_publishing.ports_of_lab(lab.layout, changed.config.lab.nodes, publish))
         port_publishing.save(lab.layout, publish)
@@ -99,13 +103,20 @@ async def up(
         with step("network"):
             await asyncio.to_thread(Shaper(lab.layout.run).repair)
             await connect(lab, dict(lab.state.nodes), timeout)
-            reachability.require_route(lab)
+            if lab.servers:
+                reachability.require_route(lab)
             await egress.apply(lab, way_out, timeout, optional=not config.lab.egress)
+        if connected is not None:
+            await connected(lab)
         with step("certificates and images"):
-            await asyncio.to_thread(certificates.make, lab.layout, lab.state, config)
+            if lab.servers:
+                await asyncio.to_thread(certificates.make, lab.layout, lab.state, config)
             prepared = await asyncio.to_thread(golden_image.directory)
         with step("machines"):
             await _start_machines(lab.plans, prepared)
+        if not lab.servers:
+            replace(lab.state, incomplete=False).save(lab.layout)
+            return lab
         with step("API"):
             api_port.reserve(lab)
             await _publish_api(changed)
@@ -179,6 +190,7 @@ async def down(name: str, *, dry_run: bool = False) -> None:
                 say(f"would remove the context {kubeconfig_contexts.name_of(name)} from {place.path}")
             return
         await node_processes.kill_alone(layout, FAULT_KEEPER)
+        await node_processes.kill(layout, platform_record.DAEMON)
         for path, problem in kubeconfig_contexts.remove(layout).items():
             say(f"the context {kubeconfig_contexts.name_of(name)} stays in {path}: {problem}")
         bytecode.compile_missing(layout, dict(state.nodes))
@@ -238,7 +250,7 @@ async def shut_down(lab: Lab, node: str, timeout: float) -> None:
 async def start(lab: Lab, node: str, timeout: float) -> None:
     """Start a node that is powered off, and wait until it is Ready. Raises LabError, NodeError, LabTimeout."""
     plan = lab.plan(node)
-    if not plan.is_server:
+    if not (plan.is_server or plan.is_bare):
         need_server(lab)
     with locked(lab.state.name):
         await _power_on(lab, node, timeout)
@@ -265,6 +277,8 @@ async def _power_on(lab: Lab, node: str, timeout: float) -> None:
 async def wait_until_started(lab: Lab, node: str, timeout: float) -> None:
     """Wait until the API answers and a node is Ready. Raises LabError, LabTimeout."""
     plan = lab.plan(node)
+    if plan.is_bare:
+        return
     if plan.runs_etcd and not has_quorum(lab):
         say(f"{node} is on; the API answers once most servers are")
         return
@@ -316,18 +330,24 @@ def _lacks_cni(node: Object) -> bool:
     return any("runtime network not ready" in condition.get("message", "") for condition in node["status"].get("conditions") or ())
 
 
-def _prepare(name: str, text: str, config: ClusterConfig, *, unnamed: bool) -> Lab:
+def _prepare(name: str, text: str, config: ClusterConfig, platform: Platform | None, *, unnamed: bool) -> Lab:
     """Write the state of a new lab to disk before anything is created; an existing lab keeps its state."""
     if layouts.load(name) is None:
         if other := leak_check.labs_under_other_roots().get(Layout(name, 0).id):
             raise layouts.NameTaken(f"lab {name!r} would share its id with a running lab in {other}: choose another name")
         removal.require_unused(Layout(name, 0).root)
         with numbering():
-            state = preflight.choose(name, config, network.used())
-            state = replace(state, unnamed=unnamed, incomplete=True, open_by_default=not is_forced_closed())
+            overrides = _overrides(config, platform)
+            state = preflight.choose(name, replace(config, lab=replace(config.lab, nodes=overrides.of(config.lab.nodes))), network.used())
+            state = replace(state, unnamed=unnamed, incomplete=True, open_by_default=not (platform or is_forced_closed()))
             layout = Layout(state.name, state.number)
             layout.root.mkdir(parents=True, exist_ok=True, mode=0o700)
             atomic_files.write(layout.cluster_file, with_pools(text, layout).encode())
+            for interrupted in (platform_record.FILE, "members.json"):
+                (layout.root / interrupted).unlink(missing_ok=True)
+            if platform:
+                node_overrides.save(layout, overrides)
+                platform_record.save(layout, platform)
             state.save(layout)
         return find_lab(name)
     lab = find_lab(name)
@@ -337,6 +357,14 @@ def _prepare(name: str, text: str, config: ClusterConfig, *, unnamed: bool) -> L
 
     require_possible(planned_changes(lab.layout, with_pools(text, lab.layout)), name)
     return lab
+
+
+def _overrides(config: ClusterConfig, platform: Platform | None) -> node_overrides.NodeOverrides:
+    """A platform's bare machines are hosts of the lab, and an empty platform has none of the file's nodes."""
+    if platform is None:
+        return node_overrides.NodeOverrides()
+    removed = tuple(node.name for node in config.lab.nodes if platform.is_empty)
+    return node_overrides.NodeOverrides(tuple(LabNode(name, roles=()) for name in platform.machines), removed)
 
 
 async def _start_machines(plans: Sequence[NodePlan], prepared: Path) -> None:
@@ -356,7 +384,7 @@ def start_machine(plan: NodePlan, prepared: Path) -> None:
 
 
 def _make_disk(plan: NodePlan, prepared: Path) -> None:
-    if plan.is_node:
+    if plan.is_node or (plan.is_bare and plan.node.name != platform_record.CLIENT):
         plan.root.mkdir(parents=True, exist_ok=True)
         golden_image.copy(prepared, plan.root / "containerd")
     if plan.node.disk and not node_processes.pid_of(plan.layout, plan.node.name):

@@ -6,7 +6,7 @@ import fcntl
 import os
 import time
 from collections.abc import Iterator
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 
 from moorings_labs import layout as layouts
 from moorings_labs.file_lock import exclusive
@@ -14,6 +14,15 @@ from moorings_labs.lab import LabError, LabTimeout, no_such_lab
 
 FAULTS_WAIT_SECONDS = 100.0
 POLL_SECONDS = 0.01
+BACKGROUND = "its cloud"
+PATIENCE = {BACKGROUND: FAULTS_WAIT_SECONDS, "": 0.5}
+"""Seconds to wait, by holder. One without a mark has just come or gone"""
+
+
+class _Held(LabError):
+    def __init__(self, name: str, holder: str) -> None:
+        super().__init__(f"lab {name} is being changed by another process{holder and f' ({holder})'}: try again when it is done")
+        self.holder = holder
 
 
 def is_changing(name: str) -> bool:
@@ -29,8 +38,23 @@ def is_changing(name: str) -> bool:
 
 
 @contextmanager
-def locked(name: str) -> Iterator[None]:
-    """Lock a lab against concurrent changes. Raises LabError."""
+def locked(name: str, *, in_background: bool = False) -> Iterator[None]:
+    """Lock a lab against concurrent changes. in_background: no user sees this holder, so others wait for it. Raises LabError."""
+    start = time.monotonic()
+    with ExitStack() as stack:
+        while True:
+            try:
+                stack.enter_context(_locked(name, BACKGROUND if in_background else str(os.getpid())))
+                break
+            except _Held as error:
+                if time.monotonic() > start + PATIENCE.get(error.holder, -1):
+                    raise
+                time.sleep(POLL_SECONDS)
+        yield
+
+
+@contextmanager
+def _locked(name: str, own_mark: str) -> Iterator[None]:
     layouts.root().mkdir(parents=True, exist_ok=True)
     path = layouts.root() / f".{name}.lock"
     with path.open("a+") as file:
@@ -41,10 +65,9 @@ def locked(name: str) -> Iterator[None]:
             same = False
         if not same:
             file.seek(0)
-            holder = file.read().strip()
-            raise LabError(f"lab {name} is being changed by another process{holder and f' ({holder})'}: try again when it is done")
+            raise _Held(name, file.read().strip())
         file.truncate(0)
-        file.write(str(os.getpid()))
+        file.write(own_mark)
         file.flush()
         try:
             yield

@@ -58,7 +58,7 @@ def check(layout: Layout) -> None:
 
 def require_unused(root: Path) -> None:
     """Refuse to make a lab in a directory with other files, which `down` would delete. Raises NameTaken."""
-    interrupted = ("cluster.yaml", ".cluster.yaml.*", ".state.json.*")
+    interrupted = ("cluster.yaml", ".cluster.yaml.*", ".state.json.*", "*platform.json*", "*members.json*")
     if any(not any(map(path.match, interrupted)) for path in root.glob("*")):
         raise NameTaken(f"{root} exists and is not a lab: choose another name, or move it away")
 

@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterator, Mapping
 from moorings_core.kernel.wiring.plan import Interface, Namespace, NextHop, Route
 from moorings_labs.layout import Layout
 from moorings_labs.topology.model import BRIDGE, Device, Link, Topology
-from moorings_labs.topology.routing import DEFAULT_6, Routing
+from moorings_labs.topology.routing import DEFAULT, DEFAULT_6, Routing
 
 ADDRESSES_PROTOCOL_PORTS = 0x37
 CUSTOM_HASH = 3
@@ -28,7 +28,7 @@ def plan(layout: Layout, topology: Topology, devices: Collection[str], bridge_mt
         mac = layout.mac(end.ips[0]) if end.addresses else ""
         if device.kind == "machine" and end.bridge:
             mac = "fe:ff" + layout.mac(end.name)[5:]  # a bridge takes the lowest address of its ports
-        mtu = bridge_mtus.get(end.bridge, 0) if device.kind == "machine" else 0
+        mtu = bridge_mtus.get(end.bridge, 0) if device.kind == "machine" else end.mtu
         return Interface(
             end.name, "veth", link.name, end.addresses, end.bridge, mac, (topology.device(peer.device).namespace, peer.name), mtu
         )
@@ -45,6 +45,10 @@ def plan(layout: Layout, topology: Topology, devices: Collection[str], bridge_mt
 
 
 def _routes(layout: Layout, topology: Topology, routing: Routing, device: Device) -> Iterator[Route]:
+    if device.gateway:
+        yield Route(f"{device.gateway}/32", (NextHop("eth0"),))
+        yield Route(DEFAULT, (NextHop("eth0", device.gateway),))
+        return
     for path in () if device.asn else routing.paths(device):
         # IPv6 does not leave a lab. But without a route to a Service, a process is refused before the service proxy sees its packets.
         is_on_link = path.destination == DEFAULT_6 and path.hops[0].neighbour.kind == "switch"

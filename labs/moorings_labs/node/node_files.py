@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import sys
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -15,8 +16,9 @@ from moorings_labs.host import oci_runtime, snapshotter
 from moorings_labs.image import golden_image
 from moorings_labs.layout import Layout
 from moorings_labs.networking import egress_layout
+from moorings_labs.platform_record import Platform
 
-from . import etcd_member, identity, root_plan
+from . import bare_machine, etcd_member, identity, platform_environment, root_plan
 
 PRIVATE = ("/run/containerd", "/var/lib/cni", "/run/cdi")
 """Directories that containerd, its shims and DRA drivers use regardless of their configuration: each node has its own."""
@@ -28,6 +30,12 @@ PYTHON = (sys.executable, "-X", "no_debug_ranges")
 """Columns in tracebacks cost an agent 0.5 MB"""
 FIRST = -10
 """The agent's priority (nice): it renews the node's Lease in time even while many pods start."""
+GCE_SYSCTLS = {
+    f"/proc/sys/net/ipv4/conf/{scope}/{name}": value
+    for scope in ("all", "default")
+    for name, value in (("rp_filter", "1"), ("accept_redirects", "0"), ("send_redirects", "0"))
+}
+"""Source: GoogleCloudPlatform/guest-configs, 60-gce-network-security.conf"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,6 +58,24 @@ class NodePlan:
     """the addresses of all servers, by node"""
     server_port: int = 6443
     runs_etcd: bool = False
+    platform: Platform | None = None
+    hosts: Mapping[str, str] = field(default_factory=dict)
+    """on a platform: the addresses in its /etc/hosts, by name"""
+
+    @property
+    def is_bare(self) -> bool:
+        """Whether it runs a service manager and no moorings."""
+        return self.platform is not None and self.node.name in self.platform.machines
+
+    @property
+    def environment(self) -> dict[str, str] | None:
+        """The variables of its PID 1; None: those of this process."""
+        if self.platform is None:
+            return None
+        inherited = platform_environment.inherited(os.environ)
+        return ({"PATH": inherited.get("PATH", os.defpath)} if self.is_bare else inherited) | platform_environment.variables(
+            self.layout, self.platform
+        )
 
     @property
     def root(self) -> Path:
@@ -122,11 +148,18 @@ def write_files(plan: NodePlan) -> None:
         "sysctls": {"/proc/sys/net/ipv4/ip_forward": "1"},
         "children": _children(plan),
     }
+    if plan.platform and plan.is_bare:
+        config |= bare_machine.configuration(plan.layout, plan.node.name, plan.platform, plan.hosts)
+    if plan.platform and plan.platform.like == "gce":
+        config["sysctls"] = {**GCE_SYSCTLS, "/proc/sys/net/ipv4/ip_forward": str(int(not plan.is_bare))}
     atomic_files.write(plan.root / "init.json", json.dumps(config).encode())
 
 
 def _own_root(plan: NodePlan) -> dict[str, object]:
-    return {"root": root_plan.prepare(plan.layout, plan.node.name, plan.mounts), "tmpfs": [], "binds": [], "covers": []}
+    root = root_plan.prepare(plan.layout, plan.node.name, plan.mounts)
+    if plan.platform:
+        root = root_plan.for_platform(root, plan.layout, plan.platform, plan.hosts)
+    return {"root": root, "tmpfs": [], "binds": [], "covers": []}
 
 
 def _shared_root(plan: NodePlan) -> dict[str, object]:

@@ -28,6 +28,7 @@ RESTART_FIRST, RESTART_MOST = 0.1, 5.0
 STABLE_SECONDS = 10.0
 MS_PRIVATE = 1 << 18
 MS_SHARED = 1 << 20
+CLONE_NEWCGROUP = 1 << 25
 STOP_SECONDS = 10.0
 COVER_SECONDS = 1.0
 FIRST_HELD, BACKLOG = 100, 64
@@ -39,13 +40,17 @@ def prepare(config: dict[str, Any]) -> RootFilesystem | None:
     """Make the node's own view: nothing leaks to the machine, and mounts inside can be shared with pods."""
     ctypes.CDLL(None).sethostname(config["hostname"].encode(), len(config["hostname"]))
     mount("", "/", "", MS_REC | MS_PRIVATE)
+    is_bare = "cgroup_roots" in config
+    if is_bare:
+        enter_cgroups(config["cgroup_roots"])
     root = RootFilesystem(config["root"]) if "root" in config else None
     if root:
         root.enter()
         root.refresh()
+    if root and not is_bare:
         os.environ["MOORINGS_MACHINE_NAMESPACE"] = f"/proc/1/fd/{root.machine_namespace}"
         os.environ["MOORINGS_MACHINE_MOUNTER"] = "moorings_labs.node.machine_paths"
-    else:
+    if not root:
         mount("proc", "/proc", "proc", 0)
     mount("", "/", "", MS_REC | MS_SHARED)
     for path in config["tmpfs"]:
@@ -72,6 +77,20 @@ def prepare(config: dict[str, Any]) -> RootFilesystem | None:
     if "booted" in config:
         open(config["booted"], "w").close()
     return root
+
+
+def enter_cgroups(roots: list[str]) -> None:
+    """Make some groups the roots of a new cgroup namespace, and move below them: on v2 a group with children has no processes."""
+
+    def join(group: str) -> None:
+        for root in roots:
+            with open(f"{root}/{group}/cgroup.procs", "w") as file:
+                file.write("0")
+
+    join(".")
+    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWCGROUP) != 0:
+        raise OSError(ctypes.get_errno(), "no cgroup namespace")
+    join("system")
 
 
 def cover(files: list[list[str]]) -> None:

@@ -17,7 +17,7 @@ from moorings_core.ports.errors import MooringsError
 from moorings_labs.host import cgroups
 from moorings_labs.layout import Layout
 
-from . import identity, root_plan
+from . import bare_machine, identity, root_plan
 from .node_files import PYTHON, NodePlan, last_lines, write_files
 from .node_processes import end_unknown, first_process, pid_of, write_pid
 
@@ -53,7 +53,7 @@ def start(plan: NodePlan) -> int:
     inside = ["unshare", "--mount", "--propagation", "private", sys.executable, "-I", "-S", str(INIT), launch.config]
     command = cgroups.joined(launch.groups, ["nsenter", f"--net={launch.netns}", "unshare", *flags, *inside])
     with open(launch.log, "ab") as log:
-        process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+        process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True, env=plan.environment)
     write_pid(plan.layout, plan.node.name, process.pid)
     _wait_booted(plan)
     return process.pid
@@ -64,7 +64,7 @@ def fork_all(plans: Sequence[NodePlan]) -> None:
     plans = [plan for plan in plans if not pid_of(plan.layout, plan.node.name)]
     if launches := [_prepare(plan) for plan in plans]:
         command = parent_death_signal.tied([*PYTHON, "-m", f"{__package__}.node_zygote", TITLE_ROOM])
-        done = subprocess.run(command, input=json.dumps(launches).encode(), capture_output=True, check=False)
+        done = subprocess.run(command, input=json.dumps(launches).encode(), capture_output=True, check=False, env=plans[0].environment)
         if done.returncode:
             raise NodeError(f"forking the nodes failed with exit code {done.returncode}:\n{done.stderr.decode(errors='replace')}")
     for plan in plans:
@@ -73,9 +73,11 @@ def fork_all(plans: Sequence[NodePlan]) -> None:
 
 def _wait_booted(plan: NodePlan) -> None:
     deadline = time.monotonic() + BOOT_SECONDS
-    while not plan.booted.exists():
+    while not (bare_machine.has_started(plan.layout, plan.node.name) if plan.is_bare else plan.booted.exists()):
         if not pid_of(plan.layout, plan.node.name) or time.monotonic() > deadline:
             last = last_lines(plan.layout, plan.node.name, "init")
+            if plan.is_bare:
+                last += last_lines(plan.layout, plan.node.name, "services")
             raise NodeError(f"node {plan.node.name} did not get its mounts; the last lines of its PID 1:\n{last}")
         time.sleep(POLL_SECONDS)
 
@@ -103,7 +105,8 @@ def enter(layout: Layout, node: str) -> list[str]:
     if identity.is_booting(layout, node):  # the command would still have the machine's root
         raise NodeError(f"node {node} is starting: try again in a moment")
     _show_new_files(first)
-    return ["nsenter", "--target", str(first), "--mount", "--net", "--pid", "--uts", "--ipc", "--"]
+    cgroup = ["--cgroup"] if bare_machine.has_started(layout, node) else []
+    return ["nsenter", "--target", str(first), "--mount", "--net", "--pid", "--uts", "--ipc", *cgroup, "--"]
 
 
 def _show_new_files(pid: int) -> None:

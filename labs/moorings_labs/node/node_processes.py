@@ -7,7 +7,7 @@ import os
 import signal
 import subprocess
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -31,7 +31,9 @@ def end_unknown(layout: Layout, node: str) -> list[int]:
     return left
 
 
-def start_beside_nodes(layout: Layout, name: str, command: Sequence[str], *, first: bool = False) -> None:
+def start_beside_nodes(
+    layout: Layout, name: str, command: Sequence[str], *, first: bool = False, environment: Mapping[str, str] | None = None
+) -> None:
     """Start a process of the lab on the machine, with a directory and a cgroup as if it were a node. name: begins with a dot.
 
     first: it gets as much CPU time as a server.
@@ -40,7 +42,7 @@ def start_beside_nodes(layout: Layout, name: str, command: Sequence[str], *, fir
     logs.mkdir(parents=True, exist_ok=True)
     joined = cgroups.joined(cgroups.make(layout.cgroup, name, first=first), command)
     with (logs / f"{name.lstrip('.')}.log").open("ab") as log:
-        process = subprocess.Popen(joined, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+        process = subprocess.Popen(joined, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True, env=environment)
     write_pid(layout, name, process.pid)
 
 

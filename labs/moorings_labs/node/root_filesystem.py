@@ -9,6 +9,7 @@ from __future__ import annotations
 import ctypes
 import os
 import select
+import stat
 import sys
 
 TYPE_CHECKING = False
@@ -123,6 +124,8 @@ class RootFilesystem:
         try:
             self._overlay(layer, MACHINE, path)
         except OSError:  # a single file, or a file system such as vfat
+            if self._absent_in(layer):
+                raise
             _bind({"source": path, "target": path, "read_only": True, "recursive": False})
         self._layers.append(layer)
 
@@ -136,10 +139,17 @@ class RootFilesystem:
             os.makedirs(upper, exist_ok=True)
             os.chown(upper, status.st_uid, status.st_gid)
             os.chmod(upper, status.st_mode)
+            for path in self._absent_in(layer):
+                _white_out(lower, upper, path)
             os.mkdir(work)
         options = f"lowerdir={_escaped(lower)},upperdir={_escaped(upper)},workdir={_escaped(work)},{OPTIONS}"
         mount(self._plan["source"], target, "overlay", 0, options)
         self._overlays[layer["path"]] = os.open(target, os.O_PATH)
+
+    def _absent_in(self, layer: Layer) -> list[str]:
+        """Return the paths to hide, relative to a layer."""
+        prefix = layer["path"].rstrip("/") + "/"
+        return sorted(path.removeprefix(prefix) for path in self._plan.get("absent", ()) if path.startswith(prefix))
 
     def _follow_unmounts(self) -> None:
         """An overlay would keep the device busy that the machine has unmounted."""
@@ -152,6 +162,23 @@ class RootFilesystem:
                 if layer["path"] in self._overlays:
                     os.close(self._overlays.pop(layer["path"]))
                 _libc.umount2(os.fsencode(layer["path"]), MNT_DETACH)
+
+
+def _white_out(lower: str, upper: str, path: str) -> None:
+    """Hide a path of the lower layer, also one that appears later. Source: overlayfs.rst, "whiteouts and opaque directories"."""
+    name, _, rest = path.partition("/")
+    lower = f"{lower}/{name}"
+    upper = f"{upper}/{name}"
+    if not os.path.lexists(upper):
+        if rest and os.path.isdir(lower):
+            status = os.stat(lower)
+            os.mkdir(upper)
+            os.chown(upper, status.st_uid, status.st_gid)
+            os.chmod(upper, status.st_mode)
+        else:
+            os.mknod(upper, stat.S_IFCHR, 0)
+    if rest and os.path.isdir(upper):
+        _white_out(lower, upper, rest)
 
 
 def _escaped(path: str) -> str:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import threading
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import TypedDict
 from urllib.parse import quote
@@ -14,8 +14,9 @@ from moorings_core.kernel.mounts import Mount, mount_table
 from moorings_core.ports.cluster import LabMount
 from moorings_labs.layout import Layout
 from moorings_labs.networking import egress_layout
+from moorings_labs.platform_record import Platform
 
-from . import identity
+from . import identity, platform_environment
 
 SOURCE = "moorings-node"
 """The source of a node's overlays in its mount table"""
@@ -41,6 +42,9 @@ SKIPPED_PLACES = ("/proc", "/sys", "/var/lib/docker", "/var/lib/containers", "/r
 SKIPPED_TYPES = ("autofs", "devpts", "hugetlbfs", "mqueue", "nsfs", "proc", "rpc_pipefs", "sysfs")
 UNCOVERED = "/run/containerd/kernel"
 """A user namespace may mount proc and sysfs only if a mount of each has no file covered. Source: fs/namespace.c, mount_too_revealing"""
+BARE_LAYERS = "/run/lab/layers"
+"""Where a bare machine, which does not see the lab's directory, has its layers"""
+DISKS = "/dev/disk"
 _CLAIMING = threading.Lock()
 """Nodes start in threads, which would share the marker's temporary file"""
 
@@ -64,13 +68,17 @@ class Bind(TypedDict):
 
 
 class RootPlan(TypedDict):
-    """fresh: types and places of new file systems; resolv_conf: is copied to the node's, unless that is the user's file."""
+    """fresh: types and places of new file systems; resolv_conf: is copied to the node's, unless that is the user's file.
+
+    absent: paths of the machine, without symbolic links, that the node does not have.
+    """
 
     directory: str
     source: str
     working_directory: str
     resolv_conf: str
     layers: list[Layer]
+    absent: list[str]
     fresh: list[tuple[str, str]]
     links: dict[str, str]
     files: dict[str, str]
@@ -109,10 +117,10 @@ def prepare(layout: Layout, node: str, mounts: Sequence[LabMount]) -> RootPlan:
         files[RESOLV_CONF] = ""  # the mount would follow a symbolic link
     empty = [*RUNTIME_STATE, *filter(os.path.isdir, FOREIGN_STATE)]
     binds = [
-        *(_bind(mount.host_path, mount.node_path, read_only=mount.read_only, recursive=not mount.read_only) for mount in mounts),
-        *(_bind(path, path.resolve()) for path in (layout.root, layout.run, root, layers_directory(root))),
-        *(_bind(root / name, path) for path, name in OWN.items()),
-        *(_bind(file, path, read_only=True) for path, file in identity.kernel_files(layout, node).items()),
+        *(bind(mount.host_path, mount.node_path, read_only=mount.read_only, recursive=not mount.read_only) for mount in mounts),
+        *(bind(path, path.resolve()) for path in (layout.root, layout.run, root, layers_directory(root))),
+        *(bind(root / name, path) for path, name in OWN.items()),
+        *(bind(file, path, read_only=True) for path, file in identity.kernel_files(layout, node).items()),
         *_kernel_binds(table),
     ]
     return RootPlan(
@@ -121,11 +129,26 @@ def prepare(layout: Layout, node: str, mounts: Sequence[LabMount]) -> RootPlan:
         working_directory=_working_directory(layout),
         resolv_conf="" if has_mounted_resolver else str(egress_layout.resolv_conf(layout)),
         layers=layers(table, [*empty, *OWN, *files, RESOLV_CONF], layout.root.parent.resolve()),
+        absent=[],
         fresh=[*(("tmpfs", path) for path in empty), ("sysfs", "/sys"), ("proc", "/proc"), *_kernel_filesystems(table)],
         links={"/run/containerd/containerd.sock": str(layout.node_run(node) / "containerd.sock")},
         files=files,
-        binds=sorted(binds, key=lambda bind: bind["target"].count("/")),
+        binds=sorted(binds, key=lambda mount: mount["target"].count("/")),
     )
+
+
+def for_platform(plan: RootPlan, layout: Layout, platform: Platform, hosts: Mapping[str, str]) -> RootPlan:
+    """Return the plan without the user's credentials and this machine's disks, and with the way to the cloud's double."""
+    shared = platform_environment.shared_directory(layout)
+    shared.mkdir(parents=True, exist_ok=True)
+    absent = platform_environment.credential_paths(layout)
+    return plan | {
+        "absent": absent,
+        "layers": [layer for layer in plan["layers"] if not _is_within(layer["path"], [*absent, "/etc/hosts"])],
+        "fresh": [*plan["fresh"], ("tmpfs", DISKS)],
+        "files": plan["files"] | {"/etc/hosts": platform_environment.hosts_file(layout, platform, hosts)},
+        "binds": [*plan["binds"], bind(shared, platform_environment.SHARED, read_only=True)],
+    }
 
 
 def layers(table: Sequence[Mount], replaced: Iterable[str], labs: Path) -> list[Layer]:
@@ -161,10 +184,11 @@ def _kernel_binds(table: Sequence[Mount]) -> list[Bind]:
     """Terminals, cgroups and tracing are the machine's. The tmpfs around cgroups v1 is read-only, as under systemd."""
     places = ("/dev/pts", "/sys/fs/cgroup", "/sys/fs/selinux", "/sys/kernel/debug", "/sys/kernel/security", "/sys/kernel/tracing")
     types = {mount.path: mount.fs_type for mount in table if mount.path in places}
-    return [_bind(path, path, read_only=kind == "tmpfs", recursive=True) for path, kind in types.items()]
+    return [bind(path, path, read_only=kind == "tmpfs", recursive=True) for path, kind in types.items()]
 
 
-def _bind(source: str | Path, target: str | Path, *, read_only: bool = False, recursive: bool = False) -> Bind:
+def bind(source: str | Path, target: str | Path, *, read_only: bool = False, recursive: bool = False) -> Bind:
+    """Return the mount of a path of the machine."""
     return Bind(source=os.path.realpath(source), target=str(target), read_only=read_only, recursive=recursive)
 
 

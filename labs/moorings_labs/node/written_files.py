@@ -10,12 +10,14 @@ from urllib.parse import unquote
 
 from moorings_core.kernel import loop_devices
 
-from .root_plan import layers_directory
+from .root_plan import BARE_LAYERS, layers_directory
 
 
 def below(pid: int, node_root: Path, directory: Path) -> Iterator[Path]:
     """Yield the files below a directory, as the node names them."""
     layers = f"/proc/{pid}/root{os.path.realpath(layers_directory(node_root))}"
+    if not os.path.isdir(layers):
+        layers = f"/proc/{pid}/root{BARE_LAYERS}"
     _, names, _ = next(os.walk(layers), ("", list[str](), ()))
     for name in names:
         upper = Path(layers, name, "upper")

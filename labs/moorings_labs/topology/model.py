@@ -35,6 +35,8 @@ class Device:
     """whether a router hides its site"""
     addresses: tuple[str, ...] = ()
     """of a switch's bridge"""
+    gateway: str = ""
+    """of a machine that sends everything to its platform's router"""
 
     @property
     def netns(self) -> str | None:
@@ -50,6 +52,7 @@ class Interface:
     name: str
     addresses: tuple[str, ...] = ()
     bridge: str = ""
+    mtu: int = 0
 
     @property
     def ips(self) -> tuple[str, ...]:

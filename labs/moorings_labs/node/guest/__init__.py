@@ -1,0 +1,1 @@
+"""Scripts that run inside a bare machine in place of systemd. They import only the standard library and each other."""
