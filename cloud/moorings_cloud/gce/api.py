@@ -110,6 +110,10 @@ class Api:
         """Change a resource by the JSON that is given: the messages of Google's client can't say that a list is to be empty."""
         return self.finish(self._http("PATCH", path, fields | {"requestId": request.next()}, body), path.split("/")[1])
 
+    def begin_update(self, path: str, body: Json, request_id: str) -> Json:
+        """Begin to change these fields of a disk. `paths` is a repeated parameter, of which Google's client can send only one."""
+        return self._http("PATCH", path, {"paths": list(body), "requestId": request_id}, body | {"name": last(path)})
+
     def finish(self, operation: Json, project: str, *, deletes: bool = False) -> Json:
         """Wait for the end of an operation. Raises CloudError where it has failed."""
         end = time.monotonic() + PATIENCE
@@ -133,7 +137,7 @@ class Api:
             service, lambda client: _json(getattr(client, method)(request=request, retry=None, timeout=timeout)), deletes=deletes
         )
 
-    def _http(self, verb: str, path: str, parameters: Mapping[str, str], body: Json | None = None) -> Json:
+    def _http(self, verb: str, path: str, parameters: Mapping[str, str | list[str]], body: Json | None = None) -> Json:
         url = f"{self._settings.endpoint.rstrip('/') or PUBLIC}/compute/v1/{path}"
         return self._repeated(
             PLAIN_HTTP, lambda session: _checked(session.request(verb, url, params=parameters, json=body, timeout=TIMEOUT))

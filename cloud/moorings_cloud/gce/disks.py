@@ -124,7 +124,7 @@ class GceDisks:
                 body: dict[str, Any] = {f"{path.service}_resize_request_resource": fields}
                 self._operations.run(path, "resize", **body)
             else:
-                self._operations.run(path, "update", disk_resource={"name": path.name, **fields}, paths=",".join(fields))
+                self._operations.run(path, "update", None, **{name: str(value) for name, value in fields.items()})
             return until(lambda: self._changed(path, plan), self._patience, f"{path} is changed")
 
     def _changed(self, path: Path, plan: Callable[[Json], dict[str, int]]) -> Json | None:
