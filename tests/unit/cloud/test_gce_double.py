@@ -7,7 +7,7 @@ import uuid
 
 import pytest
 
-from moorings_labs.clouds.gce import FOREVER, GceDouble, GceError
+from moorings_labs.clouds.gce import FOREVER, OWNER, GceDouble, GceError
 
 from .gce_asking import ask, done, refusal
 
@@ -18,7 +18,7 @@ REGION = "regions/europe-west4"
 
 @pytest.fixture
 def double():
-    with GceDouble(check_answers=True) as running:
+    with GceDouble(caller=OWNER, check_answers=True) as running:
         yield running
 
 

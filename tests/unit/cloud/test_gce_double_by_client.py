@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from moorings_labs.clouds.gce import GceDouble
+from moorings_labs.clouds.gce import OWNER, GceDouble
 
 pytestmark = pytest.mark.slow
 
@@ -37,7 +37,7 @@ class Client:
 
 @pytest.fixture
 def double():
-    with GceDouble(check_answers=True, operation_seconds=0.01) as running:
+    with GceDouble(caller=OWNER, check_answers=True, operation_seconds=0.01) as running:
         yield running
 
 

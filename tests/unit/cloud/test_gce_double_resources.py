@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from moorings_labs.clouds.gce import FOREVER, GceDouble
+from moorings_labs.clouds.gce import FOREVER, OWNER, GceDouble
 
 from .gce_asking import ask, done, refusal
 
@@ -16,7 +16,7 @@ PORTS = {"IPProtocol": "TCP", "portRange": "80"}
 
 @pytest.fixture
 def double():
-    with GceDouble(check_answers=True) as running:
+    with GceDouble(caller=OWNER, check_answers=True) as running:
         running.add_instance("node-1")
         yield running
 

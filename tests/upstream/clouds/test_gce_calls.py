@@ -6,7 +6,7 @@ import pytest
 
 from moorings_cloud.gce import create_provider
 from moorings_core.client.resources import SERVICES
-from moorings_labs.clouds.gce import GceDouble
+from moorings_labs.clouds.gce import OWNER, GceDouble
 from moorings_testing import in_memory_api, node, until
 from tests.differential.peers import Request
 from tests.unit.cloud.controlled import balanced, controlled, given, gone
@@ -43,7 +43,7 @@ def upstreams(cloud, api, program, kind):
 
 async def ours(kind):
     """Return how many calls our controllers make for the same."""
-    with GceDouble() as cloud:
+    with GceDouble(caller=OWNER) as cloud:
         for name, zone in NODES.items():
             cloud.add_instance(name, zone)
         provider = create_provider({"project": cloud.project, "region": "europe-west4", "endpoint": cloud.url}, cluster="calls")

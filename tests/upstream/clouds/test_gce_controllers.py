@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from moorings_labs.clouds.gce import GceDouble
+from moorings_labs.clouds.gce import OWNER, GceDouble
 from tests.differential import peers
 from tests.differential.peers import Request
 from tests.token_kubeconfig import KUBECONFIG
@@ -24,7 +24,7 @@ FLAGS = (
 
 @pytest.fixture(scope="module")
 def double():
-    with GceDouble(check_answers=True) as running:
+    with GceDouble(caller=OWNER, check_answers=True) as running:
         for name, zone in NODES.items():
             running.add_instance(name, zone, tags={"items": ["node"]})
         yield running

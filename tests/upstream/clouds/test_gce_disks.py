@@ -6,7 +6,7 @@ import pytest
 
 from moorings_core.kubelet.csi.client import CsiClient, CsiError
 from moorings_core.protos import csi_pb2 as csi
-from moorings_labs.clouds.gce import GceDouble
+from moorings_labs.clouds.gce import OWNER, GceDouble
 
 from .gce_programs import Program, cloud_config
 
@@ -21,7 +21,7 @@ PLACE = csi.TopologyRequirement(requisite=[csi.Topology(segments={"topology.gke.
 
 @pytest.fixture
 def double():
-    with GceDouble(check_answers=True) as running:
+    with GceDouble(caller=OWNER, check_answers=True) as running:
         running.add_instance("node-1", ZONE)
         running.add_instance("node-2", ZONE)
         yield running

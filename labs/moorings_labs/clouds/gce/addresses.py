@@ -37,15 +37,16 @@ def internal_address(cloud, subnetwork, wanted=""):
         if ipaddress.ip_address(wanted) not in block:
             raise invalid("resource.address", wanted, f"IP address is not in the subnetwork's range {block}.")
         return wanted
-    last = cloud.last_internal.get(block, 1)
+    last = cloud.issued.get(str(block), 1)
     places = itertools.chain(range(last + 1, block.num_addresses - 2), range(2, last + 1))
-    cloud.last_internal[block] = found = next(index for index in places if not cloud.taken(str(block[index])))
+    cloud.issued[str(block)] = found = next(index for index in places if not cloud.taken(str(block[index])))
     return str(block[found])
 
 
 def external_address(cloud):
     """Return an external address that was never used before. They are of the range for benchmarks (RFC 2544), which leads nowhere."""
-    return str(next(cloud.external_addresses))
+    cloud.issued["external"] += 1
+    return str(ipaddress.ip_address("198.18.0.0") + cloud.issued["external"])
 
 
 def occupied(address):

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from .errors import GceError, in_use, invalid
+from .catalog import PUBLIC_IMAGES
+from .disk_rules import check_compatible, default_type
+from .errors import GceError, in_use, invalid, not_found
 from .operations import timestamp
 from .registry import ACTIONS, on
 
@@ -24,10 +26,16 @@ def make_disk(cloud, path, instance, parameters):
     from .verbs import prepare
 
     names = {"diskName": "name", "diskSizeGb": "sizeGb", "diskType": "type"}
-    body = {"name": instance["name"]} | {names.get(key, key): value for key, value in parameters.items()}
-    disk, resource = prepare(cloud, f"{'/'.join(path.split('/')[:2])}/disks", body)
-    cloud.make(disk, resource)
-    cloud.ready(disk)
+    zone = "/".join(path.split("/")[:2])
+    body = {"name": instance["name"], "type": f"{zone}/diskTypes/{default_type(instance['machineType'])}"}
+    body |= {names.get(key, key): value for key, value in parameters.items()}
+    if (image := body.get("sourceImage", "")) and not cloud.links.path(image):
+        if image.removeprefix(cloud.links.base) not in PUBLIC_IMAGES:
+            raise not_found(image.removeprefix(cloud.links.base))
+        if int(body.setdefault("sizeGb", "10")) < 10:
+            raise invalid("resource.disks[0].initializeParams.diskSizeGb", body["sizeGb"], "It cannot be smaller than the image (10 GB).")
+    disk, resource = prepare(cloud, f"{zone}/disks", body)
+    cloud.make(disk, resource | {"status": "READY"})
     return cloud.links.url(disk)
 
 
@@ -61,6 +69,9 @@ def attach(cloud, call):
     check(cloud, call.path, disk, force)
 
     def effect():
+        cloud.faults.check_zone(cloud.project, call.path)
+        cloud.check_may_act_as(call.member, instance)
+        check_compatible(instance["machineType"], cloud.require_link(disk["source"])[1])
         check(cloud, call.path, disk, force)
         if force:
             take_away(cloud, disk["source"])

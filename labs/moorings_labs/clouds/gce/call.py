@@ -4,20 +4,22 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
+from .documents import Json
+
 
 @dataclass
 class Call:
     """method: of the discovery document, as "instances.attachDisk". path: what it is about, without the project, as "global/firewalls/web".
 
-    parameters: of path and query; repeated ones are joined by commas. status: of the answer.
+    parameters: of path and query; repeated: all values of each. status: of the answer. member: who has called.
     A hook may set: operation_seconds, how long the operation takes; operation_error, (code, message) that it ends with, without effect;
     lose_answer, True to act and then break the connection.
     """
 
     method: str
     path: str = ""
-    parameters: dict = field(default_factory=dict)
-    body: dict = field(default_factory=dict)
+    parameters: dict[str, str] = field(default_factory=dict)
+    body: Json = field(default_factory=dict)
     status: int = 0
     http_method: str = "POST"
     collection: str = ""
@@ -25,6 +27,8 @@ class Call:
     operation_seconds: float | None = None
     operation_error: tuple[str, str] | None = None
     lose_answer: bool = False
+    repeated: dict[str, list[str]] = field(default_factory=dict)
+    member: str = ""
 
     @property
     def verb(self):
@@ -33,7 +37,7 @@ class Call:
     @property
     def writes(self):
         """Whether it may change anything."""
-        return self.http_method != "GET" and self.verb not in ("wait", "getHealth", "listInstances", "listNetworkEndpoints")
+        return self.http_method != "GET" and self.verb not in ("wait", "getHealth", "listInstances", "listNetworkEndpoints", "getIamPolicy")
 
     @property
     def scope(self):

@@ -8,6 +8,7 @@ from .registry import ACTIONS, VIEW, on
 MACHINES = {
     "e2-micro": (2, 1024, 16), "e2-medium": (2, 4096, 16), "e2-standard-2": (2, 8192, 128), "e2-standard-4": (4, 16384, 128),
     "n2-standard-2": (2, 8192, 128), "n2-standard-4": (4, 16384, 128), "n2-standard-8": (8, 32768, 128), "c3-standard-4": (4, 16384, 128),
+    "c4-standard-4": (4, 15360, 16), "n4-standard-2": (2, 8192, 16),
 }  # fmt: skip
 """{name: (cores, MB of memory, how many disks can be attached)}"""
 DISKS = {
@@ -16,6 +17,11 @@ DISKS = {
     "hyperdisk-extreme": (1000, "64GB-65536GB"),
 }  # fmt: skip
 """{name: (default size in GB, sizes that it can have)}"""
+DEBIAN = "projects/debian-cloud/global/images/family/debian-12"
+PUBLIC_IMAGES = {
+    DEBIAN, "projects/debian-cloud/global/images/family/debian-13", "projects/ubuntu-os-cloud/global/images/family/ubuntu-2404-lts-amd64",
+}  # fmt: skip
+"""Images that everybody may use, each of 10 GB. Source: "Operating system details" in Compute Engine's docs"""
 
 
 def fill(cloud):
@@ -57,6 +63,11 @@ def is_given(path):
 @on(VIEW, "regions")
 def region_view(cloud, path, region):
     return {"quotas": cloud.quotas.show(region["name"])}
+
+
+@on(VIEW, "zones")
+def zone_view(cloud, path, zone):
+    return {"status": "DOWN"} if zone["name"] in cloud.faults.zones_down else {}
 
 
 @on(ACTIONS, "projects.get")

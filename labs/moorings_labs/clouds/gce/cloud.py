@@ -4,12 +4,20 @@ from __future__ import annotations
 
 import base64
 import hashlib
-import ipaddress
-import itertools
 import json
+import secrets
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from typing import Protocol
 
-from .errors import invalid, not_found
-from .links import Links, canonical
+from .call import Call
+from .discovery import Api
+from .documents import Json
+from .errors import GceError, invalid, not_found
+from .faults import Faults
+from .identity import ACT_AS, Caller, Iam, matches
+from .links import LINK, Links, canonical
 from .operations import Operations, number, timestamp
 from .quotas import Quotas
 from .registry import GONE, READY, VIEW
@@ -25,21 +33,78 @@ MARKED = {"instanceGroups": ["namedPorts"]}
 """Fields that a fingerprint covers, where it is not all of them"""
 
 
-class Cloud:
-    """regions: {region: its zones}. hooks: has on_attach, on_detach and guest, as GceDouble."""
+class Hooks(Protocol):
+    """What `GceDouble` lets its user set."""
 
-    def __init__(self, api, base, project, regions, hooks):
+    caller: Caller | None
+    guest: str
+    on_call: Callable[[Call], object] | None
+    on_change: Callable[[], object] | None
+    on_attach: Callable[[str, str, Json], object] | None
+    on_detach: Callable[[str, str, Json], object] | None
+
+
+class Cloud:
+    """regions: {region: its zones}; neighbours: other projects by name; disabled: APIs; issued: how many addresses a range has given."""
+
+    def __init__(self, api: Api, base: str, project: str, regions: Mapping[str, Sequence[str]], hooks: Hooks) -> None:
         self.api, self.project, self.regions = api, project, regions
         self.links = Links(base, project)
         self.store = Store(self.links)
         self.operations = Operations(self.store, self.links)
-        self.quotas = Quotas(self.store, {zone: region for region, zones in regions.items() for zone in zones})
-        self.unhealthy = set()
+        self.faults = Faults()
+        self.quotas = Quotas(self.store, {zone: region for region, zones in regions.items() for zone in zones}, self.faults)
+        self.unhealthy: set[str] = set()
         self.hooks = hooks
-        self.denied = False
-        self.last_internal = {}
-        self.subnetworks_with_ipv6 = itertools.count(1)
-        self.external_addresses = ipaddress.ip_network("198.18.0.0/15").hosts()
+        self.iam = Iam()
+        self.tokens: dict[str, Caller] = {}
+        self.neighbours: dict[str, Cloud] = {}
+        self.disabled: set[str] = set()
+        self.issued = Counter[str]()
+        self.changed = False
+
+    @contextmanager
+    def transaction(self) -> Iterator[None]:
+        """Hold the lock, with all operations that are due ended. Changes are reported to `on_change` before it is released."""
+        with self.operations.changed:
+            self.operations.settle()
+            try:
+                yield
+            finally:
+                if self.changed and self.hooks.on_change:
+                    self.changed = False
+                    self.hooks.on_change()
+
+    def token_for(self, caller: Caller) -> str:
+        """Return the token of a caller, always the same one."""
+        token = next((token for token, holder in self.tokens.items() if holder == caller), "")
+        if not token:
+            token = f"double.{secrets.token_hex(16)}"
+            self.tokens[token] = caller
+            self.changed = True
+        return token
+
+    def authorize(self, member: str, permission: str, resource: str, account: str = "") -> None:
+        """Raise GceError unless a member has a permission. account: the service account that it is about."""
+        denied = matches(permission, self.faults.denied)
+        self.faults.refusals["denied"] += denied
+        if denied or not self.iam.allows(member, permission, account):
+            raise GceError(403, "forbidden", f"Required '{permission}' permission for '{resource}'")
+
+    def check_may_act_as(self, member: str, instance: Json) -> None:
+        """Raise GceError unless a member may use an instance's service account. Google reports this in the operation.
+
+        Source: "The serviceAccountUser role" in Compute Engine's IAM docs; the text is from googleapis/google-cloud-java#10061.
+        """
+        for email in [account["email"] for account in instance.get("serviceAccounts", ())]:
+            if email not in self.iam.accounts or self.faults.is_unknown_yet(email):
+                raise GceError(400, "externalResourceNotFound", f"The resource '{email}' of type 'serviceAccount' was not found.")
+            if matches(ACT_AS, self.faults.denied) or not self.iam.allows(member, ACT_AS, email):
+                message = (
+                    f"The user does not have access to service account '{email}'.  User: '{member.partition(':')[2]}'.  "
+                    "Ask a project owner to grant you the iam.serviceAccountUser role on the service account"
+                )
+                raise GceError(400, "serviceAccountAccessDenied", message)
 
     def users_of(self, address, collection=""):
         """Return the paths of the rules and machines that use an IP address."""
@@ -67,6 +132,9 @@ class Cloud:
         """Return path and resource of a link, which has to lead to one that is ready."""
         path = self.links.path(link)
         if not path:
+            match = LINK.fullmatch(link)
+            if match and match["project"] in self.neighbours:
+                return self.neighbours[match["project"]].require_link(link)
             raise not_found(link)
         resource = self.require(path)
         self.operations.require_free(path)
@@ -100,6 +168,7 @@ class Cloud:
         if "labelFingerprint" in fields:
             marked["labelFingerprint"] = fingerprint(resource.get("labels", {}))
         self.store.put(path, marked)
+        self.changed = True
 
     def ready(self, path):
         """Finish the making of a resource."""
@@ -110,6 +179,7 @@ class Cloud:
         """Delete a resource, with all that goes with it."""
         resource = self.store.get(path)
         self.store.remove(path)
+        self.changed = True
         if resource and (clean := GONE.get(path.split("/")[-2])):
             clean(self, path, resource)
 

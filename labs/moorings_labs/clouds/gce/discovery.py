@@ -9,6 +9,7 @@ from pathlib import Path
 
 import orjson
 
+from .documents import Json
 from .errors import GceError
 
 PARAMETER = "{}"
@@ -22,10 +23,11 @@ class Method:
     id: str
     collection: str
     length: int
-    parameters: dict
+    parameters: Json
     request: str
     response: str
     names: tuple[str, ...]
+    scopes: tuple[str, ...]
 
     @property
     def verb(self):
@@ -50,9 +52,8 @@ class Api:
     def _add(self, method_id, source):
         segments = source["flatPath"].split("/")
         collection, length = shape(method_id, segments[2:])
-        references = [source.get(part, {}).get("$ref", "") for part in ("request", "response")]
         names = tuple(segment[1:-1] for segment in segments if segment.startswith("{"))
-        method = Method(method_id, collection, length, source.get("parameters", {}), *references, names)
+        method = Method(method_id, collection, length, source.get("parameters", {}), *_schema_names(source), names, tuple(source["scopes"]))
         node = self._tree
         for segment in segments:
             node = node.setdefault(PARAMETER if segment.startswith("{") else segment, {})
@@ -102,5 +103,30 @@ def search(node, leaf, segments, values=()):
 @functools.cache
 def load():
     """Read the document, once for a process: it has 5 MB."""
-    origin = importlib.util.find_spec("googleapiclient").origin
-    return Api(orjson.loads((Path(origin).parent / "discovery_cache/documents/compute.v1.json").read_bytes()))
+    return Api(_document("compute"))
+
+
+@functools.cache
+def load_method(api: str, method_id: str) -> tuple[Method, Json, Json]:
+    """Return a method of another API, as ("iam", "projects.roles.get"), with the document's schemas and common parameters."""
+    document = source = _document(api)
+    *resources, verb = method_id.split(".")
+    for name in resources:
+        source = source["resources"][name]
+    source = source["methods"][verb]
+    query = {name: parameter for name, parameter in source.get("parameters", {}).items() if parameter["location"] == "query"}
+    method = Method(method_id, resources[-1], 0, query, *_schema_names(source), (), tuple(source["scopes"]))
+    return method, document["schemas"], document["parameters"]
+
+
+def _schema_names(method: Json) -> tuple[str, str]:
+    return method.get("request", {}).get("$ref", ""), method.get("response", {}).get("$ref", "")
+
+
+@functools.cache
+def _document(api: str) -> Json:
+    package = importlib.util.find_spec("googleapiclient")
+    if package is None or package.origin is None:
+        raise ModuleNotFoundError("the double of Compute Engine needs google-api-python-client", name="googleapiclient")
+    document: Json = orjson.loads((Path(package.origin).parent / f"discovery_cache/documents/{api}.v1.json").read_bytes())
+    return document

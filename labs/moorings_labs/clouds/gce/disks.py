@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import re
 
+from .disk_rules import check_iops, default_iops
 from .errors import in_use, invalid
-from .registry import ACTIONS, PREPARE, READY, VIEW, on
+from .registry import ACTIONS, PREPARE, READY, VIEW, default, on
 
 SOURCES = {"sourceSnapshot": "diskSizeGb", "sourceDisk": "sizeGb", "sourceImage": "diskSizeGb"}
 """What a disk can be made from, and the field with its size"""
@@ -37,6 +38,7 @@ def prepare_disk(cloud, path, disk):
         disk[f"{field}Id"] = source["id"]
     if path.startswith("regions/") and len(disk.get("replicaZones", ())) != 2:
         raise invalid("resource.replicaZones", disk.get("replicaZones", ""), "A regional disk must have two zones.")
+    default(disk, **default_iops(disk, source if field == "sourceDisk" else {}))
     check_disk(cloud, disk)
     disk.update(status="CREATING", physicalBlockSizeBytes=disk.get("physicalBlockSizeBytes", "4096"))
 
@@ -54,10 +56,12 @@ def check_disk(cloud, disk):
     for field in ("provisionedIops", "provisionedThroughput"):
         if int(disk.get(field, 0)) and not kind["name"].startswith(TUNABLE):
             raise invalid(f"resource.{field}", disk[field], f"It can't be specified for {kind['name']}.")
+    check_iops(disk)
 
 
 @on(READY, "disks", "snapshots", "images")
 def ready(cloud, path, resource):
+    cloud.faults.check_zone(cloud.project, path)
     cloud.put(path, resource | {"status": "READY"})
 
 
@@ -73,8 +77,11 @@ def resize(cloud, call):
 
 @on(ACTIONS, "disks.update")
 def update(cloud, call):
-    """Change the fields that `paths` or `updateMask` name, without them those in the body."""
-    mask = [name for name in f"{call.parameters.get('paths', '')},{call.parameters.get('updateMask', '')}".split(",") if name]
+    """Change the fields that `paths` or `updateMask` name, without them those in the body.
+
+    In the discovery document `updateMask` is a list with commas, but `paths` is repeated: each value is one field.
+    """
+    mask = [name for name in (*call.repeated.get("paths", ()), *call.parameters.get("updateMask", "").split(",")) if name]
     chosen = {camel(name.removeprefix("disk.")) for name in mask} or call.body.keys() - {"name", "kind"}
     if wrong := chosen - MUTABLE:
         raise invalid("updateMask", min(wrong), "The field can't be updated.")

@@ -1,13 +1,27 @@
-"""Instances: made, stopped, started, deleted, and what can be set on them."""
+"""Instances: made, stopped, started, deleted, and what can be set on them.
+
+Sources: the schemas Instance, Scheduling and Metadata; "Spot VMs", "Instance lifecycle" and "Set and query guest attributes" in the docs.
+"""
 
 from __future__ import annotations
 
+import copy
+import re
+from collections.abc import Iterable
+
+from . import verbs
+from .addresses import external_address
 from .attachments import attached, detached
-from .cloud import fingerprint
-from .errors import GceError, invalid, stale
+from .call import Call
+from .cloud import Cloud, fingerprint
+from .disk_rules import check_compatible
+from .documents import Json
+from .errors import GceError, invalid, not_ready, stale
 from .interfaces import prepare_interface
 from .operations import timestamp
 from .registry import ACTIONS, CHANGED, GONE, PREPARE, READY, default, on, only
+
+MOST_METADATA_VALUE = 256 << 10
 
 
 @on(PREPARE, "instances")
@@ -22,10 +36,47 @@ def prepare_instance(cloud, path, instance):
     for field in ("tags", "metadata"):
         instance[field] = marked(instance.get(field, {}))
     default(instance, canIpForward=False, deletionProtection=False, cpuPlatform="Intel Cascade Lake", labels={})
+    check_fields(instance)
+    instance["scheduling"] = scheduling(instance.get("scheduling", {}))
+    instance.update(status="PROVISIONING", _cpus=cloud.require_link(instance["machineType"])[1]["guestCpus"])
+    cloud.quotas.check(path, instance)  # before its boot disk exists
     disks, instance["disks"] = instance["disks"], []
     for disk in disks:
         instance["disks"].append(attached(cloud, path, instance, disk))
-    instance["status"] = "PROVISIONING"
+
+
+def check_fields(instance: Json) -> None:
+    for tag in instance["tags"].get("items", ()):
+        if not re.fullmatch(r"[a-z]([-a-z0-9]{0,61}[a-z0-9])?", tag):
+            raise invalid("resource.tags.items", tag, verbs.NAME)
+    for item in instance["metadata"].get("items", ()):
+        if len(item["value"].encode()) > MOST_METADATA_VALUE:
+            raise invalid("resource.metadata.items.value", item["key"], f"It must be at most {MOST_METADATA_VALUE} bytes.")
+    if len(instance.get("serviceAccounts", ())) > 1:
+        raise invalid("resource.serviceAccounts", "", "Only one service account per instance is supported.")
+
+
+def scheduling(given: Json) -> Json:
+    """Return the scheduling of a new instance, complete."""
+    if given.get("provisioningModel") != "SPOT":
+        return {"provisioningModel": "STANDARD", "automaticRestart": True, "onHostMaintenance": "MIGRATE", "preemptible": False} | given
+    if given.get("automaticRestart") or given.get("onHostMaintenance") == "MIGRATE":
+        raise invalid("resource.scheduling", given, "Spot VMs can neither be restarted automatically nor migrated.")
+    return {"automaticRestart": False, "onHostMaintenance": "TERMINATE", "preemptible": True, "instanceTerminationAction": "STOP"} | given
+
+
+@on(ACTIONS, "instances.insert")
+def insert(cloud: Cloud, call: Call) -> Json:
+    path, instance = verbs.prepare(cloud, call.path, call.body)
+    cloud.make(path, instance)
+
+    def effect() -> None:
+        cloud.check_may_act_as(call.member, instance)
+        for disk in instance["disks"]:
+            check_compatible(instance["machineType"], cloud.require_link(disk["source"])[1])
+        cloud.ready(path)
+
+    return cloud.operations.start(call, effect, target=path, undo=lambda: cloud.remove(path), exclusive=True)
 
 
 def marked(value):
@@ -41,7 +92,54 @@ def instance_changed(cloud, path, before, after):
 
 @on(READY, "instances")
 def instance_ready(cloud, path, instance):
-    cloud.put(path, instance | {"status": "RUNNING", "lastStartTimestamp": timestamp()})
+    """A stopped instance has lost its ephemeral external address, and gets another one."""
+    cloud.faults.check_zone(cloud.project, path)
+    ports = copy.deepcopy(instance["networkInterfaces"])
+    for config in [config for port in ports for config in port.get("accessConfigs", ()) if "natIP" not in config]:
+        config["natIP"] = external_address(cloud)
+    cloud.put(path, instance | {"status": "RUNNING", "lastStartTimestamp": timestamp(), "networkInterfaces": ports})
+
+
+def terminate(cloud: Cloud, path: str) -> None:
+    """Stop an instance. Its disks stay attached, and reserved addresses stay its own."""
+    instance = cloud.require(path)
+    ports = copy.deepcopy(instance["networkInterfaces"])
+    for config in [config for port in ports for config in port.get("accessConfigs", ()) if not cloud.keepers_of(config.get("natIP", ""))]:
+        config.pop("natIP", None)
+    cloud.put(path, instance | {"status": "TERMINATED", "lastStopTimestamp": timestamp(), "networkInterfaces": ports})
+
+
+def preempt(cloud: Cloud, path: str) -> None:
+    """Take an instance away."""
+    if cloud.require(path)["scheduling"].get("instanceTerminationAction") == "DELETE":
+        cloud.remove(path)
+    else:
+        terminate(cloud, path)
+
+
+def publish_host_keys(cloud: Cloud, path: str, keys: Iterable[str]) -> None:
+    """Keep the guest attributes hostkeys/TYPE. A guest can write them only if its metadata enables guest attributes."""
+    instance = cloud.require(path)
+    if has_guest_attributes(instance):
+        cloud.put(path, instance | {"_hostKeys": {key.split()[0]: key.split()[1] for key in keys}})
+
+
+def has_guest_attributes(instance: Json) -> bool:
+    return any(
+        (item["key"], item["value"].lower()) == ("enable-guest-attributes", "true") for item in instance["metadata"].get("items", ())
+    )
+
+
+@on(ACTIONS, "instances.getGuestAttributes")
+def guest_attributes(cloud: Cloud, call: Call) -> Json:
+    instance = cloud.require(call.path)
+    query = call.parameters.get("queryPath", "")
+    if not has_guest_attributes(instance):
+        raise GceError(400, "badRequest", "Guest attributes endpoint is disabled.")
+    if query not in ("", "hostkeys/") or not instance.get("_hostKeys"):
+        raise GceError(404, "notFound", f"The resource '{query}' of type 'Guest Attribute' was not found.")
+    items = [{"namespace": "hostkeys", "key": key, "value": value} for key, value in instance["_hostKeys"].items()]
+    return {"kind": "compute#guestAttributes", "queryPath": query, "queryValue": {"items": items}}
 
 
 @on(GONE, "instances")
@@ -80,12 +178,22 @@ def becomes(cloud, call, now, then, **changes):
 
 @on(ACTIONS, "instances.stop")
 def stop(cloud, call):
-    return becomes(cloud, call, "STOPPING", "TERMINATED", lastStopTimestamp=timestamp())
+    cloud.operations.require_free(call.path)
+    cloud.put(call.path, cloud.require(call.path) | {"status": "STOPPING"})
+    return cloud.operations.start(call, lambda: terminate(cloud, call.path))
 
 
 @on(ACTIONS, "instances.start")
 def start(cloud, call):
-    return becomes(cloud, call, "STAGING", "RUNNING", lastStartTimestamp=timestamp())
+    instance = cloud.require(call.path)
+    cloud.operations.require_free(call.path)
+    if instance["status"] == "RUNNING":
+        return cloud.operations.start(call, lambda: None)
+    if instance["status"] != "TERMINATED":
+        raise not_ready(cloud.links.short(call.path))
+    cloud.quotas.check(call.path, instance | {"status": "STAGING"}, instance)
+    cloud.put(call.path, instance | {"status": "STAGING"})
+    return cloud.operations.start(call, lambda: cloud.ready(call.path), undo=lambda: terminate(cloud, call.path))
 
 
 @on(ACTIONS, "instances.reset")

@@ -13,13 +13,13 @@ def prepare_interface(cloud, path, port, others):
     """Return an interface of a new instance, complete. others: those that it has already."""
     subnetwork = subnetwork_of(cloud, path, port)
     wanted = port.get("networkIP", "")
-    if wanted and cloud.taken(wanted):
+    if wanted and cloud.users_of(wanted):
         raise invalid("resource.networkInterfaces.networkIP", wanted, "IP address is already being used by another resource.")
     complete = {"name": f"nic{len(others)}", "kind": "compute#networkInterface", "stackType": "IPV4_ONLY"} | port
     complete.update(network=subnetwork["network"], subnetwork=subnetwork["selfLink"], networkIP=internal_address(cloud, subnetwork, wanted))
     complete.update(interface_addresses(cloud, complete, subnetwork))
     if "accessConfigs" in port:
-        complete["accessConfigs"] = [access(cloud, config) for config in port["accessConfigs"]]
+        complete["accessConfigs"] = [access(cloud, path, config) for config in port["accessConfigs"]]
     complete["aliasIpRanges"] = aliases(cloud, path, complete, port.get("aliasIpRanges", ()))
     return marked(complete)
 
@@ -29,8 +29,14 @@ def marked(port):
     return content | {"fingerprint": fingerprint(content)}
 
 
-def access(cloud, config):
-    """Return the external address of an interface, complete."""
+def access(cloud, path, config):
+    """Return the external address of an interface, complete. One that is named must be reserved in the region and unused (`natIP`)."""
+    if wanted := config.get("natIP"):
+        field = "resource.networkInterfaces[0].accessConfigs[0].natIP"
+        if cloud.region(path) not in map(cloud.region, cloud.keepers_of(wanted)):
+            raise invalid(field, wanted, f"The specified external IP address was not found in region '{cloud.region(path)}'.")
+        if cloud.users_of(wanted):
+            raise invalid(field, wanted, "The specified external IP address is already in use.")
     given = {"kind": "compute#accessConfig", "type": "ONE_TO_ONE_NAT", "name": "external-nat", "networkTier": "PREMIUM"}
     return given | config | {"natIP": config.get("natIP") or external_address(cloud)}
 

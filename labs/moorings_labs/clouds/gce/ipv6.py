@@ -23,7 +23,8 @@ def give_prefix(cloud, subnetwork):
     if access not in PREFIXES:
         raise invalid("resource.ipv6AccessType", access or "", "It must be specified for a subnetwork with IPv6.")
     field, base = PREFIXES[access]
-    subnetwork["ipv6CidrRange"] = subnetwork[field] = f"{base}:{next(cloud.subnetworks_with_ipv6):x}::/64"
+    cloud.issued["ipv6"] += 1
+    subnetwork["ipv6CidrRange"] = subnetwork[field] = f"{base}:{cloud.issued['ipv6']:x}::/64"
 
 
 def free_range(cloud, subnetwork, access, first=0):

@@ -120,12 +120,16 @@ def prepare_route(cloud, path, route):
 
 @on(VIEW, "routes")
 def route_view(cloud, path, route):
-    """A route outlives its instance."""
+    """A route is accepted whatever its instance can do, and outlives it. Source: the codes of `Route.warnings`."""
     hop = cloud.links.path(route.get("nextHopInstance", ""))
-    if not hop or cloud.store.get(hop):
+    instance = cloud.store.get(hop)
+    if hop and instance is None:
+        code, problem = "NEXT_HOP_INSTANCE_NOT_FOUND", "does not exist"
+    elif instance and not instance["canIpForward"]:
+        code, problem = "NEXT_HOP_CANNOT_IP_FORWARD", "cannot forward packets"
+    else:
         return {}
-    message = f"Next hop instance '{route['nextHopInstance']}' does not exist."
-    return {"warnings": [{"code": "NEXT_HOP_INSTANCE_NOT_FOUND", "message": message}]}
+    return {"warnings": [{"code": code, "message": f"Next hop instance '{route['nextHopInstance']}' {problem}."}]}
 
 
 @on(PREPARE, "firewalls")
@@ -137,8 +141,9 @@ def prepare_firewall(cloud, path, rule):
     if rule["direction"] == "INGRESS" and not any(rule.get(field) for field in ("sourceRanges", "sourceTags", "sourceServiceAccounts")):
         rule["sourceRanges"] = ["0.0.0.0/0"]
     for field in ("sourceRanges", "destinationRanges"):
-        for index, text in enumerate(rule.get(field, ())):
-            range_of(text, f"resource.{field}[{index}]")
+        versions = {range_of(text, f"resource.{field}[{index}]").version for index, text in enumerate(rule.get(field, ()))}
+        if len(versions) > 1:  # "VPC firewall rules": a rule has IPv4 or IPv6 ranges, not both
+            raise invalid(f"resource.{field}", rule[field], "Mixture of IPv4 and IPv6 in the same rule is not allowed.")
     for index, entry in enumerate([*rule.get("allowed", ()), *rule.get("denied", ())]):
         check_protocol(entry, f"resource.allowed[{index}]")
 

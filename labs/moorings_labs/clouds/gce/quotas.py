@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Mapping
 from typing import NamedTuple
 
+from .documents import Json
 from .errors import GceError
+from .faults import Faults
+from .store import Store
 
 SSD = ("pd-ssd", "pd-balanced", "pd-extreme")
 
@@ -14,7 +18,7 @@ class Quota(NamedTuple):
 
     collection: str
     regional: bool = False
-    amount: object = lambda resource: 1
+    amount: Callable[[Json], int] = lambda resource: 1
 
 
 def gigabytes(*types):
@@ -24,6 +28,10 @@ def gigabytes(*types):
 
 def scheme(*schemes):
     return lambda resource: int(resource.get("loadBalancingScheme") in schemes)
+
+
+def external_addresses(instance: Json) -> int:
+    return sum("natIP" in config for port in instance["networkInterfaces"] for config in port.get("accessConfigs", ()))
 
 
 QUOTAS = {
@@ -40,6 +48,8 @@ QUOTAS = {
     "STATIC_ADDRESSES": Quota("addresses", regional=True),
     "EXTERNAL_NETWORK_LB_FORWARDING_RULES": Quota("forwardingRules", regional=True, amount=scheme("EXTERNAL")),
     "INSTANCES": Quota("instances", regional=True),
+    "CPUS": Quota("instances", regional=True, amount=lambda instance: instance["_cpus"] * (instance["status"] != "TERMINATED")),
+    "IN_USE_ADDRESSES": Quota("instances", regional=True, amount=external_addresses),
     "INSTANCE_GROUPS": Quota("instanceGroups", regional=True),
     "NETWORK_ENDPOINT_GROUPS": Quota("networkEndpointGroups", regional=True),
     "DISKS_TOTAL_GB": Quota("disks", regional=True, amount=gigabytes("pd-standard")),
@@ -52,8 +62,9 @@ class Quotas:
 
     DEFAULT = 100_000.0
 
-    def __init__(self, store, regions):
-        self.limits = {}
+    def __init__(self, store: Store, regions: Mapping[str, str], faults: Faults) -> None:
+        self.limits: dict[str, float] = {}
+        self._faults = faults
         self._store, self._regions = store, regions
 
     def region(self, path):
@@ -77,6 +88,7 @@ class Quotas:
             more = quota.amount(resource) - (quota.amount(before) if before else 0)
             if more > 0 and self.used(quota, region) + more > limit:
                 where = f"in region {region}" if quota.regional else "globally"
+                self._faults.refusals["quota"] += 1
                 raise GceError(403, "quotaExceeded", f"Quota '{name}' exceeded.  Limit: {float(limit)} {where}.")
 
     def show(self, region=""):

@@ -2,26 +2,38 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from typing import TYPE_CHECKING, TypeVar
+
+from .call import Call
+from .documents import Json
 from .errors import invalid
 
-PREPARE = {}
+if TYPE_CHECKING:
+    from .cloud import Cloud
+
+F = TypeVar("F")
+Action = Callable[["Cloud", Call], Json]
+Behaviour = Callable[["Cloud", str, Json], None]
+
+PREPARE: dict[str, Behaviour] = {}
 """(cloud, path, resource): checks a resource that is to be made, and fills in what the API does"""
-READY = {}
+READY: dict[str, Behaviour] = {}
 """(cloud, path, resource): what happens when a resource has been made"""
-CHANGED = {}
+CHANGED: dict[str, Callable[[Cloud, str, Json, Json], None]] = {}
 """(cloud, path, before, after): checks a change"""
-VIEW = {}
+VIEW: dict[str, Callable[[Cloud, str, Json], Json]] = {}
 """(cloud, path, resource) -> fields that are computed when it is read"""
-GONE = {}
+GONE: dict[str, Behaviour] = {}
 """(cloud, path, resource): what goes with a deleted resource"""
-ACTIONS = {}
+ACTIONS: dict[str, Action] = {}
 """(cloud, call) -> answer: methods that are no insert, get, list, patch, update or delete"""
 
 
-def on(table, *names):
+def on(table: dict[str, F], *names: str) -> Callable[[F], F]:
     """Register a function in one of the tables."""
 
-    def register(function):
+    def register(function: F) -> F:
         table.update(dict.fromkeys(names, function))
         return function
 

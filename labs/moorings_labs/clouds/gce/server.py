@@ -1,15 +1,19 @@
-"""The HTTP side of the double, on loopback, with a thread a connection."""
+"""The HTTP side of the double, with a thread a connection."""
 
 from __future__ import annotations
 
 import socket
+import socketserver
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from urllib.parse import urlsplit
 
 from .guest import guest_answer
+from .service import Service
 
 
 class Handler(BaseHTTPRequestHandler):
+    server: Server
     protocol_version = "HTTP/1.1"
     server_version = "double"
     disable_nagle_algorithm = True
@@ -24,10 +28,11 @@ class Handler(BaseHTTPRequestHandler):
 
     def _serve(self):
         content = self.rfile.read(int(self.headers.get("Content-Length") or 0))
-        if guest := guest_answer(self.server.service.cloud, self.path):
-            self._send(200, *guest)
+        if guest := guest_answer(self.server.service.cloud, urlsplit(self.path).path, content, self.client_address[0]):
+            self._send(*guest)
             return
-        status, body, call = self.server.service.serve(self.command, self.path, content)
+        token = self.headers.get("Authorization", "").removeprefix("Bearer ")
+        status, body, call = self.server.service.serve(self.command, self.path, content, token)
         if call.lose_answer:
             self.connection.shutdown(socket.SHUT_RDWR)
             self.close_connection = True
@@ -51,12 +56,16 @@ class Server(ThreadingHTTPServer):
     daemon_threads = True
     request_queue_size = 256
 
-    def __init__(self, service):
-        self.connections = set()
-        super().__init__(("127.0.0.1", 0), Handler)
-        self.url = f"http://127.0.0.1:{self.server_address[1]}"
+    def __init__(self, service: Service, listen: tuple[str, int]) -> None:
+        self.connections: set[socket.socket] = set()
+        super().__init__(listen, Handler)
+        self.url = f"http://{listen[0]}:{self.server_address[1]}"
         self.service = service
         self._thread = threading.Thread(target=self.serve_forever, kwargs={"poll_interval": 0.02}, name="gce-double", daemon=True)
+
+    def server_bind(self) -> None:
+        """Bind without HTTPServer's reverse lookup of the address, which waits for a resolver that a closed lab does not have."""
+        socketserver.TCPServer.server_bind(self)
 
     def start(self):
         self._thread.start()

@@ -1,4 +1,4 @@
-"""From a request to its answer: method, judgement, hooks, then what the collection does."""
+"""From a request to its answer: method, judgement, hooks, the caller's permissions, then what the collection does."""
 
 from __future__ import annotations
 
@@ -8,92 +8,144 @@ from urllib.parse import parse_qs, unquote, urlsplit
 import orjson
 
 from . import listing, verbs
+from .authorization import needs
 from .call import Call
+from .cloud import Cloud
+from .discovery import Method, load_method
+from .documents import Json
 from .errors import GceError, not_found, unreadable
 from .fields import parse, select
+from .identity import Caller
 from .judge import Judge
-from .registry import ACTIONS
+from .project_apis import ROUTES
+from .registry import ACTIONS, Action
 
-VERBS = {
+VERBS: dict[str, Action] = {
     "get": verbs.get, "insert": verbs.insert, "patch": verbs.patch, "update": verbs.update, "delete": verbs.delete,
     "setLabels": verbs.set_labels, "list": listing.list_, "aggregatedList": listing.aggregated,
 }  # fmt: skip
 BASE = re.compile(r"/compute/(?:v1|beta|alpha)/(.+)")
 """Upstream's programs use the beta API for some calls: it is judged by v1, too"""
+COMPUTE = "compute.googleapis.com"
 
 
 class Service:
     """calls: all that came. The hook on_call gets each before it acts, outside of all locks, so that it may block."""
 
-    def __init__(self, cloud, check_answers=False):
-        self.cloud, self.calls, self._check_answers = cloud, [], check_answers
-        self.other_projects = {}
+    def __init__(self, cloud: Cloud, check_answers: bool = False) -> None:
+        self.cloud = cloud
+        self.calls: list[Call] = []
+        self._check_answers = check_answers
         self._judge = Judge(cloud.api.schemas, cloud.api.parameters)
 
-    def serve(self, http_method, target, content):
-        """Return (status, body, call)."""
+    def serve(self, http_method: str, target: str, content: bytes, token: str = "") -> tuple[int, bytes, Call]:
+        """Return (status, body, call). token: the bearer token, "" without one."""
         call = Call("unknown", urlsplit(target).path, http_method=http_method)
         self.calls.append(call)
         try:
-            method, answer = self._answer(call, target, content)
-            if self._check_answers and not call.parameters.get("fields"):
-                self._check(method, answer)
+            caller = self._caller(token)
+            call.member = caller.member
+            answer = (self._project_api if target.startswith("/v1/") else self._compute)(call, caller, target, content)
             call.status = 200
         except GceError as error:
             call.status, answer = error.status, error.document()
         return call.status, orjson.dumps(answer), call
 
-    def _check(self, method, answer):
-        """Hold an answer against the schema: what is wrong with it is the double's fault."""
-        try:
-            self._judge.answer(method, answer)
-        except GceError as error:
-            raise GceError(500, "wrongDouble", f"The answer of the double to compute.{method.id} is wrong: {error.message}") from error
+    def _caller(self, token: str) -> Caller:
+        caller = self.cloud.tokens.get(token) or self.cloud.hooks.caller
+        if caller is None:
+            raise GceError(401, "authError", "Request had invalid authentication credentials. Expected OAuth 2 access token.")
+        return caller
 
-    def _answer(self, call, target, content):
-        method, parameters = self._read(call, target, content)
-        self._judge.request(method, parameters, call.body)
-        if self.cloud.hooks.on_call:
-            self.cloud.hooks.on_call(call)
-        cloud = self._project(call)
-        with cloud.operations.changed:
-            cloud.operations.settle()
-            answer = self._act(cloud, call)
-        return method, select(answer, parse(call.parameters.get("fields", "")))
-
-    def _read(self, call, target, content):
-        """Fill in the call and return its method and parameters."""
+    def _compute(self, call: Call, caller: Caller, target: str, content: bytes) -> Json:
         parts = urlsplit(target)
         base = BASE.fullmatch(parts.path)
         segments = [unquote(segment) for segment in base[1].split("/")] if base else ["", parts.path]
         method, named = self.cloud.api.find(call.http_method, segments)
-        parameters = {name: [value] for name, value in named.items()} | parse_qs(parts.query, keep_blank_values=True)
-        call.method, call.collection, call.response = method.id, method.collection, method.response
         call.path = "/".join(segments[2 : 2 + method.length])
-        call.parameters = {name: ",".join(values) for name, values in parameters.items()}
-        call.body = decode(content)
-        return method, parameters
+        _fill(call, method, {name: [value] for name, value in named.items()} | parse_qs(parts.query, keep_blank_values=True), content)
+        self._judge.request(method, call.repeated, call.body)
+        cloud = self._project(call)
+        with cloud.transaction():
+            _admit(cloud, COMPUTE, method, caller)
+            for need in needs(cloud, call):
+                owner = cloud.neighbours.get(need.project, cloud)
+                owner.authorize(caller.member, f"compute.{need.permission}", need.link or cloud.links.short(call.path).rstrip("/"))
+            answer = _act(cloud, call)
+        if self._check_answers and not call.parameters.get("fields"):
+            _check(self._judge, method, answer)
+        selected: Json = select(answer, parse(call.parameters.get("fields", "")))
+        return selected
 
-    def _project(self, call):
-        name = call.parameters.get("project")
-        cloud = self.cloud if name == self.cloud.project else self.other_projects.get(name)
+    def _project_api(self, call: Call, caller: Caller, target: str, content: bytes) -> Json:
+        parts = urlsplit(target)
+        for route in ROUTES:
+            if route.http_method == call.http_method and (match := re.fullmatch(route.pattern, unquote(parts.path).removeprefix("/v1/"))):
+                break
+        else:
+            raise GceError(400, "badRequest", f"The double has no method {call.http_method} {parts.path}")
+        method, schemas, common = load_method(route.api.partition(".")[0], route.id)
+        judge = Judge(schemas, common)
+        _fill(call, method, parse_qs(parts.query, keep_blank_values=True), content)
+        judge.request(method, call.repeated, call.body)
+        call.path = match.groupdict().get("name", "")
+        call.parameters["project"] = match["project"]
+        cloud = self._project(call)
+        with cloud.transaction():
+            _admit(cloud, route.api, method, caller)
+            cloud.authorize(caller.member, route.permission, f"projects/{cloud.project}", call.path)
+            answer = route.act(cloud, call)
+            cloud.changed |= call.writes
+        if self._check_answers:
+            _check(judge, method, answer)
+        return answer
+
+    def _project(self, call: Call) -> Cloud:
+        if self.cloud.hooks.on_call:
+            self.cloud.hooks.on_call(call)
+        name = call.parameters.get("project", "")
+        cloud = self.cloud if name == self.cloud.project else self.cloud.neighbours.get(name)
         if cloud is None:
             raise not_found(f"projects/{name}")
-        if cloud.denied:
-            raise GceError(403, "forbidden", f"Required 'compute.{call.method}' permission for 'projects/{name}'")
         return cloud
 
-    def _act(self, cloud, call):
-        if call.writes and (operation := cloud.operations.repeated(call)):
-            return operation
-        action = ACTIONS.get(f"{call.collection}.{call.verb}") or VERBS.get(call.verb)
-        if not action:
-            raise GceError(501, "notImplemented", f"The double of Compute Engine does not have compute.{call.method}.")
-        return action(cloud, call)
+
+def _fill(call: Call, method: Method, parameters: dict[str, list[str]], content: bytes) -> None:
+    call.method = method.id
+    call.collection = method.collection
+    call.response = method.response
+    call.repeated = parameters
+    call.parameters = {name: values[-1] for name, values in parameters.items()}
+    call.body = _decode(content)
 
 
-def decode(content):
-    """Return the JSON object in a body."""
+def _admit(cloud: Cloud, api: str, method: Method, caller: Caller) -> None:
+    """Do what Google's front end does first. Source: its errors SERVICE_DISABLED and ACCESS_TOKEN_SCOPE_INSUFFICIENT."""
+    if not set(method.scopes) & set(caller.scopes):
+        raise GceError(403, "insufficientPermissions", "Request had insufficient authentication scopes.")
+    if api in cloud.disabled or cloud.faults.is_unknown_yet(api):
+        raise GceError(403, "accessNotConfigured", f"{api} has not been used in project {cloud.project} before or it is disabled.")
+    cloud.faults.check_rate()
+
+
+def _act(cloud: Cloud, call: Call) -> Json:
+    if call.writes and (operation := cloud.operations.repeated(call)):
+        return operation
+    action = ACTIONS.get(f"{call.collection}.{call.verb}") or VERBS.get(call.verb)
+    if not action:
+        raise GceError(501, "notImplemented", f"The double of Compute Engine does not have compute.{call.method}.")
+    return action(cloud, call)
+
+
+def _check(judge: Judge, method: Method, answer: Json) -> None:
+    """Hold an answer against the schema: what is wrong with it is the double's fault."""
+    try:
+        judge.answer(method, answer)
+    except GceError as error:
+        raise GceError(500, "wrongDouble", f"The answer of the double to {method.id} is wrong: {error.message}") from error
+
+
+def _decode(content: bytes) -> Json:
     try:
         body = orjson.loads(content) if content else {}
     except orjson.JSONDecodeError as error:

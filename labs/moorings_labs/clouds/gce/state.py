@@ -6,7 +6,17 @@ import re
 
 from .catalog import is_given
 
-CHANGING = {"id", "creationTimestamp", "fingerprint", "labelFingerprint", "selfLink", "sourceDiskId", "sourceSnapshotId", "sourceImageId"}
+CHANGING = {
+    "id",
+    "creationTimestamp",
+    "fingerprint",
+    "labelFingerprint",
+    "selfLink",
+    "sourceDiskId",
+    "sourceSnapshotId",
+    "sourceImageId",
+    "uniqueId",
+}
 ADDRESS = re.compile(r"\b198\.1[89]\.\d+\.\d+|\b\d{1,3}(?:\.\d{1,3}){3}\b(?!/)")
 """Any address, and in ranges those that the double gives"""
 
@@ -15,7 +25,12 @@ def describe(cloud):
     """Return {path: resource} without machines, operations and what each project has. Addresses count as "ADDRESS"."""
     paths = [f"{scope}/{collection}" for collection in sorted(cloud.api.kinds) for scope in cloud.store.scopes(collection)]
     found = [path for parent in paths for path in cloud.store.collection(parent) if not is_given(path)]
-    return {path: plain(cloud.view(path), cloud.links.base) for path in found}
+    iam = cloud.iam
+    resources = {path: cloud.view(path) for path in found}
+    resources |= {f"serviceAccounts/{email}": account for email, account in iam.accounts.items()}
+    resources |= {name: role for name, role in iam.roles.items() if not role.get("deleted")}
+    resources |= {f"policies/{name or 'project'}": policy for name, policy in iam.policies.items() if policy}
+    return {path: plain(resource, cloud.links.base) for path, resource in resources.items()}
 
 
 def plain(value, base):

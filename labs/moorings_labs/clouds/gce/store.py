@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections import defaultdict
 
+from .documents import Json
+
 
 class Store:
     """Resources are dictionaries as the API shows them; fields that begin with "_" are the double's own."""
@@ -51,6 +53,10 @@ class Store:
         """Return {path: resource} of one collection in one scope, as "zones/europe-west4-a/disks", by name."""
         resources = self._parents.get(parent, {})
         return {f"{parent}/{name}": resources[name] for name in sorted(resources)}
+
+    def everything(self) -> dict[str, Json]:
+        """Return all resources by path."""
+        return {f"{parent}/{name}": resource for parent, resources in self._parents.items() for name, resource in resources.items()}
 
     def scopes(self, collection):
         """Return the scopes that have ever had such resources, as "global" and "zones/europe-west4-a"."""

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import re
+
+from .documents import Json
 from .errors import exists, in_use, invalid, stale
 from .registry import CHANGED, PREPARE
 
@@ -26,6 +29,7 @@ def prepare(cloud, parent, body):
     resource = cloud.links.expand({key: value for key, value in body.items() if value is not None})
     if not resource.get("name"):
         raise invalid("resource.name", "", NAME)
+    check_labels(resource.get("labels", {}))
     path = f"{parent}/{resource['name']}"
     if cloud.store.get(path) is not None:
         raise exists(cloud.links.short(path))
@@ -34,6 +38,13 @@ def prepare(cloud, parent, body):
         complete(cloud, path, resource)
     cloud.quotas.check(path, resource)
     return path, resource
+
+
+def check_labels(labels: Json) -> None:
+    """Source: "Requirements for labels" in Compute Engine's docs."""
+    for key, value in labels.items():
+        if not re.fullmatch(r"[^\W\d_][\w-]{0,62}=[\w-]{0,63}", f"{key}={value}") or key + value != (key + value).lower():
+            raise invalid("resource.labels", f"{key}={value}", "Labels can only contain lowercase letters, digits, underscores and dashes.")
 
 
 def patch(cloud, call):

@@ -40,7 +40,7 @@ def test_every_call_goes_to_the_project_of_its_handle(gce, other, persistent_dis
 
 
 def test_a_denied_project_is_an_error_for_its_own_handles_only(gce, other, persistent_disks):
-    other.cloud.denied = True
+    other.faults.denied.add("*")
     disks = persistent_disks(interval=0.1)
     with pytest.raises(DiskError, match="permission"):
         disks.delete(f"projects/other/{DISK}")

@@ -1,0 +1,54 @@
+"""What can be made to go wrong in a project, with the answers that Google gives then.
+
+Source: "Troubleshooting resource availability errors", "Troubleshooting quota errors" and "Rate quotas" in Compute Engine's docs.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass, field
+
+from .errors import GceError
+
+
+@dataclass
+class Faults:
+    """zones_down: zones in which no instance starts and no disk is created or attached.
+
+    denied: permissions that nobody has, e.g. "compute.disks.*"; throttled: the share of calls that are refused for their rate, 0 to 1.
+    propagation_calls: how many calls fail before a new service account or a newly enabled API is known everywhere.
+    refusals: how often each of "zone", "quota", "denied" and "throttled" has refused a call.
+    """
+
+    zones_down: set[str] = field(default_factory=set)
+    denied: set[str] = field(default_factory=set)
+    throttled: float = 0.0
+    propagation_calls: int = 0
+    refusals: Counter[str] = field(default_factory=Counter)
+    _debt: float = 0.0
+    _unknown: Counter[str] = field(default_factory=Counter)
+
+    def check_rate(self) -> None:
+        """Raise GceError for the throttled share of calls, which is spread evenly."""
+        self._debt += self.throttled
+        if self._debt >= 1:
+            self._debt -= 1
+            self.refusals["throttled"] += 1
+            raise GceError(403, "rateLimitExceeded", "Rate Limit Exceeded")
+
+    def check_zone(self, project: str, path: str) -> None:
+        """Raise GceError for a resource in a zone that is down. Google reports this in the operation."""
+        zone = path.split("/")[1]
+        if zone in self.zones_down:
+            self.refusals["zone"] += 1
+            message = f"The zone 'projects/{project}/zones/{zone}' does not have enough resources available to fulfill the request."
+            raise GceError(503, "zoneResourcePoolExhausted", message)
+
+    def created(self, name: str) -> None:
+        """Note something that takes time to become known."""
+        self._unknown[name] = self.propagation_calls
+
+    def is_unknown_yet(self, name: str) -> bool:
+        """Whether this call does not know of it yet."""
+        self._unknown[name] -= 1
+        return self._unknown[name] >= 0
