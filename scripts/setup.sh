@@ -5,6 +5,7 @@
 #   quick    what `make test` needs
 #   vm       quick, QEMU and a kernel
 #   go       quick and Go's tool chain
+#   ceph     labs, and Ceph's programs in build/ceph, for labs with the backends ceph and cephfs
 #   tests    all of these, the other tests' programs and upstream's suites
 #   libvirt  labs, libvirt and its Python binding
 set -eu
@@ -100,10 +101,10 @@ upstream_suites() {
 case ${1:-labs} in
     python) groups="" ;;
     labs) groups="labs" ;;
-    quick | libvirt) groups="labs $1" ;;
+    quick | libvirt | ceph) groups="labs $1" ;;
     vm | go) groups="labs quick $1" ;;
-    tests) groups="labs quick vm go tests" ;;
-    *) fail "unknown stage '$1': use python, quick, vm, go, tests or libvirt, or none for labs" ;;
+    tests) groups="labs quick vm go ceph tests" ;;
+    *) fail "unknown stage '$1': use python, quick, vm, go, ceph, tests or libvirt, or none for labs" ;;
 esac
 
 if [ -z "$groups" ]; then  # without a scratch folder: after `sudo make demo`, build/ belongs to root
@@ -124,8 +125,12 @@ else
     system_packages
     python_environment
 fi
+ceph_programs="ceph ceph-fuse ceph-mds ceph-mon ceph-osd rados rbd qemu-storage-daemon"
+for program in $ceph_programs; do
+    [ ! -x "build/ceph/usr/bin/$program" ] || ln -sf ../../scripts/unpacked-ceph.sh "build/bin/$program"
+done
 # moorings also looks for programs next to its Python, so .venv/bin/moorings works without build/bin in PATH.
-for program in haproxy bird birdc sshd; do
+for program in haproxy bird birdc sshd $ceph_programs; do
     [ ! -x "build/bin/$program" ] || ln -sf "../../build/bin/$program" .venv/bin/
 done
 if wanted tests; then
