@@ -5,6 +5,7 @@ Every step can be entered again after a crash at any point, on this node or anot
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
@@ -22,6 +23,7 @@ from moorings_csi.failpoints import failpoint
 from moorings_csi.image_pool import usage_of
 from moorings_csi.messages import require
 from moorings_csi.mkfs import available_types
+from moorings_csi.pool import Features
 
 from . import devices, disk_filesystem, volume_request
 from .controller import ATTACHED
@@ -35,22 +37,13 @@ T = TypeVar("T")
 OFFERED = (Rpc.STAGE_UNSTAGE_VOLUME, Rpc.GET_VOLUME_STATS, Rpc.EXPAND_VOLUME, Rpc.VOLUME_CONDITION, Rpc.SINGLE_NODE_MULTI_WRITER)
 
 
-class Node:
-    """Mounts the disks that are attached to this machine. attach_limit: how many volumes a node takes, 0 leaves it to the cloud."""
+class DeviceNode(ABC):
+    """Mounts volumes that are block devices of this machine. A driver says in `_device` which device a volume is."""
 
-    def __init__(self, disks: Disks, machine: NodeMachine, operations: Operations, attach_limit: int = 0) -> None:
-        self._disks, self._machine, self._operations, self._attach_limit = disks, machine, operations, attach_limit
-        self._features = volume_request.features(shared="multi_attach" in disks.features)
-
-    async def NodeGetInfo(self, _: csi.NodeGetInfoRequest) -> csi.NodeGetInfoResponse:
-        """Return the machine's id and zone, and how many disks it takes."""
-        try:
-            machine = await self._machine.get()
-        except ApiError as error:
-            raise Unavailable(f"which machine this is is not known: {error}") from error
-        place = csi.Topology(segments=dict.fromkeys((self._disks.topology_key, ZONE), machine.zone))
-        limit = min(self._attach_limit or machine.limit, machine.limit)
-        return csi.NodeGetInfoResponse(node_id=machine.id, accessible_topology=place, max_volumes_per_node=limit)
+    def __init__(self, node: str, operations: Operations, features: Features) -> None:
+        self._node = node
+        self._operations = operations
+        self._features = features
 
     async def NodeGetCapabilities(self, _: csi.NodeGetCapabilitiesRequest) -> csi.NodeGetCapabilitiesResponse:
         """Return what this service offers."""
@@ -67,9 +60,7 @@ class Node:
     async def NodeUnstageVolume(self, request: csi.NodeUnstageVolumeRequest) -> csi.NodeUnstageVolumeResponse:
         """Unmount the disk; whatever is not there any more is done already."""
         require(request, "volume_id", "staging_target_path")
-        await self._run(
-            request.volume_id, "staging", request, partial(_unstage, Path(request.staging_target_path), self._mapping(request.volume_id))
-        )
+        await self._run(request.volume_id, "staging", request, partial(self._unstage, request))
         return csi.NodeUnstageVolumeResponse()
 
     async def NodePublishVolume(self, request: csi.NodePublishVolumeRequest) -> csi.NodePublishVolumeResponse:
@@ -91,7 +82,7 @@ class Node:
     async def NodeExpandVolume(self, request: csi.NodeExpandVolumeRequest) -> csi.NodeExpandVolumeResponse:
         """Let the file system fill what the cloud has made of the disk."""
         require(request, "volume_id", "volume_path")
-        size = await self._run(request.volume_id, "size", request, partial(_expand, request, self._mapping(request.volume_id)))
+        size = await self._run(request.volume_id, "size", request, partial(self._expand, request))
         return csi.NodeExpandVolumeResponse(capacity_bytes=size)
 
     async def NodeGetVolumeStats(self, request: csi.NodeGetVolumeStatsRequest) -> csi.NodeGetVolumeStatsResponse:
@@ -118,7 +109,7 @@ class Node:
                 failpoint("stage.mounted")
 
     def _mapping(self, volume: str) -> str:
-        return f"{self._machine.node}/{volume}"
+        return f"{self._node}/{volume}"
 
     def _publish(self, request: csi.NodePublishVolumeRequest) -> None:
         target, staging = Path(request.target_path), Path(request.staging_target_path)
@@ -133,14 +124,42 @@ class Node:
         alone = mode == capabilities.Mode.SINGLE_NODE_SINGLE_WRITER
         target_path.publish(source, target, staging, read_only=read_only, alone=alone)
 
+    @abstractmethod
     def _device(self, request: csi.NodeStageVolumeRequest | csi.NodePublishVolumeRequest) -> Path:
-        disk, attached = request.volume_id, request.publish_context.get(ATTACHED, "")
-        return devices.wait_for(partial(self._disks.device_paths, disk, attached), disk)
+        """Return the device of a volume, below any encryption. Blocks."""
+
+    def _unstage(self, request: csi.NodeUnstageVolumeRequest) -> None:
+        _unstage(Path(request.staging_target_path), self._mapping(request.volume_id))
+
+    def _expand(self, request: csi.NodeExpandVolumeRequest) -> int:
+        return _expand(request, self._mapping(request.volume_id))
 
     async def _run(self, volume: str, topic: str, request: Message, work: Callable[[], T]) -> T:
         """Do what a request asks for, one after the other for each volume; the same one again joins the first."""
         wanted = (type(request), request.SerializeToString(deterministic=True))
         return await self._operations.run(f"{topic} of {volume} here", wanted, work, f"{volume} here")
+
+
+class Node(DeviceNode):
+    """Mounts the disks that are attached to this machine. attach_limit: how many volumes a node takes, 0 leaves it to the cloud."""
+
+    def __init__(self, disks: Disks, machine: NodeMachine, operations: Operations, attach_limit: int = 0) -> None:
+        super().__init__(machine.node, operations, volume_request.features(shared="multi_attach" in disks.features))
+        self._disks, self._machine, self._attach_limit = disks, machine, attach_limit
+
+    async def NodeGetInfo(self, _: csi.NodeGetInfoRequest) -> csi.NodeGetInfoResponse:
+        """Return the machine's id and zone, and how many disks it takes."""
+        try:
+            machine = await self._machine.get()
+        except ApiError as error:
+            raise Unavailable(f"which machine this is is not known: {error}") from error
+        place = csi.Topology(segments=dict.fromkeys((self._disks.topology_key, ZONE), machine.zone))
+        limit = min(self._attach_limit or machine.limit, machine.limit)
+        return csi.NodeGetInfoResponse(node_id=machine.id, accessible_topology=place, max_volumes_per_node=limit)
+
+    def _device(self, request: csi.NodeStageVolumeRequest | csi.NodePublishVolumeRequest) -> Path:
+        disk, attached = request.volume_id, request.publish_context.get(ATTACHED, "")
+        return devices.wait_for(partial(self._disks.device_paths, disk, attached), disk)
 
 
 def _unstage(staging: Path, mapping: str) -> None:
