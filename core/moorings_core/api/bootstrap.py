@@ -9,6 +9,7 @@ from datetime import date
 
 from moorings_core.client.resources import CONFIG_MAPS, CSI_DRIVERS, SECRETS, STORAGE_CLASSES
 from moorings_core.component_helpers.class_secrets import with_secrets
+from moorings_core.component_helpers.fencing import FENCES
 from moorings_core.config import ConfigError, cluster_map, load_text
 from moorings_core.config.backends import UnknownBackend
 from moorings_core.config.parameters import declaration
@@ -58,9 +59,12 @@ def storage_objects(storage: StorageConfig) -> list[tuple[Resource, Object]]:
     declared = declaration("storage", storage.backend)
     of_class = ("fsType", "thin") if declared is None else [each.name for each in declared.parameters if each.in_class]
     storage_class = _storage_class(storage.name, driver, storage.default, parameters, of_class)
+    csi_driver = _csi_driver(driver, parameters, declared.csi_driver if declared else {})
+    if declared and declared.fences:
+        csi_driver["metadata"]["annotations"] = {FENCES: "true"}
     return [
         (STORAGE_CLASSES, with_secrets(storage_class, parameters, declared.parameters if declared else ())),
-        (CSI_DRIVERS, _csi_driver(driver, parameters, declared.csi_driver if declared else {})),
+        (CSI_DRIVERS, csi_driver),
     ]
 
 

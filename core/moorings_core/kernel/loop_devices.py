@@ -29,6 +29,8 @@ SECTOR = 512
 LOOK_SECONDS, POLL_SECONDS = 0.25, 0.005
 MAX_BACKING_NAME = 1 << 13
 """Bytes of a backing file's path, which the kernel tells in one page"""
+SERVED = ".fuse"
+"""The suffix of files that a process serves. The status of their devices comes from that process, which may not answer: see `named`"""
 ATTACH_TRIES = 64
 """How many free numbers may be taken from under us before we give up; each lost race is another process' success."""
 
@@ -77,7 +79,12 @@ def _look(path: str, name: str) -> Loop | None:
 
 def _may_have(path: str, name: str) -> bool:
     file = backing_path(path)
-    return bool(file) and (not name or file.endswith(f"/{name}"))
+    return file.endswith(f"/{name}") if name else bool(file) and not file.endswith(SERVED)
+
+
+def named(name: str) -> list[str]:
+    """Return the devices of files that have a name, without opening any of them."""
+    return [f"/dev/{entry}" for entry in os.listdir("/sys/block") if entry.startswith("loop") and _may_have(entry, name)]
 
 
 def backing_path(path: str) -> str:
@@ -278,7 +285,7 @@ def _status(path: str) -> Loop | None:
     except OSError as error:
         if error.errno in (errno.ENXIO, errno.ENOENT):  # detached between the listing and now
             return None
-        if error.errno == errno.EIO:  # its file is on a failed file system, which must not stop the search for others
+        if error.errno in (errno.EIO, errno.ENOTCONN):  # its file is on a failed file system, which must not stop the search for others
             return None
         raise
     fields = _INFO.unpack(raw)

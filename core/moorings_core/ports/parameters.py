@@ -60,6 +60,7 @@ class Declaration:
     beside the API server may do, and what those on nodes may do beyond what every node may. The latter holds for all nodes.
 
     csi_driver: of a storage backend: the fields of its CSIDriver's spec that differ from those of volumes on one node.
+    fences: a storage backend after whose ControllerUnpublishVolume a node can't write, even if it runs: pods leave lost nodes at once.
     initializes_nodes: a cloud that tells Nodes their machine and zone. They register with a taint that keeps pods away until then.
     filters_pods: a network that enforces NetworkPolicies, and keeps pods from the metadata service without the parameter cloudMetadata.
     takes_driver_name: a storage backend that registers under the name in its parameter `driver`.
@@ -83,3 +84,4 @@ class Declaration:
     address_pools: str = ""
     election_leases: str = ""
     located_by: Sequence[str] = ()
+    fences: bool = False

@@ -1,7 +1,8 @@
 """Attach/detach: VolumeAttachments are created for pods that use a volume and deleted when no pod on the node uses it.
 
 A volume is taken from a node only when no pod there uses it and the node does not say that it is mounted (volumesInUse), unless the
-node is out of service by its taint, or has not been heard of for FORCE_SECONDS. A volume for one node that another still has is not
+node is out of service by its taint, or has not been heard of for FORCE_SECONDS. A driver that fences takes its volumes from a lost node
+as soon as their pods are being deleted. A volume for one node that another still has is not
 attached a second time: an event of the pod names the node that has it. All of this is read from the API, so that a restart changes nothing.
 Source: upstream's attach/detach controller.
 """
@@ -21,6 +22,7 @@ from moorings_core.client.resources import (
     VOLUME_ATTACHMENTS,
 )
 from moorings_core.component_helpers.csi_names import attachment_name, is_attachment_name, unique_name
+from moorings_core.component_helpers.fencing import fences, is_lost
 from moorings_core.controllers import conditions, pods, timestamps, writes
 from moorings_core.controllers.framework import Intent, PendingEvent, Result, View, Watch, WorkKey
 from moorings_core.controllers.nodelifecycle import by_node
@@ -89,6 +91,8 @@ class AttachDetachController:
             if node not in wanted and not attachment["metadata"].get("deletionTimestamp"):
                 if _needs_none(attachment, view):
                     wait = max(0.0, SETTLED_SECONDS - timestamps.since(attachment["metadata"].get("creationTimestamp"), now))
+                elif _is_fenced(view, attachment["spec"]["attacher"], node):
+                    wait = 0
                 else:
                     wait = _must_wait(attachment, volume, view.get(NODES, node), now)
                 if wait:
@@ -152,9 +156,14 @@ def _wanted(volume: Object, view: View, only: str) -> dict[str, list[Object]]:
     found: dict[str, list[Object]] = {}
     name = "/".join(key_of(claim))
     for pod in view.by_index(PODS, *(("node", only) if only else ("claim on node", name))):
-        if name in claim_keys(pod):
+        if name in claim_keys(pod) and not (pods.is_terminating(pod) and _is_fenced(view, csi["driver"], pod["spec"]["nodeName"])):
             found.setdefault(pod["spec"]["nodeName"], []).append(pod)
     return found
+
+
+def _is_fenced(view: View, driver: str, node: str) -> bool:
+    """Whether a driver's volumes are taken from a node whatever that has mounted."""
+    return fences(view.get(CSI_DRIVERS, driver)) and is_lost(view.get(NODES, node))
 
 
 def _attaches(declared: Object | None) -> bool:
