@@ -16,7 +16,9 @@ VERSION, FIRST_VERSION = "0.2.0", "0.1.0"
 CLUSTER_FORMATS = dict.fromkeys(("sqlite", "etcd", "backup", "pki", "cni", "csi", "dra", "gateway"), 1)
 """What servers and agents store"""
 LAB_FORMATS = {"lab": 2}
-FORMATS = CLUSTER_FORMATS | LAB_FORMATS
+INSTALLER_FORMATS = dict.fromkeys(("bundle", "membership", "inventory"), 1)
+"""What `moorings cluster` stores"""
+FORMATS = CLUSTER_FORMATS | LAB_FORMATS | INSTALLER_FORMATS
 FORMAT_FILE = "format"
 ON_DEMAND = {"csi": 2}
 """Versions that a directory gets only with the first data that needs them, so that others can still be downgraded. csi 2: encryption"""
