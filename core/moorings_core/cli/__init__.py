@@ -23,7 +23,7 @@ BUILT_IN = {
     "simulate-nodes": ("moorings_core.cli.simulate_nodes", "Simulate nodes under any API server."),
     "install": ("moorings_core.cli.install", "Make this host a server or a node."),
     "token": ("moorings_core.cli.token", "Create, list and delete the tokens with which nodes join."),
-    "cluster": ("moorings_core.cli.cluster", "Show what needs attention in a running cluster."),
+    "cluster": ("moorings_core.cli.cluster", "Create, upgrade or delete a cluster on hosts or in a cloud, or show its status."),
     "check": ("moorings_core.cli.check", "Test a cluster's network and storage with real pods."),
     "cis": ("moorings_core.cli.cis", "Check the security of a running cluster."),
     "what-if": ("moorings_core.cli.what_if", "Show where pods would go if workloads or nodes were added or taken away."),

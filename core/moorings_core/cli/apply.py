@@ -11,6 +11,7 @@ import click
 from moorings_core.terminal.signals import ended_by_signals
 
 from .cluster_file_argument import ClusterFile
+from .cluster_lifecycle import BUNDLES, MACHINE_SECONDS
 from .cluster_options import ChosenCluster, with_cluster
 from .move_options import FORCE, KEEP, NO_WAIT, TRUST_TRACKING
 from .options import DRY_RUN
@@ -31,6 +32,7 @@ FILE = click.option("-f", "--file", "file", type=ClusterFile(), required=True, h
 @TRUST_TRACKING
 @NO_WAIT
 @click.option("--restart/--no-restart", default=True, help="restart servers and agents now, or leave that for a later apply")
+@BUNDLES
 @timeout_option(60.0, "timeout of each swap and each restart, in seconds; volumes may take longer to move")
 def apply(
     file: Path,
@@ -42,32 +44,52 @@ def apply(
     timeout: float,
     trust_tracking: bool,
     restart: bool,
+    bundles: tuple[Path, ...] = (),
 ) -> None:
     """Make a running cluster what a cluster file says. It shows first what changes live, what restarts, and what can't change.
 
     If any check fails, nothing changes. Backends that `moorings swap` has changed follow the file, too. Safe to interrupt and repeat.
 
+    A file with `machines` finds its own cluster, and adds and removes hosts or the machines of pools. There, --force also removes nodes
+    with local volumes or pods without an owner.
+
     Example: moorings apply -f cluster.yaml --dry-run
     """
+    from moorings_core.config import read
     from moorings_core.operations.apply import execution
     from moorings_core.swaps.backend_swap import Options
 
     of_storage = Options(force=force, readAll=not trust_tracking)
     if keep is not None:
         of_storage["keepSeconds"] = keep
+    options = execution.ApplyOptions(timeout, of_storage, wait, dry_run, restart)
+    text = read(file)
     with ended_by_signals():
-        asyncio.run(
-            execution.apply(site_of(cluster, file), execution.ApplyOptions(timeout, of_storage, wait, dry_run, restart), click.echo)
-        )
+        if cluster == ChosenCluster(None, None) and _has_machines(text, str(file)):
+            from moorings_core.operations.clusters import cluster_text, creation, session
+
+            of_machines = session.Options(max(timeout, MACHINE_SECONDS), dry_run, bundles, force=force)
+            asyncio.run(creation.apply(cluster_text.ClusterFile.load(file, text), of_machines, options, click.echo))
+        else:
+            asyncio.run(execution.apply(site_of(cluster, file, text), options, click.echo))
 
 
-def site_of(cluster: ChosenCluster, file: Path) -> Site:
+def _has_machines(text: str, source: str) -> bool:
+    from moorings_core.config.yaml_reader import parse_document
+
+    document = parse_document(text, source)
+    machines = document.fields().get("machines") if document else None
+    return machines is not None and not machines.fields().keys().isdisjoint(("hosts", "pools"))
+
+
+def site_of(cluster: ChosenCluster, file: Path, text: str | None = None) -> Site:
     """Return the hosts or the lab that a file is meant for; without a name, its metadata.name is the lab. Raises MooringsError."""
     from moorings_core.config import read
     from moorings_core.config.kubeconfig_choice import labs
     from moorings_core.operations.apply.site import hosts
 
+    text = read(file) if text is None else text
     if kubeconfig := cluster.hosts_kubeconfig():
-        return hosts(kubeconfig, read(file), str(file))
-    site: Site = labs(cluster.lab).site(cluster.lab, read(file), str(file))
+        return hosts(kubeconfig, text, str(file))
+    site: Site = labs(cluster.lab).site(cluster.lab, text, str(file))
     return site

@@ -15,6 +15,7 @@ from moorings_core.operations.admin_client import with_client
 from moorings_core.operations.status.cluster_findings import Finding
 from moorings_core.operations.status.cluster_status import cluster_status
 
+from . import cluster_lifecycle
 from .admin_connection import KUBECONFIG
 from .cluster_options import LAB_ARGUMENT, LAB_OPTION, one_of
 from .host_options import is_given
@@ -23,7 +24,11 @@ from .options import TEXT_OUTPUT
 
 @click.group()
 def command() -> None:
-    """Look at a running cluster. Example: moorings cluster status"""
+    """Create, upgrade, delete or look at a cluster. Example: moorings cluster create -f metal.yaml"""
+
+
+for verb in (cluster_lifecycle.create, cluster_lifecycle.upgrade, cluster_lifecycle.delete, cluster_lifecycle.bundle):
+    command.add_command(verb)
 
 
 @command.command()

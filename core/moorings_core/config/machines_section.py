@@ -29,7 +29,7 @@ from .yaml_reader import (
 )
 
 T = TypeVar("T")
-MOST_MACHINES = 1000
+MOST_MACHINES = 500
 SMALLEST_DISK = 1 << 30
 
 

@@ -20,7 +20,7 @@ from moorings_core.text_files import pem
 from moorings_core.values import names
 from moorings_core.values.quantity import to_int
 
-from . import audit_policy, cidr_checks, parameters
+from . import audit_policy, cidr_checks, machines_checks, parameters
 from .backends import check, installed
 from .cluster_file import parse
 from .errors import QUOTES, ConfigError, combine_errors
@@ -61,6 +61,7 @@ def validate(document: str, source: str, machine: Machine | None = None, *, is_o
         *given,
         *parameters.ignored(config),
         *_nodes(config, cursor, machine),
+        *machines_checks.problems(config),
         *_dns(config),
         *_backups(config),
         *(server_files(config) if is_on_server else ()),
@@ -82,9 +83,9 @@ def validate(document: str, source: str, machine: Machine | None = None, *, is_o
 
 
 def _node_count(config: ClusterConfig, cursor: Cursor | None, machine: Machine | None) -> int:
-    """Return how many nodes there are to be; on hosts they come later, and one is a cluster."""
+    """Return how many nodes there are to be; on hosts that the file does not list they come later, and one is a cluster."""
     in_lab = machine is not None or (cursor is not None and "lab" in cursor.fields())
-    return sum("node" in node.roles for node in config.lab.nodes) if in_lab else 1
+    return sum("node" in node.roles for node in config.lab.nodes) if in_lab else max(machines_checks.node_count(config.machines), 1)
 
 
 def _parsed(cursor: Cursor | None) -> tuple[ClusterConfig, Sequence[ConfigError]]:

@@ -7,6 +7,8 @@ from dataclasses import dataclass, field
 
 SERVER = "server"
 NODE = "node"
+MAX_NODE_NAME = 52
+"""With "system:node:" it has to fit into the common name of a certificate"""
 POOL_LABEL = "moorings.dev/pool"
 """Node label: the pool that the node's machine belongs to"""
 SPOT_LABEL = "moorings.dev/spot"

@@ -83,7 +83,8 @@ RULES: Sequence[tuple[str, ApplyMethod, str]] = (
 
 def plan(old: ClusterConfig, new: ClusterConfig, lab: str, present: Collection[str]) -> Sequence[PlannedChange]:
     """Return how each change of a file is applied. lab: "" on hosts; present: the lab's nodes, including added ones. Pure."""
-    return [_step(change, lab) for change in changed_fields(old, new) if not _is_done(change, present)]
+    changes = [change for change in changed_fields(old, new) if not is_within(change.path, ["machines"])]
+    return [_step(change, lab) for change in changes if not _is_done(change, present)]
 
 
 def swapped_section(path: str) -> Section | None:

@@ -49,8 +49,11 @@ class Site:
         self.text = text
 
     def text_beside(self, stored: str) -> str:
-        """Return the file to store. Its `lab` is ignored: it would give hosts a lab's timers and its open Pod Security."""
-        return with_settings(self.text, settings_of(stored, ["lab"]))
+        """Return the file to store. Its `lab` is ignored: it would give hosts a lab's timers and its open Pod Security.
+
+        `machines` is stored by `operations.clusters` as it changes the machines.
+        """
+        return with_settings(self.text, settings_of(stored, ["lab", "machines"]))
 
     async def changes(self, client: Client, stored: ClusterConfig, wanted: ClusterConfig) -> Sequence[PlannedChange]:
         """Return the fields that change."""

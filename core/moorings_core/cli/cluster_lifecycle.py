@@ -1,0 +1,142 @@
+"""`moorings cluster create | upgrade | delete | bundle`. Their operations are imported on use, so that `--help` stays fast."""
+
+from __future__ import annotations
+
+import asyncio
+import shlex
+import signal
+import sys
+import tempfile
+from pathlib import Path
+
+import click
+
+from moorings_core.operations.bundles.platforms import ARCHITECTURES, PYTHONS, Platform
+from moorings_core.terminal.progress import say
+from moorings_core.terminal.signals import ended_by_signals
+
+from .options import DRY_RUN
+
+MACHINE_SECONDS = 300
+EXISTING_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
+NEW_FILE = click.Path(dir_okay=False, path_type=Path)
+FILE = click.option("-f", "--file", type=EXISTING_FILE, required=True, help="the cluster file, with its section machines")
+BUNDLES = click.option(
+    "--bundle",
+    "bundles",
+    type=EXISTING_FILE,
+    multiple=True,
+    envvar="MOORINGS_BUNDLE",
+    help="install this file of `moorings cluster bundle` on hosts, not the moorings that runs here; one for each platform",
+)
+CHECK = click.option("--check/--no-check", default=True, help="test the cluster with real pods, as `moorings check` does")
+CHECK_IMAGE = click.option("--check-image", default="", envvar="MOORINGS_CHECK_IMAGE", help="the check's busybox; default: busybox:1.37")
+TIMEOUT = click.option(
+    "--timeout",
+    type=click.IntRange(1, 86400),
+    default=MACHINE_SECONDS,
+    show_default=True,
+    help="seconds for each machine, process or pod to start",
+)
+
+
+@click.command()
+@FILE
+@DRY_RUN
+@BUNDLES
+@CHECK
+@CHECK_IMAGE
+@click.option("--write-kubeconfig", "copy", type=NEW_FILE, help="also write the administrator's kubeconfig to this file")
+@TIMEOUT
+def create(file: Path, dry_run: bool, bundles: tuple[Path, ...], check: bool, check_image: str, copy: Path | None, timeout: int) -> None:
+    """Create a cluster on your hosts or in a cloud, and print the path of its kubeconfig. Safe to interrupt and repeat.
+
+    Example: export KUBECONFIG=$(moorings cluster create -f metal.yaml)
+    """
+    from moorings_core.operations.clusters import creation
+    from moorings_core.operations.clusters.cluster_text import ClusterFile
+    from moorings_core.operations.clusters.session import Options
+
+    with ended_by_signals():
+        options = Options(timeout, dry_run, bundles, check, check_image)
+        kubeconfig = asyncio.run(creation.create(ClusterFile.load(file), options, click.echo, copy))
+    if kubeconfig:
+        say(f"Next: export KUBECONFIG={shlex.quote(str(kubeconfig))}")
+        click.echo(kubeconfig)
+
+
+@click.command()
+@FILE
+@DRY_RUN
+@BUNDLES
+@CHECK
+@CHECK_IMAGE
+@TIMEOUT
+def upgrade(file: Path, dry_run: bool, bundles: tuple[Path, ...], check: bool, check_image: str, timeout: int) -> None:
+    """Upgrade a cluster's hosts to this release, one at a time. It stops at the first failed check; pods keep running.
+
+    Example: moorings cluster upgrade -f metal.yaml
+    """
+    from moorings_core.operations.clusters import upgrade as operation
+    from moorings_core.operations.clusters.cluster_text import ClusterFile
+    from moorings_core.operations.clusters.session import Options
+
+    with ended_by_signals():
+        asyncio.run(operation.upgrade(ClusterFile.load(file), Options(timeout, dry_run, bundles, check, check_image), click.echo))
+
+
+@click.command()
+@FILE
+@DRY_RUN
+@click.option("--yes", is_flag=True, allow_from_autoenv=False, help="do not ask")
+@click.option("--delete-data", is_flag=True, allow_from_autoenv=False, help="also delete volumes: those on hosts, or the cloud's disks")
+def delete(file: Path, dry_run: bool, yes: bool, delete_data: bool) -> None:
+    """Delete a cluster: its machines and network in a cloud, or moorings on your hosts. It asks first, and keeps volumes.
+
+    Example: moorings cluster delete -f gce.yaml
+    """
+    from moorings_core.operations.clusters import deletion
+    from moorings_core.operations.clusters.cluster_text import ClusterFile
+
+    cluster = ClusterFile.load(file)
+
+    def confirm() -> None:
+        if not yes:
+            _ask_for_name(cluster.config.name)
+
+    with ended_by_signals():
+        asyncio.run(deletion.delete(cluster, click.echo, confirm, delete_data=delete_data, dry_run=dry_run))
+
+
+@click.command()
+@click.argument("output", type=NEW_FILE)
+@click.option("-f", "--file", type=EXISTING_FILE, help="a cluster file: include the SDK of its cloud")
+@click.option("--python", type=click.Choice(PYTHONS), default=PYTHONS[0], show_default=True, help="the hosts' Python")
+@click.option("--architecture", type=click.Choice(ARCHITECTURES), default=ARCHITECTURES[0], show_default=True, help="the hosts' CPU")
+@click.option("--add", "additions", type=EXISTING_FILE, multiple=True, help="the wheel of a backend of your own; repeatable")
+def bundle(output: Path, file: Path | None, python: str, architecture: str, additions: tuple[Path, ...]) -> None:
+    """Write this moorings and its dependencies to one file, for --bundle on a machine without a package index.
+
+    Example: moorings cluster bundle moorings.bundle --python 3.12 --architecture aarch64
+    """
+    from moorings_core.config import load_file
+    from moorings_core.operations.bundles import building
+
+    if output.exists():
+        raise click.UsageError(f"{output} exists: choose another name, or remove it")
+    with tempfile.TemporaryDirectory() as directory:
+        built = building.build(Platform(python, architecture), building.extras_of(load_file(file)), Path(directory), additions)
+        built.save(output)
+    click.echo(f"{output}: release {built.release}, {len(built.wheels)} wheels, {output.stat().st_size >> 20} MiB")
+
+
+def _ask_for_name(name: str) -> None:
+    if not sys.stdin.isatty():
+        raise click.UsageError("nothing was deleted: there is no terminal to ask on, so give --yes")
+    handler = signal.signal(signal.SIGINT, signal.default_int_handler)  # asyncio's handler would wait for the end of the line
+    try:
+        answer = click.prompt("Type the cluster's name to delete it", default="", show_default=False, err=True)
+    finally:
+        signal.signal(signal.SIGINT, handler)
+    if answer.strip() != name:
+        raise click.UsageError(f"nothing was deleted: the cluster's name is {name}")

@@ -1,0 +1,89 @@
+"""The cluster file as servers get it: the user's, with what only the installation knows filled in."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Collection
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+import yaml
+
+from moorings_core.addresses import url_host
+from moorings_core.config import read
+from moorings_core.config.cluster_file import with_store
+from moorings_core.config.machines_checks import server_count
+from moorings_core.config.validation import validate
+from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.machines import SshConfig
+from moorings_core.ports.provisioning import ClusterSettings
+from moorings_core.terminal.progress import say
+
+from .errors import Refused
+
+ETCD_PKI = "/etc/moorings/etcd"
+ETCD_CLIENT_PORT = 2379
+ETCD_PEER_PORT = 2380
+
+
+@dataclass(frozen=True, slots=True)
+class ClusterFile:
+    """A valid file with machines. ssh: as in the file, with absolute paths."""
+
+    path: Path
+    text: str
+    config: ClusterConfig
+    ssh: SshConfig
+
+    @classmethod
+    def load(cls, path: Path, text: str | None = None) -> ClusterFile:
+        """Raises ConfigError, Refused, OSError."""
+        text = read(path) if text is None else text
+        config, warnings = validate(text, str(path), is_on_server=False)
+        if not (config.machines.hosts or config.machines.pools):
+            raise Refused(f"{path} has no machines: add machines.hosts or machines.pools (see docs/clusters.md)")
+        for warning in warnings:
+            say(f"warning: {warning}")
+        return cls(path, _without_lab(text), config, _resolved(config.machines.ssh, path))
+
+
+def has_own_etcd(config: ClusterConfig) -> bool:
+    """Whether the servers get an etcd of their own: there are several, and the file names no other."""
+    return server_count(config.machines) > 1 and "endpoints" not in config.server.store.parameters
+
+
+def completed(file: ClusterFile, servers: Collection[str], settings: ClusterSettings) -> str:
+    """Return the text for the cluster. servers: their addresses."""
+    text = file.text
+    if has_own_etcd(file.config):
+        endpoints = [f"https://{url_host(address)}:{ETCD_CLIENT_PORT}" for address in sorted(servers)]
+        keys = {"ca": f"{ETCD_PKI}/ca.crt", "cert": f"{ETCD_PKI}/member.crt", "key": f"{ETCD_PKI}/member.key"}
+        text = with_store(text, "etcd", {**file.config.server.store.parameters, "endpoints": endpoints, **keys})
+    if settings == ClusterSettings():
+        return text
+    tree = yaml.safe_load(text)
+    disks = [entry for entry in tree.get("storage") or () if entry.get("backend") == file.config.cloud.backend]
+    for section, defaults in ((tree["cloud"], settings.cloud), *((entry, settings.storage) for entry in disks)):
+        if defaults:
+            section["parameters"] = {**defaults, **(section.get("parameters") or {})}
+    return yaml.safe_dump(tree, sort_keys=False)
+
+
+def _without_lab(text: str) -> str:
+    """A section `lab` would give hosts a lab's timers and its open Pod Security."""
+    tree = yaml.safe_load(text)
+    return yaml.safe_dump({key: value for key, value in tree.items() if key != "lab"}, sort_keys=False) if "lab" in tree else text
+
+
+def _resolved(ssh: SshConfig, cluster_file: Path) -> SshConfig:
+    """Relative paths start at the cluster file's directory."""
+
+    def absolute(path: str) -> str:
+        return os.path.abspath(cluster_file.parent / os.path.expanduser(path)) if path else ""
+
+    return replace(
+        ssh,
+        identity_file=absolute(ssh.identity_file),
+        config_file=absolute(ssh.config_file),
+        known_hosts_file=absolute(ssh.known_hosts_file),
+    )

@@ -1,0 +1,109 @@
+"""`moorings cluster delete`. It needs only the file. Servers go first, because they would create load balancers and disks again."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import partial
+
+from moorings_core.operations.swapping import Say
+from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.machines import SERVER
+from moorings_core.terminal.progress import say, step
+
+from . import host_setup
+from .cloud_machines import CloudMachines, in_thread
+from .cluster_text import ClusterFile
+from .errors import Refused, StepFailed, listing
+from .hosts import Host, Target, by_name, servers_of
+from .inventory import read_inventory
+from .parallel import for_all
+from .preflight import foreign_reason
+from .session import Options, Session, Survey, open_session
+
+Confirm = Callable[[], None]
+"""Returns if the user agrees, and raises otherwise"""
+API_SECONDS = 15.0
+
+
+async def delete(file: ClusterFile, show: Say, confirm: Confirm, *, delete_data: bool, dry_run: bool) -> None:
+    """Delete a cluster, or what is left of it. delete_data: also its volumes, or its disks in the cloud. Raises MooringsError."""
+    async with open_session(file, Options(timeout=API_SECONDS, dry_run=dry_run)) as session:
+
+        def proceed(lines: Sequence[str]) -> bool:
+            data = "the data of all volumes is deleted" if delete_data else "the data of volumes is kept (--delete-data deletes it)"
+            show(listing(f"deletes the cluster {file.config.name} ({session.uid})", [*lines, data]))
+            if not dry_run:
+                confirm()
+            return not dry_run
+
+        if session.cloud:
+            await _delete_in_cloud(session, session.cloud, show, proceed, delete_disks=delete_data)
+        else:
+            await _delete_on_hosts(session, show, proceed, delete_data=delete_data)
+
+
+async def _delete_in_cloud(
+    session: Session, cloud: CloudMachines, show: Say, proceed: Callable[[Sequence[str]], bool], *, delete_disks: bool
+) -> None:
+    if not cloud.exists:
+        show(f"the cloud has nothing of a cluster {session.config.name}")
+        return
+    machines = sorted(cloud.machines.values(), key=lambda machine: machine.name)
+    resources = await in_thread(cloud.provisioner.resources)
+    if not proceed([*(f"machine {machine.name} ({machine.zone})" for machine in machines), *map(str, resources)]):
+        return
+    await cloud.delete("deleting servers", [machine for machine in machines if SERVER in machine.roles])
+    # Listed again: a server may have replaced a machine meanwhile.
+    await cloud.delete("deleting nodes", await in_thread(cloud.provisioner.machines))
+    if remaining := await in_thread(cloud.provisioner.machines):
+        raise StepFailed(f"the cloud still has the machine {remaining[0].name}: repeat this command")
+    session.files.remove()  # now: once the last resource is gone, nothing tells the UID
+    with step("load balancers, routes, firewall and network"):
+        await in_thread(partial(cloud.provisioner.destroy, delete_disks=delete_disks))
+    left = await in_thread(cloud.provisioner.resources)
+    show(listing("these remain, and may still cost money", map(str, left)) if left else "nothing of the cluster is left in the cloud")
+
+
+async def _delete_on_hosts(session: Session, show: Say, proceed: Callable[[Sequence[str]], bool], *, delete_data: bool) -> None:
+    survey = await session.survey(session.listed_targets())
+    if foreign := [f"{host.target.title}: {reason}" for host in survey.hosts if (reason := _foreign(session, host))]:
+        raise Refused(listing("nothing was deleted, because the file lists hosts that are not this cluster's", foreign))
+    unlisted = await _unlisted_nodes(session, survey)
+    members = [host for host in (*survey.hosts, *unlisted.hosts) if host.facts.membership and host.facts.membership.uid == session.uid]
+    unreachable = [f"{target.title}: {reason}" for target, reason in (*survey.unreachable, *unlisted.unreachable)]
+    if members:
+        lines = [f"uninstalls moorings from {host.name} ({host.target.address})" for host in members]
+        if not proceed([*lines, *(f"can't reach {line}" for line in unreachable)]):
+            return
+        uninstall = partial(host_setup.uninstall, delete_data=delete_data)
+        listed = by_name(survey.hosts)
+        # Only the servers know the nodes that the file has lost, so those can't wait for a later run.
+        await for_all("uninstalling nodes that left the file", by_name(host for host in members if host.name not in listed), uninstall)
+        session.files.remove()
+        await for_all("uninstalling servers", by_name(servers_of(members)), uninstall)
+        await for_all("uninstalling nodes", by_name(host for host in members if host.name in listed and not host.is_server), uninstall)
+    if unreachable:
+        raise StepFailed(listing("these hosts may still run moorings: repeat this command when they are back", unreachable))
+    show(f"no host has anything installed of the cluster {session.config.name}")
+
+
+def _foreign(session: Session, host: Host) -> str:
+    """Data that an earlier deletion has kept is no installation."""
+    return foreign_reason(session.config, host, session.uid) if host.facts.membership or host.facts.units else ""
+
+
+async def _unlisted_nodes(session: Session, survey: Survey) -> Survey:
+    """Return the hosts that were taken out of the file without an `apply`."""
+    servers = [host for host in servers_of(survey.hosts) if host.facts.membership and "server" in host.facts.active]
+    if not servers:
+        return Survey()
+    try:
+        _, client = await session.open_api(servers[0])
+        inventory = await read_inventory(client)
+    except (MooringsError, OSError) as error:
+        say(f"warning: only the file's hosts are known, because the API does not answer: {error}")
+        return Survey()
+    names = by_name(survey.hosts)
+    addresses = {target.address for target in session.listed_targets()}
+    unlisted = [Target(entry.address, name) for name, entry in inventory.items() if name not in names and entry.address not in addresses]
+    return await session.survey(unlisted)

@@ -1,0 +1,28 @@
+"""The errors of these verbs."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from moorings_core.ports.errors import MooringsError
+
+
+class Refused(MooringsError):
+    """The command can't succeed, or would do harm; the text says what to do."""
+
+    exit_code = 2
+
+
+class NotCreated(MooringsError):
+    """The cluster of a file does not exist."""
+
+    exit_code = 4
+
+
+class StepFailed(MooringsError):
+    """A step failed on one or more hosts. The command can be repeated."""
+
+
+def listing(heading: str, lines: Iterable[str]) -> str:
+    """Return a message with an indented list."""
+    return "\n  ".join((f"{heading}:", *(line.replace("\n", "\n    ") for line in lines)))

@@ -1,0 +1,106 @@
+"""Runs a member of etcd on each of several servers, with TLS and client certificates from a CA that signs nothing else.
+
+Source: etcd's "Clustering Guide" (static bootstrap) and "Transport security model"; `etcd --help` of 3.4.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from moorings_core.addresses import url_host
+from moorings_core.config import installation
+from moorings_core.pki.authority import CA_DAYS, Authority, Certificate
+from moorings_core.ports.cluster import ClusterConfig
+
+from . import scripts
+from .cluster_text import ETCD_CLIENT_PORT, ETCD_PEER_PORT, ETCD_PKI
+from .host_facts import ETCD_DATA
+from .hosts import Host, by_name
+from .parallel import for_all
+
+SEPARATOR = "--"
+UNIT = """\
+# Written by `moorings install`, for `moorings cluster create`. For changes of your own: systemctl edit moorings-etcd
+[Unit]
+Description=etcd for moorings
+Wants=network-online.target
+After=network-online.target time-sync.target
+Before=moorings-server.service
+StartLimitIntervalSec=0
+
+[Service]
+# etcd 3.4 starts on arm64 only with this.
+Environment=ETCD_UNSUPPORTED_ARCH=arm64
+ExecStart=/usr/bin/env etcd {flags}
+Restart=always
+RestartSec=1
+LimitNOFILE=65536
+OOMScoreAdjust=-999
+
+[Install]
+WantedBy=multi-user.target
+"""
+
+
+async def install_etcd(config: ClusterConfig, servers: Sequence[Host], uid: str) -> None:
+    """Start the members that don't run. The servers' own start waits for their quorum. Raises MooringsError."""
+    members = {host.name: host.server_address(config) for host in servers}
+    pending = [host for host in servers if not scripts.is_finished(host, "etcd", member_flags(host.name, members, uid))]
+    if not pending:
+        return
+    authority = await _authority(servers[0])
+
+    async def install(host: Host) -> None:
+        flags = member_flags(host.name, members, uid)
+        certificate = authority.issue(f"etcd:{host.name}", hosts=[members[host.name], "127.0.0.1"], days=CA_DAYS)
+        keys = {"ca.crt": authority.cert_pem, "member.key": certificate.key_pem, "member.crt": certificate.cert_pem}
+        unit = installation.unit_file("etcd")
+        await host.connection.change(
+            "".join(scripts.write_file(f"{ETCD_PKI}/{name}", content) for name, content in keys.items())
+            + scripts.write_file(str(unit), UNIT.format(flags=" ".join(flags)).encode(), 0o644)
+            + f"mkdir -p -m 700 {ETCD_DATA}\nsystemctl daemon-reload\nsystemctl enable {unit.name}\nsystemctl restart {unit.name}\n"
+            + scripts.note_finished("etcd", flags)
+        )
+
+    await for_all("starting etcd", by_name(pending), install)
+
+
+def member_flags(name: str, members: Mapping[str, str], uid: str) -> list[str]:
+    """Return the flags of a member. members: the addresses of all, by name. Pure."""
+    peers = {member: f"https://{url_host(address)}:{ETCD_PEER_PORT}" for member, address in members.items()}
+    clients = f"https://{url_host(members[name])}:{ETCD_CLIENT_PORT}"
+    tls = {
+        "client-cert-auth": "true",
+        "trusted-ca-file": f"{ETCD_PKI}/ca.crt",
+        "cert-file": f"{ETCD_PKI}/member.crt",
+        "key-file": f"{ETCD_PKI}/member.key",
+    }
+    flags = {
+        "name": name,
+        "data-dir": ETCD_DATA,
+        "listen-client-urls": clients,
+        "advertise-client-urls": clients,
+        "listen-peer-urls": peers[name],
+        "initial-advertise-peer-urls": peers[name],
+        "initial-cluster": ",".join(f"{member}={url}" for member, url in peers.items()),
+        "initial-cluster-token": uid,
+        **tls,
+        **{f"peer-{flag}": value for flag, value in tls.items()},
+        "pre-vote": "true",  # a member that returns from a partition would force an election
+        "logger": "zap",
+        "log-level": "warn",
+    }
+    return [f"--{flag}={value}" for flag, value in flags.items()]
+
+
+async def _authority(keeper: Host) -> Authority:
+    """The first server keeps the CA, so that a run that was interrupted goes on with the same one."""
+    new = Authority.create("etcd").certificate
+    output = await keeper.connection.change(
+        f"if test ! -e {ETCD_PKI}/ca.crt; then\n"
+        + scripts.write_file(f"{ETCD_PKI}/ca.key", new.key_pem)
+        + scripts.write_file(f"{ETCD_PKI}/ca.crt", new.cert_pem)
+        + f"fi\ncat {ETCD_PKI}/ca.crt; echo {SEPARATOR}; cat {ETCD_PKI}/ca.key\n"
+    )
+    certificate, _, key = output.partition(f"\n{SEPARATOR}\n")
+    return Authority(Certificate(f"{certificate}\n".encode(), key.encode()))

@@ -1,0 +1,148 @@
+"""Brings a cluster to at least what its file says: machines, servers, nodes. It removes nothing. `create` and `apply` share it."""
+
+from __future__ import annotations
+
+import uuid
+from collections.abc import Iterator
+
+from moorings_core.client.http import HttpClient
+from moorings_core.ports.machines import SERVER
+from moorings_core.ports.provisioning import ClusterSettings
+from moorings_core.terminal.progress import say, step
+
+from . import host_setup
+from .api_access import ApiAccess
+from .cloud_machines import in_thread
+from .cluster_text import completed, has_own_etcd
+from .errors import Refused
+from .host_checks import packages_for
+from .hosts import Host, Target, servers_of
+from .inventory import Entry, read_inventory
+from .nodes import NodeInstaller, entry_of, read_nodes, require_free_names
+from .pools import PoolPlan
+from .preflight import FIXED_SERVERS
+from .releases import Bundles
+from .servers import install_servers
+from .session import Session
+
+
+class Growth:
+    """`inspect` reads and checks, `plan` describes, `run` changes.
+
+    absent: the names of nodes that are in the file and the cluster, but can't be reached now. api, client: None while no server runs.
+    """
+
+    def __init__(self, session: Session) -> None:
+        self._session = session
+        self._bundles = Bundles(session.config, session.options.bundles, session.directory)
+        self.pools = PoolPlan()
+        self.hosts: list[Host] = []
+        self.absent: set[str] = set()
+        self.inventory: dict[str, Entry] = {}
+        self.api: ApiAccess | None = None
+        self.client: HttpClient | None = None
+        self._infrastructure: list[str] = []
+
+    async def inspect(self) -> None:
+        """Read the cloud, the hosts and the cluster, and run the preflight. Changes nothing. Raises MooringsError."""
+        session = self._session
+        targets = session.listed_targets()
+        if cloud := session.cloud:
+            cloud.require_key()
+            self.pools = await in_thread(cloud.plan)
+            self._infrastructure = [f"create or correct {resource}" for resource in await in_thread(cloud.provisioner.plan)]
+            targets = list(map(cloud.target, self.pools.running))
+        survey = await session.survey(targets)
+        self.hosts = survey.hosts
+        session.require_fit(self.hosts, [(target, reason) for target, reason in survey.unreachable if not self._may_be_absent(target)])
+        self._require_same_servers()
+        if running := [host for host in servers_of(self.hosts) if "server" in host.facts.finished and "server" in host.facts.active]:
+            self.api, self.client = await session.open_api(running[0])
+            self.inventory = await read_inventory(self.client)
+            require_free_names(self.hosts, await read_nodes(self.client), self.inventory)
+        strangers = [(target, reason) for target, reason in survey.unreachable if not self._name_in_inventory(target)]
+        session.require_fit((), strangers)
+        for target, reason in survey.unreachable:
+            self.absent.add(self._name_in_inventory(target))
+            say(f"warning: {target.title} is left as it is: {reason}")
+
+    def plan(self) -> Iterator[str]:
+        """Yield what `run` will do."""
+        config = self._session.config
+        yield from self._infrastructure
+        for launch in self.pools.launches:
+            details = ", ".join(filter(None, (launch.pool.type, launch.zones[0], "spot" * launch.pool.spot)))
+            verb = "start" if launch.existing else "create"
+            yield f"{verb} the machine {launch.name} ({details}) as {' and '.join(launch.pool.roles)}"
+        for host in self.hosts:
+            if packages := packages_for(config, host):
+                yield f"install on {host.name}: {', '.join(packages)}"
+            roles = {"etcd": host.is_server and has_own_etcd(config), "server": host.is_server, "agent": host.is_node}
+            if missing := [
+                role for role, is_wanted in roles.items() if is_wanted and role not in host.facts.active & set(host.facts.finished)
+            ]:
+                yield f"install and start on {host.name} ({', '.join(host.addresses)}): {', '.join(missing)}"
+            elif host.is_node and self.inventory.get(host.name) != entry_of(host.target):
+                yield f"update the labels, taints or address of {host.name}"
+
+    async def text(self) -> str:
+        """Return the cluster file as the running cluster should have it. Raises MooringsError."""
+        cloud = self._session.cloud
+        return self._completed(await in_thread(cloud.provisioner.settings) if cloud else ClusterSettings())
+
+    async def run(self) -> tuple[ApiAccess, HttpClient]:
+        """Follow the plan, and write the kubeconfig. Raises MooringsError."""
+        session = self._session
+        session.uid = session.uid or str(uuid.uuid4())
+        settings = await self._create_machines()
+        servers = servers_of(self.hosts)
+        await host_setup.prepare(session.config, self.hosts, session.uid, self._bundles)
+        await install_servers(session.config, self._completed(settings), servers, session.uid, session.options.timeout)
+        if self.api is None or self.client is None:
+            self.api, self.client = await session.open_api(servers[0])
+        self.api.write(session.files.kubeconfig, self.api.url)
+        await NodeInstaller(self.client, session.config, self.hosts, session.options.timeout).run()
+        if len({(host.facts.platform, host.facts.current) for host in self.hosts}) > len({host.facts.platform for host in self.hosts}):
+            say(f"warning: the hosts run different releases; `moorings cluster upgrade -f {session.file.path}` brings all to this one")
+        return self.api, self.client
+
+    async def _create_machines(self) -> ClusterSettings:
+        session = self._session
+        if session.cloud is None:
+            return ClusterSettings()
+        with step("network, firewall and identity"):
+            settings = await session.cloud.ensure_infrastructure()
+        try:
+            survey = await session.survey(await session.cloud.launch(self.pools))
+            self.hosts += survey.hosts
+            session.require_fit(self.hosts, survey.unreachable)
+        except BaseException:
+            say(f"what was created stays, and is billed: repeat this command, or run `moorings cluster delete -f {session.file.path}`")
+            raise
+        return settings
+
+    def _completed(self, settings: ClusterSettings) -> str:
+        session = self._session
+        addresses = [host.server_address(session.config) for host in servers_of(self.hosts)]
+        addresses += [
+            launch.existing.internal_address
+            for launch in self.pools.launches
+            if launch.existing and SERVER in launch.pool.roles and all(host.name != launch.name for host in self.hosts)
+        ]
+        return completed(session.file, addresses, settings)
+
+    def _may_be_absent(self, target: Target) -> bool:
+        """One broken node should not keep a running cluster from changing."""
+        return SERVER not in target.roles and any("server" in host.facts.finished for host in self.hosts)
+
+    def _name_in_inventory(self, target: Target) -> str:
+        return next((name for name, entry in self.inventory.items() if name == target.name or entry.address == target.address), "")
+
+    def _require_same_servers(self) -> None:
+        """Decided before any machine is created. A server that is not in the file is never deleted, since it may hold the only data."""
+        leaving = [machine.name for machine in self.pools.surplus if SERVER in machine.roles]
+        coming = [launch.name for launch in self.pools.launches if SERVER in launch.pool.roles and not launch.existing]
+        if leaving:
+            raise Refused(f"the file has no place for the server {leaving[0]}, and {FIXED_SERVERS}. Nothing was changed")
+        if coming and any(host.facts.data for host in self.hosts):
+            raise Refused(f"the cluster has no server {coming[0]}, and {FIXED_SERVERS}. Nothing was changed")

@@ -1,0 +1,76 @@
+"""Prepares hosts for their roles, and removes moorings from them."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Sequence
+from dataclasses import replace
+
+from moorings_core.ports.cluster import ClusterConfig
+
+from . import packages, scripts
+from .host_checks import packages_for
+from .host_facts import read_facts
+from .hosts import Host, by_name, servers_of
+from .membership import COMMAND, CURRENT, FINISHED, RECORD, RELEASES, ROOT, Membership
+from .parallel import for_all
+from .releases import Bundles, activation_script
+from .ssh import LOCK, ScriptFailed
+
+
+async def prepare(config: ClusterConfig, hosts: Sequence[Host], uid: str, bundles: Bundles) -> None:
+    """Give every host its record and its packages, and moorings if it has none. Raises MooringsError."""
+    servers = {host.name: host.server_address(config) for host in servers_of(hosts)}
+    records = {host.name: Membership(config.name, uid, host.name, list(host.addresses), servers) for host in hosts}
+    new = [host for host in hosts if not host.is_installed]
+    for host in new:
+        if host.facts.platform:
+            bundles.of(host)  # a bundle that can't be had is reported before any host is changed
+
+    async def claim(host: Host) -> None:
+        await host.connection.change(_claim_script(records[host.name]))
+        await install_packages(config, host)
+
+    async def install(host: Host) -> None:
+        release = await bundles.stage(host)
+        await host.connection.change(activation_script(release))
+        host.facts = replace(host.facts, current=release)
+
+    unprepared = [host for host in hosts if host.facts.membership != records[host.name] or packages_for(config, host)]
+    await for_all("preparing hosts", by_name(unprepared), claim)
+    await for_all("installing moorings", by_name([host for host in new if host.facts.current != bundles.of(host).release]), install)
+
+
+async def install_packages(config: ClusterConfig, host: Host) -> None:
+    """Install what the host lacks. Raises ScriptFailed."""
+    if missing := packages_for(config, host):
+        await host.connection.change(packages.install_script(missing))
+        host.facts = await read_facts(host.connection)
+        if remaining := packages_for(config, host):
+            raise ScriptFailed(f"apt-get has installed {', '.join(remaining)}, but their programs are not found: check root's PATH")
+
+
+async def uninstall(host: Host, *, delete_data: bool) -> None:
+    """Remove moorings from a member of the cluster, and check the result. Raises ScriptFailed."""
+    assert host.facts.membership
+    await host.connection.change(f"""\
+{_require_member(host.facts.membership.uid)}
+if test -e {CURRENT}/complete; then {CURRENT}/bin/moorings uninstall --yes{" --delete-data" if delete_data else ""} >&2; fi
+test "$(readlink {COMMAND})" != {CURRENT}/bin/moorings || rm {COMMAND}
+rm -f {CURRENT} {CURRENT}.new {RELEASES}/*/complete
+rm -rf {RELEASES} {FINISHED}
+rm -f {RECORD} {RECORD}.new {LOCK}
+rmdir --ignore-fail-on-non-empty {ROOT}
+""")
+    facts = await read_facts(host.connection)
+    if left := sorted({*facts.units, *facts.active}):
+        raise ScriptFailed(f"moorings-{left[0]}.service is still there: look at it with systemctl")
+
+
+def _claim_script(membership: Membership) -> str:
+    """The record is checked again under the host's lock: another command may have taken the host since the preflight."""
+    return f"test ! -e {RECORD} || {_require_member(membership.uid)}\n" + scripts.write_file(RECORD, membership.dumps().encode(), 0o644)
+
+
+def _require_member(uid: str) -> str:
+    return f"grep -qF -e {shlex.quote(uid)} {RECORD} || {{ echo 'it does not belong to this cluster any more' >&2; exit 1; }}"

@@ -1,0 +1,81 @@
+"""A host that is to be part of the cluster, before and after it has been reached."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.machines import NODE, SERVER, HostConfig
+
+from .host_facts import HostFacts
+from .membership import RELEASES
+from .ssh import Connection
+
+
+@dataclass(frozen=True, slots=True)
+class Target(HostConfig):
+    """A listed host, or a machine of a pool."""
+
+    pool: str = ""
+    provider_id: str = ""
+
+    @property
+    def title(self) -> str:
+        """What messages call it before its host name is known."""
+        return self.name or self.address
+
+
+@dataclass(slots=True)
+class Host:
+    """addresses: its own in the cluster, IPv4 first, once preflight has chosen them."""
+
+    target: Target
+    connection: Connection
+    facts: HostFacts
+    addresses: tuple[str, ...] = ()
+
+    @property
+    def name(self) -> str:
+        """Its name in the cluster."""
+        membership = self.facts.membership
+        return self.target.name or (membership.name if membership else self.facts.hostname.lower())
+
+    @property
+    def is_server(self) -> bool:
+        """Whether it has that role."""
+        return SERVER in self.target.roles
+
+    @property
+    def is_node(self) -> bool:
+        """Whether it has that role."""
+        return NODE in self.target.roles
+
+    @property
+    def is_installed(self) -> bool:
+        """Whether a server or an agent has been ready on it. From then on only an upgrade changes its release."""
+        return not self.facts.finished.keys().isdisjoint(("server", "agent"))
+
+    def server_address(self, config: ClusterConfig) -> str:
+        """Return the address that it advertises as a server: that of the family of the first Service range."""
+        is_ipv6 = ":" in config.services.cidrs[0]
+        return next((address for address in self.addresses if (":" in address) == is_ipv6), "")
+
+    def moorings(self, role: str) -> str:
+        """Return the command that installs a role without changing its release."""
+        return program((self.is_installed and self.facts.units.get(role)) or self.facts.current)
+
+
+def program(release: str) -> str:
+    """Return the path of `moorings` in a release."""
+    return f"{RELEASES}/{release}/bin/moorings"
+
+
+def by_name(hosts: Iterable[Host]) -> dict[str, Host]:
+    """Return hosts by their names, in their order."""
+    return {host.name: host for host in hosts}
+
+
+def servers_of(hosts: Iterable[Host]) -> list[Host]:
+    """Return the servers, in an order that does not depend on the file's."""
+    return sorted((host for host in hosts if host.is_server), key=lambda host: host.name)

@@ -1,0 +1,70 @@
+"""What a cluster has on the user's machine: its kubeconfig and, in a cloud, the SSH key and the machines' host keys."""
+
+from __future__ import annotations
+
+import fcntl
+import os
+import shutil
+import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
+
+from moorings_core import atomic_files
+
+from .errors import Refused
+
+
+class LocalFiles:
+    """The directory has a part of the UID in its name, because clusters in two projects may have the same name."""
+
+    def __init__(self, cluster: str, uid: str) -> None:
+        self.directory = _root() / f"{cluster}-{uid[:8]}"
+        self.kubeconfig = self.directory / "kubeconfig"
+        self.key = self.directory / "id_ed25519"
+
+    def known_hosts(self, machine: str) -> Path:
+        """Return the file with the keys by which a machine was last reached."""
+        return self.directory / "known_hosts" / machine
+
+    def create_key(self) -> None:
+        """Write an SSH key unless there is one. Raises OSError."""
+        if not self.key.exists():
+            atomic_files.write(self.key, Ed25519PrivateKey.generate().private_bytes(Encoding.PEM, PrivateFormat.OpenSSH, NoEncryption()))
+
+    def remove(self) -> None:
+        """Delete all of them. Raises OSError."""
+        if self.directory.exists():
+            shutil.rmtree(self.directory)
+
+
+def public_key(identity: Path) -> str:
+    """Return the line of authorized_keys for a private key, without its comment. Raises Refused."""
+    beside = identity if identity.suffix == ".pub" else identity.with_name(f"{identity.name}.pub")
+    if beside.exists():
+        words = beside.read_text(errors="replace").split()
+    else:
+        command = ["ssh-keygen", "-y", "-P", "", "-f", str(identity)]
+        words = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60).stdout.split()
+    if len(words) < 2 or not words[1].startswith("AAAA"):
+        raise Refused(f"the public key of {identity} can't be read: check machines.ssh.identityFile, or put the public key in {beside}")
+    return " ".join(words[:2])
+
+
+@contextmanager
+def exclusive(cluster: str) -> Iterator[None]:
+    """Keep a second command on this machine from changing the same cluster. Raises Refused."""
+    _root().mkdir(parents=True, exist_ok=True, mode=0o700)
+    with (_root() / f".{cluster}.lock").open("w") as file:
+        try:
+            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            raise Refused(f"another command is changing the cluster {cluster}: wait until it has ended") from None
+        yield
+
+
+def _root() -> Path:
+    return Path(os.environ.get("XDG_CONFIG_HOME") or Path.home() / ".config") / "moorings" / "clusters"

@@ -1,0 +1,80 @@
+"""The distribution's packages that a host needs for its roles and the cluster's backends."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+
+from moorings_core.config.parameters import uses
+from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.machines import NODE, SERVER
+
+from .cluster_text import has_own_etcd
+
+PROGRAMS = {
+    "bird": "bird2",
+    "clang": "clang",
+    "conntrack": "conntrack",
+    "containerd": "containerd",
+    "etcd": "etcd-server",
+    "haproxy": "haproxy",
+    "ip": "iproute2",
+    "mkfs.btrfs": "btrfs-progs",
+    "mkfs.ext4": "e2fsprogs",
+    "mkfs.xfs": "xfsprogs",
+    "nft": "nftables",
+    "runc": "runc",
+    "tar": "tar",
+}
+"""Debian's and Ubuntu's package of each program"""
+SERVICES = {"bird2": "bird", "etcd-server": "etcd", "haproxy": "haproxy"}
+"""The services that these packages start. moorings runs the programs itself, on the same ports"""
+APT = "DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 apt-get -qq -o DPkg::Lock::Timeout=600"
+UPDATE_SECONDS = 300
+
+
+def missing_packages(config: ClusterConfig, roles: Collection[str], programs: Collection[str], python: str) -> list[str]:
+    """Return what a host with these programs lacks. python: the version that it will use, "" if it has none."""
+    packages = {name: PROGRAMS[name] for name in _programs(config, roles) if name in PROGRAMS}
+    packages[f"ensurepip-{python}"] = f"python{python or 3}-venv"
+    packages["certificates"] = "ca-certificates"
+    if SERVER in roles:
+        packages["zoneinfo"] = "tzdata"
+    if uses_libvirt(config):
+        packages[f"libvirt-{python}"] = "python3-libvirt"
+    return sorted({package for name, package in packages.items() if name not in programs})
+
+
+def uses_libvirt(config: ClusterConfig) -> bool:
+    """Whether hosts need libvirt's binding, which has no wheel."""
+    return any(use.backend == "libvirt" for use in uses(config))
+
+
+def install_script(packages: Collection[str]) -> str:
+    """Return the script that installs packages. It removes none.
+
+    A new machine's own update may hold the lock of the package lists, for which apt-get does not wait.
+    """
+    masks = "".join(f"systemctl mask --quiet {SERVICES[package]}.service\n" for package in packages if package in SERVICES)
+    return f"""\
+{masks}deadline=$(($(date +%s) + {UPDATE_SECONDS}))
+until output=$({APT} update 2>&1); do
+  case $output in *"Could not get lock"*) test "$(date +%s)" -lt $deadline && sleep 1 && continue; esac
+  echo "$output" >&2; exit 1
+done
+{APT} install --yes --no-remove --no-install-recommends {" ".join(packages)} >&2
+"""
+
+
+def _programs(config: ClusterConfig, roles: Collection[str]) -> Iterator[str]:
+    yield "tar"
+    if SERVER in roles and has_own_etcd(config):
+        yield "etcd"
+    if NODE not in roles:
+        return
+    yield from ("containerd", "runc", "nft", "conntrack")
+    for use in uses(config):
+        yield {"ebpf": "clang", "haproxy": "haproxy", "btrfs": "mkfs.btrfs"}.get(use.backend, "")
+        if use.port in ("network", "cloud") and use.parameters.get("bgp"):
+            yield "bird"
+        if use.port == "storage":
+            yield from (f"mkfs.{use.parameters.get(name) or 'ext4'}" for name in ("fsType", "poolFsType"))

@@ -1,0 +1,81 @@
+"""Which machines a cloud has to create, start and delete for the pools of a file. Pure.
+
+The same machines and file give the same plan, and a plan that was followed halfway gives its remainder.
+"""
+
+from __future__ import annotations
+
+import itertools
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+
+from moorings_core.ports.machines import PoolConfig
+from moorings_core.ports.provisioning import Machine, MachineState
+
+from .errors import Refused
+
+
+@dataclass(frozen=True, slots=True)
+class Launch:
+    """A machine to create or start. zones: to try in this order; existing: the machine, if it is only to be started."""
+
+    name: str
+    pool: PoolConfig
+    zones: tuple[str, ...]
+    existing: Machine | None = None
+
+
+@dataclass(slots=True)
+class PoolPlan:
+    """running: those that stay as they are. dying: those that are being deleted, whose names may be needed again."""
+
+    running: list[Machine] = field(default_factory=list)
+    launches: list[Launch] = field(default_factory=list)
+    surplus: list[Machine] = field(default_factory=list)
+    dying: list[Machine] = field(default_factory=list)
+
+
+def plan_pools(cluster: str, pools: Sequence[PoolConfig], machines: Sequence[Machine], default_zones: Sequence[str]) -> PoolPlan:
+    """Raises Refused if the roles of a pool have changed."""
+    alive = sorted((machine for machine in machines if machine.state != MachineState.DELETING), key=_age)
+    plan = PoolPlan(dying=[machine for machine in machines if machine.state == MachineState.DELETING])
+    plan.surplus += [machine for machine in alive if machine.pool not in {pool.name for pool in pools}]
+    for pool in pools:
+        members = [machine for machine in alive if machine.pool == pool.name]
+        if changed := [machine for machine in members if set(machine.roles) != set(pool.roles)]:
+            raise Refused(f"the pool {pool.name} was created with the roles {', '.join(changed[0].roles)}, which can't change")
+        zones = pool.zones or tuple(default_zones)
+        while len(members) > pool.count:
+            plan.surplus.append(_first_to_go(members, zones))
+            members.remove(plan.surplus[-1])
+        plan.running += [machine for machine in members if machine.state == MachineState.RUNNING]
+        plan.launches += [Launch(member.name, pool, (member.zone,), member) for member in members if member.state != MachineState.RUNNING]
+        plan.launches += _additions(cluster, pool, members, zones)
+    return plan
+
+
+def _age(machine: Machine) -> tuple[int, str]:
+    """Sorts -10 after -9."""
+    return len(machine.name), machine.name
+
+
+def _first_to_go(members: Sequence[Machine], zones: Sequence[str]) -> Machine:
+    """A stopped one, else one in a zone that the pool no longer has, else the last one in the fullest zone."""
+    sizes = Counter(machine.zone for machine in members)
+
+    def rank(machine: Machine) -> tuple[object, ...]:
+        return machine.state == MachineState.STOPPED, machine.zone not in zones, sizes[machine.zone], _age(machine)
+
+    return max(members, key=rank)
+
+
+def _additions(cluster: str, pool: PoolConfig, members: Sequence[Machine], zones: Sequence[str]) -> Iterator[Launch]:
+    """Each takes the lowest free number, and the emptiest zone."""
+    sizes = Counter(machine.zone for machine in members)
+    taken = {machine.name for machine in members}
+    free = (name for number in itertools.count(1) if (name := f"{cluster}-{pool.name}-{number}") not in taken)
+    for name in itertools.islice(free, pool.count - len(members)):
+        order = tuple(sorted(zones, key=sizes.__getitem__))
+        sizes[order[0]] += 1
+        yield Launch(name, pool, order)
