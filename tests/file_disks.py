@@ -15,6 +15,7 @@ import subprocess
 import threading
 import time
 from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
 
 from moorings_core.kernel import loop_devices
@@ -38,10 +39,15 @@ from moorings_csi.disks.parameters import disks_declaration
 ENTRY_POINTS = """
 [moorings.disks]
 files = file_disks
+central = file_disks
 [moorings.storage]
 files = file_disks:storage
+central = file_disks:central
 [moorings.storage.parameters]
 files = file_disks:DECLARATION
+central = file_disks:CENTRAL
+[moorings.disks.node]
+central = file_disks
 """
 SECTOR, UNIT = 4096, 1 << 20
 MACHINE = re.compile(r"[a-z]+(-[a-z0-9]{1,5})?")
@@ -54,6 +60,9 @@ DECLARATION = disks_declaration(
     of_class=(Parameter("speed", "text", "any word"),),
     of_driver=(Parameter("root", "path", "directory that all machines share"), Parameter("appears", "seconds", "until a device appears")),
 )
+central = DiskBackend("central")
+"""The same with its controller in the server"""
+CENTRAL = replace(DECLARATION, controller_in_server=True)
 
 
 class FileDisks:

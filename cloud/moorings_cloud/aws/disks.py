@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Any
 
 from moorings_cloud.disks.errors import with_port_errors
@@ -18,7 +18,6 @@ from moorings_core.ports.disks import (
     DiskRequest,
     Disks,
     DiskSnapshot,
-    Feature,
     Machine,
     Page,
 )
@@ -31,6 +30,7 @@ from .disk_modifications import Modifications
 from .disk_parameters import plan_change
 from .disk_reads import Reads, list_page, read_tags, to_disk
 from .disk_snapshots import Snapshots
+from .node_disks import EbsNodeDisks
 from .tags import CLUSTER, pairs
 
 _PROVIDER_ID = re.compile(r"(?:aws:///[^/]*/)?(i-[0-9a-f]+)")
@@ -39,14 +39,12 @@ _SNAPSHOT_ID = re.compile(r"snap-[0-9a-f]+")
 
 
 @with_port_errors
-class EbsDisks:
+class EbsDisks(EbsNodeDisks):
     """cluster: value of the owner tag; interval: seconds between two reads of one kind; patience: seconds for what EC2 does after an
     answer; merge: seconds for which a change of a volume waits for others.
     """
 
     driver = "aws.csi.moorings.dev"
-    topology_key = "topology.ebs.csi.aws.com/zone"
-    features: frozenset[Feature] = frozenset({"snapshots", "clones", "resize", "modify", "multi_attach"})
 
     def __init__(self, api: Api, cluster: str, *, interval: float = 0.5, patience: float = 120.0, merge: float = 2.0) -> None:
         self._api, self._cluster, self._patience = api, cluster, patience
@@ -135,12 +133,6 @@ class EbsDisks:
         if instance is None:
             raise DiskNotFound(f"there is no instance {provider_id}")
         return Machine(instance["InstanceId"], instance["Placement"]["AvailabilityZone"], self._limits.count(instance))
-
-    def device_paths(self, disk_id: str, attached: str) -> Sequence[str]:
-        """Return the links that udev makes for NVMe, then the device name, which only instances on Xen have."""
-        link = f"/dev/disk/by-id/nvme-Amazon_Elastic_Block_Store_{disk_id.replace('-', '')}"
-        plain = attached.removeprefix("/dev/sd").removeprefix("/dev/xvd")
-        return tuple(dict.fromkeys((link, f"{link}-ns-1", attached, f"/dev/xvd{plain}", f"/dev/sd{plain}")))
 
 
 def create(parameters: Mapping[str, Any]) -> Disks:

@@ -9,7 +9,6 @@ from moorings_core.ports.disks import DiskNotFound, DiskRefused
 
 from .disk_paths import Path, Place, parse
 from .disk_reads import Reads
-from .paths import last
 
 
 def resolve(handle: str, project: str, region: str, reads: Reads) -> Path:
@@ -30,8 +29,3 @@ def resolve(handle: str, project: str, region: str, reads: Reads) -> Path:
     if len(matches) > 1:
         raise DiskRefused(f"{handle} could be {' or '.join(map(str, matches))}: write the zone into the volume handle")
     return matches[0]
-
-
-def default_device_name(handle: str) -> str:
-    """Return the name under which Google's driver attaches a disk. Its VolumeAttachments do not record it."""
-    return last(handle) + ("_regional" if handle.split("/")[-4:-3] == ["regions"] else "")

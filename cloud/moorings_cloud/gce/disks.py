@@ -12,34 +12,32 @@ from moorings_cloud.disks.parameters import NONE
 from moorings_cloud.disks.sizes import GIB, read_page, to_gib
 from moorings_cloud.disks.waiting import KeyedLocks, until
 from moorings_cloud.engine.errors import ResourceNotFound
-from moorings_core.ports.disks import Disk, DiskNotFound, DiskRequest, Disks, DiskSnapshot, Feature, Machine, Page
+from moorings_core.ports.disks import Disk, DiskNotFound, DiskRequest, Disks, DiskSnapshot, Machine, Page
 
 from .api import Api, import_client
 from .disk_attachments import Attachments
 from .disk_creation import Creation
-from .disk_handles import default_device_name, resolve
+from .disk_handles import resolve
 from .disk_limits import limit_of
 from .disk_operations import Operations
 from .disk_parameters import OWNER_LABEL, is_owned, plan_growth, plan_update
 from .disk_paths import Path, parse
 from .disk_reads import Reads, source_disk, to_disk
 from .disk_snapshots import Snapshots
+from .node_disks import GceNodeDisks
 from .paths import Json, last, machine_of
 from .settings import read_settings
 
 GONE = (DiskNotFound, ResourceNotFound)
-_BY_ID = "/dev/disk/by-id"
 
 
 @with_port_errors
-class GceDisks:
+class GceDisks(GceNodeDisks):
     """cluster: value of the owner label; region: where disks without a zone are made; interval: seconds between two reads of one kind;
     patience: seconds for an operation.
     """
 
     driver = "gce.csi.moorings.dev"
-    topology_key = "topology.gke.io/zone"
-    features: frozenset[Feature] = frozenset({"snapshots", "clones", "resize", "modify", "multi_attach"})
 
     def __init__(self, api: Api, cluster: str, region: str = "", *, interval: float = 0.5, patience: float = 120.0) -> None:
         self._api, self._cluster, self._patience = api, cluster, patience
@@ -158,11 +156,6 @@ class GceDisks:
         found = self._reads.find_many(attached)
         others = sum(1 for each in attached if each not in found or not is_owned(found[each], self._cluster))
         return Machine(str(path), path.place.name, max(limit_of(last(instance["machineType"])) - others, 1))
-
-    def device_paths(self, disk_id: str, attached: str) -> Sequence[str]:
-        """Return the link that Google's udev rules make, then the one that exists without them for SCSI."""
-        name = attached or default_device_name(disk_id)
-        return (f"{_BY_ID}/google-{name}", f"{_BY_ID}/scsi-0Google_PersistentDisk_{name}")
 
 
 @port_errors()

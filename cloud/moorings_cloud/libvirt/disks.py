@@ -19,7 +19,6 @@ from moorings_core.ports.disks import (
     DiskRequest,
     Disks,
     DiskSnapshot,
-    Feature,
     Machine,
     Page,
 )
@@ -30,20 +29,19 @@ from .disk_client import DiskClient, FoundVolume, parse_machine
 from .disk_copies import Copies, remove, volume_xml
 from .disk_names import Kind, VolumeId, VolumeName, decode, encode, owner_of, parse_id
 from .domains import MIB
+from .node_disks import LibvirtNodeDisks
 
 DEFAULT_POOL = "default"
 _PROVIDER_ID = re.compile(r"libvirt://([^/]+/[0-9a-f-]{36})")
 _SOURCES: Mapping[str, Kind] = {"volume": "disk", "snapshot": "snapshot"}
 
 
-class LibvirtDisks:
+class LibvirtDisks(LibvirtNodeDisks):
     """cluster: its UID, which names of volumes have; pool: where disks are made whose class names none; patience: seconds for a guest to
     let go of a disk; copying: seconds that a copy may take.
     """
 
     driver = "libvirt.csi.moorings.dev"
-    topology_key = "topology.libvirt.csi.moorings.dev/zone"
-    features: frozenset[Feature] = frozenset({"snapshots", "clones", "resize"})
 
     def __init__(
         self, libvirt: Hypervisors, cluster: str, pool: str = DEFAULT_POOL, *, patience: float = 60.0, copying: float = 600.0
@@ -237,10 +235,6 @@ class LibvirtDisks:
         domain = state.domains[0]
         ours = {each.id.serial for each in self._client.volumes("disk")}
         return Machine(str(state.id), state.id.host, max(domain.free_slots + sum(each.serial in ours for each in domain.disks), 1))
-
-    def device_paths(self, disk_id: str, attached: str) -> Sequence[str]:
-        """Return the link that udev makes."""
-        return (f"/dev/disk/by-id/virtio-{attached}",)
 
 
 def _resize_block(target: str, size: int, flags: int, domain: Any) -> None:

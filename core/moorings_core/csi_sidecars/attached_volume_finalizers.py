@@ -15,7 +15,7 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict
 from moorings_core.ports.objects import Object
 
-from .driver_assignment import DriverAssignment
+from .driver_assignment import Assignment
 from .finalizers import has, set_finalizers, with_, without
 from .retry_triggers import is_retry_triggered
 
@@ -25,7 +25,7 @@ BY_VOLUME = "volume"
 class AttachedVolumeFinalizers:
     """Puts the finalizer on a volume before it is attached, and takes it off once no attachment is left."""
 
-    def __init__(self, client: Client, reach: DriverAssignment, volumes: Informer, attachments: Informer) -> None:
+    def __init__(self, client: Client, reach: Assignment, volumes: Informer, attachments: Informer) -> None:
         self._client, self._assignment, self._volumes, self._attachments = client, reach, volumes, attachments
         self._locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
         self._released: set[str] = set()

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
+from typing import Protocol
 
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import CSI_NODES, NODES
@@ -23,12 +24,33 @@ from moorings_core.kubelet.csi.driver_registration import Driver, PluginWatcher
 from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Object, key_of
 from moorings_core.ports.simulation import REAL_NODES
+from moorings_core.ports.storage import SIDECARS
 from moorings_core.scheme.selectors import Requirement
 
 from .sidecar_detection import OwnSidecars
 
-SIDECARS = "storage.moorings.dev/sidecars"
 SETTLE_SECONDS = 0.2
+
+
+class Assignment(Protocol):
+    """What a process answers for: an agent (`DriverAssignment`), or the server (`central_sidecars`)."""
+
+    def driver(self, name: str) -> Driver | None:
+        """Return a driver whose controller this process may call."""
+
+    def leads(self, driver: Driver) -> bool:
+        """Whether this process acts for all that reach the same volumes."""
+
+    def answers_for(self, volume: Object) -> Driver | None:
+        """Return the driver of a PersistentVolume if this process is to work on it."""
+
+
+class HasDrivers(Protocol):
+    """The drivers that a process is connected to."""
+
+    @property
+    def drivers(self) -> Mapping[str, Driver]:
+        """By name."""
 
 
 class DriverAssignment:

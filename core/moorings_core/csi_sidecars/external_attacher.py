@@ -23,7 +23,7 @@ from moorings_core.ports.errors import ApiError, MooringsError, NotFound
 from moorings_core.ports.objects import Object
 
 from .attached_volume_finalizers import AttachedVolumeFinalizers, finalizer_of, volume_of
-from .driver_assignment import DriverAssignment
+from .driver_assignment import Assignment
 from .finalizers import has, set_finalizers, with_, without
 from .retry_triggers import is_retry_triggered
 
@@ -40,7 +40,7 @@ class NodeUnknown(MooringsError):
 class Attacher:
     """Works on the attachments of the drivers that this agent answers for."""
 
-    def __init__(self, client: Client, reach: DriverAssignment, volumes: Informer) -> None:
+    def __init__(self, client: Client, reach: Assignment, volumes: Informer) -> None:
         self._client, self._assignment, self._volumes = client, reach, volumes
         self.attachments = Informer(client, VOLUME_ATTACHMENTS)
         self.held = AttachedVolumeFinalizers(client, reach, volumes, self.attachments)

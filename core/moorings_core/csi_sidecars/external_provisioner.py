@@ -29,7 +29,7 @@ from moorings_core.ports.objects import Key, Object, key_of
 from . import class_parameters
 from .create_volume import create_volume_request, persistent_volume, secret_references
 from .data_sources import SELECTED_NODE, DataSources, SourceNotReady, chosen_node, is_sought, wait_for
-from .driver_assignment import DriverAssignment
+from .driver_assignment import Assignment
 from .finalizers import has, set_finalizers, without
 from .retry_triggers import is_retry_triggered
 
@@ -45,7 +45,7 @@ MAX_REFUSED_DELAY = 300.0
 class Provisioner:
     """Makes the volumes of the drivers registered on this node."""
 
-    def __init__(self, client: Client, reach: DriverAssignment, sources: DataSources, node: str, events: EventRecorder) -> None:
+    def __init__(self, client: Client, reach: Assignment, sources: DataSources, node: str, events: EventRecorder) -> None:
         self._client, self._assignment, self._sources, self._node, self._events = client, reach, sources, node, events
         self.claims = Informer(client, PERSISTENT_VOLUME_CLAIMS)
         self.volumes = Informer(client, PERSISTENT_VOLUMES)
@@ -161,7 +161,7 @@ class Provisioner:
     async def _choose(self, claim: Object, storage_class: Object, driver: Driver) -> float | None:
         """Take a claim that waits for no pod, or tell the scheduler where its source is; a source that is not ready is asked for again."""
         immediate = storage_class.get("volumeBindingMode", "Immediate") == "Immediate"
-        if immediate and not _is_to_be_made(claim, storage_class):
+        if immediate and not is_to_be_made(claim, storage_class):
             return None
         if immediate and (chosen_node(claim) or not allows_topology(storage_class.get("allowedTopologies") or (), driver.topology)):
             return None
@@ -264,7 +264,7 @@ class Provisioner:
         return True
 
 
-def _is_to_be_made(claim: Object, storage_class: Object) -> bool:
+def is_to_be_made(claim: Object, storage_class: Object) -> bool:
     """Whether the binder has found no existing volume for a claim: it names the provisioner then."""
     return bool((claim["metadata"].get("annotations") or {}).get(PROVISIONER) == storage_class["provisioner"])
 

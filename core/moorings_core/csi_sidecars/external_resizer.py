@@ -25,7 +25,7 @@ from moorings_core.component_helpers import csi_secrets
 from moorings_core.kubelet.csi import secrets
 from moorings_core.kubelet.csi.capability import capability_of
 from moorings_core.kubelet.csi.client import CsiError
-from moorings_core.kubelet.csi.driver_registration import Driver, PluginWatcher
+from moorings_core.kubelet.csi.driver_registration import Driver
 from moorings_core.kubelet.csi.node_stage_publish import CsiMounter
 from moorings_core.kubelet.volumes import local_volumes
 from moorings_core.log import get_logger
@@ -35,7 +35,7 @@ from moorings_core.ports.objects import Key, Object, key_of
 from moorings_core.protos import csi_pb2 as csi
 from moorings_core.values.quantity import parse, to_int
 
-from .driver_assignment import DriverAssignment
+from .driver_assignment import Assignment, HasDrivers
 from .quantities import quantity
 from .retry_triggers import is_retry_triggered
 
@@ -49,7 +49,8 @@ RETRY_SECONDS = 5.0
 class Resizer:
     """Grows the volumes that this agent answers for, and the file systems that are mounted on this node."""
 
-    def __init__(self, client: Client, reach: DriverAssignment, plugins: PluginWatcher, mounted: CsiMounter, events: EventRecorder) -> None:
+    def __init__(self, client: Client, reach: Assignment, plugins: HasDrivers, mounted: CsiMounter | None, events: EventRecorder) -> None:
+        """mounted None: in the server, which leaves file systems to the nodes."""
         self._client, self._assignment, self._plugins, self._mounted, self._events = client, reach, plugins, mounted, events
         self._claims: Informer
         self._volumes: Informer
@@ -64,7 +65,8 @@ class Resizer:
         self._claims, self._volumes = claims, volumes
         claims.on_change(self._changed)
         volumes.on_change(self._volume_changed)
-        self._mounted.on_mounted.append(self._is_mounted)
+        if self._mounted is not None:
+            self._mounted.on_mounted.append(self._is_mounted)
 
     def enqueue_all(self) -> None:
         """Work on everything that is there."""
@@ -158,6 +160,8 @@ class Resizer:
         return None
 
     async def _on_node(self, claim: Object, volume: Object) -> float | None:
+        if self._mounted is None:
+            return None
         present = await asyncio.to_thread(self._mounted.mounted)
         published = next((p for p in present if p.pv == volume["metadata"]["name"]), None)
         driver = self._plugins.drivers.get(volume["spec"]["csi"]["driver"])

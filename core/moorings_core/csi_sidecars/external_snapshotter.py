@@ -26,7 +26,7 @@ from moorings_core.ports.objects import Key, Object
 from moorings_core.protos import csi_pb2 as csi
 
 from . import group_snapshot_objects
-from .driver_assignment import DriverAssignment
+from .driver_assignment import Assignment
 from .finalizers import has, set_finalizers, with_, without
 from .quantities import quantity
 from .snapshot_controller import LOOK_AGAIN, READY_SECONDS, TOPOLOGY, SnapshotController, SnapshotKind, topology_annotation
@@ -64,7 +64,7 @@ WORDS = SnapshotKind(
 class Snapshotter:
     """Takes, binds and deletes snapshots."""
 
-    def __init__(self, client: Client, reach: DriverAssignment, claims: Informer, volumes: Informer, events: EventRecorder) -> None:
+    def __init__(self, client: Client, reach: Assignment, claims: Informer, volumes: Informer, events: EventRecorder) -> None:
         self._client, self._assignment, self._claims, self._volumes, self._events = client, reach, claims, volumes, events
         self._controller = SnapshotController(client, reach, events, WORDS, self)
         self.snapshots, self.contents = self._controller.asked, self._controller.contents

@@ -29,7 +29,7 @@ from moorings_core.ports.objects import Object, Resource, key_of
 from moorings_core.scheme.selectors import from_label_selector
 
 from . import group_snapshot_objects
-from .driver_assignment import DriverAssignment
+from .driver_assignment import Assignment
 from .external_snapshotter import Snapshotter
 from .group_snapshot_objects import CONTENT_BOUND, GROUP_BOUND
 from .snapshot_controller import LOOK_AGAIN, READY_SECONDS, SnapshotController, SnapshotKind, topology_annotation
@@ -56,7 +56,7 @@ class GroupSnapshotter:
     """Takes, binds and deletes groups of snapshots."""
 
     def __init__(
-        self, client: Client, reach: DriverAssignment, claims: Informer, volumes: Informer, single: Snapshotter, events: EventRecorder
+        self, client: Client, reach: Assignment, claims: Informer, volumes: Informer, single: Snapshotter, events: EventRecorder
     ) -> None:
         self._client, self._assignment, self._claims, self._volumes, self._single, self._events = (
             client,

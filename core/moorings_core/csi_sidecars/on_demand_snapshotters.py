@@ -19,7 +19,7 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Resource
 from moorings_core.supervise import until
 
-from .driver_assignment import DriverAssignment
+from .driver_assignment import Assignment
 
 if TYPE_CHECKING:
     from .external_snapshotter import Snapshotter
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 class OnDemandSnapshotters:
     """The snapshotter, and the group snapshotter, which needs it."""
 
-    def __init__(self, client: Client, reach: DriverAssignment, claims: Informer, volumes: Informer, events: EventRecorder) -> None:
+    def __init__(self, client: Client, reach: Assignment, claims: Informer, volumes: Informer, events: EventRecorder) -> None:
         self._client, self._shared, self._events = client, (reach, claims, volumes), events
         self._wanted, self._groups_wanted = asyncio.Event(), asyncio.Event()
         self._running: list[Snapshotter | GroupSnapshotter] = []

@@ -7,11 +7,11 @@ import asyncio
 
 from moorings_core.client.informer import Informer
 from moorings_core.kubelet.csi.client import CsiError
-from moorings_core.kubelet.csi.driver_registration import Driver, PluginWatcher
+from moorings_core.kubelet.csi.driver_registration import Driver
 from moorings_core.log import get_logger
 from moorings_core.monitoring.metrics import Metric, register_source
 
-from .driver_assignment import DriverAssignment
+from .driver_assignment import Assignment, HasDrivers
 
 log = get_logger(__name__)
 LOOK_SECONDS = 300.0
@@ -22,7 +22,7 @@ NAME, HELP = "moorings_csi_orphaned_volumes", "Volumes of a driver that no Persi
 class OrphanedVolumes:
     """Compares ListVolumes with PersistentVolumes, of the drivers that this agent answers for."""
 
-    def __init__(self, reach: DriverAssignment, plugins: PluginWatcher, volumes: Informer) -> None:
+    def __init__(self, reach: Assignment, plugins: HasDrivers, volumes: Informer) -> None:
         self._assignment, self._plugins, self._volumes = reach, plugins, volumes
         self._before: dict[str, frozenset[str]] = {}
         self._counts: dict[str, int] = {}

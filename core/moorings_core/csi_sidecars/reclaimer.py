@@ -18,7 +18,7 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict, NotFound
 from moorings_core.ports.objects import Object
 
-from .driver_assignment import DriverAssignment
+from .driver_assignment import Assignment
 from .finalizers import has, set_finalizers, with_, without
 from .freshness import is_current
 from .retry_triggers import is_retry_triggered
@@ -31,7 +31,7 @@ ATTACHER = "external-attacher/"
 class Reclaimer:
     """Deletes the volumes that this agent answers for, once their claims are gone."""
 
-    def __init__(self, client: Client, reach: DriverAssignment, volumes: Informer, events: EventRecorder) -> None:
+    def __init__(self, client: Client, reach: Assignment, volumes: Informer, events: EventRecorder) -> None:
         self._client, self._assignment, self._volumes, self._events = client, reach, volumes, events
         self.work: KeyedWorker[str] = KeyedWorker("reclaim volume", self._volume, patient=True)
 

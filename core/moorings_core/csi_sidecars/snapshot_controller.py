@@ -25,7 +25,7 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict
 from moorings_core.ports.objects import Key, Object, Resource, key_of
 
-from .driver_assignment import DriverAssignment
+from .driver_assignment import Assignment
 from .finalizers import has, set_finalizers, with_, without
 from .freshness import is_current
 from .retry_triggers import is_retry_triggered
@@ -97,9 +97,7 @@ class SnapshotOperations(Protocol):
 class SnapshotController:
     """Walks the objects of one kind, and their contents, through their life."""
 
-    def __init__(
-        self, client: Client, reach: DriverAssignment, events: EventRecorder, words: SnapshotKind, steps: SnapshotOperations
-    ) -> None:
+    def __init__(self, client: Client, reach: Assignment, events: EventRecorder, words: SnapshotKind, steps: SnapshotOperations) -> None:
         self._client, self._assignment, self._events, self._kind, self._operations = client, reach, events, words, steps
         self.asked, self.contents, self.classes = (Informer(client, each) for each in (words.asked, words.content, words.classes))
         self._asked_work: KeyedWorker[Key] = KeyedWorker(words.name, self._asked, patient=True)
@@ -131,7 +129,7 @@ class SnapshotController:
         if driver is None or not self._kind.takes(driver) or not self._assignment.leads(driver):
             return None
         place = (content["metadata"].get("annotations") or {}).get(TOPOLOGY)
-        return driver if place in (None, topology_annotation(driver)[TOPOLOGY]) else None
+        return driver if driver.is_central or place in (None, topology_annotation(driver)[TOPOLOGY]) else None
 
     def class_named(self, asked: Object, driver: Driver) -> Object | None:
         """Return the class that is named, if it is the driver's."""
@@ -297,7 +295,7 @@ class SnapshotController:
 
 def topology_annotation(driver: Driver) -> dict[str, str]:
     """Return the annotation that says where the driver is that has taken a snapshot."""
-    return {TOPOLOGY: json.dumps(dict(sorted(driver.topology.items())))}
+    return {} if driver.is_central else {TOPOLOGY: json.dumps(dict(sorted(driver.topology.items())))}
 
 
 def now() -> str:

@@ -12,7 +12,7 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict, NotFound
 from moorings_core.ports.objects import Key, Object, key_of
 
-from .driver_assignment import DriverAssignment
+from .driver_assignment import Assignment
 from .external_resizer import condition, since
 from .retry_triggers import is_retry_triggered
 
@@ -24,7 +24,7 @@ CLASS_WAIT = 5.0
 class Modifier:
     """Changes the volumes that this agent answers for."""
 
-    def __init__(self, client: Client, reach: DriverAssignment, events: EventRecorder) -> None:
+    def __init__(self, client: Client, reach: Assignment, events: EventRecorder) -> None:
         self._client, self._assignment, self._events = client, reach, events
         self._claims: Informer
         self._volumes: Informer

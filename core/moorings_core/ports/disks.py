@@ -111,6 +111,19 @@ class Machine:
 Feature = Literal["snapshots", "clones", "resize", "modify", "multi_attach"]
 
 
+class NodeDisks(Protocol):
+    """The members of `Disks` that a node needs. An entry point of the group `moorings.disks.node` has `create(parameters) -> NodeDisks`.
+
+    It imports no SDK and calls no API: with it, the controller can run in the server (`ports.storage`).
+    """
+
+    topology_key: str
+    features: frozenset[Feature]
+
+    def device_paths(self, disk_id: str, attached: str) -> Sequence[str]:
+        """See `Disks.device_paths`."""
+
+
 class Disks(Protocol):
     """The disks of one cloud."""
 

@@ -69,6 +69,7 @@ class Declaration:
     address_pools: of a cloud: the parameter that lists its pools of addresses, which should not overlap the cluster's ranges.
     election_leases: of a cloud: a prefix; nodes may take the Leases in kube-system that are named by it and a Service's UID.
     located_by: of a cloud: the parameters that say where its resources are. With other values it would not find them.
+    controller_in_server: a storage backend whose CSI controller service runs in the server, see `storage`.
     """
 
     parameters: Sequence[Parameter] = ()
@@ -85,3 +86,4 @@ class Declaration:
     election_leases: str = ""
     located_by: Sequence[str] = ()
     fences: bool = False
+    controller_in_server: bool = False

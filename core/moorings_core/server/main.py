@@ -55,6 +55,7 @@ from moorings_core.swaps.cloud.server import ServerClouds
 from moorings_core.swaps.cloud.steps import CloudSteps
 from moorings_core.swaps.controller import SwapController
 from moorings_core.swaps.gateway.server import GatewaySwap
+from moorings_core.swaps.storage.server import ServerStorage
 from moorings_core.swaps.store.steps import StoreSteps
 from moorings_core.text_files import read_text
 
@@ -208,6 +209,9 @@ async def serve(
         **simulated_nodes(server, config, election, partial(stage_token.client, own)),
         **addon_components(server, config, election, partial(addon_tokens.client, server=own)),
     }
+    if "controllers" in config.server.run:
+        storage = server.client("system:storage-controller")
+        background["storage"] = ServerStorage(ServerContext(storage, config), paths.data / "csi", partial(election.of, storage)).run
     if config.server.backups.to:
         schedule = BackupSchedule(config.server.backups, text, paths.data)
         server.register_metrics(schedule)

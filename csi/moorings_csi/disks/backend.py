@@ -7,10 +7,14 @@ from dataclasses import dataclass
 from typing import Any
 
 from moorings_core.config import backends
+from moorings_core.config.parameters import declaration
 from moorings_core.ports.backend import Preflight
+from moorings_core.ports.cluster import CloudConfig
 from moorings_core.ports.node import NodeContext
+from moorings_core.ports.storage import ControllerContext
 
 from .driver import DiskDriver, name_of
+from .halves import ControllerHalf, NodeHalf
 
 
 @dataclass(frozen=True, slots=True)
@@ -19,17 +23,29 @@ class DiskBackend:
 
     name: str
 
-    def create(self, context: NodeContext, parameters: Mapping[str, Any]) -> DiskDriver:
-        """Return the driver of this node. What the cluster file says of the same cloud holds for its disks, too."""
-        cloud = context.config.cloud
-        given = {**(cloud.parameters if cloud.backend == self.name else {}), **parameters}
+    def create(self, context: NodeContext, parameters: Mapping[str, Any]) -> DiskDriver | NodeHalf:
+        """Return the driver of this node."""
+        given = self._with_cloud(context.config.cloud, parameters)
         socket = context.sockets / "plugins" / name_of(self.name, given) / "csi.sock"
         registry = context.sockets / "plugins_registry"
-        return DiskDriver(self.name, context.name, socket, registry, client=context.client, parameters=given)
+        whole = DiskDriver(self.name, context.name, socket, registry, client=context.client, parameters=given)
+        return NodeHalf(whole, context.client) if self._is_split() else whole
+
+    def create_controller(self, context: ControllerContext, parameters: Mapping[str, Any]) -> ControllerHalf:
+        """Return the driver's part in the server."""
+        return ControllerHalf(self.name, context, self._with_cloud(context.config.cloud, parameters))
+
+    def _with_cloud(self, cloud: CloudConfig, parameters: Mapping[str, Any]) -> Mapping[str, Any]:
+        """What the cluster file says of the same cloud holds for its disks, too."""
+        return {**(cloud.parameters if cloud.backend == self.name else {}), **parameters}
+
+    def _is_split(self) -> bool:
+        declared = declaration("storage", self.name)
+        return declared is not None and declared.controller_in_server
 
     def check(self, parameters: Mapping[str, Any]) -> None:
-        """Raise MooringsError where the cloud's package is missing, or says itself that it can't work."""
-        found = backends.registered("disks", self.name)
+        """Raise MooringsError where the package that a node needs is missing, or says itself that it can't work."""
+        found = backends.registered("disks.node" if self._is_split() else "disks", self.name)
         if isinstance(found, Preflight):
             found.check(parameters)
 

@@ -16,7 +16,7 @@ from moorings_core.config import backends
 from moorings_core.entry_points import version
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
-from moorings_core.ports.disks import Disks
+from moorings_core.ports.disks import Disks, NodeDisks
 from moorings_core.protos.services import CONTROLLER, IDENTITY, NODE
 from moorings_csi.errors import StorageError
 from moorings_csi.identity import Identity
@@ -56,10 +56,9 @@ class DiskDriver:
 
     async def run(self) -> None:
         """Serve until cancelled. Raises StorageError, ApiError, BrokenBackend."""
-        given = {**self.parameters, CLUSTER: self.parameters.get(CLUSTER) or await self._cluster()}
-        disks = await in_thread(partial(backends.disks, self.backend, given))
+        disks = await self.open_disks()
         machine = NodeMachine(disks, self.node, self.client, self.provider_id)
-        services = self._services(disks, machine)
+        services = self.services(disks, machine)
         while True:
             async with serving(self.socket, services):
                 log.info("CSI driver is serving", driver=self.name, role=self.role, socket=str(self.socket))
@@ -68,9 +67,14 @@ class DiskDriver:
                 async with registered(self.name, self.socket, self.registry):
                     await until_deleted(self.name, self.socket, self.registry)
 
-    def _services(self, disks: Disks, machine: NodeMachine) -> list[Service]:
-        features = volume_request.features(shared="multi_attach" in disks.features)
-        services: list[Service] = [(IDENTITY, Identity(self.name, version("moorings"), self.role, features, "ext4", constrained=True))]
+    async def open_disks(self) -> Disks:
+        """Return the cloud's disks for this cluster. Raises StorageError, ApiError, BrokenBackend."""
+        given = {**self.parameters, CLUSTER: self.parameters.get(CLUSTER) or await self._cluster()}
+        return await in_thread(partial(backends.disks, self.backend, given))
+
+    def services(self, disks: Disks, machine: NodeMachine) -> list[Service]:
+        """Return the CSI services of the role."""
+        services = [identity_service(self.name, self.role, disks)]
         operations = Operations()
         if self.role != "node":
             kind = SnapshottingController if "snapshots" in disks.features else Controller
@@ -87,6 +91,12 @@ class DiskDriver:
         if not found:
             raise StorageError("the API shows no namespace kube-system, whose UID disks bear")
         return str(found[0]["metadata"]["uid"])
+
+
+def identity_service(name: str, role: Role, disks: NodeDisks) -> Service:
+    """Return the Identity service of a driver for disks."""
+    features = volume_request.features(shared="multi_attach" in disks.features)
+    return IDENTITY, Identity(name, version("moorings"), role, features, "ext4", constrained=True)
 
 
 def name_of(backend: str, parameters: Mapping[str, Any]) -> str:

@@ -14,7 +14,7 @@ from typing import TypeVar
 from google.protobuf.message import Message
 
 from moorings_core.kernel import block_devices, device_mapper, mounts
-from moorings_core.ports.disks import Disks
+from moorings_core.ports.disks import NodeDisks
 from moorings_core.ports.errors import ApiError
 from moorings_core.protos import csi_pb2 as csi
 from moorings_csi import capabilities, luks, target_path
@@ -28,6 +28,7 @@ from moorings_csi.pool import Features
 from . import devices, disk_filesystem, volume_request
 from .controller import ATTACHED
 from .luks_volumes import LUKS
+from .machine_records import RecordedMachine
 from .node_machine import NodeMachine
 from .operations import Operations, in_thread
 from .volume_request import ZONE
@@ -143,7 +144,7 @@ class DeviceNode(ABC):
 class Node(DeviceNode):
     """Mounts the disks that are attached to this machine. attach_limit: how many volumes a node takes, 0 leaves it to the cloud."""
 
-    def __init__(self, disks: Disks, machine: NodeMachine, operations: Operations, attach_limit: int = 0) -> None:
+    def __init__(self, disks: NodeDisks, machine: NodeMachine | RecordedMachine, operations: Operations, attach_limit: int = 0) -> None:
         super().__init__(machine.node, operations, volume_request.features(shared="multi_attach" in disks.features))
         self._disks, self._machine, self._attach_limit = disks, machine, attach_limit
 

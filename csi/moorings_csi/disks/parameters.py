@@ -13,11 +13,12 @@ from moorings_csi.parameters import CLASS, FS_TYPES
 
 
 def disks_declaration(
-    meaning: str, of_class: Sequence[Parameter] = (), of_driver: Sequence[Parameter] = (), *, luks_switch: str = ""
+    meaning: str, of_class: Sequence[Parameter] = (), of_driver: Sequence[Parameter] = (), *, luks_switch: str = "", in_server: bool = False
 ) -> Declaration:
     """Return the declaration of a storage backend whose volumes are disks of a cloud. of_class: what the cloud makes disks by.
 
     luks_switch: the parameter that turns LUKS on; "" if `of_class` has it, or there is none.
+    in_server: the controller runs in the server. That needs an entry point in `moorings.disks.node`, see `ports.disks.NodeDisks`.
     """
     types, limit = FS_TYPES, parameter_types.whole(0, 1 << 31)
     own = (
@@ -44,6 +45,7 @@ def disks_declaration(
         meaning,
         csi_driver={"attachRequired": True, "storageCapacity": False, "volumeLifecycleModes": ["Persistent"]},
         takes_driver_name=True,
+        controller_in_server=in_server,
     )
 
 
@@ -86,6 +88,7 @@ GCE = disks_declaration(
         ENDPOINT,
     ),
     luks_switch=encryption.ENCRYPTED,
+    in_server=True,
 )
 AWS = disks_declaration(
     "a volume is one of EBS",
@@ -108,10 +111,12 @@ AWS = disks_declaration(
         ENDPOINT,
     ),
     luks_switch="luks",
+    in_server=True,
 )
 LIBVIRT = disks_declaration(
     "a volume is a qcow2 file in a storage pool of the hypervisor",
     (*_texts(pool="storage pool of the volumes, `default` without one"),),
     (Parameter("hypervisors", "list of URIs, or {name: URI}", "libvirt daemons", "those of `cloud`, else the machine's own"),),
     luks_switch=encryption.ENCRYPTED,
+    in_server=True,
 )

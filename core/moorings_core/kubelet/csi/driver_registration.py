@@ -52,6 +52,8 @@ class Driver:
     controller: frozenset[str] = frozenset()
     on_node: frozenset[str] = frozenset()
     in_groups: frozenset[str] = frozenset()
+    is_central: bool = False
+    """Whether this is a controller in the server, which reaches all volumes and snapshots of its driver"""
 
     @property
     def stages(self) -> bool:
@@ -262,14 +264,7 @@ async def _ask(name: str, endpoint: Path) -> Driver:
 async def _described(name: str, client: CsiClient) -> Driver:
     info = await client.call("NodeGetInfo", timeout=10)
     node = await client.call("NodeGetCapabilities", timeout=10)
-    plugin = await client.call("GetPluginCapabilities", timeout=10)
-    controller: frozenset[str] = frozenset()
-    services = {c.service.type for c in plugin.capabilities}
-    if csi.PluginCapability.Service.CONTROLLER_SERVICE in services:
-        controller = await _offered(client)
-    groups: frozenset[str] = frozenset()
-    if csi.PluginCapability.Service.GROUP_CONTROLLER_SERVICE in services:
-        groups = await _offered_of_groups(client)
+    controller, groups = await _controller_services(client)
     return Driver(
         name,
         client,
@@ -280,6 +275,25 @@ async def _described(name: str, client: CsiClient) -> Driver:
         frozenset(csi.NodeServiceCapability.RPC.Type.Name(c.rpc.type) for c in node.capabilities if c.rpc.type in NODE_TYPES),
         groups,
     )
+
+
+async def describe_controller(name: str, client: CsiClient) -> Driver:
+    """Return a driver that serves no Node service here. Its nodes are taken to grow volumes when it asks for that. Raises CsiError."""
+    controller, groups = await _controller_services(client)
+    on_node = controller & {"EXPAND_VOLUME", "SINGLE_NODE_MULTI_WRITER"}
+    return Driver(name, client, "", {}, 0, controller, on_node, groups, is_central=True)
+
+
+async def _controller_services(client: CsiClient) -> tuple[frozenset[str], frozenset[str]]:
+    plugin = await client.call("GetPluginCapabilities", timeout=10)
+    services = {c.service.type for c in plugin.capabilities}
+    controller: frozenset[str] = frozenset()
+    if csi.PluginCapability.Service.CONTROLLER_SERVICE in services:
+        controller = await _offered(client)
+    groups: frozenset[str] = frozenset()
+    if csi.PluginCapability.Service.GROUP_CONTROLLER_SERVICE in services:
+        groups = await _offered_of_groups(client)
+    return controller, groups
 
 
 async def _offered(client: CsiClient) -> frozenset[str]:

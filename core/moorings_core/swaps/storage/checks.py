@@ -2,16 +2,21 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 from collections.abc import Sequence
+from importlib import import_module
 
-from moorings_core.client.resources import CSI_NODES, VOLUME_ATTACHMENTS
+from moorings_core.client.resources import CONFIG_MAPS, CSI_NODES, VOLUME_ATTACHMENTS
 from moorings_core.component_helpers.csi_nodes import drivers_by_node
+from moorings_core.config.cluster_map import NAME, NAMESPACE
 from moorings_core.config.storage_choice import OF_CSI_DRIVER
 from moorings_core.controllers.framework import View
 from moorings_core.controllers.volumes.moves.preflight import Refused, check_pods, is_ephemeral, source_of
 from moorings_core.ports.client import Client
+from moorings_core.ports.errors import reason_of
 from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.storage import is_controlled_by_server
 from moorings_core.swaps.backend_swap import SwapFailed
 
 from . import moves
@@ -20,6 +25,7 @@ from .class_plan import CARRIED_OVER, OF_VOLUMES
 from .cluster_view import listed, read_view
 from .drift import stale_claims
 from .leftovers import drivers_with_data
+from .server import stored_config
 from .swap_plan import SwapPlan
 
 
@@ -40,6 +46,24 @@ async def check_driver(client: Client, plan: SwapPlan) -> None:
         registered = drivers_by_node(await listed(client, CSI_NODES))
         if not any(plan.provisioner in names for names in registered.values()):
             raise SwapFailed(f"{path}.driver: no node runs {plan.provisioner}: install that driver first, or use the backend `external`")
+
+
+async def check_controller(client: Client, plan: SwapPlan) -> None:
+    """Raise SwapFailed if the target's controller belongs in the server, and does not work there."""
+    if (
+        not plan.driver.declared.controller_in_server
+        or plan.provisioner not in plan.drivers
+        or not is_controlled_by_server(plan.csi_driver)
+    ):
+        return
+    await asyncio.to_thread(import_module, f"{__package__}.controller_service")
+    from .controller_service import try_controller
+
+    config = await stored_config(client, await client.get(CONFIG_MAPS, NAME, NAMESPACE))
+    try:
+        await try_controller(client, config, plan.driver)
+    except Exception as error:  # a backend of any package
+        raise SwapFailed(f"the server can't control the volumes of {plan.driver.backend}: {reason_of(error)}") from None
 
 
 async def check_csi_driver(client: Client, plan: SwapPlan) -> None:

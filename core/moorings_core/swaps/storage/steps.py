@@ -66,6 +66,7 @@ class StorageSteps(Steps):
             return
         await checks.check_driver(run.client, plan)
         await checks.check_csi_driver(run.client, plan)
+        await checks.check_controller(run.client, plan)
         await run.note(*await checks.check_claims(run.client, plan))
         parameters = {**plan.driver.parameters, **plan.entry.parameters}
         await self.on_nodes(run, Stage.CHECK, {"parameters": parameters, "reconfigures": plan.reconfigures_driver})
