@@ -63,9 +63,8 @@ def storage_objects(storage: StorageConfig) -> list[tuple[Resource, Object]]:
     if declared and declared.controller_in_server and ("driver" not in parameters or declared.takes_driver_name):
         csi_driver["metadata"]["annotations"] = dict(IN_SERVER)
     storage_class = _storage_class(storage.name, driver, storage.default, parameters, of_class)
-    csi_driver = _csi_driver(driver, parameters, declared.csi_driver if declared else {})
     if declared and declared.fences:
-        csi_driver["metadata"]["annotations"] = {FENCES: "true"}
+        csi_driver["metadata"].setdefault("annotations", {})[FENCES] = "true"
     return [
         (STORAGE_CLASSES, with_secrets(storage_class, parameters, declared.parameters if declared else ())),
         (CSI_DRIVERS, csi_driver),
