@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import socket
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import closing
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from moorings_core.kernel import nftables, rtnetlink
 from moorings_core.kernel.rtnetlink import Request
+from moorings_core.kernel.rtnetlink.link_removal import remove_link
+from moorings_core.ports.cleanup import CleanupContext, Removal
 from moorings_core.ports.network import TRIAL_PROTOCOL, NetworkError
 
 from . import forward_chain, install, nat_rules, routes, tunnel_device, veth
@@ -19,13 +21,6 @@ from .transports.underlay import pod_proxies
 
 if TYPE_CHECKING:
     from .standalone import Options
-
-
-class Removal(NamedTuple):
-    """One step of the cleanup."""
-
-    description: str
-    apply: Callable[[], object]
 
 
 def require_no_server(options: Options) -> None:
@@ -51,6 +46,19 @@ def run(options: Options, *, dry_run: bool) -> Iterator[str]:
         yield removal.description
     if not dry_run and (left := plan(options.conf_dir, options.bin_dir)):
         raise NetworkError(f"the cleanup did not last, is an agent running? Still to do: {left[0].description}")
+
+
+def removals(context: CleanupContext) -> list[Removal]:
+    """A `ports.cleanup.Cleanup`. A pod's link outlives its sandbox for a moment, or for as long as a process holds its namespace."""
+    conf_dir, bin_dir = context.cni
+    if (called := install.installed_socket(bin_dir)) and called.parent.resolve() != context.run:
+        return []  # the plugin of `moorings cni serve`
+    return [*(Removal(f"delete link {name}", partial(_remove_link, name)) for name in veth.orphans(known=())), *plan(conf_dir, bin_dir)]
+
+
+def _remove_link(name: str) -> None:
+    with rtnetlink.connect() as node:
+        remove_link(node, name)
 
 
 def plan(conf_dir: Path, bin_dir: Path) -> list[Removal]:

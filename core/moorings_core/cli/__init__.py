@@ -22,6 +22,7 @@ BUILT_IN = {
     "agent": ("moorings_core.cli.agent", "Run a node on this machine."),
     "simulate-nodes": ("moorings_core.cli.simulate_nodes", "Simulate nodes under any API server."),
     "install": ("moorings_core.cli.install", "Make this host a server or a node."),
+    "uninstall": ("moorings_core.cli.uninstall", "Remove the server and the agent from this host."),
     "token": ("moorings_core.cli.token", "Create, list and delete the tokens with which nodes join."),
     "cluster": ("moorings_core.cli.cluster", "Create, upgrade or delete a cluster on hosts or in a cloud, or show its status."),
     "check": ("moorings_core.cli.check", "Test a cluster's network and storage with real pods."),

@@ -102,7 +102,12 @@ def install(role: str, command: Sequence[str]) -> Restart:
     for scopes in SCOPES if role == "agent" else ():
         atomic_files.write(file.parent / scopes / "moorings.conf", AGENT_FIRST.encode(), 0o644)
     for words in (("daemon-reload",), ("enable", file.name), ("restart", file.name)):
-        done = subprocess.run(["systemctl", *words], capture_output=True, text=True, check=False, timeout=SYSTEMCTL_SECONDS)
-        if done.returncode:
-            raise SystemdError(f"systemctl {' '.join(words)} failed: {done.stderr.strip()}")
+        systemctl(*words)
     return Restart(begin, datetime.now(UTC))
+
+
+def systemctl(*words: str) -> None:
+    """Run systemctl. Raises SystemdError, OSError."""
+    done = subprocess.run(["systemctl", *words], capture_output=True, text=True, check=False, timeout=SYSTEMCTL_SECONDS)
+    if done.returncode:
+        raise SystemdError(f"systemctl {' '.join(words)} failed: {done.stderr.strip()}")

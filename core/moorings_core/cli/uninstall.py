@@ -1,0 +1,59 @@
+"""`moorings uninstall`: takes the server and the agent off this host."""
+
+from __future__ import annotations
+
+import os
+import sys
+
+import click
+
+from moorings_core.config.installation import Flags
+from moorings_core.operations.errors import BadArgument
+from moorings_core.operations.uninstall import installed
+from moorings_core.operations.uninstall.stages import Uninstallation
+
+from .options import DRY_RUN
+
+PLACES = ("--data", "--credentials", "--root", "--kubelet-dir", "--run", "--containerd-socket", "--cgroup")
+
+
+@click.command()
+@click.option("--yes", is_flag=True, help="do not ask")
+@click.option("--delete-data", is_flag=True, help="also delete the volumes in the agent's directory, and the audit log")
+@DRY_RUN
+@click.argument("more", nargs=-1, metavar="[-- FLAGS]", type=click.UNPROCESSED)
+def command(yes: bool, delete_data: bool, dry_run: bool, more: tuple[str, ...]) -> None:
+    """Remove the server and the agent from this host, with their pods, network, keys and the server's store. Volumes are kept.
+
+    FLAGS are the directories with which they ran, such as --data and --root. They are needed only where there is no unit.
+
+    Example: moorings uninstall --dry-run
+    """
+    flags = Flags.parse(more)
+    if wrong := [flag for flag, values in flags.values.items() if flag not in PLACES or not all(values or [""])]:
+        raise BadArgument(f"{wrong[0]}: after -- only {', '.join(PLACES)} are expected, each with a value")
+    if os.geteuid():
+        raise BadArgument("only root can see and remove an installation: try sudo")
+    host = installed.read(flags)
+    work = Uninstallation.of(host, delete_data=delete_data)
+    steps = work.preview()
+    if not steps:
+        click.echo("nothing of moorings is installed on this host")
+        return
+    if dry_run or not yes:
+        click.echo("\n".join(f"would {step}" for step in steps))
+    if dry_run:
+        return
+    if not yes:
+        _confirm(has_server=host.has_server)
+    for step in work.run():
+        click.echo(step)
+    for path in work.kept():
+        click.echo(f"kept {path}")
+
+
+def _confirm(*, has_server: bool) -> None:
+    if not sys.stdin.isatty():
+        raise BadArgument("there is no terminal to ask on: add --yes. Nothing was changed")
+    warning = "The server's objects and keys can only be restored from a backup (moorings backup FILE). " if has_server else ""
+    click.confirm(f"{warning}Uninstall?", abort=True, err=True)
