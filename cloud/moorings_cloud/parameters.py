@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from ipaddress import IPv4Network
 from typing import Any
 
 from moorings_core.config import parameter_types
@@ -154,6 +155,37 @@ GCE = Declaration(
     meaning="load balancers, machines and routes of Google Compute Engine",
     located_by=("project", "region"),
     initializes_nodes=True,
+)
+
+
+def _gce_subnet_range(value: Any) -> str:
+    try:
+        valid = isinstance(value, str) and 8 <= IPv4Network(value).prefixlen <= 29
+    except ValueError:
+        valid = False
+    return "" if valid else f"expected an IPv4 range from /8 to /29 such as {GCE_SUBNET_RANGE}, got {value!r}"
+
+
+GCE_SUBNET_RANGE = "10.10.0.0/20"
+GCE_MACHINES = Declaration(
+    (
+        Parameter("subnetRange", "IPv4 range", "the machines' addresses in a new network", GCE_SUBNET_RANGE, _gce_subnet_range),
+        Parameter(
+            "externalAddresses",
+            parameter_types.TRUE_OR_FALSE,
+            "whether machines have external addresses; without them a new network gets Cloud NAT",
+            "true",
+            parameter_types.flag,
+        ),
+        Parameter(
+            "serviceAccount",
+            "email address",
+            "an existing service account for servers",
+            "one is created",
+            _matches("the email address of a service account", r"[\w.-]+@[\w.-]+\.gserviceaccount\.com"),
+        ),
+    ),
+    meaning="the network, service account and machines of a cluster on Google Compute Engine",
 )
 
 

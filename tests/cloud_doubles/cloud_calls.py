@@ -11,7 +11,7 @@ from urllib.parse import parse_qsl, unquote_plus
 SERVICES = {"2016-11-15": "ec2", "2015-12-01": "elbv2", "2012-06-01": "elb", "2011-06-15": "sts"}
 """By the version that a form of AWS' query protocol names"""
 READS = re.compile(
-    r"\w+\.(Describe|Get|List|Search)\w*|gce\..*\.(get|list|aggregatedList|wait|getHealth|listInstances|getSerialPortOutput)"
+    r"\w+\.(Describe|Get|List|Search)\w*|gce\..*\.(get|list|aggregatedList|wait|getHealth|listInstances|getSerialPortOutput|getIamPolicy)"
 )
 CREATES = re.compile(r"\w+\.(Create(?!Tags|Route$|Listener$)\w+|RunInstances)|gce\..*\.insert")
 """What makes a resource that needs an owner mark: a route of AWS can't have one, and a listener goes with its load balancer"""
@@ -69,6 +69,8 @@ def operation_of(request: Request) -> str:
     if target := next((value for name, value in request.headers.items() if name.lower() == "x-amz-target"), ""):
         return target.partition("_")[0]
     path = request.path.partition("?")[0]
+    if custom := re.fullmatch(r"/v1/(?:.*/)?(\w+)/[^/]+:(\w+)", path):
+        return f"gce.{custom[1]}.{custom[2]}"
     if re.fullmatch(r".*/projects/[^/]+", path):
         return "gce.projects.get"
     if found := PATH.match(path):

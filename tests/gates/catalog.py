@@ -69,6 +69,7 @@ SUITES = (
     _upstream("gce", "clouds", "gce-controller-manager gce-pd-csi-driver", "clouds", ON_LOOPBACK),
     Suite("crashes", "moves", "e2e/moves/test_kills.py", EVERY_CRASH, parts=4, setup="quick"),
     Suite("crashes", "clouds", CLOUD_CRASHES, EVERY_CRASH, parts=7, setup="quick"),
+    Suite("crashes", "gce-cluster", "contracts/cloud/gce/test_provisioner_crashes.py", EVERY_CRASH, parts=2, setup="quick"),
     Suite("vm", "ipvs", command="python -m tests.vm ipvs", setup="vm"),
     *(Suite("vm", name, command=f"python -m tests.vm {name}") for name in ("node", "install", "eviction", "links")),
     _specs("conformance", "", 10),

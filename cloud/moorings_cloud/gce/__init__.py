@@ -2,6 +2,7 @@
 
 Pure: what a Service asks for (`annotations`), its load balancer (`load_balancer`, `shared`, `ports`), routes (`routes`) and the order in
 which forwarding rules are replaced (`frontend_plan`). The rest calls the API through `api`, which imports Google's client when needed.
+`provisioning` creates the network and the machines of a cluster; `permissions` has the roles that all of this needs.
 """
 
 from __future__ import annotations
@@ -30,9 +31,14 @@ def create(context: NodeContext | ServerContext, parameters: Mapping[str, Any]) 
 
 def create_provider(parameters: Mapping[str, Any], *, cluster: str) -> Provider:
     """Return the provider. cluster: the UID of the namespace kube-system. Raises MooringsError."""
+    require_client()
+    return GceProvider(read_settings(parameters), cluster)
+
+
+def require_client() -> None:
+    """Raise MooringsError unless Google's client is installed."""
     if not _has_client():
         raise MooringsError(f"the cloud gce needs Google's client of Compute Engine: {extras.install_command('gce')}")
-    return GceProvider(read_settings(parameters), cluster)
 
 
 def _has_client() -> bool:

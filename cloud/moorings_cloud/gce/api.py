@@ -12,7 +12,7 @@ import time
 import uuid
 import warnings
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any
 
@@ -64,10 +64,10 @@ class Api:
         self._idle: defaultdict[str, list[Any]] = defaultdict(list)
         self._credentials: Any = None
 
-    def get(self, service: str, **fields: str) -> Json | None:
+    def get(self, service: str, method: str = "get", /, **fields: str) -> Json | None:
         """Return a resource, None where there is none."""
         try:
-            return self._call(service, "get", fields)
+            return self._call(service, method, fields)
         except ResourceNotFound:
             return None
 
@@ -114,6 +114,11 @@ class Api:
         """Begin to change these fields of a disk. `paths` is a repeated parameter, of which Google's client can send only one."""
         return self._http("PATCH", path, {"paths": list(body), "requestId": request_id}, body | {"name": last(path)})
 
+    def rest(self, api: str, verb: str, path: str, parameters: Mapping[str, str] | None = None, body: Json | None = None) -> Json:
+        """Call version 1 of another of Google's APIs, such as "iam". An endpoint serves them all, unless its name begins with "compute"."""
+        endpoint = (self._settings.endpoint.rstrip("/") or PUBLIC).replace("https://compute", f"https://{api}")
+        return self._request(verb, f"{endpoint}/v1/{path}", parameters or {}, body)
+
     def finish(self, operation: Json, project: str, *, deletes: bool = False) -> Json:
         """Wait for the end of an operation. Raises CloudError where it has failed."""
         end = time.monotonic() + PATIENCE
@@ -138,7 +143,9 @@ class Api:
         )
 
     def _http(self, verb: str, path: str, parameters: Mapping[str, str | list[str]], body: Json | None = None) -> Json:
-        url = f"{self._settings.endpoint.rstrip('/') or PUBLIC}/compute/v1/{path}"
+        return self._request(verb, f"{self._settings.endpoint.rstrip('/') or PUBLIC}/compute/v1/{path}", parameters, body)
+
+    def _request(self, verb: str, url: str, parameters: Mapping[str, str | list[str]], body: Json | None) -> Json:
         return self._repeated(
             PLAIN_HTTP, lambda session: _checked(session.request(verb, url, params=parameters, json=body, timeout=TIMEOUT))
         )
@@ -165,12 +172,15 @@ class Api:
 
     def _connect(self, service: str) -> Any:
         endpoint = self._settings.endpoint.rstrip("/")
-        compute = import_client()
-        self._credentials = self._credentials or _credentials(endpoint, self._settings.credentials_file)
+        spare_foreign_metadata_services()
+        self._credentials = self._credentials or self._load_credentials()
         if service == PLAIN_HTTP:
             return _session(self._credentials)
-        kind = getattr(compute, f"{_camel(service)}Client")
+        kind = getattr(import_client(), f"{_camel(service)}Client")
         return kind(credentials=self._credentials, client_options={"api_endpoint": endpoint} if endpoint else None)
+
+    def _load_credentials(self) -> Any:
+        return load_credentials(self._settings, SCOPES)
 
 
 def import_client() -> Any:
@@ -181,18 +191,18 @@ def import_client() -> Any:
     return compute_v1
 
 
-def _credentials(endpoint: str, file: str) -> Any:
-    """Return those of a file, "" for the application default credentials. They are never sent in the clear."""
+def load_credentials(settings: Settings, scopes: Sequence[str], quota_project: str | None = None) -> Any:
+    """Return those of `credentialsFile`, else the application default credentials. They are never sent in the clear."""
     import google.auth
     from google.auth.credentials import AnonymousCredentials
 
-    if endpoint.startswith("http://"):
+    if settings.endpoint.startswith("http://"):
         return AnonymousCredentials()  # type: ignore[no-untyped-call]
-    if not file:
-        return google.auth.default(scopes=SCOPES)[0]
+    if not (file := settings.credentials_file):
+        return google.auth.default(scopes=scopes, quota_project_id=quota_project)[0]
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")  # it warns of files of strangers, and this one was named by whoever runs the cluster
-        return google.auth.load_credentials_from_file(file, scopes=SCOPES)[0]  # type: ignore[no-untyped-call]
+        return google.auth.load_credentials_from_file(file, scopes=scopes, quota_project_id=quota_project)[0]  # type: ignore[no-untyped-call]
 
 
 def _session(credentials: Any) -> Any:

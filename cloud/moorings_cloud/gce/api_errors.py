@@ -27,6 +27,10 @@ class Outdated(CloudError):
     """The resource has changed since its fingerprint was read."""
 
 
+class ApiDisabled(AccessDenied):
+    """The API is not enabled in the project, or was enabled a moment ago."""
+
+
 class QueueFull(CloudError):
     """A machine has too many operations pending. Others are not concerned, so it slows nobody down."""
 
@@ -59,7 +63,8 @@ REASONS: Mapping[str, type[CloudError]] = {
     "conditionnotmet": Outdated,
     "forbidden": AccessDenied,
     "permissionserror": AccessDenied,
-    "accessnotconfigured": AccessDenied,
+    "accessnotconfigured": ApiDisabled,
+    "serviceaccountaccessdenied": AccessDenied,
     "internalerror": OutcomeUnknown,
     "backenderror": OutcomeUnknown,
 }
@@ -82,6 +87,8 @@ def error_of(status: int, reason: str, message: str) -> CloudError:
     kind = REASONS.get(reason.replace("_", "").lower()) or STATUSES.get(status, OutcomeUnknown)
     if "too many pending operations" in message.lower():
         kind = QueueFull
+    elif "before or it is disabled" in message:  # APIs other than Compute Engine's give no reason in `errors`
+        kind = ApiDisabled
     text = re.sub(r"^[A-Z]+ https?://\S+: ", "", message)
     text = " ".join(re.sub(r"<[^<>]*>", " ", text).split()) if text.startswith("<") else text
     return kind(text[:LONGEST] or reason or f"HTTP status {status}")

@@ -11,6 +11,9 @@ from moorings_cloud.engine.errors import InvalidConfiguration
 
 from .paths import mark_of, path_of, plain_address
 
+FOR_MACHINES = ("PRIVATE", "PRIVATE_RFC_1918")
+"""Purposes of regular subnetworks. Source: the schema Subnetwork"""
+
 
 class Address(NamedTuple):
     """A reserved address. shared: several internal forwarding rules may have it."""
@@ -79,6 +82,6 @@ def read_facts(addresses: Iterable[Mapping[str, Any]], subnetworks: Iterable[Map
         {
             each["name"]: Subnetwork(path_of(each["selfLink"]), each.get("ipv6AccessType", ""))
             for each in subnetworks
-            if path_of(each.get("network", "")) == network and each.get("purpose", "PRIVATE") == "PRIVATE"
+            if path_of(each.get("network", "")) == network and each.get("purpose", "PRIVATE") in FOR_MACHINES
         },
     )

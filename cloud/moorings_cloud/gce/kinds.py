@@ -93,13 +93,13 @@ HEALTH_CHECK = Kind(
 
 
 def _write_firewall(spec: Spec) -> Json:
-    body: Json = {name: spec[name] for name in ("priority", "targetTags") if name in spec}
+    body: Json = {name: spec[name] for name in ("priority", "sourceTags", "targetTags") if name in spec}
     body |= {name: [str(ip_network(each)) for each in spec[name]] for name in ("sourceRanges", "destinationRanges") if name in spec}
     if "network" in spec:
         body |= {"network": url_of(spec["network"]), "direction": "INGRESS"}
     if "allowed" in spec:
         pairs = [rule.split(":") for rule in spec["allowed"]]
-        body["allowed"] = [{"IPProtocol": protocol.lower(), "ports": ports.split(",")} for protocol, ports in pairs]
+        body["allowed"] = [{"IPProtocol": name.lower()} | ({} if ports == "all" else {"ports": ports.split(",")}) for name, ports in pairs]
     return body
 
 
@@ -111,6 +111,7 @@ def _read_firewall(found: Json) -> dict[str, Any]:
         "allowed": sorted(allowed),
         "sourceRanges": sorted(map(plain_range, found.get("sourceRanges") or ())),
         "destinationRanges": sorted(map(plain_range, found.get("destinationRanges") or ())),
+        "sourceTags": sorted(found.get("sourceTags") or ()),
         "targetTags": sorted(found.get("targetTags") or ()),
     }
 
@@ -122,7 +123,7 @@ FIREWALL = Kind(
     "firewalls",
     _write_firewall,
     _read_firewall,
-    frozenset({"priority", "allowed", "sourceRanges", "destinationRanges", "targetTags"}),
+    frozenset({"priority", "allowed", "sourceRanges", "destinationRanges", "sourceTags", "targetTags"}),
 )
 
 

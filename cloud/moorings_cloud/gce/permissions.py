@@ -44,7 +44,7 @@ SERVER: Mapping[str, Group] = {
 CREATOR: Mapping[str, Group] = {
     "checking the project": {
         **_OPERATIONS,
-        "compute.images": "getFromFamily get useReadOnly",
+        "compute.images": "useReadOnly",
         "compute.machineTypes": "get",
         "compute.regions": "get",
         "serviceusage.services": "enable get use",
@@ -55,16 +55,16 @@ CREATOR: Mapping[str, Group] = {
         "compute.firewalls": "create delete get list update",
         "compute.networks": "create delete get list updatePolicy",
         "compute.routers": "create delete get list",
-        "compute.subnetworks": "create delete get list use useExternalIp",
+        "compute.subnetworks": "create delete get list update use useExternalIp",
     },
     "machines": {
         "compute.disks": "create setLabels",
-        "compute.instances": "create delete get getGuestAttributes list setLabels setMetadata setServiceAccount setTags start",
+        "compute.instances": "create delete get getGuestAttributes list resume setLabels setMetadata setServiceAccount setTags start",
         "iam.serviceAccounts": "actAs",
     },
     "the servers' service account; not needed with machines.parameters.serviceAccount": {
         "iam.roles": "create delete get list update",
-        "iam.serviceAccounts": "create delete get getIamPolicy list setIamPolicy",
+        "iam.serviceAccounts": "create delete getIamPolicy list setIamPolicy",
         "resourcemanager.projects": "getIamPolicy setIamPolicy",
     },
     "deleting what the cluster has created": {
@@ -80,10 +80,9 @@ CREATOR: Mapping[str, Group] = {
 GROUPS: Mapping[Role, Mapping[str, Group]] = {"creator": CREATOR, "server": SERVER}
 
 
-def permissions(role: Role, *, without: Sequence[str] = ()) -> list[str]:
-    """Return the permissions of a role, sorted. without: the purposes to leave out."""
-    groups = [group for purpose, group in GROUPS[role].items() if purpose not in without]
-    return sorted({name for group in groups for name in _names(group)})
+def permissions(role: Role) -> list[str]:
+    """Return the permissions of a role, sorted."""
+    return sorted({name for group in GROUPS[role].values() for name in _names(group)})
 
 
 def policy(role: Role) -> str:

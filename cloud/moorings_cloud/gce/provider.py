@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import uuid
 from collections.abc import Hashable, Mapping, Sequence
 
-from moorings_cloud.engine.errors import CloudError
+from moorings_cloud.engine.errors import AccessDenied, CloudError, InvalidConfiguration
 from moorings_cloud.engine.intents import Intent
 from moorings_cloud.engine.model import Observed, Resource, ResourceKey
 from moorings_cloud.engine.provider import ClusterView, Instance, Quota, ResourceType
@@ -14,14 +15,14 @@ from moorings_core.ports.objects import Object
 from .access import too_open
 from .alias_ranges import AliasRanges
 from .annotations import CLASSES, options_of, warnings_of
-from .api import Api, start_of
+from .api import Api, Request, start_of
 from .facts import Facts, read_facts
 from .frontends import Frontends
 from .instance_groups import InstanceGroups
 from .instances import FIELDS, filters_for, instance_of
 from .kinds import BACKEND_SERVICE, FIREWALL, HEALTH_CHECK, ROUTE
 from .load_balancer import build_load_balancer
-from .paths import Json
+from .paths import Json, machine_of
 from .resources import JsonResources
 from .routes import build_routes
 from .settings import Settings
@@ -57,8 +58,8 @@ class GceProvider:
     other_classes = frozenset(CLASSES)
     """Classes of upstream's controllers, which are served where these do not run"""
 
-    def __init__(self, settings: Settings, cluster: str) -> None:
-        self._settings, self._api = settings, Api(settings)
+    def __init__(self, settings: Settings, cluster: str, api: Api | None = None) -> None:
+        self._settings, self._api = settings, api or Api(settings)
         regional = {"project": settings.project, "region": settings.region}
         network = {"project": settings.network_project}
         self.types: Mapping[str, ResourceType] = {
@@ -66,8 +67,8 @@ class GceProvider:
             "health-check": JsonResources(self._api, cluster, HEALTH_CHECK, regional),
             "backend-service": JsonResources(self._api, cluster, BACKEND_SERVICE, regional),
             "frontend": Frontends(self._api, cluster, settings.region),
-            "firewall": JsonResources(self._api, cluster, FIREWALL, network),
-            "route": JsonResources(self._api, cluster, ROUTE, network),
+            "firewall": JsonResources(self._api, cluster, FIREWALL, network, optional=not settings.firewalls),
+            "route": JsonResources(self._api, cluster, ROUTE, network, optional=not (settings.firewalls and settings.makes_routes)),
             "alias-range": AliasRanges(self._api, settings),
         }
 
@@ -134,14 +135,29 @@ class GceProvider:
         """Return some machines of the project, from instances.aggregatedList filtered by `name` or `hostname`."""
         return [instance_of(each) for text in filters_for(provider_ids, names) for each in self._api.machines(FIELDS, filter=text)]
 
+    def start_machine(self, provider_id: str) -> None:
+        """Start a stopped machine; one that runs stays as it is. Raises CloudError."""
+        machine = machine_of(provider_id)
+        if machine is None:
+            raise InvalidConfiguration(f"{provider_id} is no machine of Compute Engine")
+        self._api.write("instances", "start", Request(str(uuid.uuid4())), project=machine.project, zone=machine.zone, instance=machine.name)
+
     def settle(self, intents: Sequence[Intent]) -> None:
         """Wait for operations that an earlier process has begun. How they end is seen in what exists then."""
         starts = {start_of(each.token) for each in intents}
         for project in {self._settings.project, self._settings.network_project}:
-            running = self._api.list_all("global_operations", "aggregated_list", project=project, filter="status != DONE")
-            for operation in running:
+            for operation in self._running(project):
                 if str(operation.get("clientOperationId") or "")[:-2] in starts:
                     self._finish(operation, project)
+
+    def _running(self, project: str) -> Sequence[Json]:
+        """The host project of a shared VPC that others manage may refuse this, and then has no operations of ours either."""
+        try:
+            return self._api.list_all("global_operations", "aggregated_list", project=project, filter="status != DONE")
+        except AccessDenied:
+            if project == self._settings.project or self._settings.firewalls:
+                raise
+            return ()
 
     def _finish(self, operation: Json, project: str) -> None:
         try:

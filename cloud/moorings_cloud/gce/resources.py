@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from moorings_cloud.engine.errors import ResourceNotFound
+from moorings_cloud.engine.errors import AccessDenied, ResourceNotFound
 from moorings_cloud.engine.model import Observed, Resource, Spec
 
 from .api import Api, Request
@@ -36,16 +36,29 @@ class Kind:
 
 
 class JsonResources:
-    """The resources of one kind in one place: {"project": P, "region": R}, or {"project": P} for global ones."""
+    """The resources of one kind in one place: {"project": P, "region": R}, or {"project": P} for global ones.
 
-    def __init__(self, api: Api, cluster: str, kind: Kind, place: Mapping[str, str]) -> None:
+    names: a filter that passes all of ours. optional: none is made any more, so the caller need not be allowed to list them.
+    """
+
+    def __init__(self, api: Api, cluster: str, kind: Kind, place: Mapping[str, str], *, names: str = OURS, optional: bool = False) -> None:
+        self._names = names
+        self._optional = optional
         self._api, self._cluster, self._kind, self._place = api, cluster, kind, place
         self.mutable = kind.mutable
 
     def list(self) -> Sequence[Observed]:
         """Return those of this cluster."""
-        found = self._api.list_all(self._kind.service, filter=OURS, **self._place)
-        return [each for each in map(self._observed, found) if each.owned]
+        return [each for each in map(self._observed, self.documents()) if each.owned]
+
+    def documents(self) -> Sequence[Json]:
+        """Return those with such a name as ours have, whoever owns them."""
+        try:
+            return self._api.list_all(self._kind.service, filter=self._names, **self._place)
+        except AccessDenied:
+            if self._optional:
+                return ()
+            raise
 
     def find(self, name: str) -> Observed | None:
         """Return a resource by its name."""

@@ -32,6 +32,11 @@ class Settings:
     credentials_file: str = ""
 
     @property
+    def makes_routes(self) -> bool:
+        """Whether pod ranges may get routes, rather than alias ranges or nothing."""
+        return self.routes != "none" and not self.pod_range
+
+    @property
     def network_project(self) -> str:
         """The project that has the network, firewalls and routes: another one with a shared VPC."""
         return self.network.split("/")[1]

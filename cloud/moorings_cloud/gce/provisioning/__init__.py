@@ -1,0 +1,26 @@
+"""The provisioner of Compute Engine: the network, the servers' service account and the machines of `moorings cluster`.
+
+Pure: `blueprint` (names and options from the cluster file), `network` and `instance_body`. `provisioner` puts the rest together.
+Every resource has "NAME/UID" of the cluster as its owner, in its description. The controllers look for the UID alone, so neither
+`moorings cloud sweep` nor `moorings swap cloud` touches these resources.
+"""
+
+from __future__ import annotations
+
+from moorings_cloud.gce import require_client
+from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.provisioning import Provisioner, ProvisioningContext
+
+from .provisioner import GceProvisioner
+
+
+def find_cluster(config: ClusterConfig, /) -> str:
+    """Return the UID of the cluster with this name in the project, "" if there is none. Raises MooringsError."""
+    require_client()
+    return GceProvisioner(ProvisioningContext(config, "")).find_uid()
+
+
+def create(context: ProvisioningContext, /) -> Provisioner:
+    """Return the provisioner. Raises MooringsError."""
+    require_client()
+    return GceProvisioner(context)

@@ -1,0 +1,120 @@
+"""A machine of a pool as the API's Instance, and back. Pure.
+
+Sources: the schema Instance; "Add SSH keys to VMs", "Store host keys by enabling guest attributes" and "Spot VMs" in Compute Engine's docs.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from moorings_cloud.disks.sizes import to_gib
+from moorings_cloud.engine.errors import InvalidConfiguration
+from moorings_cloud.gce.api import SCOPES
+from moorings_cloud.gce.disk_types import boot_disk_type
+from moorings_cloud.gce.instances import instance_of
+from moorings_cloud.gce.paths import Json, Mark, url_of
+from moorings_core.ports.machines import SERVER, PoolConfig
+from moorings_core.ports.provisioning import Machine, MachineState, ProvisioningContext
+
+from .blueprint import Blueprint
+
+STACK = "machines"
+DEFAULT_TYPE = "e2-standard-2"
+DEFAULT_IMAGE = "projects/debian-cloud/global/images/family/debian-12"
+DEFAULT_DISK_GIB = 30
+NAME_LABEL, UID_LABEL, POOL_LABEL, ROLES_LABEL = "moorings_cluster_name", "moorings_cluster_uid", "moorings_pool", "moorings_roles"
+"""Boot disks have the first two. They must not have the label of data disks, or they would count as volumes"""
+PUBLIC_KEY = re.compile(r"(ssh|ecdsa|sk)-[\w@.-]+ [A-Za-z0-9+/]+=*")
+STATES = {"PROVISIONING": MachineState.STARTING, "STAGING": MachineState.STARTING, "RUNNING": MachineState.RUNNING}
+SPOT = {"provisioningModel": "SPOT", "instanceTerminationAction": "STOP", "automaticRestart": False, "onHostMaintenance": "TERMINATE"}
+"""A preempted machine keeps its boot disk, so that starting it brings the node back without SSH"""
+NO_ALIAS_ROUTES = """#!/bin/sh
+# Google's guest agent would make the alias range local to this machine, and its pods unreachable.
+file=/etc/default/instance_configs.cfg
+grep -qs '^ip_aliases *= *false' $file && exit 0
+printf '\\n[IpForwarding]\\nip_aliases = false\\n' >> $file
+systemctl try-restart --no-block google-guest-agent.service || true
+"""
+
+
+class Placement(NamedTuple):
+    """Where a machine goes. Addresses are "" unless they are reserved. architecture: as machine types have it."""
+
+    zone: str
+    subnetwork: str
+    architecture: str
+    internal_address: str = ""
+    external_address: str = ""
+
+
+def instance_body(blueprint: Blueprint, context: ProvisioningContext, name: str, pool: PoolConfig, placement: Placement) -> Json:
+    """Return what instances.insert takes. Raises InvalidConfiguration."""
+    is_server = SERVER in pool.roles
+    labels = {NAME_LABEL: blueprint.config.name, UID_LABEL: blueprint.uid}
+    tags = {blueprint.prefix, *blueprint.settings.node_tags, *([blueprint.server_tag] if is_server else [])}
+    body: Json = {
+        "name": name,
+        "description": Mark(blueprint.owner, STACK).description,
+        "machineType": f"zones/{placement.zone}/machineTypes/{pool.type or DEFAULT_TYPE}",
+        "labels": labels | {POOL_LABEL: pool.name, ROLES_LABEL: "_".join(pool.roles)},
+        "tags": {"items": sorted(tags)},
+        "canIpForward": True,  # the pod network may be swapped to one with routes
+        "networkInterfaces": [_interface(blueprint, placement)],
+        "disks": [_boot_disk(pool, placement, labels)],
+        "metadata": {"items": [{"key": key, "value": value} for key, value in _metadata(blueprint, context).items()]},
+    }
+    if is_server:
+        body["serviceAccounts"] = [{"email": blueprint.account_email, "scopes": list(SCOPES)}]
+    return body | ({"scheduling": SPOT} if pool.spot else {})
+
+
+def _interface(blueprint: Blueprint, placement: Placement) -> Json:
+    interface: Json = {"subnetwork": url_of(placement.subnetwork)}
+    if placement.internal_address:
+        interface["networkIP"] = placement.internal_address
+    if blueprint.external_addresses:
+        reserved = {"natIP": placement.external_address} if placement.external_address else {}
+        interface["accessConfigs"] = [{"name": "external", "type": "ONE_TO_ONE_NAT", **reserved}]
+    return interface
+
+
+def _boot_disk(pool: PoolConfig, placement: Placement, labels: Mapping[str, str]) -> Json:
+    parameters = {
+        "sourceImage": pool.image or DEFAULT_IMAGE + ("-arm64" if placement.architecture == "ARM64" else ""),
+        "diskSizeGb": str(to_gib(pool.disk_size) or DEFAULT_DISK_GIB),
+        "diskType": f"zones/{placement.zone}/diskTypes/{boot_disk_type(pool.type or DEFAULT_TYPE)}",
+        "labels": dict(labels),
+    }
+    return {"boot": True, "autoDelete": True, "initializeParams": parameters}
+
+
+def _metadata(blueprint: Blueprint, context: ProvisioningContext) -> dict[str, str]:
+    """Every process on the machine can read these, so nothing but the two public fields of the key is taken."""
+    key = " ".join(context.public_key.split()[:2])
+    if not PUBLIC_KEY.fullmatch(key):
+        raise InvalidConfiguration("machines need a public SSH key such as that in ~/.ssh/id_ed25519.pub: check machines.ssh.identityFile")
+    metadata = {
+        "ssh-keys": f"{context.ssh_user}:{key} {context.ssh_user}",
+        "enable-oslogin": "FALSE",  # where the project enables it, keys in metadata are ignored
+        "enable-guest-attributes": "TRUE",
+    }
+    return metadata | ({"startup-script": NO_ALIAS_ROUTES} if blueprint.settings.pod_range else {})
+
+
+def to_machine(instance: Json) -> Machine:
+    """Return an instance as the port has it."""
+    known = instance_of(instance)
+    addresses = dict(reversed(known.addresses))
+    labels = instance.get("labels") or {}
+    return Machine(
+        name=instance["name"],
+        pool=labels.get(POOL_LABEL, ""),
+        roles=tuple(filter(None, labels.get(ROLES_LABEL, "").split("_"))),
+        zone=known.zone,
+        state=STATES.get(instance["status"], MachineState.STOPPED),
+        provider_id=known.provider_id,
+        internal_address=addresses.get("InternalIP", ""),
+        external_address=addresses.get("ExternalIP", ""),
+    )

@@ -1,0 +1,93 @@
+"""What a running cluster has created by itself: load balancers, routes, disks and snapshots. They carry its UID."""
+
+from __future__ import annotations
+
+import asyncio
+import uuid
+from collections.abc import Iterator
+from contextlib import contextmanager
+from functools import partial
+
+from moorings_cloud.engine.errors import ResourceInUse, ResourceNotFound
+from moorings_cloud.engine.infrastructure import converge, infrastructure
+from moorings_cloud.engine.stacks import Stacks
+from moorings_cloud.gce.api import Api, Request
+from moorings_cloud.gce.disk_parameters import OWNER_LABEL, is_owned
+from moorings_cloud.gce.disk_paths import GLOBAL, Path
+from moorings_cloud.gce.disk_reads import path_of
+from moorings_cloud.gce.paths import last
+from moorings_cloud.gce.provider import GceProvider
+from moorings_core.ports.provisioning import CloudResource
+
+from .blueprint import Blueprint
+from .project import poll
+
+PATIENCE = 120.0
+"""Seconds for which a resource that is in use is tried again. Nothing lingers on Compute Engine once its users are deleted"""
+
+
+class Leftovers:
+    """Those of one cluster."""
+
+    def __init__(self, api: Api, blueprint: Blueprint) -> None:
+        self._api = api
+        self._blueprint = blueprint
+
+    @contextmanager
+    def _stacks(self) -> Iterator[Stacks]:
+        """Alias ranges are left out: they go with their machines, and have no owner mark."""
+        types = GceProvider(self._blueprint.settings, self._blueprint.uid, self._api).types
+        with infrastructure("gce", {name: kind for name, kind in types.items() if name != "alias-range"}) as stacks:
+            yield stacks
+
+    def resources(self) -> list[CloudResource]:
+        """Return all of them."""
+        with self._stacks() as stacks:
+            asyncio.run(stacks.refresh())
+            observed = [resource for stack in sorted(stacks.inventory.stacks) for resource in stacks.inventory.stack(stack)]
+        network = [CloudResource(resource.type.replace("-", " "), resource.name, resource.stack) for resource in observed]
+        return [*network, *self._storage().values()]
+
+    def delete_network_resources(self) -> None:
+        """Delete load balancers and routes, and last what the Services share. Raises CloudError."""
+
+        async def delete(stacks: Stacks) -> None:
+            await stacks.refresh()
+            for of_services in (True, False):
+                names = [name for name in stacks.inventory.stacks if ("/" in name) is of_services]
+                await asyncio.gather(*(converge(stacks, name, (), PATIENCE) for name in names))
+
+        with self._stacks() as stacks:
+            asyncio.run(delete(stacks))
+
+    def delete_storage(self) -> None:
+        """Delete data disks and snapshots. Raises CloudError, with the reason if one stays in use."""
+        for path in self._storage():
+            try:
+                poll(partial(self._try_delete, path), PATIENCE, f"{path} is deleted")
+            except ResourceNotFound:
+                continue
+
+    def _try_delete(self, path: Path) -> bool | None:
+        fields = {**path.place.fields(), path.collection.removesuffix("s"): path.name}
+        try:
+            self._api.write(path.service, "delete", Request(str(uuid.uuid4())), **fields)
+        except ResourceInUse as error:
+            if "is not ready" not in str(error):  # attached to somebody else's machine
+                raise
+            return None
+        return True
+
+    def _storage(self) -> dict[Path, CloudResource]:
+        uid, project = self._blueprint.uid, self._api.project
+        condition = f'labels.{OWNER_LABEL} = "{uid}"'
+        resources = {}
+        for disk in self._api.list_all("disks", "aggregated_list", filter=condition):
+            if is_owned(disk, uid):
+                path = path_of(disk, project)
+                resources[path] = CloudResource("disk", path.name, f"{disk['sizeGb']} GiB {last(disk['type'])}, {path.place.name}")
+        for snapshot in self._api.list_all("snapshots", filter=condition):
+            if is_owned(snapshot, uid):
+                detail = f"of a disk of {snapshot['diskSizeGb']} GiB"
+                resources[Path(project, GLOBAL, "snapshots", snapshot["name"])] = CloudResource("snapshot", snapshot["name"], detail)
+        return resources

@@ -1,0 +1,148 @@
+"""The machines of a cluster. They are no resource type of the engine, which replaces what differs: a machine is never replaced.
+
+Each step reads the instance first, so an operation that a killed process has begun is simply waited for.
+"""
+
+from __future__ import annotations
+
+import uuid
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+
+from moorings_cloud.engine.errors import ForeignResource, InvalidConfiguration, NoCapacity, ResourceExists, ResourceInUse, ResourceNotFound
+from moorings_cloud.engine.executor import own
+from moorings_cloud.engine.model import Resource
+from moorings_cloud.engine.provider import ResourceType
+from moorings_cloud.gce.api import PATIENCE, Api, Request
+from moorings_cloud.gce.instances import FIELDS
+from moorings_cloud.gce.paths import Json, last, mark_of
+from moorings_core.ports.machines import SERVER, PoolConfig
+from moorings_core.ports.provisioning import Machine, ProvisioningContext, ZoneExhausted
+
+from .blueprint import Blueprint
+from .instance_body import DEFAULT_TYPE, Placement, instance_body, to_machine
+from .network import server_addresses
+from .project import poll
+
+LISTED = f"{FIELDS},description,labels"
+
+
+class Machines:
+    """addresses: the type of reserved addresses; subnetwork: returns the path of the machines' subnetwork."""
+
+    def __init__(
+        self, api: Api, blueprint: Blueprint, context: ProvisioningContext, addresses: ResourceType, subnetwork: Callable[[], str]
+    ) -> None:
+        self._api = api
+        self._blueprint = blueprint
+        self._context = context
+        self._addresses = addresses
+        self._subnetwork = subnetwork
+
+    def instances(self, names: str = "") -> Sequence[Json]:
+        """Return the instances in all zones whose names match an expression, by default that of the cluster, whoever owns them."""
+        return self._api.machines(LISTED, filter=f'name eq "{names or self._blueprint.names}"')
+
+    def list(self) -> Sequence[Machine]:
+        """Return those of the cluster."""
+        return [to_machine(instance) for instance in self.instances() if self._is_ours(instance)]
+
+    def create(self, name: str, pool: PoolConfig, zone: str) -> Machine:
+        """Return a machine once it runs. Raises ZoneExhausted, CloudError."""
+        return poll(lambda: self._advance(name, pool, zone), PATIENCE, f"machine {name} runs")
+
+    def _advance(self, name: str, pool: PoolConfig, zone: str) -> Machine | None:
+        """Take the next step towards a running machine, and return the machine if it runs."""
+        instance = self._own(name)
+        with suppress(ResourceInUse):  # it, or what it needs, has an operation under way
+            if instance is None:
+                self._insert(name, pool, zone)
+            elif instance["status"] == "TERMINATED":
+                self._start(name, last(instance["zone"]))
+            elif instance["status"] == "SUSPENDED":
+                self._write("resume", zone=last(instance["zone"]), instance=name)
+            else:
+                return to_machine(instance) if instance["status"] == "RUNNING" else None
+        instance = self._own(name)
+        return to_machine(instance) if instance and instance["status"] == "RUNNING" else None
+
+    def _insert(self, name: str, pool: PoolConfig, zone: str) -> None:
+        machine_type = self._api.get("machine_types", zone=zone, machine_type=pool.type or DEFAULT_TYPE)
+        if machine_type is None:
+            raise ZoneExhausted(f"{zone} has no machines of type {pool.type or DEFAULT_TYPE}")
+        placement = Placement(zone, self._subnetwork(), machine_type.get("architecture", ""))
+        instance_body(self._blueprint, self._context, name, pool, placement)  # refuses a bad key before an address is reserved
+        if SERVER in pool.roles:
+            internal, external = server_addresses(name, placement.subnetwork)
+            external_address = self._reserve(external) if self._blueprint.external_addresses else ""
+            placement = placement._replace(internal_address=self._reserve(internal), external_address=external_address)
+        try:
+            self._write("insert", zone=zone, instance_resource=instance_body(self._blueprint, self._context, name, pool, placement))
+        except NoCapacity as error:
+            raise ZoneExhausted(str(error)) from error
+        except ResourceExists:
+            if self._own(name) is None:  # a disk has the name of its boot disk
+                raise
+        except (InvalidConfiguration, ResourceNotFound) as error:
+            if self._blueprint.service_account or "'serviceAccount' was not found" not in str(error):
+                raise
+
+    def _start(self, name: str, zone: str) -> None:
+        try:
+            self._write("start", zone=zone, instance=name)
+        except NoCapacity as error:  # not ZoneExhausted, which promises that nothing is left in the zone
+            raise NoCapacity(f"machine {name} is stopped and can't be started now: {error}") from error
+
+    def _reserve(self, resource: Resource) -> str:
+        observed = self._addresses.find(resource.name)
+        if observed is None:
+            with suppress(ResourceExists):
+                self._addresses.create(resource, str(uuid.uuid4()))
+            observed = self._addresses.find(resource.name)
+        if observed is None or not observed.spec["address"]:
+            raise ResourceInUse(f"{resource.key} is not reserved yet")
+        return str(own(resource, observed).spec["address"])
+
+    def host_keys(self, machine: Machine) -> Sequence[str]:
+        """Return the keys that the guest agent has published in the first boot."""
+        fields = {"zone": machine.zone, "instance": machine.name, "query_path": "hostkeys/"}
+        attributes = self._api.get("instances", "get_guest_attributes", **fields) or {}
+        return [f"{item['key']} {item['value']}" for item in attributes.get("queryValue", {}).get("items", ())]
+
+    def delete(self, machine: Machine) -> None:
+        """Delete a machine, then the addresses that were reserved for it. Raises CloudError."""
+        poll(lambda: self._is_deleted(machine) or None, PATIENCE, f"machine {machine.name} is deleted")
+        for resource in server_addresses(machine.name, "") if SERVER in machine.roles else ():
+            if (observed := self._addresses.find(resource.name)) and observed.owned:
+                with suppress(ResourceNotFound, ResourceInUse):  # an earlier process is deleting it
+                    self._addresses.delete(observed, str(uuid.uuid4()))
+
+    def _is_deleted(self, machine: Machine) -> bool:
+        instance = self._api.get("instances", zone=machine.zone, instance=machine.name)
+        if instance is None:
+            return True
+        self._require_ours(instance)
+        try:
+            with suppress(ResourceNotFound):
+                self._write("delete", zone=machine.zone, instance=machine.name)
+        except ResourceInUse:
+            return False
+        return True
+
+    def _own(self, name: str) -> Json | None:
+        """Return the cluster's instance of a name. Nodes are matched by name, so a foreign one in any zone is refused."""
+        instances = self.instances(name)
+        for instance in instances:
+            self._require_ours(instance)
+        return instances[0] if instances else None
+
+    def _is_ours(self, instance: Json) -> bool:
+        return mark_of(instance).cluster == self._blueprint.owner
+
+    def _require_ours(self, instance: Json) -> None:
+        if not self._is_ours(instance):
+            where = f"instance {instance['name']} in {last(instance['zone'])}"
+            raise ForeignResource(f"{where} was not created by this cluster: it is left as it is; delete it, or rename the pool")
+
+    def _write(self, method: str, **fields: object) -> None:
+        self._api.write("instances", method, Request(str(uuid.uuid4())), **fields)

@@ -1,0 +1,237 @@
+"""The provisioning port on Compute Engine."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from functools import cached_property
+
+from moorings_cloud.engine.errors import AccessDenied, CloudError, InvalidConfiguration, QuotaExceeded
+from moorings_cloud.engine.executor import own
+from moorings_cloud.engine.infrastructure import converge, infrastructure
+from moorings_cloud.engine.model import Resource
+from moorings_cloud.engine.plan import Step
+from moorings_cloud.engine.provider import ResourceType
+from moorings_cloud.engine.stacks import StackError, Stacks
+from moorings_cloud.gce.kinds import FIREWALL
+from moorings_cloud.gce.paths import last, mark_of, path_of
+from moorings_cloud.gce.resources import JsonResources
+from moorings_core.ports.machines import PoolConfig
+from moorings_core.ports.provisioning import CloudResource, ClusterSettings, Machine, ProvisioningContext
+
+from . import identity, network, preflight
+from .blueprint import check_blueprint, check_range, read_blueprint
+from .leftovers import PATIENCE, Leftovers
+from .machines import Machines
+from .project import COMPUTE, IAM, PROPAGATION_SECONDS, RESOURCE_MANAGER, ProjectApi
+
+KINDS = {"firewall": "firewall rule", "router": "router with Cloud NAT", "address": "reserved address", "role": "custom role"}
+ADVICE = {
+    AccessDenied: "Log in with `gcloud auth application-default login`; `moorings cloud permissions gce --role creator` lists the rights",
+    QuotaExceeded: "Request more under IAM & Admin, Quotas in Google's console, or use fewer or smaller machines",
+}
+
+
+@contextmanager
+def _advised() -> Iterator[None]:
+    """Add what to do to Google's reason."""
+    try:
+        yield
+    except CloudError as error:
+        causes = error.errors if isinstance(error, StackError) else [error]
+        for kind, advice in ADVICE.items():
+            if any(isinstance(cause, kind) for cause in causes):
+                raise kind(f"{str(error).rstrip('.')}. {advice}") from error
+        raise
+
+
+class GceProvisioner:
+    """One cluster in one region of a project. In a project whose APIs are not enabled, nothing exists yet."""
+
+    def __init__(self, context: ProvisioningContext) -> None:
+        self._blueprint = blueprint = read_blueprint(context)
+        self._api = api = ProjectApi(blueprint.settings)
+        settings = blueprint.settings
+        regional = {"project": settings.project, "region": settings.region}
+        names = f'name eq "{blueprint.names}"'
+        self._compute_types = {
+            kind.type: JsonResources(api, blueprint.owner, kind, place, names=names, optional=kind is FIREWALL and not settings.firewalls)
+            for kind, place in (
+                (network.NETWORK, {"project": settings.project}),
+                (network.SUBNETWORK, regional),
+                (network.ROUTER, regional),
+                (FIREWALL, {"project": settings.network_project}),
+                (network.ADDRESS, regional),
+            )
+        }
+        self._machines = Machines(api, blueprint, context, self._compute_types["address"], lambda: self._subnetwork)
+        self._leftovers = Leftovers(api, blueprint)
+
+    @cached_property
+    def _disabled(self) -> list[str]:
+        return self._api.disabled([COMPUTE] if self._blueprint.service_account else [COMPUTE, IAM, RESOURCE_MANAGER])
+
+    @cached_property
+    def _subnetwork(self) -> str:
+        settings = self._blueprint.settings
+        if self._blueprint.owns_network:
+            return f"projects/{settings.project}/regions/{settings.region}/subnetworks/{self._blueprint.prefix}"
+        return path_of(preflight.existing_subnetwork(self._api, self._blueprint)["selfLink"])
+
+    def _types(self) -> Mapping[str, ResourceType]:
+        api, blueprint = self._api, self._blueprint
+        types: dict[str, ResourceType] = dict(self._compute_types)
+        if not blueprint.service_account:
+            types["service account"] = identity.ServiceAccounts(api, blueprint)
+            types["role"] = identity.Roles(api, blueprint)
+            types["role binding"] = identity.Bindings(api, blueprint)
+        return types
+
+    def _desired(self) -> Mapping[str, Sequence[Resource]]:
+        accounts = () if self._blueprint.service_account else identity.identity_resources(self._blueprint)
+        return {network.STACK: network.network_resources(self._blueprint), identity.STACK: accounts}
+
+    @contextmanager
+    def _stacks(self) -> Iterator[Stacks]:
+        """Yield the stacks, with what exists in the APIs that are enabled."""
+        with infrastructure("gce", self._types()) as stacks:
+            if COMPUTE not in self._disabled:
+                asyncio.run(stacks.refresh(*(self._compute_types if self._disabled else ())))
+            yield stacks
+
+    @_advised()
+    def find_uid(self) -> str:
+        """Return the UID that resources with the cluster's name carry, "" if there are none."""
+        if COMPUTE in self._disabled:
+            return ""
+        documents = [*self._machines.instances(), *(document for kind in self._compute_types.values() for document in kind.documents())]
+        if not self._blueprint.service_account and IAM not in self._disabled:
+            documents += identity.list_iam(self._api, "serviceAccounts") + identity.list_iam(self._api, "roles")
+        owners = {mark_of(document).cluster.partition("/") for document in documents}
+        uids = sorted(uid for name, _, uid in owners if name == self._blueprint.config.name and uid)
+        if len(uids) > 1:
+            raise InvalidConfiguration(
+                f"project {self._api.project} has resources of {len(uids)} clusters named {self._blueprint.config.name}, with the UIDs "
+                f"{', '.join(uids)} in their descriptions: delete those of all but one in Google's console"
+            )
+        return uids[0] if uids else ""
+
+    @_advised()
+    def plan(self) -> Sequence[CloudResource]:
+        """Check the file, against the project as far as its APIs are enabled, and return what would be created or changed."""
+        self._check()
+        with self._stacks() as stacks:
+            steps = self._steps(stacks)
+        apis = [CloudResource("API", f"{api}.googleapis.com", "to be enabled") for api in self._disabled]
+        return [*apis, *(_described(*step.key, "" if step.verb == "create" else step.reason) for step in steps)]
+
+    def _check(self) -> None:
+        blueprint = self._blueprint
+        check_blueprint(blueprint)
+        if blueprint.owns_network:
+            check_range(blueprint, blueprint.subnet_range, "set machines.parameters.subnetRange to another one")
+        if COMPUTE not in self._disabled:
+            preflight.check_pools(self._api, blueprint, self.default_zones())
+            if not blueprint.owns_network:
+                preflight.check_subnetwork(blueprint, preflight.existing_subnetwork(self._api, blueprint))
+
+    def _steps(self, stacks: Stacks) -> list[Step]:
+        """Return the plan. Raises CloudError if it would replace the network under the machines, or needs a foreign resource's name."""
+        steps = [step for stack, resources in self._desired().items() for step in stacks.plan(stack, resources)]
+        for step in steps:
+            if step.verb == "delete" and (step.key.type in ("network", "subnetwork") or "network" in step.fields):
+                raise InvalidConfiguration(f"the network of a cluster can't be changed ({step.key}: {step.reason}): restore it in the file")
+            kind = self._compute_types.get(step.key.type) if step.verb == "create" and COMPUTE not in self._disabled else None
+            if kind and step.resource and (observed := kind.find(step.key.name)):
+                own(step.resource, observed)
+        return steps
+
+    @_advised()
+    def ensure_infrastructure(self) -> ClusterSettings:
+        """Enable the APIs, and create or correct the network and the servers' service account."""
+        if self._disabled:
+            self._check()
+            self._enable()
+        self._check()
+        self._settle()
+        with self._stacks() as stacks:
+            self._steps(stacks)
+            for stack, resources in self._desired().items():
+                asyncio.run(converge(stacks, stack, resources, PROPAGATION_SECONDS))
+        return self.settings()
+
+    def _enable(self) -> None:
+        self._api.enable(self._disabled)
+        self._disabled.clear()
+
+    def _settle(self) -> None:
+        """Wait for what a killed process has begun. How it ends is seen in what exists then."""
+        for operation in self._api.list_all("global_operations", "aggregated_list", filter="status != DONE"):
+            if re.fullmatch(self._blueprint.names, last(operation.get("targetLink", ""))):
+                with suppress(CloudError):
+                    self._api.finish(operation, self._api.project)
+
+    @_advised()
+    def settings(self) -> ClusterSettings:
+        """Return the network, and the tag that load balancers' firewall rules are limited to."""
+        blueprint = self._blueprint
+        cloud: dict[str, object] = {"subnetwork": last(self._subnetwork), "nodeTags": [blueprint.prefix]}
+        return ClusterSettings(cloud | ({"network": blueprint.prefix} if blueprint.owns_network else {}))
+
+    @_advised()
+    def default_zones(self) -> Sequence[str]:
+        """Return the zones of the region. Before the API is enabled they can't be read, but every region has the zones b and c."""
+        region = self._blueprint.settings.region
+        return [f"{region}-b", f"{region}-c"] if COMPUTE in self._disabled else preflight.region_zones(self._api, region)
+
+    @_advised()
+    def machines(self) -> Sequence[Machine]:
+        """Return the cluster's machines."""
+        return () if COMPUTE in self._disabled else self._machines.list()
+
+    @_advised()
+    def create_machine(self, name: str, pool: PoolConfig, zone: str) -> Machine:
+        """Return the machine once it runs."""
+        return self._machines.create(name, pool, zone)
+
+    @_advised()
+    def host_keys(self, machine: Machine) -> Sequence[str]:
+        """Return its host keys from the guest attributes."""
+        return self._machines.host_keys(machine)
+
+    @_advised()
+    def delete_machine(self, machine: Machine) -> None:
+        """Delete a machine with its boot disk and its reserved addresses."""
+        self._machines.delete(machine)
+
+    @_advised()
+    def destroy(self, *, delete_disks: bool) -> None:
+        """Delete all but the machines. The infrastructure goes last, because the cluster's UID is found by it."""
+        if COMPUTE in self._disabled:
+            return
+        self._enable()
+        self._settle()
+        if machines := self.machines():
+            raise CloudError(f"the cluster still has machines: {', '.join(machine.name for machine in machines)}; run the command again")
+        self._leftovers.delete_network_resources()
+        if delete_disks:
+            self._leftovers.delete_storage()
+        with self._stacks() as stacks:
+            for stack in (network.ADDRESS_STACK, identity.STACK, network.STACK):
+                asyncio.run(converge(stacks, stack, (), PATIENCE))
+
+    @_advised()
+    def resources(self) -> Sequence[CloudResource]:
+        """Return all that the cluster has apart from machines."""
+        if COMPUTE in self._disabled:
+            return ()
+        with self._stacks() as stacks:
+            observed = [resource for stack in sorted(stacks.inventory.stacks) for resource in stacks.inventory.stack(stack)]
+        own_resources = [_described(*resource.key, resource.spec.get("address", "")) for resource in observed]
+        return [*own_resources, *self._leftovers.resources()]
+
+
+def _described(resource_type: str, name: str, detail: str) -> CloudResource:
+    return CloudResource(KINDS.get(resource_type, resource_type), name, detail)
