@@ -24,6 +24,7 @@ from .drift import Drift
 from .processes import list_processes
 from .site import Site
 
+UNCHANGED = "the cluster is as the file says"
 LIVE = (ApplyMethod.OBJECT, ApplyMethod.SWAP, ApplyMethod.PORTS)
 HEADINGS = (
     (LIVE, "changes live"),
@@ -52,7 +53,7 @@ class Plan:
 
     def __str__(self) -> str:
         groups = ["\n  ".join((f"{heading}:", *lines)) for methods, heading in HEADINGS if (lines := self.lines(*methods))]
-        return "\n".join(groups) or "the cluster is as the file says"
+        return "\n".join(groups) or UNCHANGED
 
 
 async def make_plan(client: Client, site: Site) -> Plan:

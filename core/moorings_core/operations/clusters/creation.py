@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
@@ -12,7 +11,7 @@ import yaml
 from moorings_core.client.http import HttpClient
 from moorings_core.operations.apply import execution
 from moorings_core.operations.apply.change_plan import ApplyMethod, NotChangeable
-from moorings_core.operations.apply.plan import make_plan
+from moorings_core.operations.apply.plan import UNCHANGED, make_plan
 from moorings_core.operations.apply.site import Site
 from moorings_core.operations.swapping import Say
 from moorings_core.restarts.settings import settings_of, with_settings
@@ -59,7 +58,12 @@ async def apply(file: ClusterFile, options: Options, settings: execution.ApplyOp
         await growth.inspect()
         if not session.uid:
             raise _not_created(file)
-        _show_machines([*growth.plan(), *(f"drain and remove {name}" for name in leaving_names(growth))], show)
+        if changes := [*growth.plan(), *(f"drain and remove {name}" for name in leaving_names(growth))]:
+            show(listing("changes machines", changes))
+
+        def show_settings(text: str) -> None:
+            show("no other setting changes" if changes and text == UNCHANGED else text)
+
         shrinking = None
         if growth.api and growth.client:
             site = Site(growth.api.kubeconfig, await growth.text())
@@ -68,7 +72,7 @@ async def apply(file: ClusterFile, options: Options, settings: execution.ApplyOp
             shrinking = Shrinking(session, growth, growth.client)
             await shrinking.inspect()
             if options.dry_run:
-                await execution.apply(site, replace(settings, dry_run=True), show)
+                await execution.apply(site, replace(settings, dry_run=True), show_settings)
         if options.dry_run:
             return
         api, client = await growth.run()
@@ -77,7 +81,7 @@ async def apply(file: ClusterFile, options: Options, settings: execution.ApplyOp
             shrinking = Shrinking(session, growth, client)
             await shrinking.inspect()
         await shrinking.run()
-        await execution.apply(Site(api.kubeconfig, await growth.text()), settings, show)
+        await execution.apply(Site(api.kubeconfig, await growth.text()), settings, show_settings)
 
 
 def _require_replaceable(kubeconfig: Path, cluster: str) -> None:
@@ -87,11 +91,6 @@ def _require_replaceable(kubeconfig: Path, cluster: str) -> None:
             if [entry["name"] for entry in yaml.safe_load(content)["clusters"]] == [cluster]:
                 return
         raise Refused(f"{kubeconfig} holds something other than this cluster's kubeconfig, and would be replaced: choose another file")
-
-
-def _show_machines(lines: Sequence[str], show: Say) -> None:
-    if lines:
-        show(listing("changes machines", lines))
 
 
 def _not_created(file: ClusterFile) -> NotCreated:

@@ -6,6 +6,7 @@ import uuid
 from collections.abc import Iterator
 
 from moorings_core.client.http import HttpClient
+from moorings_core.config.machines_checks import server_count
 from moorings_core.ports.machines import SERVER
 from moorings_core.ports.provisioning import ClusterSettings
 from moorings_core.terminal.progress import say, step
@@ -56,8 +57,8 @@ class Growth:
         self.hosts = survey.hosts
         session.require_fit(self.hosts, [(target, reason) for target, reason in survey.unreachable if not self._may_be_absent(target)])
         self._require_same_servers()
-        if running := [host for host in servers_of(self.hosts) if "server" in host.facts.finished and "server" in host.facts.active]:
-            self.api, self.client = await session.open_api(running[0])
+        if server := self._running_server():
+            self.api, self.client = await session.open_api(server)
             self.inventory = await read_inventory(self.client)
             require_free_names(self.hosts, await read_nodes(self.client), self.inventory)
         strangers = [(target, reason) for target, reason in survey.unreachable if not self._name_in_inventory(target)]
@@ -77,10 +78,7 @@ class Growth:
         for host in self.hosts:
             if packages := packages_for(config, host):
                 yield f"install on {host.name}: {', '.join(packages)}"
-            roles = {"etcd": host.is_server and has_own_etcd(config), "server": host.is_server, "agent": host.is_node}
-            if missing := [
-                role for role, is_wanted in roles.items() if is_wanted and role not in host.facts.active & set(host.facts.finished)
-            ]:
+            if missing := [role for role in host.units(config) if role not in host.facts.active or role not in host.facts.finished]:
                 yield f"install and start on {host.name} ({', '.join(host.addresses)}): {', '.join(missing)}"
             elif host.is_node and self.inventory.get(host.name) != entry_of(host.target):
                 yield f"update the labels, taints or address of {host.name}"
@@ -130,6 +128,13 @@ class Growth:
             if launch.existing and SERVER in launch.pool.roles and all(host.name != launch.name for host in self.hosts)
         ]
         return completed(session.file, addresses, settings)
+
+    def _running_server(self) -> Host | None:
+        """Without a quorum of etcd no server answers, until `run` has started the members."""
+        config = self._session.config
+        if has_own_etcd(config) and 2 * sum("etcd" in host.facts.active for host in self.hosts) <= server_count(config.machines):
+            return None
+        return next((host for host in servers_of(self.hosts) if "server" in host.facts.finished and "server" in host.facts.active), None)
 
     def _may_be_absent(self, target: Target) -> bool:
         """One broken node should not keep a running cluster from changing."""

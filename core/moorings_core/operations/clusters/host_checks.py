@@ -14,7 +14,7 @@ from moorings_core.ports.machines import MAX_NODE_NAME
 from moorings_core.ports.proxy import HEALTH_PORT
 from moorings_core.values import names
 
-from .cluster_text import ETCD_CLIENT_PORT, ETCD_PEER_PORT, has_own_etcd
+from .cluster_text import ETCD_CLIENT_PORT, ETCD_PEER_PORT
 from .hosts import Host
 from .packages import missing_packages
 
@@ -47,7 +47,7 @@ def check_host(config: ClusterConfig, host: Host) -> Iterator[Finding]:
         yield from _runtime(config, host)
         yield from _ranges(config, host)
     if host.facts.firewalls and not host.is_installed:
-        ports = ", ".join(port for role in _roles(config, host) for port in _ports_of(config, role))
+        ports = ", ".join(port for role in host.units(config) for port in _ports_of(config, role))
         advice = f"admit {ports} from the other hosts, and forwarding for the pod ranges (see docs/clusters.md)"
         yield Finding(f"it has a firewall ({host.facts.firewalls[0]}): {advice}", is_error=False)
 
@@ -91,11 +91,6 @@ def _clock(host: Host) -> Iterator[Finding]:
         yield Finding(f"{text}: synchronize both (timedatectl set-ntp true)", is_error=abs(offset) > CLOCK_ERROR_SECONDS)
 
 
-def _roles(config: ClusterConfig, host: Host) -> list[str]:
-    wanted = {"server": host.is_server, "etcd": host.is_server and has_own_etcd(config), "agent": host.is_node}
-    return [role for role, is_wanted in wanted.items() if is_wanted]
-
-
 def _ports_of(config: ClusterConfig, role: str) -> list[str]:
     if role == "server":
         return [f"TCP {config.server.port}"]
@@ -106,7 +101,7 @@ def _ports_of(config: ClusterConfig, role: str) -> list[str]:
 
 
 def _ports(config: ClusterConfig, host: Host) -> Iterator[Finding]:
-    needed = [port for role in _roles(config, host) if role not in host.facts.units for port in _ports_of(config, role)]
+    needed = [port for role in host.units(config) if role not in host.facts.units for port in _ports_of(config, role)]
     if taken := [port for port in needed if port in host.facts.ports]:
         advice = "find the program with `ss -lntup` and remove it; a port without one belongs to a link (ip -d link show type vxlan)"
         yield Finding(f"ports that moorings needs are in use ({', '.join(taken)}): {advice}")

@@ -6,6 +6,7 @@ import shlex
 from collections.abc import Sequence
 from dataclasses import replace
 
+from moorings_core.config import installation
 from moorings_core.ports.cluster import ClusterConfig
 
 from . import packages, scripts
@@ -51,20 +52,21 @@ async def install_packages(config: ClusterConfig, host: Host) -> None:
 
 
 async def uninstall(host: Host, *, delete_data: bool) -> None:
-    """Remove moorings from a member of the cluster, and check the result. Raises ScriptFailed."""
+    """Remove moorings from a member of the cluster. Raises ScriptFailed."""
     assert host.facts.membership
     await host.connection.change(f"""\
+test -e {RECORD} || exit 0
 {_require_member(host.facts.membership.uid)}
 if test -e {CURRENT}/complete; then {CURRENT}/bin/moorings uninstall --yes{" --delete-data" if delete_data else ""} >&2; fi
+for unit in {" ".join(str(installation.unit_file(role)) for role in ("server", "agent", "etcd"))}; do
+  test ! -e $unit || {{ echo "$unit is still installed: run moorings uninstall there" >&2; exit 1; }}
+done
 test "$(readlink {COMMAND})" != {CURRENT}/bin/moorings || rm {COMMAND}
 rm -f {CURRENT} {CURRENT}.new {RELEASES}/*/complete
 rm -rf {RELEASES} {FINISHED}
 rm -f {RECORD} {RECORD}.new {LOCK}
 rmdir --ignore-fail-on-non-empty {ROOT}
 """)
-    facts = await read_facts(host.connection)
-    if left := sorted({*facts.units, *facts.active}):
-        raise ScriptFailed(f"moorings-{left[0]}.service is still there: look at it with systemctl")
 
 
 def _claim_script(membership: Membership) -> str:

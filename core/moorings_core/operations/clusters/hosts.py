@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.machines import NODE, SERVER, HostConfig
 
+from .cluster_text import has_own_etcd
 from .host_facts import HostFacts
 from .membership import RELEASES
 from .ssh import Connection
@@ -55,6 +56,11 @@ class Host:
     def is_installed(self) -> bool:
         """Whether a server or an agent has been ready on it. From then on only an upgrade changes its release."""
         return not self.facts.finished.keys().isdisjoint(("server", "agent"))
+
+    def units(self, config: ClusterConfig) -> list[str]:
+        """Return what is to run on it: "etcd", "server", "agent"."""
+        wanted = {"etcd": self.is_server and has_own_etcd(config), "server": self.is_server, "agent": self.is_node}
+        return [role for role, is_wanted in wanted.items() if is_wanted]
 
     def server_address(self, config: ClusterConfig) -> str:
         """Return the address that it advertises as a server: that of the family of the first Service range."""

@@ -6,8 +6,9 @@ import fcntl
 import os
 import shutil
 import subprocess
+import tempfile
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
@@ -16,6 +17,8 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 from moorings_core import atomic_files
 
 from .errors import Refused
+
+WORK_PREFIX = "moorings-cluster-"
 
 
 class LocalFiles:
@@ -55,15 +58,26 @@ def public_key(identity: Path) -> str:
 
 
 @contextmanager
-def exclusive(cluster: str) -> Iterator[None]:
-    """Keep a second command on this machine from changing the same cluster. Raises Refused."""
-    _root().mkdir(parents=True, exist_ok=True, mode=0o700)
-    with (_root() / f".{cluster}.lock").open("w") as file:
-        try:
-            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            raise Refused(f"another command is changing the cluster {cluster}: wait until it has ended") from None
-        yield
+def work_directory(cluster: str, *, is_exclusive: bool) -> Iterator[Path]:
+    """Yield a private temporary directory. is_exclusive: no second command on this machine may change the cluster. Raises Refused.
+
+    The lock file names the directory, so that the next command removes the keys that a killed one has left there.
+    """
+    with tempfile.TemporaryDirectory(prefix=WORK_PREFIX) as directory, ExitStack() as stack:
+        if is_exclusive:
+            _root().mkdir(parents=True, exist_ok=True, mode=0o700)
+            lock = stack.enter_context((_root() / f".{cluster}.lock").open("a+"))
+            try:
+                fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            except BlockingIOError:
+                raise Refused(f"another command is changing the cluster {cluster}: wait until it has ended") from None
+            lock.seek(0)
+            if (previous := Path(lock.read())).is_absolute() and previous.name.startswith(WORK_PREFIX):
+                shutil.rmtree(previous, ignore_errors=True)
+            lock.truncate(0)
+            lock.write(directory)
+            lock.flush()
+        yield Path(directory)
 
 
 def _root() -> Path:

@@ -11,6 +11,7 @@ from moorings_core.ports.cluster import ClusterConfig
 from .cluster_text import has_own_etcd
 from .host_checks import Finding, check_host
 from .hosts import Host, servers_of
+from .membership import ROOT
 from .node_addresses import NoAddress, choose_addresses
 
 FIXED_SERVERS = "the servers of a cluster can't be added, removed or replaced by its file"
@@ -42,7 +43,8 @@ def foreign_reason(config: ClusterConfig, host: Host, uid: str) -> str:
             return "it has an installation or data of moorings that `moorings cluster create` did not make: `moorings uninstall` removes it"
     elif (facts.membership.cluster, facts.membership.uid) != (config.name, uid):
         other = f"{facts.membership.cluster} ({facts.membership.uid})"
-        return f"it belongs to another cluster, {other}: remove it from that one first, or check metadata.name"
+        advice = f"check metadata.name, or remove it from that cluster; if that is gone, run `moorings uninstall && rm -r {ROOT}` on it"
+        return f"it belongs to another cluster, {other}: {advice}"
     return ""
 
 

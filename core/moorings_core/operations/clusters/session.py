@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import tempfile
 from collections.abc import AsyncIterator, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass, field
@@ -22,7 +21,7 @@ from .cluster_text import ClusterFile
 from .errors import Refused, listing
 from .host_facts import read_facts
 from .hosts import Host, Target
-from .local_files import LocalFiles, exclusive
+from .local_files import LocalFiles, work_directory
 from .preflight import cluster_uid, preflight
 from .ssh import SshClient
 
@@ -119,9 +118,7 @@ async def open_session(file: ClusterFile, options: Options) -> AsyncIterator[Ses
     """Raises MooringsError."""
     open_file_limit.raise_limit()
     async with AsyncExitStack() as stack:
-        if not options.dry_run:
-            stack.enter_context(exclusive(file.config.name))
-        directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="moorings-")))
+        directory = stack.enter_context(work_directory(file.config.name, is_exclusive=not options.dry_run))
         cloud = await in_thread(partial(CloudMachines, file)) if file.config.machines.pools else None
         yield Session(file, options, directory, stack, cloud)
 

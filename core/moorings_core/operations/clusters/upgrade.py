@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from functools import partial
 
 from moorings_core.client.http import HttpClient
+from moorings_core.config import installation
 from moorings_core.operations.swapping import Say
 from moorings_core.terminal.progress import say, step
 
@@ -26,7 +27,7 @@ from .session import Options, Session, open_session
 from .ssh import ScriptFailed
 from .verification import QUICK_CHECKS, verify
 
-BACKUP = "/var/lib/moorings/before-upgrade.backup"
+BACKUP = installation.SERVER_DATA / "before-upgrade.backup"
 ROLES = ("server", "agent")
 
 
@@ -57,7 +58,7 @@ class _Rollout:
 
     async def run(self, pending: Sequence[Host]) -> None:
         if not _is_unsettled(pending[0]):
-            await self._begin(is_fresh=len(pending) == len(self._hosts))
+            await self._begin(is_fresh=all(host in pending for host in servers_of(self._hosts)))
         for index, host in enumerate(pending):
             try:
                 await self._upgrade(host)
