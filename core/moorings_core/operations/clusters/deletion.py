@@ -61,7 +61,8 @@ async def _delete_in_cloud(
     with step("load balancers, routes, firewall and network"):
         await in_thread(partial(cloud.provisioner.destroy, delete_disks=delete_disks))
     left = await in_thread(cloud.provisioner.resources)
-    show(listing("these remain, and may still cost money", map(str, left)) if left else "nothing of the cluster is left in the cloud")
+    heading = f"these remain of the cluster {session.uid}, and may still cost money"
+    show(listing(heading, map(str, left)) if left else "nothing of the cluster is left in the cloud")
 
 
 async def _delete_on_hosts(session: Session, show: Say, proceed: Callable[[Sequence[str]], bool], *, delete_data: bool) -> None:

@@ -110,6 +110,7 @@ class Growth:
             return ClusterSettings()
         with step("network, firewall and identity"):
             settings = await session.cloud.ensure_infrastructure()
+        self.pools = await in_thread(session.cloud.plan)  # a new project tells its zones only now
         try:
             survey = await session.survey(await session.cloud.launch(self.pools))
             self.hosts += survey.hosts
