@@ -18,8 +18,10 @@ PATH = click.Path(path_type=Path)
 
 @click.command(name="csi")
 @click.option("--endpoint", required=True, metavar="unix://PATH", help="the CSI socket")
-@click.option("--pool", required=True, help="kind of volumes: image, btrfs, hostpath, or the cloud whose disks they are: gce, aws, libvirt")
-@click.option("--root", type=PATH, help="directory of volumes and journal; disks of clouds need none")
+@click.option(
+    "--pool", required=True, help="kind of volumes: image, btrfs, hostpath, lvm, nfs, or the cloud whose disks they are: gce, aws, libvirt"
+)
+@click.option("--root", type=PATH, help="directory of volumes and journal; nfs and disks of clouds need none")
 @click.option("--role", type=click.Choice(["controller", "node", "both"]), default="both", show_default=True)
 @click.option("--node-id", default=socket.gethostname, show_default="the host's name", help="the Node of this machine")
 @click.option("--registration-directory", type=PATH, help="the kubelet's plugins_registry; default: do not register")
@@ -61,8 +63,12 @@ def csi(
 
         disks = partial(DiskDriver, pool, node_id, Path(path), registration_directory, part, provider_id=provider_id, parameters=given)
         asyncio.run(until_stopped(_serve_disks(disks, kubeconfig)))
+    elif pool == "nfs":
+        from .nfs.driver import NfsDriver
+
+        asyncio.run(until_stopped(NfsDriver(node_id, Path(path), registration_directory, part, given).run()))
     elif pool not in POOLS:
-        raise click.UsageError(f"--pool {pool}: expected one of {', '.join((*POOLS, *sorted(installed('disks'))))}")
+        raise click.UsageError(f"--pool {pool}: expected one of {', '.join((*POOLS, 'nfs', *sorted(installed('disks'))))}")
     elif root is None:
         raise click.UsageError(f"--pool {pool} needs --root: the directory of volumes and journal")
     else:

@@ -40,7 +40,7 @@ from .volume_locks import VolumeLocks
 from .volumes import Volumes
 
 log = get_logger(__name__)
-POOLS = ("image", "btrfs", "hostpath")
+POOLS = ("image", "btrfs", "hostpath", "lvm")
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,6 +89,8 @@ class Driver:
 
     def check_takeover(self) -> None:
         """Raise StorageError if the pool can't get the sizes of these parameters."""
+        if self._options.pool == "lvm":
+            return  # it has no pool file and no `capacity`
         root = self._options.root
         sizes = {name: to_int(str(self._options.parameters.get(name, 0))) for name in ("capacity", "poolSize")}
         present = pool_filesystem.file_size(root)
@@ -118,7 +120,7 @@ def component(pool: str, context: NodeContext, parameters: Mapping[str, Any]) ->
 def open_ledger(options: DriverOptions) -> Ledger:
     """Open the pool and its journals. Raises StorageError where another driver has them, or the machine lacks what the pool needs."""
     given, root = options.parameters, options.root
-    size = to_int(str(given.get("poolSize", 0)))
+    size = to_int(str(given.get("poolSize", 0))) if options.pool != "lvm" else 0
     if options.pool == "btrfs":
         pool_filesystem.prepare(root, "btrfs", size)
     elif options.pool == "image" and given.get("poolFsType"):
@@ -156,6 +158,10 @@ def _pool(options: DriverOptions) -> Pool:
             from .hostpath_pool import HostPathPool
 
             return HostPathPool(options.root)
+        case "lvm":
+            from .lvm.pool import LvmPool
+
+            return LvmPool(options.root, options.parameters, options.role)
     raise StorageError(f"no pool {options.pool!r}; known: {', '.join(POOLS)}")
 
 

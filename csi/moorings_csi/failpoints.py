@@ -46,7 +46,7 @@ POINTS = (
     "unstage.unmounted",
 )
 LUKS_POINTS = ("luks.marked", "luks.formatted", "luks.opened", "luks.finished")
-LVM_POINTS = ("lvm.allocated", "lvm.temporary", "lvm.filled", "lvm.zeroed")
+LVM_POINTS = ("lvm.initialized", "lvm.allocated", "lvm.temporary", "lvm.filled", "lvm.zeroed")
 """These need a kernel with the device-mapper"""
 
 

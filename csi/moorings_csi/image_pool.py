@@ -115,7 +115,11 @@ def space_of(directory: Path) -> Space:
 
 def usage_of(path: Path) -> Usage:
     """Return what the file system at a path says of itself."""
-    found = os.statvfs(path)
+    return usage_from(os.statvfs(path))
+
+
+def usage_from(found: os.statvfs_result) -> Usage:
+    """Return the usage in a file system's statistics."""
     unit = found.f_frsize
     used = (found.f_blocks - found.f_bfree) * unit
     return Usage(found.f_blocks * unit, used, found.f_bavail * unit, found.f_files, found.f_files - found.f_ffree)

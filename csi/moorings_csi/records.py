@@ -18,7 +18,7 @@ class VolumeRecord:
 
     target: the size that an expansion under way leads to, else 0. published: node id to whether it is read-only there.
     born: the bytes of the file system that it was made with, 0 without one. encryption: the key derivation of an encrypted volume,
-    whose size includes the LUKS header. location: where a `VolumeManager` keeps it.
+    whose size includes the LUKS header. location, source_location: where a `VolumeManager` keeps it and its source.
     """
 
     id: str
@@ -37,6 +37,7 @@ class VolumeRecord:
     published: Mapping[str, bool] = field(default_factory=dict)
     encryption: str = ""
     location: str = ""
+    source_location: str = ""
 
     @property
     def capacity(self) -> int:

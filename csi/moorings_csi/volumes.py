@@ -91,6 +91,7 @@ class Volumes:
         data = f"{volume_id}-{uuid4()}"
         draft = VolumeRecord(volume_id, request.name, size, fs_type, thin, digest, data, block=request.block, source=request.source)
         draft = replace(draft, parameters=dict(request.parameters or {}), encryption=request.encryption, location=location)
+        draft = replace(draft, source_location=source.location if source else "")
         with self._ledger.admission:
             if draft.encryption:
                 self._ledger.allow_encryption()

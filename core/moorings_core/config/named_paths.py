@@ -14,6 +14,15 @@ from typing import Any
 
 MOUNTER = "MOORINGS_MACHINE_MOUNTER"
 """The variable with the Python module that mounts a path"""
+LAB_NODE = "MOORINGS_LAB_NODE"
+"""The variable with the name of a lab's node"""
+ROOT_SOURCE = "moorings-node"
+"""The source of a lab node's overlays in its mount table"""
+
+
+def is_lab_node() -> bool:
+    """Whether the devices that this process sees are those of a lab's machine. A login on the node has its root, but not its variables."""
+    return LAB_NODE in os.environ or f" - overlay {ROOT_SOURCE} ".encode() in Path("/proc/self/mountinfo").read_bytes()
 
 
 def share(path: Path, *, create: bool = False) -> None:

@@ -1,4 +1,4 @@
-"""Devices of the device-mapper: finds, resumes and removes them. LVM and cryptsetup create them.
+"""Devices of the device-mapper: finds and removes them. LVM and cryptsetup create them.
 
 Calls block. Source: linux/dm-ioctl.h, Documentation/ABI/testing/sysfs-block-dm.
 """
@@ -18,7 +18,7 @@ from . import block_devices, filesystems
 
 NODES = Path("/dev/mapper")
 CONTROL_NUMBER = os.makedev(10, 236)
-DEV_REMOVE, DEV_SUSPEND, DEV_STATUS = 0xC138FD04, 0xC138FD06, 0xC138FD07
+DEV_REMOVE, DEV_STATUS = 0xC138FD04, 0xC138FD07
 INITIAL_IPC_NAMESPACE = 0xEFFFFFFF
 """PROC_IPC_INIT_INO in linux/proc_ns.h"""
 BUSY_SECONDS = 5.0
@@ -58,19 +58,19 @@ def lower_devices(device: Path) -> set[int]:
     return {_number(directory) for directory in (_directory(device) / "slaves").iterdir()}
 
 
-def is_open(name: str) -> bool:
-    """Whether a device is mounted, opened by a process, or below another device."""
-    return _call(DEV_STATUS, name) > 0
+def is_released(name: str) -> bool:
+    """Whether a device is not mounted, opened by a process, or below another device; waits a moment for that."""
+    deadline = time.monotonic() + BUSY_SECONDS
+    while _call(DEV_STATUS, name) > 0:
+        if time.monotonic() > deadline:
+            return False
+        time.sleep(0.02)
+    return True
 
 
 def is_suspended(device: Path) -> bool:
     """Whether all I/O to a device waits."""
     return (_directory(device) / "dm/suspended").read_text().strip() == "1"
-
-
-def resume(name: str) -> None:
-    """Let I/O to a suspended device continue."""
-    _call(DEV_SUSPEND, name)
 
 
 def remove(name: str) -> bool:

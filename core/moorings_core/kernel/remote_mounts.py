@@ -56,11 +56,36 @@ async def require_answer(path: str) -> None:
     await _run(ANSWER_SECONDS, "stat", "--file-system", "--", path)
 
 
+async def statvfs(path: str) -> os.statvfs_result:
+    """Return the blocks and inodes of a mounted file system. Raises NoAnswer, RemoteMountError."""
+    output = await _run(ANSWER_SECONDS, "stat", "--file-system", "--format", "%s %S %b %f %a %c %d %d 0 %l", "--", path)
+    return os.statvfs_result(tuple(map(int, output.split())))
+
+
+async def bind(source: str, target: str, *, read_only: bool) -> None:
+    """Make a mounted file system visible at another path, too. Raises RemoteMountError."""
+    await _run(ANSWER_SECONDS, "mount", "--no-canonicalize", "--internal-only", "--bind", "--", source, target)
+    if read_only:
+        await make_read_only(target)
+
+
+async def make_read_only(target: str) -> None:
+    """Refuse writes through one bind mount, which keeps its other options. Raises RemoteMountError."""
+    mount = await asyncio.to_thread(mount_at, target)
+    options = ",".join(["remount", "bind", "ro", *(option for option in (mount.options if mount else ()) if option not in ("rw", "ro"))])
+    await _run(ANSWER_SECONDS, "mount", "--no-canonicalize", "--internal-only", "-o", options, "--", "none", target)
+
+
 def is_mounted(path: str | Path) -> bool:
     """Whether something is mounted at a path, as the mount table says; what is there is not asked."""
+    return mount_at(path) is not None
+
+
+def mount_at(path: str | Path) -> mounts.Mount | None:
+    """Return the latest mount at a path in the mount table; what is there is not asked."""
     parent, name = os.path.split(path)
     real = os.path.join(os.path.realpath(parent), name)
-    return any(mount.path == real for mount in mounts.mount_table())
+    return next((mount for mount in reversed(mounts.mount_table()) if mount.path == real), None)
 
 
 def below(directory: Path) -> list[str]:
@@ -69,11 +94,16 @@ def below(directory: Path) -> list[str]:
     return sorted({m.path for m in mounts.mount_table() if m.fs_type in KINDS and m.path.startswith(inside)}, reverse=True)
 
 
-async def _run(seconds: float, *command: str) -> None:
-    """Run a program, and end it and all that it has started when its time is over. Raises RemoteMountError, NoAnswer."""
+async def _run(seconds: float, *command: str) -> str:
+    """Return a program's output; end it and all that it has started when its time is over. Raises RemoteMountError, NoAnswer."""
     with tempfile.TemporaryFile() as said:  # not a pipe: daemons that mount.nfs starts would hold it open
         process = await asyncio.create_subprocess_exec(
-            *with_initial_limit(command), stdin=asyncio.subprocess.DEVNULL, stdout=said, stderr=said, start_new_session=True
+            *with_initial_limit(command),
+            env={**os.environ, "LC_ALL": "C"},
+            stdin=asyncio.subprocess.DEVNULL,
+            stdout=said,
+            stderr=said,
+            start_new_session=True,
         )
         try:
             async with asyncio.timeout(seconds):
@@ -84,6 +114,8 @@ async def _run(seconds: float, *command: str) -> None:
             if process.returncode is None:
                 with suppress(ProcessLookupError):  # it has ended in this moment
                     os.killpg(process.pid, signal.SIGKILL)
+        said.seek(0)
+        output = said.read().decode(errors="replace").strip()
         if code:
-            said.seek(0)
-            raise RemoteMountError(said.read().decode(errors="replace").strip() or f"{command[0]}: exit code {code}")
+            raise RemoteMountError(output or f"{command[0]}: exit code {code}")
+        return output

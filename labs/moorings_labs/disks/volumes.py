@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
-from moorings_core.kernel import filesystems, loop_devices, mounts
+from moorings_core.kernel import device_mapper, filesystems, loop_devices, mounts
 from moorings_core.kernel.mounts import Mount
 from moorings_labs.node import node_processes
 
@@ -40,6 +40,7 @@ def detach(disk: Disk) -> None:
     """Let the devices go with their last user."""
     with held(disk) as paths:
         for path in paths:
+            device_mapper.remove_holders(path)
             loop_devices.detach_device(path)
 
 

@@ -21,7 +21,7 @@ from pathlib import Path
 from moorings_core import extras, programs
 from moorings_core.config.backends import check, installed, load
 from moorings_core.config.parameters import declaration
-from moorings_core.kernel import filesystems, packet_filter
+from moorings_core.kernel import device_mapper, filesystems, packet_filter
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.parameters import Declaration
 from moorings_labs import layout
@@ -117,6 +117,16 @@ def _file_system_check(name: str, tool: str, package: str, costs: str) -> Check:
         return [] if file_system(name) else _package_if_missing(tool, package)
 
     return Check(name, lambda: file_system(name) or program(tool, package), costs, packages=packages)
+
+
+def _device_mapper_check(tool: str, package: str, costs: str) -> Check:
+    def packages() -> list[str]:
+        return _package_if_missing(tool, package) if device_mapper.is_available() else []
+
+    def probe() -> str:
+        return program(tool, package) if device_mapper.is_available() else "this kernel has no device-mapper"
+
+    return Check(tool, probe, costs, packages=packages)
 
 
 def _package_if_missing(name: str, package: str) -> list[str]:
@@ -302,7 +312,10 @@ OPTIONAL = (
     _file_system_check("xfs", "mkfs.xfs", "xfsprogs", "volumes with fsType xfs"),
     _file_system_check("btrfs", "mkfs.btrfs", "btrfs-progs", "storage backend btrfs, volumes with fsType btrfs"),
     Check("reflink", lambda: reflink(layout.root()), "snapshots and clones by storage backend image without a pool of its own"),
-    _file_system_check("nfs", "mount.nfs", "nfs-common", "volumes of type nfs"),
+    _file_system_check("nfs", "mount.nfs", "nfs-common", "storage backend nfs, volumes of type nfs"),
+    _device_mapper_check("lvm", "lvm2", "storage backend lvm"),
+    _device_mapper_check("thin_check", "thin-provisioning-tools", "thin volumes of storage backend lvm"),
+    _device_mapper_check("cryptsetup", "cryptsetup-bin", "encrypted volumes"),
     _program_check("conntrack", "conntrack", "the flow tables in `moorings exec NODE -- conntrack -L`"),
     Check("CAP_SYS_RESOURCE", partial(capability, "CAP_SYS_RESOURCE"), "OOM scores of containers below the node's own"),
     Check("ip_vs", _virtual_server, "proxy backend ipvs"),

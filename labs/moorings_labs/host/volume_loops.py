@@ -5,7 +5,7 @@ from __future__ import annotations
 import tempfile
 from pathlib import Path
 
-from moorings_core.kernel import loop_devices, mounts
+from moorings_core.kernel import device_mapper, loop_devices, mounts
 
 XFS_MAGIC = b"XFSB"
 
@@ -13,11 +13,19 @@ XFS_MAGIC = b"XFSB"
 def release(node_root: Path) -> None:
     """Detach the loop devices of a node's volumes; their mounts went with the node."""
     for file in node_root.glob("agent/volumes/*/volumes/*"):
-        loop_devices.detach(loop_devices.identity(file))
+        _detach(file)
     for image in node_root.glob("agent/volumes/*.img"):
         pool = loop_devices.find(loop_devices.identity(image))
         if pool is not None:
             _release_pool(pool)
+
+
+def _detach(file: Path) -> None:
+    """Detach a file's loop device, after the logical volumes and LUKS mappings on it."""
+    identity = loop_devices.identity(file)
+    if loop := loop_devices.find(identity):
+        device_mapper.remove_holders(loop.path)
+        loop_devices.detach(identity)
 
 
 def _release_pool(pool: loop_devices.Loop) -> None:
@@ -28,7 +36,7 @@ def _release_pool(pool: loop_devices.Loop) -> None:
         mounts.mount(pool.path, place, fs_type)
         try:
             for file in Path(place).glob("volumes/*"):
-                loop_devices.detach(loop_devices.identity(file))
+                _detach(file)
         finally:
             mounts.unmount(place)
     loop_devices.detach(pool.backing)

@@ -24,6 +24,8 @@ BACKEND_CHECKS = {
     "ebpf": ("ebpf",),
     "image": ("loop",),
     "btrfs": ("btrfs",),
+    "lvm": ("lvm", "loop"),
+    "nfs": ("nfs",),
     "haproxy": ("haproxy",),
     "aws": ("aws",),
     "gce": ("gce",),
@@ -59,6 +61,10 @@ def _needed_names(config: ClusterConfig) -> Iterator[str]:
         if use.port == "storage":
             yield str(use.parameters.get("fsType") or ("ext4" if use.backend == "image" else ""))
             yield str(use.parameters.get("poolFsType") or "")
+            if use.backend == "lvm" and str(use.parameters.get("thin")).lower() == "true":
+                yield "thin_check"
+            if str(use.parameters.get("luks" if use.backend == "aws" else "encrypted")).lower() == "true":
+                yield "cryptsetup"
             if use.parameters.get("poolSize"):
                 yield "loop"
 

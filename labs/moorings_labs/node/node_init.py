@@ -43,6 +43,7 @@ def prepare(config: dict[str, Any]) -> RootFilesystem | None:
     is_bare = "cgroup_roots" in config
     if is_bare:
         enter_cgroups(config["cgroup_roots"])
+    os.environ["MOORINGS_LAB_NODE"] = config["hostname"]
     root = RootFilesystem(config["root"]) if "root" in config else None
     if root:
         root.enter()

@@ -10,6 +10,7 @@ from typing import TypedDict
 from urllib.parse import quote
 
 from moorings_core import atomic_files
+from moorings_core.config import named_paths
 from moorings_core.kernel.mounts import Mount, mount_table
 from moorings_core.ports.cluster import LabMount
 from moorings_labs.layout import Layout
@@ -18,7 +19,7 @@ from moorings_labs.platform_record import Platform
 
 from . import identity, platform_environment
 
-SOURCE = "moorings-node"
+SOURCE = named_paths.ROOT_SOURCE
 """The source of a node's overlays in its mount table"""
 MARKER = "own-roots"
 """A file of the lab, with the directory in which it was first started"""

@@ -106,6 +106,8 @@ class TestDisks(SameForApplications):
 def test_every_installed_storage_backend_is_under_contract():
     assert set(installed("storage")) == {each.backend for each in (TestImage, TestBtrfs, TestHostpath)} | {
         "external",
+        "lvm",  # these two are in tests/contracts/storage_vm
+        "nfs",
         *installed("disks"),
         "gce",
         "aws",

@@ -1,0 +1,89 @@
+"""Watches the locations that are in use, and reports their problems: on the Node, as Events, and in `moorings cluster status`."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Sequence
+
+from moorings_core import problems
+from moorings_core.log import get_logger
+from moorings_csi.errors import PoolFull, StorageError
+from moorings_csi.threads import in_thread
+
+from .groups import Groups
+from .locations import Locations
+from .volume_group import WAIT_SECONDS
+
+log = get_logger(__name__)
+COMPONENT = "lvm"
+INTERVAL_SECONDS = 10.0
+FORGET_SECONDS = 300.0
+"""The capacity of each class and the condition of each mounted volume are asked for every minute"""
+
+
+class Monitor:
+    """every_node: a missing volume group is a problem."""
+
+    def __init__(self, groups: Groups, locations: Locations, *, every_node: bool) -> None:
+        self._groups = groups
+        self._locations = locations
+        self._every_node = every_node
+        self._asked: dict[str, float] = {}
+        self._problems: dict[str, str] = {}
+        self._refused_devices: Sequence[str] = ()
+
+    def add_devices(self) -> None:
+        """Add the configured devices to their groups. Blocks."""
+        self._refused_devices = self._groups.add_devices()
+
+    def watch(self, location: str) -> str:
+        """Keep watching a location, and return its last known problem, or ""."""
+        self._asked[location] = time.monotonic()
+        return self._problems.get(location, "")
+
+    async def run(self) -> None:
+        """Watch until cancelled."""
+        reported = ""
+        try:
+            while True:
+                await asyncio.sleep(INTERVAL_SECONDS)
+                inspection = asyncio.ensure_future(in_thread(self.inspect))
+                try:
+                    if not (await asyncio.wait([inspection], timeout=WAIT_SECONDS))[0]:
+                        problems.report(COMPONENT, f"LVM has not answered for {WAIT_SECONDS} s: check this node's disks")
+                    message = await inspection
+                finally:
+                    inspection.cancel()
+                problems.report(COMPONENT, message)
+                if message and message != reported:
+                    log.warning("LVM needs attention", problem=message)
+                reported = message
+        finally:
+            problems.clear(COMPONENT)
+
+    def inspect(self) -> str:
+        """Return all problems, or "". Blocks."""
+        for location, asked in self._asked.copy().items():
+            if time.monotonic() > asked + FORGET_SECONDS:
+                del self._asked[location]
+        if self._refused_devices:  # one may have been plugged in or emptied since
+            try:
+                self.add_devices()
+            except (StorageError, OSError) as error:
+                self._refused_devices = [str(error)]
+        self._problems = {location: self._problem(location) for location in self._asked.copy()}
+        return "; ".join(dict.fromkeys(filter(None, (*self._problems.values(), *self._refused_devices))))
+
+    def _problem(self, location: str) -> str:
+        try:
+            return self._locations.problem(location, self._locations.group(location).volumes())
+        except (StorageError, OSError, ValueError) as error:
+            failure = str(error)
+        try:
+            self._locations.space(location)
+        except PoolFull as missing:
+            return str(missing) if self._every_node else ""
+        except (StorageError, OSError, ValueError):
+            pass  # the first failure says the same
+        return failure

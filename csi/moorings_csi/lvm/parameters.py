@@ -1,0 +1,82 @@
+"""`storage[].parameters` of the backend `lvm`."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from moorings_core.config import parameter_types
+from moorings_core.ports.parameters import Declaration, Parameter
+from moorings_csi import encryption
+from moorings_csi.parameters import CLASS, CSI_DRIVER, SMALLEST_POOL, class_parameter
+
+FS_TYPES = ("ext4", "xfs")
+"""Not btrfs: before Linux 6.7 a clone can't be mounted beside its source"""
+VOLUME_GROUP, THIN_POOL = "volumeGroup", "thinPool"
+CLASS_PARAMETERS = (VOLUME_GROUP, THIN_POOL, *encryption.CLASS_PARAMETERS)
+DEFAULT_GROUP, DEFAULT_THIN_POOL, DEFAULT_LAB_SIZE, DEFAULT_OVERCOMMIT = "moorings", "moorings_thin", "10Gi", "4"
+
+
+def check_name(value: Any) -> str:
+    """Take the name of a volume group or logical volume. Source: lvm(8), VALID NAMES."""
+    if re.fullmatch(r"[A-Za-z0-9+_][A-Za-z0-9+_.-]{0,39}", str(value)):
+        return ""
+    return f"expected a name of up to 40 letters, digits and + _ . - (without /dev/), got {str(value)[:100]!r}"
+
+
+def devices_by_group(parameters: Mapping[str, Any]) -> dict[str, list[Path]]:
+    """Return the parameter `devices`: a mapping, or a list (on the command line separated by commas) for `volumeGroup`."""
+    devices = parameters.get("devices") or {}
+    if not isinstance(devices, Mapping):
+        devices = {parameters.get(VOLUME_GROUP, DEFAULT_GROUP): devices.split(",") if isinstance(devices, str) else devices}
+    return {str(group): [Path(path) for path in paths] for group, paths in devices.items()}
+
+
+def _check_devices(value: Any) -> str:
+    groups = value if isinstance(value, Mapping) else {DEFAULT_GROUP: value}
+    for group, paths in groups.items():
+        if not isinstance(paths, list) or not all(isinstance(path, str) and path.startswith("/dev/") for path in paths):
+            return f"expected a list such as [/dev/sdb], or one for each volume group, such as {{data: [/dev/sdb]}}; got {value!r}"
+        if wrong := check_name(group):
+            return wrong
+    return ""
+
+
+_FLAG = parameter_types.TRUE_OR_FALSE
+LVM = Declaration(
+    (
+        Parameter(VOLUME_GROUP, "text", "volume group of the volumes", DEFAULT_GROUP, check_name, in_class=True),
+        Parameter("fsType", " or ".join(FS_TYPES), "file system of volumes", "ext4", parameter_types.one_of(*FS_TYPES, ""), in_class=True),
+        Parameter("thin", _FLAG, "volumes take space only as they fill", "false", parameter_types.word_flag, in_class=True),
+        Parameter(THIN_POOL, "text", "an existing thin pool", f"{DEFAULT_THIN_POOL}, made on first use", check_name, in_class=True),
+        *encryption.declared_parameters(),
+        Parameter("devices", "list of paths", "blank devices to make the volume group of", "", _check_devices, shared=True, live=True),
+        Parameter(
+            "overcommit",
+            "whole number",
+            "thin volumes may add up to so many times their pool",
+            DEFAULT_OVERCOMMIT,
+            parameter_types.whole(1, 1000),
+            shared=True,
+            live=True,
+        ),
+        Parameter(
+            "everyNode", _FLAG, "a node without the volume group is a problem", "true", parameter_types.word_flag, shared=True, live=True
+        ),
+        Parameter(
+            "poolSize",
+            parameter_types.AMOUNT,
+            "in a lab: size of each node's volume group",
+            DEFAULT_LAB_SIZE,
+            parameter_types.amount(SMALLEST_POOL),
+            shared=True,
+        ),
+        *CLASS,
+        *CSI_DRIVER,
+        class_parameter("fsType", "thin", *CLASS_PARAMETERS),
+    ),
+    "a volume is a logical volume of LVM",
+    csi_driver={"volumeLifecycleModes": ["Persistent"]},
+)

@@ -1,0 +1,100 @@
+"""The directory of a volume on a mounted export. No symbolic link is followed. Runs in the process of `worker`.
+
+    DIRECTORY/volume.json   shows that the driver made it: {"format": 1, "directory": DIRECTORY, "size": BYTES}
+    DIRECTORY/data/         what pods mount, so they can't reach the file
+
+The file is written first and removed last, so an interrupted call can be repeated.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+
+from .tree_removal import remove_tree
+
+RECORD, DRAFT, DATA = "volume.json", "volume.json.tmp", "data"
+FORMAT = 1
+MAX_RECORD = 4096
+
+
+class NotOurs(Exception):
+    """A directory was not made by the driver, and is left as it is."""
+
+
+def create(export: int, name: str, size: int) -> int:
+    """Make a volume's directory unless it exists, and return the size that it was made with. Raises NotOurs, OSError."""
+    with suppress(FileExistsError):
+        os.mkdir(name, dir_fd=export)
+    with _opened(export, name) as directory:
+        recorded = _recorded_size(directory, name)
+        if recorded is None:
+            _write_record(directory, name, size)
+        with suppress(FileExistsError):
+            os.mkdir(DATA, dir_fd=directory)
+        with _opened(directory, DATA) as data:
+            if not os.listdir(data):
+                os.fchmod(data, 0o777)  # pods run as any user
+    return size if recorded is None else recorded
+
+
+def size_of(export: int, name: str) -> int | None:
+    """Return the size that a volume was made with, or None if it does not exist. Raises NotOurs, OSError."""
+    with suppress(FileNotFoundError), _opened(export, name) as directory:
+        return _recorded_size(directory, name)
+    return None
+
+
+def delete(export: int, name: str) -> None:
+    """Remove a volume's directory with its data. Raises NotOurs, OSError."""
+    if name not in os.listdir(export):
+        return
+    with _opened(export, name) as directory:
+        _recorded_size(directory, name)
+        if others := set(os.listdir(directory)) - {RECORD, DRAFT, DATA}:
+            raise NotOurs(f"{name} contains {min(others)!r} beside the volume's data: move that away")
+        remove_tree(directory, DATA)
+        for file in (DRAFT, RECORD):
+            with suppress(FileNotFoundError):
+                os.unlink(file, dir_fd=directory)
+    os.rmdir(name, dir_fd=export)
+
+
+@contextmanager
+def _opened(parent: int, name: str) -> Iterator[int]:
+    try:
+        descriptor = os.open(name, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW, dir_fd=parent)
+    except NotADirectoryError:
+        raise NotOurs(f"{name} is a symbolic link or a file, not a directory") from None
+    try:
+        yield descriptor
+    finally:
+        os.close(descriptor)
+
+
+def _recorded_size(directory: int, name: str) -> int | None:
+    """Return None for a directory that holds nothing yet. Raises NotOurs."""
+    entries = set(os.listdir(directory))
+    if not entries - {DRAFT}:
+        return None
+    if RECORD not in entries:
+        raise NotOurs(f"{name} has no {RECORD}, so moorings did not create it")
+    with open(os.open(RECORD, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK, dir_fd=directory), "rb") as file:
+        content = file.read(MAX_RECORD)
+    with suppress(ValueError, TypeError, KeyError):
+        record = json.loads(content)
+        if (record["format"], record["directory"]) == (FORMAT, name):
+            return int(record["size"])
+    raise NotOurs(f"{name}/{RECORD} is damaged, belongs to another volume, or was written by a later release")
+
+
+def _write_record(directory: int, name: str, size: int) -> None:
+    with suppress(FileNotFoundError):
+        os.unlink(DRAFT, dir_fd=directory)
+    with open(os.open(DRAFT, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o644, dir_fd=directory), "w") as file:
+        json.dump({"format": FORMAT, "directory": name, "size": size}, file)
+        file.flush()
+        os.fsync(file.fileno())
+    os.rename(DRAFT, RECORD, src_dir_fd=directory, dst_dir_fd=directory)

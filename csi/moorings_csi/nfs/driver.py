@@ -1,0 +1,61 @@
+"""The CSI driver for NFS, as a component of the agent or standalone (`moorings csi --pool nfs`)."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+from moorings_core.entry_points import version
+from moorings_core.log import get_logger
+from moorings_core.protos.services import CONTROLLER, IDENTITY, NODE
+from moorings_csi.identity import Identity
+from moorings_csi.ledger import Role
+from moorings_csi.registration import registered, until_deleted
+from moorings_csi.server import Service, serving
+from moorings_csi.shared_node import FEATURES, SharedNode
+from moorings_csi.threads import in_thread
+from moorings_csi.volume_locks import VolumeLocks
+
+from . import handle, requirements
+from .controller import Controller
+from .exports import Exports
+
+log = get_logger(__name__)
+NAME = "nfs.csi.moorings.dev"
+
+
+@dataclass(frozen=True, slots=True)
+class NfsDriver:
+    """A NodeComponent. registry None: it does not register with a kubelet."""
+
+    node: str
+    socket: Path
+    registry: Path | None = None
+    role: Role = "both"
+    parameters: Mapping[str, Any] = field(default_factory=dict)
+
+    async def run(self) -> None:
+        """Serve until cancelled. Raises StorageError if this machine can't mount NFS."""
+        await in_thread(requirements.check)
+        locks = VolumeLocks()
+        services = self._services(locks)
+        try:
+            while True:
+                async with serving(self.socket, services), registered(NAME, self.socket, self.registry):
+                    log.info("CSI driver is serving", driver=NAME, role=self.role, socket=str(self.socket))
+                    await until_deleted(NAME, self.socket, self.registry)
+        finally:
+            await locks.drain()
+
+    def _services(self, locks: VolumeLocks) -> list[Service]:
+        options = self.parameters.get("mountOptions") or []
+        exports = Exports(options.split(",") if isinstance(options, str) else [str(option) for option in options])
+        defaults = {name: str(value) for name, value in self.parameters.items() if name in handle.CHECKS}
+        services: list[Service] = [(IDENTITY, Identity(NAME, version("moorings"), self.role, FEATURES, "", constrained=False))]
+        if self.role != "node":
+            services.append((CONTROLLER, Controller(exports, defaults, locks)))
+        if self.role != "controller":
+            services.append((NODE, SharedNode(self.node, exports.mount)))
+        return services

@@ -1,0 +1,16 @@
+"""Whether this machine can mount NFS."""
+
+from __future__ import annotations
+
+import shutil
+
+from moorings_core.kernel import filesystems, remote_mounts
+from moorings_csi.errors import StorageError
+
+
+def check() -> None:
+    """Raise StorageError naming what is missing."""
+    if not filesystems.is_known("nfs"):
+        raise StorageError("this kernel has no NFS client (CONFIG_NFS_FS)")
+    if not shutil.which("mount.nfs", path=remote_mounts.HELPERS):
+        raise StorageError("mount.nfs is not installed (apt-get install nfs-common)")

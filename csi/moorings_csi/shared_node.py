@@ -1,0 +1,128 @@
+"""The CSI Node service for network file systems: a volume is mounted once per node, and bound to its pods.
+
+A server that does not answer blocks whoever touches its files. So mounts are looked up in the mount table, and all else runs in
+processes that are killed when their time is over (`kernel.remote_mounts`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from functools import partial
+from pathlib import Path
+
+from moorings_core.kernel import remote_mounts
+from moorings_core.kernel.remote_mounts import RemoteMountError
+from moorings_core.protos import csi_pb2 as csi
+
+from . import capabilities, target_path
+from .errors import FailedPrecondition, NameTaken, NoSuchVolume, Unavailable
+from .image_pool import usage_from
+from .messages import require
+from .pool import Features
+from .threads import in_thread
+from .volume_locks import VolumeLocks
+
+Rpc = csi.NodeServiceCapability.RPC
+OFFERED = (Rpc.STAGE_UNSTAGE_VOLUME, Rpc.GET_VOLUME_STATS, Rpc.VOLUME_CONDITION, Rpc.SINGLE_NODE_MULTI_WRITER)
+FEATURES = Features((), block=False, direct_io=True, shared_access=True)
+UNMOUNT_SECONDS = 20.0
+Mount = Callable[[csi.NodeStageVolumeRequest], Awaitable[None]]
+"""Mounts a volume at the request's staging path, an empty directory, in bounded time. Raises StorageError, RemoteMountError."""
+
+
+class SharedNode:
+    """Mounts the volumes of a network file system on this node."""
+
+    def __init__(self, node: str, mount: Mount) -> None:
+        self._node = node
+        self._mount = mount
+        self._locks = VolumeLocks()
+
+    async def NodeGetInfo(self, _: csi.NodeGetInfoRequest) -> csi.NodeGetInfoResponse:
+        """Return the node's id. It has no topology: every node reaches every volume."""
+        return csi.NodeGetInfoResponse(node_id=self._node)
+
+    async def NodeGetCapabilities(self, _: csi.NodeGetCapabilitiesRequest) -> csi.NodeGetCapabilitiesResponse:
+        """Return what this service offers."""
+        return csi.NodeGetCapabilitiesResponse(capabilities=[csi.NodeServiceCapability(rpc=Rpc(type=kind)) for kind in OFFERED])
+
+    async def NodeStageVolume(self, request: csi.NodeStageVolumeRequest) -> csi.NodeStageVolumeResponse:
+        """Mount the volume at the staging path; if it is mounted, check that its server answers."""
+        require(request, "volume_id", "staging_target_path")
+        _check(request.volume_capability)
+        await self._run(partial(self._stage, request), request.volume_id)
+        return csi.NodeStageVolumeResponse()
+
+    async def NodeUnstageVolume(self, request: csi.NodeUnstageVolumeRequest) -> csi.NodeUnstageVolumeResponse:
+        """Unmount the volume, by force if its server does not answer."""
+        require(request, "volume_id", "staging_target_path")
+        await self._run(partial(_unmount, request.staging_target_path), request.volume_id)
+        return csi.NodeUnstageVolumeResponse()
+
+    async def NodePublishVolume(self, request: csi.NodePublishVolumeRequest) -> csi.NodePublishVolumeResponse:
+        """Bind the staged volume to the target path."""
+        require(request, "volume_id", "target_path")
+        _check(request.volume_capability)
+        await self._run(partial(_publish, request), request.volume_id)
+        return csi.NodePublishVolumeResponse()
+
+    async def NodeUnpublishVolume(self, request: csi.NodeUnpublishVolumeRequest) -> csi.NodeUnpublishVolumeResponse:
+        """Undo publish. Files under an unmounted target are the user's, and are kept."""
+        require(request, "volume_id", "target_path")
+        await self._run(partial(_unmount, request.target_path), request.volume_id)
+        return csi.NodeUnpublishVolumeResponse()
+
+    async def NodeGetVolumeStats(self, request: csi.NodeGetVolumeStatsRequest) -> csi.NodeGetVolumeStatsResponse:
+        """Return the space that the server reports, or why it does not."""
+        require(request, "volume_id", "volume_path")
+        mount = await in_thread(partial(remote_mounts.mount_at, request.volume_path))
+        if mount is None:
+            raise NoSuchVolume(f"{request.volume_path} is not a mount of {request.volume_id}")
+        try:
+            usage = usage_from(await remote_mounts.statvfs(request.volume_path))
+        except RemoteMountError as error:
+            return csi.NodeGetVolumeStatsResponse(volume_condition=csi.VolumeCondition(abnormal=True, message=f"{mount.source}: {error}"))
+        healthy = csi.VolumeCondition(abnormal=False, message="healthy")
+        return csi.NodeGetVolumeStatsResponse(usage=target_path.usage_message(usage), volume_condition=healthy)
+
+    async def _stage(self, request: csi.NodeStageVolumeRequest) -> None:
+        staging = request.staging_target_path
+        if await in_thread(partial(remote_mounts.is_mounted, staging)):
+            await remote_mounts.require_answer(staging)
+            return
+        target_path.make(Path(staging), block=False)
+        await self._mount(request)
+
+    async def _run(self, work: Callable[[], Awaitable[None]], volume: str) -> None:
+        try:
+            await self._locks.complete(work, volume)
+        except RemoteMountError as error:
+            raise Unavailable(f"{volume}: {error}") from error
+
+
+def _check(capability: csi.VolumeCapability) -> None:
+    capabilities.check([capability] if capability.ByteSize() else [])
+    if capability.HasField("block"):
+        raise FailedPrecondition("this backend has directories, not block devices")
+
+
+async def _publish(request: csi.NodePublishVolumeRequest) -> None:
+    target = request.target_path
+    staged = await in_thread(partial(remote_mounts.mount_at, request.staging_target_path)) if request.staging_target_path else None
+    if staged is None:
+        raise FailedPrecondition(f"{request.volume_id} is not staged at {request.staging_target_path!r}")
+    read_only = request.readonly or request.volume_capability.access_mode.mode in target_path.READERS or staged.read_only
+    bound = await in_thread(partial(remote_mounts.mount_at, target))
+    if bound is None:
+        target_path.make(Path(target), block=False)
+        await remote_mounts.bind(request.staging_target_path, target, read_only=read_only)
+    elif (bound.device, bound.root) != (staged.device, staged.root) or (bound.read_only and not read_only):
+        raise NameTaken(f"{target} is published with another volume or other options")
+    elif read_only and not bound.read_only:  # a read-only bind takes two system calls
+        await remote_mounts.make_read_only(target)
+
+
+async def _unmount(path: str) -> None:
+    while await in_thread(partial(remote_mounts.is_mounted, path)):
+        await remote_mounts.unmount(path, UNMOUNT_SECONDS)
+    target_path.remove_empty(Path(path))
