@@ -92,7 +92,7 @@ tree_packages() {
             python3-rados python3-wcwidth qemu-block-extra qemu-system-common qemu-utils ;;
         podman) set -- podman conmon ;;
         nfs) set -- nfs-common nfs-kernel-server ;;
-        lvm) set -- lvm2 dmsetup cryptsetup-bin thin-provisioning-tools udev ;;
+        lvm) set -- lvm2 dmsetup dmeventd cryptsetup-bin thin-provisioning-tools udev ;;
         docker) set -- docker.io $(apt-cache pkgnames docker-cli | grep -x docker-cli) ;;
         postgresql) set -- $(dependencies '^postgresql-(client-)?[0-9]' postgresql postgresql-client) libpq5 ;;
     esac

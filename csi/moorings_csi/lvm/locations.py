@@ -49,12 +49,13 @@ class Locations:
         group = self.group(location)
         space = group.space()
         if space is None:
+            self._extent_sizes.pop(location, None)
             raise PoolFull(f"this node has no volume group {group.name}: create it with vgcreate, or list blank disks in `devices`")
         self._extent_sizes[location] = space.extent_size
         return space
 
     def extent_size(self, location: str) -> int:
-        """Return the bytes that sizes are a multiple of."""
+        """Return the bytes that sizes are a multiple of. Raises as `space`, unless the group was there when that last looked."""
         return self._extent_sizes.get(location) or self.space(location).extent_size
 
     def available(self, location: str) -> int:

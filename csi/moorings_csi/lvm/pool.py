@@ -66,7 +66,7 @@ class LvmPool:
         """Return GROUP or GROUP/POOL."""
         location = location_of({**self._defaults, **parameters}, thin=thin)
         self._monitor.watch(location)
-        self._locations.space(location)
+        self._locations.extent_size(location)  # raises if the group is missing
         return location
 
     def extent_size(self, location: str) -> int:

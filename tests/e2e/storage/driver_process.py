@@ -13,7 +13,7 @@ from typing import Any
 import grpc
 import grpc.aio
 
-from moorings_core.kernel import loop_devices, mounts
+from moorings_core.kernel import device_mapper, loop_devices, mounts
 from moorings_core.protos import csi_pb2 as csi
 from moorings_core.protos.services import CONTROLLER, GROUP_CONTROLLER, IDENTITY, NODE
 
@@ -28,6 +28,8 @@ POOLS = {
     "image-xfs": ("--pool", "image", "--parameter", "fsType=xfs", "--parameter", "poolFsType=xfs", "--parameter", "poolSize=6Gi"),
     "btrfs": ("--pool", "btrfs", "--parameter", "poolSize=4Gi"),
     "hostpath": ("--pool", "hostpath"),
+    "lvm": ("--pool", "lvm"),
+    "nfs": ("--pool", "nfs"),
     "files": ("--pool", "files", "--provider-id", "files:///z1/node-a", "--parameter", "cluster=c"),
 }
 """What the tests call a pool, and how the driver is started on it."""
@@ -39,6 +41,7 @@ class DriverProcess:
     def __init__(self, root: Path, pool: str = "image") -> None:
         self.root, self.pool, self.more = root, pool, list[str]()
         self.socket = root / "csi.sock"
+        self.timeout = 30
         self._pid = 0
         self._exit_code: int | None = None
         self._channel: grpc.aio.Channel | None = None
@@ -79,7 +82,7 @@ class DriverProcess:
         service, types = next((s, m[method]) for s, m in (IDENTITY, CONTROLLER, GROUP_CONTROLLER, NODE) if method in m)
         assert self._channel is not None
         call = self._channel.unary_unary(f"/{service}/{method}", types.request.SerializeToString, types.response.FromString)
-        return await call(types.request(**fields), timeout=30, wait_for_ready=wait)
+        return await call(types.request(**fields), timeout=self.timeout, wait_for_ready=wait)
 
     def leftovers(self) -> list[str]:
         """Return mounts and loop devices that still refer to volumes of this driver."""
@@ -115,6 +118,8 @@ class DriverProcess:
         for path in reversed([p for p in below if p != pool]):
             mounts.unmount_all(path)
         for file in self._files():
+            if loop := loop_devices.find(loop_devices.identity(file)):
+                device_mapper.remove_holders(loop.path)
             loop_devices.detach(loop_devices.identity(file))
         mounts.unmount_all(pool)
         if (self.root / "pool.img").exists():

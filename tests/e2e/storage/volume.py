@@ -21,6 +21,7 @@ class Volume:
         self.driver, self.name, self.size, self.source = driver, name, size, source
         self.capability = capability or mount_capability("ext4")
         self.id, self.attached = "", dict[str, str]()
+        self.parameters, self.secrets, self.context = dict[str, str](), dict[str, str](), dict[str, str]()
         self.staging, self.target = driver.root / f"{name}-stage", driver.root / f"{name}-target"
 
     async def create(self):
@@ -28,19 +29,20 @@ class Volume:
         fields: dict[str, Any] = {"name": self.name, "capacity_range": size, "volume_capabilities": [self.capability]}
         if self.source is not None:
             fields["volume_content_source"] = self.source
-        volume = (await self.driver.call("CreateVolume", **fields)).volume
+        volume = (await self.driver.call("CreateVolume", parameters=self.parameters, secrets=self.secrets, **fields)).volume
+        self.context = dict(volume.volume_context)
         self.id = volume.volume_id
         return volume
 
     async def stage(self):
         self.staging.mkdir(exist_ok=True)
-        fields = {"staging_target_path": str(self.staging), "publish_context": self.attached}
-        await self._node("NodeStageVolume", volume_capability=self.capability, **fields)
+        fields = {"staging_target_path": str(self.staging), "publish_context": self.attached, "volume_context": self.context}
+        await self._node("NodeStageVolume", volume_capability=self.capability, secrets=self.secrets, **fields)
 
     async def publish(self, target=None, **more):
         target = target or self.target
         fields = {"target_path": str(target), "volume_capability": self.capability, "publish_context": self.attached, **more}
-        await self._node("NodePublishVolume", staging_target_path=str(self.staging), **fields)
+        await self._node("NodePublishVolume", staging_target_path=str(self.staging), **{"volume_context": self.context, **fields})
         return target
 
     async def unpublish(self, target=None):
