@@ -15,6 +15,7 @@ RUNTIME_TESTS = (
 CLOUD_CRASHES = "contracts/cloud/test_crashes.py contracts/cloud/test_aws_crashes.py contracts/cloud/disks/test_crashes.py"
 LIBVIRT_TESTS = "unit/cloud/test_libvirt_machines.py contracts/cloud/test_libvirt_machines.py contracts/cloud/disks/test_libvirt.py"
 LIBVIRT_AMONG_OTHERS = "tests/unit/cloud/test_libvirt_documents.py tests/contracts/cloud/test_cloud.py"
+STORAGE_IN_VM = ("lvm", "encryption", "nfs", "contract", "csi_sanity", "lab", "speed")
 DIFFERENTIAL_CASES = ("mutated", "mixed", "gangs", "mutated updates", "populated", "published", "drawn")
 
 API_SERVER = "etcd kube-apiserver"
@@ -72,6 +73,7 @@ SUITES = (
     Suite("crashes", "gce-cluster", "contracts/cloud/gce/test_provisioner_crashes.py", EVERY_CRASH, parts=2, setup="quick"),
     Suite("vm", "ipvs", command="python -m tests.vm ipvs", setup="vm"),
     *(Suite("vm", name, command=f"python -m tests.vm {name}") for name in ("node", "install", "eviction", "links")),
+    *(Suite("vm", name, command=f"python -m tests.vm storage {name}") for name in STORAGE_IN_VM),
     _specs("conformance", "", 10),
     _specs("conformance-storage", "--storage", 6),
     _specs("conformance-more", "--more --minutes 240", 48),

@@ -54,6 +54,7 @@ NOT_OFFERED_BY_THE_BACKEND = (
     Skip(r"test_store.py::Test(Encrypted)?Sqlite::", "one server alone writes"),
     Skip(r"test_store.py::Test(Encrypted)?Etcd::", "files are not on this machine"),
     Skip(r"test_drivers.py::Test(Image|Hostpath)::", "does not offer CREATE_DELETE_SNAPSHOT"),
+    Skip(r"storage_vm/test_contract.py::Test(Nfs|EncryptedImage)::", "does not offer CREATE_DELETE_SNAPSHOT"),
     Skip(r"test_pool.py::.*\[hostpath", "the pool has no devices"),
     Skip(r"test_pool.py::.*\[(image(?!-xfs)|hostpath)", "the driver offers no snapshots"),
     Skip(r"test_csi_sanity.py::.*\[hostpath-block\]", "directories are no block devices"),
@@ -61,6 +62,7 @@ NOT_OFFERED_BY_THE_BACKEND = (
 )
 RUN_BY_ANOTHER_AREA = (
     Skip(r"[Ii]pvs", "this kernel has no IP virtual servers", _without_ipvs),
+    Skip(r"/storage_vm/", "make test-all AREA=vm", _outside_vm),
     Skip(r"test_(systemd|nfs|conntrack_limit).py::", "make test-vm", _outside_vm),
     Skip(r"test_io_limits.py::", "`python -m tests.vm` has one", _outside_vm),
     Skip(r"libvirt", "the binding is missing|scripts/setup.sh libvirt brings", lambda: "MOORINGS_TEST_LIBVIRT" not in os.environ),

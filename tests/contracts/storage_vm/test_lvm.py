@@ -123,7 +123,7 @@ async def test_a_thin_pool_that_fills_up_warns_and_then_refuses_until_it_is_exte
     watching = asyncio.create_task(pool.monitor())
     try:
         write(device, os.urandom(33 * MIB))
-        await until(lambda: "over 80 % of its data space" in problems.current().get("lvm", ""), "the warning", 120)
+        await until(lambda: "over 80 % of its data space" in problems.current().get("lvm", ""), "the warning", timeout=120)
     finally:
         watching.cancel()
         await asyncio.wait([watching])
