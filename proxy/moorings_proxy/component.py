@@ -22,7 +22,7 @@ from moorings_core.supervise import until
 
 from .endpoint_selection import ZONE, NodeTopology, trim_service, trim_slice
 from .external_ips import API_SERVICE, ExternalIps
-from .healthcheck import HealthServers, ProxyHealth
+from .healthcheck import HealthServers, ProxyHealth, wildcards_for
 from .node_health import NodeHealthServers, health
 from .packed_table import PackedTable
 from .service_entries import ServiceEntries
@@ -78,7 +78,7 @@ class ProxyComponent:
         health_port: int = 0,
         mode: str = "",
     ) -> None:
-        """health_port: where the node's own health is served on each of its addresses; 0: nowhere. mode: what /proxyMode says."""
+        """health_port: where the node's own health is served; 0: nowhere. mode: what /proxyMode says."""
         self._context, self._make = context, make
         self._observer = observer or NullObserver()
         self.serving = asyncio.Event()
@@ -107,8 +107,9 @@ class ProxyComponent:
         self._listening = False
         """Whether changes are noted: from the first start on, also when it runs again after a failure"""
         self._keeping_up = ProxyHealth()
-        self._health = HealthServers(context.addresses, self._keeping_up)
-        self._node_health = NodeHealthServers(context.addresses if health_port else (), health_port, self._health_of_node, mode)
+        wildcards = wildcards_for(context.addresses)
+        self._health = HealthServers(wildcards, self._keeping_up)
+        self._node_health = NodeHealthServers(wildcards if health_port else (), health_port, self._health_of_node, mode)
 
     async def run(self) -> None:
         """Serve until cancelled. Raises what the backend raises when it cannot work at all."""

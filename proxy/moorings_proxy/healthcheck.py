@@ -23,6 +23,15 @@ LATE = 120.0
 """Seconds that changes may wait before the proxy counts as unhealthy: twice kube-proxy's period of syncs and more, as there."""
 
 
+def wildcards_for(addresses: Sequence[str]) -> list[str]:
+    """Return the unspecified address of each of a node's families.
+
+    Health ports listen there, as kube-proxy's do: Google probes a passthrough load balancer's address, which its guest agent makes local.
+    Source: Google Cloud's "Health checks overview", "Destination for probe packets".
+    """
+    return sorted({"::" if ":" in address else "0.0.0.0" for address in addresses})
+
+
 class ProxyHealth:
     """Whether the kernel's tables keep up with what the API says."""
 
