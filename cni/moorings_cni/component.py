@@ -34,7 +34,7 @@ from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object, key_of
 from moorings_core.ports.simulation import REAL_NODES
 
-from . import egress_addresses, install, routes, tunnel_device, uplink
+from . import egress_addresses, guest_agent_routes, install, routes, tunnel_device, uplink
 from .ipam import Ipam
 from .journal import Journal
 from .masquerade import Masquerade
@@ -308,6 +308,7 @@ class CniComponent:
         return zones_of(cidrs, self._context.config.network.pod_cidrs, inside, sources, barred=barred)
 
     def _prepare_node(self, network: PodNetwork, zones: Zones) -> PodMtu:
+        guest_agent_routes.check(zones.own if any(_is_in_effect(config, "outside") for config in self._configs) else ())
         """Enable forwarding and write the rules; return the MTU for pods. Raises NetworkError, OSError."""
         uplink.enable_forwarding({ip_network(cidr).version for cidr in zones.own})
         tunnels = tunnel_device.to_guard(config.parameters for config in self._configs if config.backend == "vxlan")
