@@ -15,7 +15,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, ClassVar
 
 from moorings_core.ports.errors import MooringsError
 
@@ -63,6 +63,7 @@ class Cluster:
     """A lab by its name."""
 
     name: str
+    _has_plain_kubectl: ClassVar[bool] = False
 
     @property
     def kubeconfig(self) -> Path:
@@ -104,7 +105,7 @@ class Cluster:
 
     def get(self, *words: str) -> Any:
         """Return what `kubectl get WORDS -o json` prints. While `wait_for` polls, simple forms are read without starting kubectl."""
-        if _is_polling.get() and type(self) is Cluster:  # a subclass may run kubectl with other arguments
+        if _is_polling.get() and (type(self) is Cluster or self._has_plain_kubectl):  # a subclass may run kubectl with other arguments
             from .access import direct_get  # every pytest run imports this module
 
             if (answer := direct_get.get(self.kubeconfig, words)) is not None:

@@ -64,6 +64,11 @@ class Platform:
         return replace(self, machines={other: machine for other, machine in self.machines.items() if other != name})
 
 
+def machine_name(instance: str) -> str:
+    """Return the name of an instance's machine: its own, unless the lab needs that."""
+    return f"vm-{instance}" if instance in (CLIENT, "switch", "machine") else instance
+
+
 def load(layout: Layout) -> Platform | None:
     """Return None for an ordinary lab. Raises BrokenState."""
     file = layout.root / FILE

@@ -120,11 +120,11 @@ class Watchdog:
         self._process.communicate(timeout=UNDO_SECONDS)
 
 
-def make(name: str, file: Path) -> Watchdog:
+def make(name: str, file: Path, *flags: str) -> Watchdog:
     """Bring a lab up with a watchdog. Raises CommandFailed; then, and when it is interrupted, nothing of the lab is left."""
     environment = _environment(file)
     watchdog = Watchdog(name)
-    command = [*MOORINGS, "up", "-f", str(file), "--name", name, "--no-merge"]
+    command = [*MOORINGS, "up", "-f", str(file), "--name", name, "--no-merge", *flags]
     with tempfile.TemporaryFile("w+") as words:  # no pipe: `up` must be able to write while it undoes its work after our end
         up = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=words, stderr=words, start_new_session=True, env=environment)
         try:
@@ -201,8 +201,8 @@ def _require_root() -> None:
     pytest.skip(reason)
 
 
-def _make_for_test(config: pytest.Config, name: str, file: Path) -> Watchdog:
-    watchdog = make(name, file)
+def _make_for_test(config: pytest.Config, name: str, file: Path, *flags: str) -> Watchdog:
+    watchdog = make(name, file, *flags)
     config.stash.setdefault(failure_hooks.UP_TIMES, {})[name] = time.time()
     return watchdog
 
@@ -276,10 +276,13 @@ def namespace(lab: Cluster) -> Iterator[str]:
 
 
 @pytest.fixture
-def make_lab(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Callable[[Source], Cluster]]:
-    """Return a function that makes a lab from a cluster file: its text, its path, or a dict."""
+def make_lab(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Callable[..., Cluster]]:
+    """Return a function that makes a lab from a cluster file: its text, its path, or a dict.
 
-    def build(source: Source = "", *, text: str = "") -> Cluster:
+    With like="gce", "aws" or "metal", and perhaps empty=True, it returns a `PlatformLab`, as `moorings up --like` makes it.
+    """
+
+    def build(source: Source = "", *, text: str = "", like: str = "", empty: bool = False) -> Cluster:
         name = f"t{os.getpid()}-{next(counter)}"
         file = tmp_path / f"{name}.yaml"
         text = text or text_of(source)
@@ -288,8 +291,13 @@ def make_lab(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Callabl
 
             text = backend_marker.with_backends(text, selections)
         file.write_text(text, encoding="utf-8")
-        made.callback(_release, request.config, name, _make_for_test(request.config, name, file))
+        flags = [*(["--like", like] if like else []), *(["--empty"] if empty else [])]
+        made.callback(_release, request.config, name, _make_for_test(request.config, name, file, *flags))
         request.node.stash.setdefault(failure_hooks.MADE_LABS, []).append(name)
+        if like:
+            from .like.handle import PlatformLab
+
+            return PlatformLab(name)
         return Cluster(name)
 
     _require_root()

@@ -11,7 +11,7 @@ import click
 from moorings_core.cli.options import DRY_RUN, OUTPUT, WAIT
 
 from .instrument_options import parse_seconds
-from .lab_argument import OPTION, complete_nodes, node_of, resolve, with_lab_argument
+from .lab_argument import OPTION, complete_nodes, node_of, one_of, resolve, with_lab_argument
 
 if TYPE_CHECKING:
     from moorings_labs.lab import Lab
@@ -24,6 +24,7 @@ ONE_WAY = click.option("--one-way", is_flag=True, help="only what the target sen
 KINDS = (
     *("kill", "freeze", "partition", "loss", "disk-full", "io-error", "slow-disk", "clock", "memory", "truncate", "flush"),
     *("link-down", "delay", "rate", "mtu", "power-cut"),
+    *("preempt", "zone-down", "quota", "deny", "throttle"),
 )
 MAX_SKEW_SECONDS = 20 * 365 * 86400
 MAX_DURATION_DAYS = 30
@@ -64,12 +65,14 @@ def _component(*names: str, required: bool = False) -> Callable[[F], F]:
     return click.option("--component", type=choice, required=required, help="only this component of the agent")
 
 
-def _target(text: str, name: str | None) -> tuple[Lab, str]:
+def _target(text: str, name: str | None, *, is_of_cloud: bool = False) -> tuple[Lab, str]:
     from moorings_labs import layout
     from moorings_labs.faults import targets
     from moorings_labs.lab import find_lab
 
     prefix, _, node = text.rpartition("/")
+    if is_of_cloud:
+        return find_lab(resolve(one_of(prefix or None, name))), node
     state = layout.load(prefix) if prefix in ("pod", "pods") else None  # a lab may have such a name
     if targets.names_pods(text) and not (state and node in dict(state.nodes)):
         return find_lab(resolve(name)), text
@@ -81,7 +84,7 @@ def _inject(
     kind: str, node_name: str, name: str | None, namespace: str = "default", duration: float = 0, owner: int | None = None, **values: Any
 ) -> None:
     from moorings_core.terminal.progress import say
-    from moorings_labs.faults import injection, listing
+    from moorings_labs.faults import cloud, injection, listing
     from moorings_labs.faults.planning import Request
     from moorings_labs.faults.records import Options
 
@@ -89,7 +92,7 @@ def _inject(
         if values.get("component") and values.get(other):
             raise click.UsageError(f"give --component or --{other.replace('_', '-')}, not both")
     options = Options(**{option: value for option, value in values.items() if value is not None})
-    lab, target = _target(node_name, name)
+    lab, target = _target(node_name, name, is_of_cloud=kind in cloud.KINDS)
     record = injection.inject(lab, Request(kind, target, options, namespace, duration, owner or 0))
     click.echo(record.id)
     if caveat := listing.caveat(lab, record):
@@ -234,6 +237,37 @@ def flush(dry_run: bool = False, **arguments: Any) -> None:
         flushing.flush(*_target(arguments["node_name"], arguments["name"]), arguments["component"], dry_run=True)
     else:
         _inject("flush", **arguments)
+
+
+@_kind
+def preempt(**arguments: Any) -> None:
+    """Have the lab's cloud take an instance away, as it does with spot machines. Example: moorings fault preempt node-1"""
+    _inject("preempt", **arguments)
+
+
+@_kind
+def zone_down(**arguments: Any) -> None:
+    """Power off a zone of the lab's cloud, which refuses new machines there. Example: moorings fault zone-down europe-west4-a"""
+    _inject("zone-down", **arguments)
+
+
+@_kind
+def quota(**arguments: Any) -> None:
+    """Lower a quota of the lab's cloud; the target is NAME=LIMIT, or NAME for 0. Example: moorings fault quota CPUS=4"""
+    _inject("quota", **arguments)
+
+
+@_kind
+def deny(**arguments: Any) -> None:
+    """Deny everyone a permission of the lab's cloud; * stands for any text. Example: moorings fault deny compute.disks.create"""
+    _inject("deny", **arguments)
+
+
+@_kind
+@click.option("--percent", type=click.IntRange(1, 100), default=50, show_default=True, help="of all calls")
+def throttle(**arguments: Any) -> None:
+    """Have the API of the lab's cloud refuse calls for their rate. Example: moorings fault throttle api --percent 80"""
+    _inject("throttle", **arguments)
 
 
 @fault.command("list")

@@ -12,7 +12,7 @@ from moorings_labs.lifecycle import lab_lifecycle
 from moorings_labs.lifecycle.locks import faults_locked
 from moorings_labs.node import node_processes
 
-from . import clocks, injection, records, targets, unrecorded
+from . import clocks, cloud, injection, records, targets, unrecorded
 from .records import FaultRecord
 
 
@@ -30,13 +30,19 @@ def heal_named(lab: Lab, text: str, kinds: Collection[str], timeout: float) -> N
     elif re.fullmatch(r"f\d+", text) and all(device.name != text for device in lab.topology.devices):
         heal_by_id(lab, text, kinds, timeout)
     else:
-        target = targets.Target("pods") if targets.names_pods(text) else targets.resolve(lab, text, "default")
+        target = _target(lab, text)
         names = {text, *target.devices, *target.links}
         if target.type == "pods" and not any(_names(fault, names) for fault in records.history(lab)):
             raise NoSuchFault(f"no fault has the target {text!r}: give it as `moorings fault list` shows it, or give the ID")
         faults = injection.heal(lab, lambda fault: _is_of(fault, kinds) and _names(fault, names))
         injection.wait_until_healed(lab, faults, timeout)
         _report_remaining(lab, names, kinds)
+
+
+def _target(lab: Lab, text: str) -> targets.Target:
+    if any(fault.target == text for fault in cloud.in_effect(lab)):
+        return targets.Target("cloud")
+    return targets.Target("pods") if targets.names_pods(text) else targets.resolve(lab, text, "default")
 
 
 def heal_by_id(lab: Lab, fault_id: str, kinds: Collection[str], timeout: float) -> None:
@@ -56,7 +62,8 @@ def heal(lab: Lab, nodes: Collection[str], kinds: Collection[str], timeout: floa
     started = []
     restarted = []
     with faults_locked(lab.state.name):
-        for node in nodes:
+        stopped = cloud.stopped_instances(lab)
+        for node in (node for node in nodes if node not in stopped):
             held = {fault.kind for fault in records.active(lab) if node in (*fault.nodes, *(pod.node for pod in fault.pods))}
             free = set(kinds or unrecorded.KINDS) - held
             restarted += [node] * ("clock" in free and clocks.is_shifted(lab, node))

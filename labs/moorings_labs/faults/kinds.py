@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from . import carrier, clocks, components, disks, drops, freezing, memory, power, shaping, strikes, unix_sockets
+from . import carrier, clocks, cloud, components, disks, drops, freezing, memory, power, shaping, strikes, unix_sockets
 from .kind import Kind
 from .records import FaultRecord
 
@@ -18,6 +18,7 @@ KINDS: dict[str, Kind] = {
     "truncate": strikes.Truncate(),
     "flush": strikes.Flush(),
     **disks.KINDS,
+    **cloud.KINDS,
 }
 
 

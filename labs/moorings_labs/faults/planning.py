@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from moorings_labs.lab import Lab
 from moorings_labs.node import node_processes
 
-from . import components, kinds, processes, targets
+from . import cloud, components, kinds, processes, targets
 from .processes import FaultError
 from .records import FaultRecord, Options
 
@@ -26,7 +26,7 @@ class Request:
 
 def plan(lab: Lab, request: Request) -> FaultRecord:
     """Return a record without ID and times. Raises FaultError, LabError, NotInTopology."""
-    target = targets.resolve(lab, request.target, request.namespace)
+    target = targets.Target("cloud") if request.kind in cloud.KINDS else targets.resolve(lab, request.target, request.namespace)
     fault = FaultRecord(
         id="",
         kind=request.kind,
@@ -55,7 +55,7 @@ def _check_target(lab: Lab, fault: FaultRecord) -> None:
     if fault.target_type not in allowed:
         subject = f"{fault.kind}{' --component' if options.component else ' --program' if options.program else ''}"
         raise FaultError(f"{subject} can't hit the {fault.target_type} {fault.target}; its targets are: {', '.join(allowed)}")
-    if not (kind.is_network or fault.nodes or fault.pods):
+    if not (kind.is_network or fault.nodes or fault.pods or fault.target_type == "cloud"):
         raise FaultError(f"{fault.target} has no nodes")
     for node in fault.nodes:
         if options.component:

@@ -13,7 +13,7 @@ from moorings_labs.lab import Lab, LabError
 
 MAX_ENDED = 1000
 """Records of ended faults that a lab keeps"""
-TargetType = Literal["node", "router", "switch", "rack", "link", "pods"]
+TargetType = Literal["node", "router", "switch", "rack", "link", "pods", "cloud"]
 Phase = Literal["injecting", "active", "healing", "ended"]
 
 

@@ -7,12 +7,13 @@ from pathlib import Path
 
 from moorings_core.kernel import device_mapper, loop_devices, mounts
 
+CLOUD_DISKS = "cloud-disks"
 XFS_MAGIC = b"XFSB"
 
 
 def release(node_root: Path) -> None:
     """Detach the loop devices of a node's volumes; their mounts went with the node."""
-    for file in node_root.glob("agent/volumes/*/volumes/*"):
+    for file in (*node_root.glob("agent/volumes/*/volumes/*"), *node_root.glob(f"{CLOUD_DISKS}/*")):
         _detach(file)
     for image in node_root.glob("agent/volumes/*.img"):
         pool = loop_devices.find(loop_devices.identity(image))

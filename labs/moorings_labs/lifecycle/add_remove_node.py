@@ -16,6 +16,7 @@ from moorings_core.operations.nodes import node_removal
 from moorings_core.operations.nodes.node_names import check_node, next_name
 from moorings_core.ports.cluster import LabNode
 from moorings_core.terminal.progress import say, step
+from moorings_labs import platform_record
 from moorings_labs.disks import mounting, power
 from moorings_labs.disks.disk import Disk
 from moorings_labs.egress import control as egress
@@ -63,7 +64,7 @@ async def add(name: str, node: LabNode, timeout: float) -> None:
             await _join(find_lab(name), node.name, timeout)
         except BaseException:
             with step(f"undoing what was made of {node.name}"):
-                await _leave(find_lab(name), node.name)
+                await leave(find_lab(name), node.name)
             raise
 
 
@@ -86,7 +87,7 @@ async def remove(name: str, node: str, timeout: float, *, force: bool = False, d
         if not plan.is_node:
             say(f"{'would remove' if dry_run else 'removing'} the host {node} and its disk {plan.root}")
             if not dry_run:
-                await _leave(lab, node)
+                await leave(lab, node)
             return
         client = HttpClient.from_kubeconfig(lab.layout.kubeconfig)
         try:
@@ -103,7 +104,7 @@ async def remove(name: str, node: str, timeout: float, *, force: bool = False, d
                 await power.cut(Disk(lab.layout, node))
                 await node_processes.power_off(lab.layout, node)  # first: an agent that starts registers the Node again
                 await node_removal.delete_node(client, node, timeout)
-                await _leave(lab, node)
+                await leave(lab, node)
         finally:
             await client.close()
 
@@ -124,7 +125,7 @@ async def _join(lab: Lab, node: str, timeout: float) -> None:
     await asyncio.to_thread(lab_lifecycle.publish_ports, lab)
 
 
-async def _leave(lab: Lab, node: str) -> None:
+async def leave(lab: Lab, node: str) -> None:
     """Remove what a node has on this machine, and then from what is written down."""
     layout, root = lab.layout, lab.layout.node_root(node)
     await node_processes.power_off(layout, node)
@@ -136,4 +137,7 @@ async def _leave(lab: Lab, node: str) -> None:
             await asyncio.to_thread(shutil.rmtree, directory)
     node_overrides.save(layout, node_overrides.load(layout).without(node))
     replace(lab.state, nodes=tuple(pair for pair in lab.state.nodes if pair[0] != node)).save(layout)
-    await asyncio.to_thread(lab_lifecycle.publish_ports, find_lab(lab.state.name))
+    if lab.platform:
+        platform_record.save(layout, lab.platform.without(node))
+    if (lab := find_lab(lab.state.name)).servers:
+        await asyncio.to_thread(lab_lifecycle.publish_ports, lab)

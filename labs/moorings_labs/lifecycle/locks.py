@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import fcntl
 import os
+import threading
 import time
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
@@ -17,12 +18,18 @@ POLL_SECONDS = 0.01
 BACKGROUND = "its cloud"
 PATIENCE = {BACKGROUND: FAULTS_WAIT_SECONDS, "": 0.5}
 """Seconds to wait, by holder. One without a mark has just come or gone"""
+_is_in_background = threading.Event()
 
 
 class _Held(LabError):
     def __init__(self, name: str, holder: str) -> None:
         super().__init__(f"lab {name} is being changed by another process{holder and f' ({holder})'}: try again when it is done")
         self.holder = holder
+
+
+def hold_in_background() -> None:
+    """Have others wait for this process' locks and not fail: no user has started what it does."""
+    _is_in_background.set()
 
 
 def is_changing(name: str) -> bool:
@@ -38,13 +45,13 @@ def is_changing(name: str) -> bool:
 
 
 @contextmanager
-def locked(name: str, *, in_background: bool = False) -> Iterator[None]:
-    """Lock a lab against concurrent changes. in_background: no user sees this holder, so others wait for it. Raises LabError."""
+def locked(name: str) -> Iterator[None]:
+    """Lock a lab against concurrent changes. Raises LabError."""
     start = time.monotonic()
     with ExitStack() as stack:
         while True:
             try:
-                stack.enter_context(_locked(name, BACKGROUND if in_background else str(os.getpid())))
+                stack.enter_context(_locked(name, BACKGROUND if _is_in_background.is_set() else str(os.getpid())))
                 break
             except _Held as error:
                 if time.monotonic() > start + PATIENCE.get(error.holder, -1):

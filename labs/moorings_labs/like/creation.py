@@ -5,17 +5,25 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
+from importlib.util import find_spec
 
-from moorings_core import programs
+from moorings_core import extras, programs
 from moorings_core.ports.cluster import ClusterConfig, PublishedPort
 from moorings_core.ports.machines import MachinesConfig
+from moorings_core.terminal.progress import step
+from moorings_labs import cloud_process
 from moorings_labs.lab import Lab, LabError, find_lab
 from moorings_labs.lifecycle import lab_lifecycle
 from moorings_labs.platform_record import CLIENT, Like, Platform
 
-from . import client, gateway, metal
+from . import client, cluster_file, gateway, metal
 
 DEFAULT_HOSTS = 3
+MODULES = {
+    "gce": ("googleapiclient", "google.cloud", "google.cloud.compute_v1"),
+    "aws": ("moto", "flask", "flask_cors", "boto3"),
+    "metal": (),
+}
 HOST_PROGRAMS = {"sshd": "openssh-server", "ssh": "openssh-client", "sudo": "sudo", "useradd": "passwd"}
 
 
@@ -47,20 +55,46 @@ class Blueprint:
         public_key = client.write_key(lab.layout, self.machines.ssh)
         if self.machines.hosts:
             metal.write_access(lab, self.machines, public_key)
+        if self.platform.is_cloud:
+            with step("cloud"):
+                cloud_process.start(lab.layout)
+                await asyncio.to_thread(cloud_process.ask, lab.layout)
 
 
 def plan(like: Like, text: str, config: ClusterConfig, *, empty: bool, hosts: int = 0) -> Blueprint:
     """Return what to make of a cluster file; one with `machines` gives an empty platform. Raises LabError."""
     machines = config.machines
     is_empty = empty or bool(hosts or machines.hosts or machines.pools)
+    _check(like, config)
+    place = cluster_file.parameters(like, config, is_empty=is_empty)
     bare = {CLIENT: client.machine(machines)}
     if is_empty:
         _require_programs()
         text = f"lab: {{subnet: {config.lab.subnet}}}" if config.lab.subnet else ""
+    else:
+        text = cluster_file.completed(like, text, place)
     if is_empty and like == "metal":
         machines = replace(machines, hosts=machines.hosts or metal.default_hosts(hosts or DEFAULT_HOSTS))
         bare = metal.machines(machines.hosts) | bare
-    return Blueprint(Platform(like, is_empty, {}, bare), text, machines)
+    return Blueprint(Platform(like, is_empty, place, bare), text, machines)
+
+
+def _check(like: Like, config: ClusterConfig) -> None:
+    other_cloud = config.cloud.backend in ("gce", "aws", "libvirt") and config.cloud.backend != like
+    if other_cloud or (config.machines.pools and like == "metal"):
+        raise LabError(f"the file is for the cloud {config.cloud.backend}, not for a lab like {like}")
+    if config.machines.hosts and like != "metal":
+        raise LabError("the file lists hosts that exist already: rehearse it with --like metal")
+    if config.lab.egress == "open":
+        raise LabError(f"lab.egress: a lab like {like} stays closed, so that nothing in it can reach a real cloud")
+    if like != "metal" and (config.lab.topology.device_names or config.has_lab_ipv6):
+        raise LabError(f"a lab like {like} has the cloud's IPv4 network: leave out racks, sites, switches, routers and IPv6")
+    for name in config.cloud.parameters.keys() & {"endpoint", "credentialsFile"}:
+        raise LabError(f"cloud.parameters.{name}: a lab like {like} has its own API and credentials; leave the field out")
+    if any(node.name == CLIENT for node in config.lab.nodes):
+        raise LabError(f"lab.nodes: {CLIENT} is the name of the machine outside; choose another one")
+    if not all(map(find_spec, MODULES[like])):
+        raise LabError(f"--like {like} needs the extra `like`: {extras.install_command('like')}")
 
 
 def _require_programs() -> None:

@@ -15,12 +15,18 @@ SYSCTLS = (
     "net.ipv4.fib_multipath_hash_policy=1",
     *(f"net.ipv4.conf.{link}.{name}=0" for link in ("all", BRIDGE) for name in ("rp_filter", "send_redirects")),
 )
+CLOUD_SYSCTLS = (
+    f"net.ipv4.conf.{BRIDGE}.proxy_arp_pvlan=1",
+    f"net.ipv4.neigh.{BRIDGE}.proxy_delay=0",
+    "net.bridge.bridge-nf-call-iptables=0",
+)
+"""A cloud's ports are isolated: the router answers ARP for neighbours (RFC 3069), so that all their packets pass its firewall"""
 
 
 def connect(lab: Lab) -> None:
     """Give the router the gateway address of each machine, and a route to it. Raises NetworkError."""
     nics = [machine.nic for machine in (lab.platform.machines.values() if lab.platform else ()) if machine.nic]
-    run(lab.layout, "sysctl", "-qw", *SYSCTLS)
+    run(lab.layout, "sysctl", "-qew", *SYSCTLS, *(CLOUD_SYSCTLS if lab.platform and lab.platform.is_cloud else ()))
     addresses = {f"address replace {nic.gateway} dev {BRIDGE}" for nic in nics}
     batch(lab.layout, [*addresses, *(f"route replace {nic.ip} dev {BRIDGE}" for nic in nics)])
 

@@ -30,7 +30,15 @@ def plan(layout: Layout, topology: Topology, devices: Collection[str], bridge_mt
             mac = "fe:ff" + layout.mac(end.name)[5:]  # a bridge takes the lowest address of its ports
         mtu = bridge_mtus.get(end.bridge, 0) if device.kind == "machine" else end.mtu
         return Interface(
-            end.name, "veth", link.name, end.addresses, end.bridge, mac, (topology.device(peer.device).namespace, peer.name), mtu
+            end.name,
+            "veth",
+            link.name,
+            end.addresses,
+            end.bridge,
+            mac,
+            (topology.device(peer.device).namespace, peer.name),
+            mtu,
+            end.is_isolated,
         )
 
     def namespace(device: Device) -> Namespace:

@@ -109,6 +109,12 @@ def enter(layout: Layout, node: str) -> list[str]:
     return ["nsenter", "--target", str(first), "--mount", "--net", "--pid", "--uts", "--ipc", *cgroup, "--"]
 
 
+def root_of(layout: Layout, node: str) -> Path | None:
+    """Return the path of a node's root on this machine, which differs for each boot; None unless it has its mounts."""
+    first = first_process(layout, node)
+    return Path(f"/proc/{first}/root") if first and (layout.node_run(node) / identity.BOOTED).exists() else None
+
+
 def _show_new_files(pid: int) -> None:
     """Let a command see what the machine has written just now; PID 1 does the same only once a second."""
     for mount in mounts.mount_table(str(pid)):

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import pwd
+import threading
 from collections.abc import Mapping
 from pathlib import Path
 
@@ -32,9 +33,20 @@ PATH_VARIABLES = (
     "BOTO_CONFIG",
 )
 GOOGLE_HOSTS = ("compute", "iam", "iamcredentials", "cloudresourcemanager", "serviceusage", "oauth2", "www")
+NO_CREDENTIALS = {
+    "AWS_CONFIG_FILE": os.devnull,
+    "AWS_SHARED_CREDENTIALS_FILE": os.devnull,
+    "BOTO_CONFIG": os.devnull,
+    "AWS_CREDENTIAL_FILE": os.devnull,
+    "AWS_EC2_METADATA_DISABLED": "true",
+    "NO_GCE_CHECK": "true",
+}
+"""For the double's process, which has this machine's files and imports boto3"""
 API_PORT = 8480
 SHARED = "/run/lab-cloud"
 """Where machines see `shared_directory`"""
+_RECORDING = threading.Lock()
+"""Machines start in threads, which would share the record's temporary file"""
 
 
 def shared_directory(layout: Layout) -> Path:
@@ -57,8 +69,8 @@ def variables(layout: Layout, platform: Platform) -> dict[str, str]:
     endpoint = f"{api_address(layout)}:{API_PORT}"
     google = {"GCE_METADATA_HOST": endpoint, "GCE_METADATA_IP": endpoint, "REQUESTS_CA_BUNDLE": f"{SHARED}/ca.crt"}
     amazon = {"AWS_ENDPOINT_URL": f"http://{endpoint}", "AWS_EC2_METADATA_SERVICE_ENDPOINT": f"http://{endpoint}"}
-    google = google if platform.like == "gce" else {"NO_GCE_CHECK": "true"}
-    return google | (amazon if platform.like == "aws" else {"AWS_EC2_METADATA_DISABLED": "true"})
+    switches = {"NO_GCE_CHECK": str(platform.like != "gce").lower(), "AWS_EC2_METADATA_DISABLED": str(platform.like != "aws").lower()}
+    return switches | {"gce": google, "aws": amazon}.get(platform.like, {})
 
 
 def hosts_file(layout: Layout, platform: Platform, addresses: Mapping[str, str]) -> str:
@@ -74,6 +86,11 @@ def credential_paths(layout: Layout) -> list[str]:
 
     Those that variables name are recorded, since the double's process starts machines without the user's variables.
     """
+    with _RECORDING:
+        return _credential_paths(layout)
+
+
+def _credential_paths(layout: Layout) -> list[str]:
     record = layout.root / "hidden-paths"
     known = set(map(os.fsdecode, record.read_bytes().split(b"\0"))) if record.exists() else set()
     named = {os.path.abspath(os.path.expanduser(os.environ[name])) for name in PATH_VARIABLES if os.environ.get(name)}

@@ -53,6 +53,8 @@ class Interface:
     addresses: tuple[str, ...] = ()
     bridge: str = ""
     mtu: int = 0
+    is_isolated: bool = False
+    """whether the bridge keeps it apart from its other isolated ports"""
 
     @property
     def ips(self) -> tuple[str, ...]:

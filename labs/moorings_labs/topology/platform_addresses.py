@@ -24,9 +24,10 @@ def applied(topology: Topology, layout: Layout, platform: Platform) -> Topology:
 
     def with_nic(link: Link) -> Link:
         end = link.ends[0]
-        if end.device not in nics or end.name != "eth0":
-            return link
-        return replace(link, ends=(replace(end, addresses=(nics[end.device].address,), mtu=nics[end.device].mtu), link.ends[1]))
+        if end.device in nics and end.name == "eth0":
+            end = replace(end, addresses=(nics[end.device].address,), mtu=nics[end.device].mtu)
+        is_isolated = platform.is_cloud and end.name == "eth0"
+        return replace(link, ends=(end, replace(link.ends[1], is_isolated=is_isolated)))
 
     devices = (
         replace(device, gateway=nics[device.name].gateway.partition("/")[0]) if device.name in nics else device

@@ -113,6 +113,8 @@ async def _ensure_interface(netlink: AsyncIPRoute, interface: Interface, macs: M
         await netlink.link("set", index=index, mtu=interface.mtu)
     if interface.bridge:
         await netlink.link("set", index=index, master=socket.if_nametoindex(interface.bridge))
+    if interface.is_isolated:
+        await netlink.brport("set", index=index, isolated=1)
     await netlink.link("set", index=index, state="up", ifalias=interface.alias)
 
 
@@ -142,7 +144,8 @@ async def _ensure_route(netlink: AsyncIPRoute, route: Route) -> None:
         elif usable and len(hops) > 1:
             await netlink.route("replace", family=family, dst=route.destination, multipath=usable)
         elif usable:
-            await netlink.route("add", family=family, dst=route.destination, **usable[0])
+            scope = {"scope": "link"} if family == socket.AF_INET and "gateway" not in usable[0] else {}  # or it can't lead to a gateway
+            await netlink.route("add", family=family, dst=route.destination, **usable[0], **scope)
     except NetlinkError as error:
         if error.code != errno.EEXIST:
             raise

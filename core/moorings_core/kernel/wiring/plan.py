@@ -24,6 +24,8 @@ class Interface:
     mac: str = ""
     peer: tuple[str, str] = ("", "")
     mtu: int = 0
+    is_isolated: bool = False
+    """as a port of its bridge. Source: bridge(8)"""
 
 
 @dataclass(frozen=True, slots=True, order=True)

@@ -1,0 +1,38 @@
+"""The cluster file of a lab that runs a cluster on a platform: the user's, with the platform's backends where it names none."""
+
+from __future__ import annotations
+
+import yaml
+
+from moorings_core.ports.cluster import ClusterConfig
+from moorings_labs.platform_record import Like
+
+PARAMETERS: dict[Like, dict[str, str]] = {
+    "gce": {"project": "lab-project", "region": "europe-west4", "network": "lab"},
+    "aws": {"region": "eu-central-1", "vpc": "vpc-0000001ab"},
+    "metal": {},
+}
+
+
+def parameters(like: Like, config: ClusterConfig, *, is_empty: bool) -> dict[str, str]:
+    """Return where the cloud's double is: in the file's project, region and zones, or in those of PARAMETERS."""
+    given = config.cloud.parameters if config.cloud.backend == like else {}
+    place = {name: str(given.get(name) or default) for name, default in PARAMETERS[like].items()}
+    if is_empty:
+        place = {name: value for name, value in place.items() if name in ("project", "region")}
+    zones = sorted({zone for pool in config.machines.pools for zone in pool.zones if zone.startswith(place.get("region", ""))})
+    return place | ({"zones": " ".join(zones)} if zones else {})
+
+
+def completed(like: Like, text: str, place: dict[str, str]) -> str:
+    """Return the text with the sections cloud, network and storage."""
+    given = yaml.safe_load(text) or {}
+    cloud = given.get("cloud") or {"backend": like}
+    tree = {**given, "cloud": cloud}
+    if like != "metal" and cloud.get("backend") == like:
+        defaults = {
+            "network": {"backend": "underlay", "parameters": {"outside": True}},
+            "storage": [{"name": "disks", "backend": like, "default": True}],
+        }
+        tree = defaults | tree | {"cloud": cloud | {"parameters": place | (cloud.get("parameters") or {})}}
+    return text if tree == given else yaml.safe_dump(tree, sort_keys=False)

@@ -1,0 +1,47 @@
+"""Test client for a lab of `moorings up --like`."""
+
+from __future__ import annotations
+
+import http.client
+from collections.abc import Mapping
+from contextlib import closing, suppress
+from dataclasses import dataclass
+from typing import ClassVar
+
+from moorings_core.kernel.namespaces import call_in
+from moorings_labs import cloud_process, layout
+from moorings_labs.cluster import Cluster, Done
+from moorings_labs.networking.network import NETNS
+from moorings_labs.platform_record import CLIENT
+
+
+@dataclass(frozen=True, slots=True)
+class PlatformLab(Cluster):
+    """A lab that imitates a platform. On an empty one, use `client` for kubectl too."""
+
+    _has_plain_kubectl: ClassVar[bool] = True
+
+    def client(self, *command: str, check: bool = True, timeout: float = 600) -> Done:
+        """Run a command on the client outside, in the current directory. Raises CommandFailed with check."""
+        return self.moorings("exec", CLIENT, "--", *command, check=check, timeout=timeout)
+
+    def cloud(self) -> cloud_process.Report:
+        """Return the cloud's instances, routes, health checks and other resources. Raises LabError."""
+        return cloud_process.ask(layout.find(self.name))
+
+    def address_of(self, ingress: Mapping[str, str]) -> str:
+        """Return the address for an entry of a Service's status.loadBalancer.ingress. Raises KeyError while a name is not known."""
+        return ingress.get("ip") or self.cloud()["balancers"][ingress["hostname"]]
+
+    def fetch(self, address: str, path: str = "/", *, port: int = 80, source: str = "", timeout: float = 2) -> str:
+        """Return the body that the client gets by HTTP, "HTTP 404" and so on for a refusal, "" without an answer."""
+
+        def get() -> str:
+            connection = http.client.HTTPConnection(address, port, timeout=timeout, source_address=(source, 0))
+            with closing(connection), suppress(OSError, http.client.HTTPException):
+                connection.request("GET", path)
+                answer = connection.getresponse()
+                return answer.read().decode() if answer.status == 200 else f"HTTP {answer.status}"
+            return ""
+
+        return call_in(str(NETNS / layout.find(self.name).namespace(CLIENT)), get)

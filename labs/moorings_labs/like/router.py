@@ -1,0 +1,80 @@
+"""Makes the lab's router, and the routes that a guest agent keeps in each machine, match a cloud's state."""
+
+from __future__ import annotations
+
+import configparser
+import json
+from collections.abc import Collection
+from pathlib import Path
+
+from moorings_labs.layout import Layout
+from moorings_labs.node import node_namespaces
+
+from . import gateway, ruleset
+from .cloud_state import CloudState, Instance, Probe
+
+OWN_PROTOCOL = "77"
+GUEST_PROTOCOL = "66"
+"""Source: GoogleCloudPlatform/guest-agent, addresses.go and its README ("Configuration", ip_aliases)"""
+GUEST_CONFIGURATION = "etc/default/instance_configs.cfg"
+
+
+class Router:
+    """client: its address. has_guest_agent: machines make their forwarded addresses and alias ranges local, as on Compute Engine."""
+
+    def __init__(self, layout: Layout, client: str, *, has_guest_agent: bool) -> None:
+        self._layout = layout
+        self._client = client
+        self._has_guest_agent = has_guest_agent
+        self._text = ""
+        self._routes: dict[str, str] | None = None
+        self._guests: dict[str, tuple[Path, set[str]]] = {}
+
+    def follow(self, state: CloudState, healthy: Collection[Probe]) -> None:
+        """Apply what has changed. Raises NetworkError."""
+        text = ruleset.text(self._layout, self._client, state, healthy)
+        if text != self._text:
+            gateway.run(self._layout, "nft", "-f", "-", text=text)
+            self._text = text
+        routes = ruleset.routes(state, healthy)
+        if routes != self._routes:
+            self._replace_routes(routes)
+            self._routes = routes
+        for instance in state.instances if self._has_guest_agent else ():
+            self._follow_guest(instance)
+
+    def _replace_routes(self, routes: dict[str, str]) -> None:
+        wanted = {cidr.removesuffix("/32") for cidr in routes}
+        lines = [f"route del {route}" for cidr, route in self._present(OWN_PROTOCOL).items() if cidr not in wanted]
+        lines += (f"route replace proto {OWN_PROTOCOL} {route}" for route in routes.values())
+        gateway.batch(self._layout, lines)
+
+    def _present(self, protocol: str, namespace: str = "") -> dict[str, str]:
+        listing = gateway.run(self._layout, "ip", "-4", "-json", "route", "show", "table", "all", "proto", protocol, namespace=namespace)
+        return {
+            route["dst"]: f"{route['dst']} proto {protocol} table {route.get('table', 'main')} scope nowhere"
+            for route in json.loads(listing)
+        }
+
+    def _follow_guest(self, instance: Instance) -> None:
+        root = node_namespaces.root_of(self._layout, instance.name)
+        if root is None:
+            return
+        aliases = instance.aliases if instance.aliases and _routes_aliases(root) else ()
+        wanted = {cidr.removesuffix("/32") for cidr in (*instance.guest.local_routes, *aliases)}
+        if self._guests.get(instance.name) == (root, wanted):
+            return
+        namespace = self._layout.namespace(instance.name)
+        lines = [f"route del {route}" for cidr, route in self._present(GUEST_PROTOCOL, namespace).items() if cidr not in wanted]
+        lines += (f"route replace to local {cidr} scope host dev eth0 proto {GUEST_PROTOCOL}" for cidr in wanted)
+        gateway.batch(self._layout, lines, namespace)
+        self._guests[instance.name] = root, wanted
+
+
+def _routes_aliases(root: Path) -> bool:
+    configuration = configparser.ConfigParser(strict=False)
+    try:
+        configuration.read(root / GUEST_CONFIGURATION)
+        return configuration.getboolean("IpForwarding", "ip_aliases", fallback=True)
+    except (configparser.Error, ValueError):
+        return True
