@@ -1,0 +1,104 @@
+import sys
+import tarfile
+import tomllib
+import zipfile
+from importlib import metadata
+from pathlib import Path
+
+import pytest
+from packaging.specifiers import SpecifierSet
+from packaging.tags import parse_tag
+
+from moorings_core.operations.bundles import building, downloads, repacking
+from moorings_core.operations.bundles.bundle import Bundle
+from moorings_core.operations.bundles.platforms import PYTHONS, Platform
+from moorings_core.operations.bundles.wheels import BundleError, Wheel
+
+ROOT = Path(__file__).parents[3]
+DEBIAN = Platform("3.11", "x86_64", 36)
+
+
+def wheel(directory, name, *requirements):
+    path = directory / f"{name}-1-py3-none-any.whl"
+    with zipfile.ZipFile(path, "w") as archive:
+        archive.writestr(f"{name}-1.dist-info/METADATA", "".join(f"Requires-Dist: {line}\n" for line in requirements))
+    return Wheel.read(path)
+
+
+@pytest.fixture
+def build(tmp_path, monkeypatch):
+    """Build from a small moorings, and record what the index is asked for."""
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+    root = wheel(tmp_path, "moorings", "sortedcontainers", "backport; python_version < '3.12'", "sdk>=1; extra == 'gce'")
+    monkeypatch.setattr(repacking, "current_wheel", lambda *_: root)
+
+    def download(requirement, platform):
+        build.downloads.append(requirement)
+        return wheel(tmp_path, requirement.partition(">")[0])
+
+    def build(platform, extras=()):
+        build.downloads = []
+        return building.build(platform, extras, tmp_path)
+
+    monkeypatch.setattr(downloads, "download", download)
+    return build
+
+
+def test_markers_are_those_of_the_hosts_and_installed_packages_need_no_index(build):
+    assert [entry.name for entry in build(Platform("3.13", "aarch64")).wheels] == ["moorings", "sortedcontainers"]
+    assert build.downloads == []
+    assert build(DEBIAN, ["gce"]).server_only == {"sdk"}
+    assert build.downloads == ["backport", "sdk>=1"]
+
+
+def test_nodes_get_no_sdk_and_every_requirement_has_its_hash(build, tmp_path):
+    bundle = build(DEBIAN, ["gce"])
+    bundle.write_upload(tmp_path / "node.tar", is_server=False)
+    with tarfile.open(tmp_path / "node.tar") as archive:
+        lines = archive.extractfile("requirements.txt").read().decode().splitlines()
+    assert set(lines) == {f"{entry.name}=={entry.version} --hash=sha256:{entry.sha256}" for entry in bundle.wheels if entry.name != "sdk"}
+
+
+def test_a_saved_bundle_is_the_same_release_and_damage_is_refused(build, tmp_path):
+    bundle = build(DEBIAN)
+    file = tmp_path / "bundle"
+    bundle.save(file)
+    (tmp_path / "out").mkdir()
+    assert Bundle.load(file, tmp_path / "out").release == bundle.release
+    content = file.read_bytes()
+    middle = content.index(b"sortedcontainers/sortedlist.py") + 200
+    for damaged in (content[:middle], content[:middle] + b"12345678" + content[middle + 8 :], b"", b"machines: {}"):
+        file.write_bytes(damaged)
+        with pytest.raises(BundleError, match="is damaged or not a bundle"):
+            Bundle.load(file, tmp_path / "out")
+
+
+@pytest.mark.parametrize(
+    ("tag", "runs"),
+    [
+        ("cp311-cp311-manylinux2014_x86_64", True),
+        ("cp39-abi3-manylinux_2_34_x86_64", True),
+        ("cp311-cp311-manylinux_2_39_x86_64", False),
+        ("cp311-cp311-linux_x86_64", False),
+        ("cp312-cp312-manylinux_2_28_x86_64", False),
+        ("cp311-cp311-manylinux_2_28_aarch64", False),
+    ],
+)
+def test_which_wheels_a_host_runs(tag, runs):
+    assert DEBIAN.runs(parse_tag(tag)) is runs
+
+
+def test_the_pythons_are_those_of_the_project():
+    supported = SpecifierSet(tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["requires-python"])
+    assert tuple(supported.filter(f"3.{minor}" for minor in range(30))) == PYTHONS
+    assert f"3.{sys.version_info.minor}" in PYTHONS
+
+
+@pytest.mark.slow
+def test_the_wheel_of_a_clone_has_its_sources_and_is_reproducible(tmp_path):
+    first, second = (repacking.current_wheel(metadata.distribution("moorings"), tmp_path / name) for name in "ab")
+    assert first.sha256 == second.sha256
+    with zipfile.ZipFile(first.path) as archive:
+        names = archive.namelist()
+    assert {"moorings_core/scheme/facts.json", "moorings_cni/__init__.py", "moorings_labs/topologies/demo.yaml"} <= set(names)
+    assert not [name for name in names if name.endswith((".pth", ".pyc"))]

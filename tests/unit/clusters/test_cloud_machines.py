@@ -1,0 +1,156 @@
+"""The cloud-neutral steps, on a provisioner that keeps the port's promises in memory. Each cloud tests its own against its double."""
+
+import itertools
+from pathlib import Path
+
+import pytest
+
+from moorings_core.config import backends
+from moorings_core.operations.clusters import deletion
+from moorings_core.operations.clusters.cloud_machines import CloudMachines
+from moorings_core.operations.clusters.cluster_text import ClusterFile
+from moorings_core.operations.clusters.errors import Refused, StepFailed
+from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.provisioning import CloudResource, ClusterSettings, Machine, MachineState, ZoneExhausted
+
+FILE = ClusterFile.load(
+    Path("gce.yaml"),
+    """
+metadata: {name: shop}
+cloud: {backend: gce, parameters: {project: my-project, region: europe-west4}}
+machines: {pools: [{name: main, roles: [server], zones: [a]}, {name: web, count: 2, zones: [full, a]}]}
+""",
+)
+
+
+class Killed(MooringsError):
+    pass
+
+
+class Cloud:
+    def __init__(self, kill_at=-1):
+        self.instances = []
+        self.networks = []
+        self.deleted = []
+        self.keys = set()
+        self.full = {"full"}
+        self.points = itertools.count()
+        self.kill_at = kill_at
+        self.is_dead = False
+
+    def change(self, action):
+        """The process dies before or after a change, and makes no other until it is started again."""
+        self._may_die()
+        action()
+        self._may_die()
+
+    def _may_die(self):
+        self.is_dead = self.is_dead or next(self.points) == self.kill_at
+        if self.is_dead:
+            raise Killed
+
+    def find_cluster(self, config):
+        (uid,) = self.networks or [""]
+        return uid
+
+    def create(self, context):
+        self.context = context
+        return self
+
+    def ensure_infrastructure(self):
+        if self.context.uid not in self.networks:
+            self.change(lambda: self.networks.append(self.context.uid))
+        self.keys.add(self.context.public_key)
+        return ClusterSettings()
+
+    def machines(self):
+        return list(self.instances)
+
+    def create_machine(self, name, pool, zone):
+        if zone in self.full:
+            raise ZoneExhausted("no capacity")
+        machine = Machine(name, pool.name, pool.roles, zone, MachineState.RUNNING, name, "10.0.0.2")
+        self.change(lambda: self.instances.append(machine))
+        return machine
+
+    def delete_machine(self, machine):
+        self.change(lambda: (self.instances.remove(machine), self.deleted.append(machine.name)))
+
+    def destroy(self, *, delete_disks):
+        assert not self.instances
+        self.change(self.networks.clear)
+
+    def resources(self):
+        return [*(CloudResource("network", "shop") for _ in self.networks), CloudResource("disk", "pvc-1", "10 GiB")]
+
+
+@pytest.fixture
+def use(monkeypatch, tmp_path):
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+
+    def use(cloud):
+        monkeypatch.setattr(backends, "registered", lambda group, name: cloud)
+        return cloud
+
+    return use
+
+
+async def create():
+    machines = CloudMachines(FILE)
+    machines.require_key()
+    await machines.ensure_infrastructure()
+    await machines.launch(machines.plan())
+    return machines
+
+
+async def delete(confirm=lambda: None):
+    lines = []
+    await deletion.delete(FILE, lines.append, confirm, delete_data=False, dry_run=False)
+    return "\n".join(lines)
+
+
+async def test_a_kill_around_any_change_leaves_no_duplicate_and_no_orphan(use):
+    for point in itertools.count():
+        cloud = use(Cloud(point))
+        kills = 0
+        for verb, names in ((create, ["shop-main-1", "shop-web-1", "shop-web-2"]), (delete, [])):
+            try:
+                await verb()
+            except (Killed, StepFailed):
+                kills += 1
+                cloud.is_dead = False
+                await verb()
+            assert sorted(machine.name for machine in cloud.instances) == names
+            assert len(cloud.networks) == bool(names)
+        assert cloud.deleted[0] == "shop-main-1" and len(cloud.keys) == 1
+        if not kills:
+            break
+    assert point == 16
+
+
+async def test_deletion_asks_first_and_lists_what_still_costs_money(use):
+    cloud = use(Cloud())
+    files = (await create()).files
+
+    def decline():
+        raise Refused("no")
+
+    with pytest.raises(Refused):
+        await delete(decline)
+    assert len(cloud.instances) == 3
+    assert (await delete()).endswith("may still cost money:\n  disk pvc-1 (10 GiB)")
+    assert not files.directory.exists()
+
+
+async def test_every_zone_is_named_when_none_has_capacity(use):
+    use(Cloud()).full = {"full", "a"}
+    with pytest.raises(StepFailed, match=r"shop-web-1: no zone can provide it \(full: no capacity; a: no capacity\)"):
+        await create()
+
+
+async def test_a_lost_key_is_not_replaced_while_machines_need_it(use):
+    cloud = use(Cloud())
+    (await create()).files.key.unlink()
+    with pytest.raises(Refused, match="its SSH key"):
+        await create()
+    assert [key.split()[0] for key in cloud.keys] == ["ssh-ed25519"]
