@@ -1,8 +1,9 @@
-"""`python -m tests.vm [ipvs | node | quick | install | eviction | links | storage FILE | COMMAND ...]`: run tests or a command in the machine.
+"""`python -m tests.vm [ipvs | node | quick | install | eviction | links | cluster | storage FILE | COMMAND ...]`: run tests or a command in the machine.
 
 ipvs: every test of the IPVS proxy, as in CI; quick: a few of them. node: NFS, I/O limits and systemd's cgroups. The default is ipvs
 and node. install: server and agent under systemd, which takes a boot's whole time.
 eviction: a lab whose node runs out of memory and process ids, and the memory limits of pods, on cgroup v2.
+cluster: `moorings cluster create` and `delete` over SSH, under systemd.
 links: rate, delay and loss by netem, in namespaces without a cluster.
 storage: tests/contracts/storage_vm/test_FILE.py, for LVM, encryption and NFS.
 """
@@ -48,6 +49,9 @@ def main() -> None:
     memory = 1024
     if words == ["eviction"]:
         command = [*WITH_CGROUP_V2, *PYTEST, *EVICTION]
+        memory = 4096
+    if words == ["cluster"]:
+        command = [*PYTEST, "tests/e2e/clusters/test_systemd.py"]
         memory = 4096
     if len(words) == 2 and words[0] == "storage":
         command = [*WITH_CGROUP_V2, *PYTEST, "--timeout=1200", "-rP", "--show-capture=stdout", f"tests/contracts/storage_vm/test_{words[1]}.py"]
