@@ -15,18 +15,33 @@ from moorings_core.client.resources import NODES
 from moorings_core.component_helpers.node_conditions import is_ready
 from moorings_core.log import RepeatFilter, get_logger
 from moorings_core.ports.client import Delete, Patch
+from moorings_core.ports.cloud import UNINITIALIZED
 from moorings_core.ports.errors import ApiError, Conflict, NotFound
 from moorings_core.ports.objects import Object
 
 from .context import Cloud
 from .machine_lookup import MachineLookup
-from .node_plan import Machines, WrongAddress, address_patch, fate, is_believable, is_uninitialized, node_patch, shutdown_patch
+from .node_plan import (
+    SHUTDOWN,
+    Machines,
+    WrongAddress,
+    address_patch,
+    fate,
+    has_taint,
+    is_believable,
+    is_spot,
+    is_uninitialized,
+    node_patch,
+    shutdown_patch,
+)
+from .spot_machines import SpotMachines
 
 log = get_logger(__name__)
 SOON = 5.0
 """Seconds until the next lookup while a node waits for its machine, or may have lost it; they double up to the usual period"""
 EARLY_LIST = 3
 """Times SOON: the least time from a list to one that stands in for failed or doubtful lookups, however many nodes change"""
+NO_MACHINE = "No machine of the cloud has this node's providerID, name or address: check cloud.parameters, or give the agent --provider-id"
 
 
 class NodeController:
@@ -36,6 +51,7 @@ class NodeController:
         self._cloud = cloud
         self._events = EventRecorder(cloud.client, "cloud-node-controller")
         self._machines = Machines()
+        self._spot = SpotMachines(cloud, self._events)
         self._missing: set[str] = set()
         """UIDs of nodes that were not in the last list: lists lag, so a machine is gone when it is in neither of two"""
         self._lookup, self._listed, self._list_at = MachineLookup(cloud), 0.0, 0.0
@@ -50,6 +66,7 @@ class NodeController:
         soon = SOON
         async with asyncio.TaskGroup() as tasks:
             tasks.create_task(self._events.run())
+            tasks.create_task(self._spot.work.run())
             while True:
                 self._woken.clear()
                 waits = await self._looked(soon)
@@ -68,6 +85,9 @@ class NodeController:
             self._list_at = self._listed + self._cloud.timing.instances
         nodes = list(self._cloud.nodes.items.values())
         self._missing &= {node["metadata"]["uid"] for node in nodes}
+        for node in nodes:
+            if has_taint(node, UNINITIALIZED) and machines.of(node) is None:
+                self._events.event(node, "Warning", "MachineNotFound", NO_MACHINE, every=600)
         return await self._sync(machines, nodes, believed=is_believable(machines, nodes, self._cloud.provider.name))
 
     async def _look_at(self, names: Collection[str], soon: float) -> bool:
@@ -84,8 +104,13 @@ class NodeController:
         await self._end(nodes, believed=believed)
         lacking = (node for node in nodes if machines.of(node) is None)
         waiting = {node["metadata"]["name"] for node in lacking if is_uninitialized(node) or node["metadata"]["uid"] in self._missing}
+        waiting |= {node["metadata"]["name"] for node in nodes if self._may_be_preempted(node)}
         self._due |= waiting
         return bool(waiting)
+
+    def _may_be_preempted(self, node: Object) -> bool:
+        """A preempted node is lost before its machine has stopped, and its machine is started at the look after its release."""
+        return is_spot(node) and not is_ready(node) and not node["spec"].get("unschedulable") and self._machines.of(node) is not None
 
     def _list_early(self, names: Collection[str], soon: float) -> None:
         """Bring the next list forward; until then these nodes are looked up again."""
@@ -109,7 +134,9 @@ class NodeController:
         return False
 
     def _changed(self, old: Object | None, new: Object | None) -> None:
-        """Wake up for nodes that are new, and for those that are no longer Ready."""
+        """Wake up for nodes that are new, and for those that are no longer Ready or are back from a shutdown."""
+        if new is not None and is_ready(new) and has_taint(new, SHUTDOWN):
+            self._wake(new["metadata"]["name"])
         if new is not None and ((old is None and is_uninitialized(new)) or (old is not None and is_ready(old) and not is_ready(new))):
             self._wake(new["metadata"]["name"])
 
@@ -156,7 +183,10 @@ class NodeController:
         missing, writes, gone = set[str](), list[Patch](), list[Object]()
         for node in nodes:
             name, uid = node["metadata"]["name"], node["metadata"]["uid"]
-            match fate(node, self._machines.of(node), self._cloud.provider.name):
+            machine = self._machines.of(node)
+            if machine is not None and machine.state == "stopped":
+                self._spot.stopped(node)
+            match fate(node, machine, self._cloud.provider.name):
                 case "delete" if not believed:
                     self._complain("the cloud lists no machine of a node that is Ready, keeping all Nodes", node=name)
                 case "delete" if uid in self._missing:
@@ -164,7 +194,8 @@ class NodeController:
                 case "delete":
                     missing.add(uid)
                 case "shut down":
-                    writes.append(Patch(NODES, "", name, shutdown_patch(node, shut_down=True)))
+                    is_off = machine is not None and not machine.suspended
+                    writes.append(Patch(NODES, "", name, shutdown_patch(node, shut_down=True, is_off=is_off)))
                 case "started":
                     writes.append(Patch(NODES, "", name, shutdown_patch(node, shut_down=False)))
         self._missing.difference_update(node["metadata"]["uid"] for node in nodes)

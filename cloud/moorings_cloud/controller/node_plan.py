@@ -1,4 +1,4 @@
-"""What a Node says of the machine that it runs on, and what becomes of Nodes whose machines have stopped or are gone. Pure.
+"""What a Node says of the machine that it runs on, and what becomes of Nodes whose machines have stopped or are gone. No I/O.
 
 Source: the cloud node controller and the cloud node lifecycle controller of k8s.io/cloud-provider.
 """
@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Iterable
+from datetime import UTC, datetime
 from ipaddress import ip_address
 from typing import Literal
 
@@ -15,11 +16,14 @@ from moorings_cloud.engine.provider import Instance
 from moorings_core.component_helpers.node_conditions import is_ready
 from moorings_core.ports.cloud import PROVIDED_IP, UNINITIALIZED
 from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.machines import SPOT_LABEL
 from moorings_core.ports.objects import Object
 
 from .nodes import is_of
 
 SHUTDOWN = "node.cloudprovider.kubernetes.io/shutdown"
+OUT_OF_SERVICE = {"key": "node.kubernetes.io/out-of-service", "value": "machine-stopped", "effect": "NoExecute"}
+"""Deletes a node's pods and detaches their disks. The value tells it from an administrator's. Source: KEP-2268"""
 TYPE = ("node.kubernetes.io/instance-type", "beta.kubernetes.io/instance-type")
 ZONE = ("topology.kubernetes.io/zone", "failure-domain.beta.kubernetes.io/zone")
 REGION = ("topology.kubernetes.io/region", "failure-domain.beta.kubernetes.io/region")
@@ -37,7 +41,11 @@ class Machines:
     def __init__(self, instances: Iterable[Instance] = ()) -> None:
         self._by_id = {each.provider_id: each for each in instances}
         self._by_name: defaultdict[str, list[Instance]] = defaultdict(list)
+        self._by_address: defaultdict[str, set[str]] = defaultdict(set)
         for each in self._by_id.values():
+            for kind, address in each.addresses:
+                if kind == "InternalIP" and each.state == "running":
+                    self._by_address[address].add(each.provider_id)
             for name in each.names:
                 self._by_name[name].append(each)
 
@@ -45,11 +53,17 @@ class Machines:
         return bool(self._by_id)
 
     def of(self, node: Object) -> Instance | None:
-        """Return the machine of a node: by its providerID, else by its name, and by its addresses where several have that."""
+        """Return the machine of a node: by its providerID, else by its name, and by its addresses where several or none have that.
+
+        An address alone counts only for a node that waits for this cloud: a host elsewhere may have the same private one.
+        """
         if provider_id := node["spec"].get("providerID"):
             return self._by_id.get(provider_id)
         named = self._by_name.get(node["metadata"]["name"], [])
         own = {each["address"] for each in (node.get("status") or {}).get("addresses") or () if each["type"] == "InternalIP"}
+        if not named and has_taint(node, UNINITIALIZED):
+            owners = {owner for address in own for owner in self._by_address.get(address, ())}
+            return self._by_id[owners.pop()] if len(owners) == 1 else None
         same = [each for each in named if own & {address for _, address in each.addresses}]
         return next(iter(named if len(named) == 1 else same if len(same) == 1 else ()), None)
 
@@ -104,12 +118,27 @@ def fate(node: Object, instance: Instance | None, provider: str) -> Fate:
         return "started" if shut_down else ""
     if instance is None:
         return "delete" if is_of(node, provider) else ""
-    return "shut down" if instance.state == "stopped" and not shut_down else ""
+    is_released = instance.suspended or has_taint(node, OUT_OF_SERVICE["key"])
+    return "shut down" if instance.state == "stopped" and not (shut_down and is_released) else ""
 
 
-def shutdown_patch(node: Object, *, shut_down: bool) -> Object:
-    """Return the patch that adds or removes the taint of machines that have stopped."""
-    taints = [taint for taint in node["spec"].get("taints") or () if taint["key"] != SHUTDOWN]
+def is_spot(node: Object) -> bool:
+    """Whether a node is of a pool of spot machines."""
+    return (node["metadata"].get("labels") or {}).get(SPOT_LABEL) == "true"
+
+
+def is_to_be_started(node: Object) -> bool:
+    """Whether a node's machine is started when it has stopped: after its pods were released, and unless it is cordoned."""
+    is_released = has_taint(node, SHUTDOWN) and has_taint(node, OUT_OF_SERVICE["key"])
+    return is_spot(node) and is_released and not (is_ready(node) or node["spec"].get("unschedulable"))
+
+
+def shutdown_patch(node: Object, *, shut_down: bool, is_off: bool = False) -> Object:
+    """Return the patch that adds or removes the taints of machines that have stopped. is_off: nothing of its pods can run again."""
+    present = node["spec"].get("taints") or ()
+    taints = [taint for taint in present if taint["key"] != SHUTDOWN and not OUT_OF_SERVICE.items() <= taint.items()]
+    if is_off and all(taint["key"] != OUT_OF_SERVICE["key"] for taint in taints):
+        taints.append(OUT_OF_SERVICE | {"timeAdded": f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%SZ}"})
     taints += [{"key": SHUTDOWN, "effect": "NoSchedule"}] if shut_down else []
     return {"metadata": {"resourceVersion": node["metadata"]["resourceVersion"]}, "spec": {"taints": taints or None}}
 

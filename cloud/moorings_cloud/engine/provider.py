@@ -56,6 +56,8 @@ class Instance:
     labels: Mapping[str, str] = field(default_factory=dict)
     partial: bool = False
     """Whether the machine may have addresses that the cloud does not know"""
+    suspended: bool = False
+    """Whether a stopped machine has kept its memory, so that its pods would go on when it resumes"""
 
 
 class Quota(NamedTuple):
@@ -152,6 +154,14 @@ class FindsMachines(Protocol):
 
         A machine that is left out counts as deleted. Raises CloudError.
         """
+
+
+@runtime_checkable
+class StartsMachines(Protocol):
+    """A provider whose spot machines are started again after a preemption."""
+
+    def start_machine(self, provider_id: str) -> None:
+        """Start a stopped machine; one that runs is no error. Raises CloudError, as when there is no capacity."""
 
 
 @runtime_checkable

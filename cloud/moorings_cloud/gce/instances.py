@@ -32,6 +32,7 @@ def instance_of(found: Json) -> Instance:
         region=zone.rpartition("-")[0],
         addresses=_addresses(found),
         state="stopped" if found.get("status") in STOPPED else "running",
+        suspended=found.get("status") == "SUSPENDED",
     )
 
 

@@ -230,3 +230,67 @@ async def test_routes_of_nodes_that_are_gone_make_room_for_new_ones(api, cloud):
         await api.client.delete(NODES, "n1")
         await api.create(ranged("n2", "10.0.2.0/24"))
         await until(lambda: [key.name for key in cloud.resources] == ["n2-0"])
+
+
+OUT_OF_SERVICE = "node.kubernetes.io/out-of-service"
+SPOT = {"moorings.dev/spot": "true"}
+
+
+async def taints(api, name):
+    return {taint["key"] for taint in (await read(api, name))["spec"].get("taints") or ()} & {SHUTDOWN, OUT_OF_SERVICE}
+
+
+async def has_taints(api, name, *keys):
+    return await taints(api, name) == set(keys)
+
+
+async def set_ready(api, name):
+    status = {"conditions": [{"type": "Ready", "status": "True"}]}
+    await api.client.patch(NODES, name, "", {"status": status}, type="strategic", subresource="status")
+
+
+async def test_pods_are_released_only_from_machines_that_are_off_and_an_administrators_taint_stays(api, cloud):
+    own = {"key": OUT_OF_SERVICE, "value": "nodeshutdown", "effect": "NoExecute"}
+    cloud.machines = [machine("cut-off"), machine("asleep", state="stopped", suspended=True)]
+    cloud.machines += [machine(name, state="stopped") for name in ("off", "declared")]
+    await api.create(*(machine_node(name, ready=False) for name in ("cut-off", "asleep", "off")))
+    await api.create(machine_node("declared", ready=False, taints=[own]))
+    async with controlled(api, cloud, QUICK):
+        await until(lambda: has_taints(api, "off", SHUTDOWN, OUT_OF_SERVICE))
+        await until(lambda: has_taints(api, "asleep", SHUTDOWN))
+        await until(lambda: has_taints(api, "declared", SHUTDOWN, OUT_OF_SERVICE))
+        assert await has_taints(api, "cut-off")
+        for name in ("off", "declared"):
+            await set_ready(api, name)
+        await until(lambda: has_taints(api, "off"))
+        await until(lambda: has_taints(api, "declared", OUT_OF_SERVICE))
+
+
+async def test_a_spot_machine_is_started_until_there_is_capacity(api, cloud, monkeypatch):
+    attempts = []
+
+    def start_machine(provider_id):
+        attempts.append(provider_id)
+        if len(attempts) < 2:
+            raise QuotaExceeded("no capacity")
+        cloud.machines[0] = machine("spot")
+
+    monkeypatch.setattr(cloud, "start_machine", start_machine, raising=False)
+    cloud.machines = [machine(name, state="stopped") for name in ("spot", "plain", "cordoned")]
+    await api.create(machine_node("spot", ready=False, labels=SPOT), machine_node("plain", ready=False))
+    await api.create(machine_node("cordoned", ready=False, labels=SPOT, unschedulable=True))
+    async with controlled(api, cloud, QUICK):
+        await reason(api, "MachineNotStarted", "spot")
+        assert await has_taints(api, "spot", SHUTDOWN, OUT_OF_SERVICE)
+        await reason(api, "MachineStarted", "spot")
+    assert set(attempts) == {"memory://spot"}
+
+
+async def test_a_node_of_another_name_is_found_by_its_address_or_told_why_it_waits(api, cloud):
+    cloud.machines = [machine("i-123")]
+    await api.create(node("node-1", taints=[TAINT]), node("lost", ip="192.0.2.77", taints=[TAINT]), node("elsewhere"))
+    async with controlled(api, cloud, QUICK):
+        await reason(api, "Synced", "node-1")
+        await reason(api, "MachineNotFound", "lost")
+    assert (await read(api, "node-1"))["spec"]["providerID"] == "memory://i-123"
+    assert "providerID" not in (await read(api, "elsewhere"))["spec"]
