@@ -15,7 +15,7 @@ from moorings_core.kernel.rtnetlink.link_removal import remove_link
 from moorings_core.ports.cleanup import CleanupContext, Removal
 from moorings_core.ports.network import TRIAL_PROTOCOL, NetworkError
 
-from . import forward_chain, install, nat_rules, routes, tunnel_device, veth
+from . import firewall_watch, forward_chain, install, nat_rules, routes, tunnel_device, veth
 from .network_policy import static_rules
 from .transports.underlay import pod_proxies
 
@@ -98,6 +98,6 @@ def _apply(request: Request) -> None:
 
 def _nft_commands() -> list[str]:
     with closing(nftables.connect()) as connection:
-        tables = connection.tables(nat_rules.INET) & {nat_rules.TABLE, static_rules.TABLE}
+        tables = connection.tables(nat_rules.INET) & {nat_rules.TABLE, static_rules.TABLE, firewall_watch.TABLE}
         rules = [command for family in forward_chain.FAMILIES for command in forward_chain.deletions(connection, family)]
     return [*rules, *(f"delete table inet {table}" for table in sorted(tables))]

@@ -34,7 +34,7 @@ from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object, key_of
 from moorings_core.ports.simulation import REAL_NODES
 
-from . import egress_addresses, guest_agent_routes, install, routes, tunnel_device, uplink
+from . import egress_addresses, firewall_watch, guest_agent_routes, install, routes, tunnel_device, uplink
 from .ipam import Ipam
 from .journal import Journal
 from .masquerade import Masquerade
@@ -47,6 +47,7 @@ from .pod_network import PodNetwork
 from .server import Server
 
 log = get_logger(__name__)
+SHADOWED = "another plugin's list"
 PERIOD, CALM = 2.0, 0.25
 FIXED_PARAMETERS = ("confDir", "binDir", "blockSize")
 ROUTING_TRANSPORTS = frozenset({"vxlan", "routed", "underlay"})
@@ -101,6 +102,7 @@ class CniComponent:
         network.on_reserve = self._wake_if_low
         server = Server(network, self._socket, self._spool)
         monitor, rules = Monitor(ignore=partial(is_of_peer, routes.PROTOCOL)), nftables.Monitor(elements=False)
+        firewall = firewall_watch.FirewallWatch(self._needed_traffic)
         try:
             await network.recover()
             async with asyncio.TaskGroup() as tasks:
@@ -109,6 +111,7 @@ class CniComponent:
                 tasks.create_task(self.policies.run())
                 tasks.create_task(self._peers.run())
                 tasks.create_task(network.neighbours.run())
+                tasks.create_task(firewall.run(firewall_watch.PERIOD * self._context.config.timing.polling))
                 tasks.create_task(self._listen(monitor))
                 tasks.create_task(self._listen_to_rules(rules))
                 with suppress(TimeoutError):  # what the kernel has is right until more is known
@@ -123,6 +126,7 @@ class CniComponent:
                 await self._keep(network, server, blocks)
         finally:
             problems.clear("network")
+            problems.clear("network", SHADOWED)
             await server.close()
             monitor.close()
             rules.close()
@@ -232,6 +236,7 @@ class CniComponent:
     async def _keep(self, network: PodNetwork, server: Server, blocks: NodeBlocks | None) -> None:
         has_failed = False
         while True:
+            problems.report("network", "" if self._is_shared else install.shadowing_problem(self._conf), SHADOWED)
             await self._next()
             try:
                 await self._reconcile(network, blocks)
@@ -317,6 +322,11 @@ class CniComponent:
         if min(sizes) < IPV6_MINIMUM and max(sizes) != network.mtu:
             log.warning("MTU for pods is below 1280 bytes, the minimum of IPv6", mtu=min(sizes))
         return PodMtu(max(sizes), min(sizes) if len(sizes) > 1 else 0)
+
+    def _needed_traffic(self) -> tuple[firewall_watch.Traffic, ...]:
+        tunnels = tunnel_device.to_guard(config.parameters for config in self._configs if config.backend == "vxlan")
+        own = self.network.ipam.cidrs if self.network else ()
+        return firewall_watch.needed_traffic(own, self._configs[0].pod_cidrs, {tunnel.port for tunnel in tunnels})
 
     def _relays(self) -> tuple[tuple[str, str], ...]:
         """Another package's transport may carry only the source addresses of its own interface."""

@@ -92,6 +92,15 @@ def foreign_configuration(directory: Path) -> Path | None:
     return min(paths, default=None)
 
 
+def shadowing_problem(directory: Path) -> str:
+    """Return why the runtime does not call our plugin although its list is installed; "" if it does."""
+    foreign = foreign_configuration(directory)
+    own = next((name for name in sorted(CONFIG_NAMES) if (directory / name).exists()), "")
+    if foreign is None or not foreign.name < own:
+        return ""
+    return f"new pods get another CNI plugin, because {foreign} sorts before {own}: remove that file, or set network.backend: external"
+
+
 def absent_plugins(directory: Path, names: Iterable[str]) -> list[str]:
     """Return the names for which no other project's program is installed."""
     return [name for name in names if not os.access(directory / name, os.X_OK) or own_script(directory / name)]

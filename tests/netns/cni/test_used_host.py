@@ -2,12 +2,13 @@
 
 import subprocess
 import sys
+from types import SimpleNamespace
 
 import pytest
 from cni_support import sh, until
 from tests.traffic import Echo, ask_tcp
 
-from moorings_cni import forward_chain
+from moorings_cni import firewall_watch, forward_chain
 from moorings_core import problems
 from moorings_core.client.resources import NODES
 
@@ -122,3 +123,56 @@ def test_a_forward_policy_that_is_set_during_a_comparison_is_noticed(fabric, mon
     monkeypatch.setattr(forward_chain, "ensure", then_docker_starts)
     node.sh("nft", "add table ip other")
     until(lambda: "moorings: services" in node.sh("iptables-nft", "-S", "FORWARD"), 15)
+
+
+NFT_CHAIN = "nft 'add table inet own {{ chain {0} {{ type filter hook {0} priority 0; policy drop; ct state established accept; }}; }}'"
+FIREWALLS = {
+    "nftables, forward": (NFT_CHAIN.format("forward"), "nft add rule inet own forward accept", "forwarding to", "inet own forward"),
+    "nftables, input": (NFT_CHAIN.format("input"), "nft add rule inet own input udp dport 8472 accept", "UDP 8472", "inet own input"),
+    "iptables-legacy": ("iptables-legacy -P FORWARD DROP", "iptables-legacy -A FORWARD -j ACCEPT", "forwarding to", "iptables-legacy"),
+    "as ufw sets it up": (
+        "iptables-nft -P FORWARD DROP; iptables-nft -P INPUT DROP; iptables-nft -A INPUT -m conntrack --ctstate INVALID -j DROP",
+        "iptables-nft -A INPUT -p udp --dport 8472 -j ACCEPT",
+        "UDP 8472",
+        "ip filter INPUT",
+    ),
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", FIREWALLS)
+def test_a_firewall_is_reported_only_while_it_drops_pods_packets(fabric, monkeypatch, name):
+    close, allow, traffic, place = FIREWALLS[name]
+    monkeypatch.setattr(firewall_watch, "PERIOD", 0.2)
+    reports = []
+    monkeypatch.setattr(firewall_watch, "problems", SimpleNamespace(report=lambda _, text: reports.append(text), clear=str))
+    net = fabric()
+    client, server = (node.pod().add() for node in net.nodes[:2])
+    walled = net.nodes[1]
+
+    def reaches():
+        ping = ["ip", "netns", "exec", client.name, "ping", "-c1", "-W1", server.ip]
+        return subprocess.run(ping, capture_output=True, timeout=30).returncode == 0
+
+    assert reaches() and firewall_watch.TABLE not in walled.sh("nft", "list", "tables")
+    walled.sh("sh", "-ec", close)
+    until(lambda: not reaches() and any(reports), 30)
+    assert traffic in max(reports, key=len) and place in max(reports, key=len)
+    walled.sh("sh", "-ec", allow)
+
+    def is_cleared():
+        recent = reports[:]
+        reports.clear()
+        return reaches() and len(recent) > 4 and not any(recent)
+
+    until(lambda: len(reports) > 4 and is_cleared(), 30)
+
+
+def test_another_plugins_list_that_the_runtime_prefers_is_reported(fabric):
+    (node,) = fabric(nodes=1).nodes
+    (node.conflist.parent / "87-podman.conflist").write_text("{}")
+    leftover = node.conflist.parent / "10-flannel.conflist"
+    leftover.write_text("{}")
+    until(lambda: str(leftover) in problems.current().get("network", ""), 15)
+    leftover.unlink()
+    until(lambda: "network" not in problems.current(), 15)
