@@ -1,1 +1,1 @@
-"""`moorings uninstall`: takes a server and an agent off this host. Each stage reads the host and plans what is left, so it can be repeated."""
+"""`moorings uninstall`: takes a server and an agent off this host. Each stage plans from what is left, so it can be repeated."""

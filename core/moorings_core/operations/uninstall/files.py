@@ -54,7 +54,7 @@ def delete_agent(installed: Installed, *, delete_data: bool) -> list[Removal]:
 
 
 def volumes(installed: Installed) -> list[Path]:
-    """Return the pools below the agent's root. After the agent has gone, a pool is known by its ledger, or by its own file system's file."""
+    """Return the pools below the agent's root. Once the agent has gone, a pool is known by its ledger or its file system's image."""
     pools = [path for path in sorted((installed.root / "volumes").glob("*")) if not _is_empty_mount(path)]
     return [path for path in pools if installed.has_agent or _is_pool(path)]
 

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import os
-import select
 import signal
+import time
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial
@@ -20,6 +20,7 @@ from .installed import Installed
 
 HELPERS = ("bird", "haproxy")
 STOP_SECONDS = 10.0
+POLL_SECONDS = 0.05
 
 
 def stop_units(installed: Installed) -> list[Removal]:
@@ -56,12 +57,14 @@ def stop_helpers(installed: Installed) -> list[Removal]:
 
 
 def _stop_process(pid: int, words: list[str]) -> None:
-    """A pidfd names one process, whoever gets its number later. Source: pidfd_open(2)."""
-    with suppress(ProcessLookupError, FileNotFoundError), open(os.pidfd_open(pid), "rb") as process:
-        for number in (signal.SIGTERM, signal.SIGKILL) if _command_line(pid) == words else ():
-            signal.pidfd_send_signal(process.fileno(), number)
-            if select.select([process], [], [], STOP_SECONDS)[0]:
-                return
+    """The command line tells that the number is still that process'."""
+    with suppress(ProcessLookupError, FileNotFoundError):
+        for number in (signal.SIGTERM, signal.SIGKILL):
+            deadline = time.monotonic() + STOP_SECONDS
+            if _command_line(pid) == words:
+                os.kill(pid, number)
+            while _command_line(pid) == words and time.monotonic() < deadline:
+                time.sleep(POLL_SECONDS)
 
 
 def _processes() -> Iterator[tuple[int, list[str]]]:
