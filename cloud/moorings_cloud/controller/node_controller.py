@@ -79,11 +79,12 @@ class NodeController:
     async def look(self) -> bool:
         """List the machines, bring all Nodes up to date; return whether a node lacks its machine. Raises CloudError, ApiError."""
         try:
-            machines = Machines(await self._cloud.stacks.call(self._cloud.provider.instances))
+            instances = await self._cloud.stacks.call(self._cloud.provider.instances)
         finally:
             self._listed = time.monotonic()
             self._list_at = self._listed + self._cloud.timing.instances
         nodes = list(self._cloud.nodes.items.values())
+        machines = Machines(instances, nodes)
         self._missing &= {node["metadata"]["uid"] for node in nodes}
         for node in nodes:
             if has_taint(node, UNINITIALIZED) and machines.of(node) is None:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from datetime import UTC, datetime
 from ipaddress import ip_address
 from typing import Literal
@@ -38,13 +38,16 @@ class WrongAddress(MooringsError):
 class Machines:
     """The machines of a list, found by the nodes that run on them."""
 
-    def __init__(self, instances: Iterable[Instance] = ()) -> None:
+    def __init__(self, instances: Iterable[Instance] = (), nodes: Collection[Object] = ()) -> None:
+        """nodes: all, for a list of all machines. Only machines that none of them names can be found by an address."""
         self._by_id = {each.provider_id: each for each in instances}
         self._by_name: defaultdict[str, list[Instance]] = defaultdict(list)
+        taken = {node["spec"].get("providerID") or node["metadata"]["name"] for node in nodes}
         self._by_address: defaultdict[str, set[str]] = defaultdict(set)
         for each in self._by_id.values():
+            is_free = bool(nodes) and each.state == "running" and taken.isdisjoint((each.provider_id, *each.names))
             for kind, address in each.addresses:
-                if kind == "InternalIP" and each.state == "running":
+                if is_free and kind == "InternalIP":
                     self._by_address[address].add(each.provider_id)
             for name in each.names:
                 self._by_name[name].append(each)

@@ -48,7 +48,7 @@ async def test_a_node_waits_for_its_machine_and_ends_with_it_without_a_list(api,
 
 
 async def test_lookups_do_not_put_off_the_list(api, cloud):
-    await api.create(node("unknown", taints=[TAINT]))
+    await api.create(node("unknown", ip="192.0.2.77", taints=[TAINT]))
     async with controlled(api, cloud, replace(FAST, instances=0.2)):
         await until(lambda: cloud.calls.count(LIST) > 2 and LOOKUP in cloud.calls)
 

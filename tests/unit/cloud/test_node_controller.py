@@ -294,3 +294,10 @@ async def test_a_node_of_another_name_is_found_by_its_address_or_told_why_it_wai
         await reason(api, "MachineNotFound", "lost")
     assert (await read(api, "node-1"))["spec"]["providerID"] == "memory://i-123"
     assert "providerID" not in (await read(api, "elsewhere"))["spec"]
+
+
+def test_the_machine_of_another_node_is_not_found_by_its_address():
+    waiting = known("copy", taints=[TAINT])
+    assert Machines([machine("n1")], [waiting]).of(waiting) == machine("n1")
+    for owner in (known("n1"), known("other", providerID="memory://n1")):
+        assert Machines([machine("n1")], [waiting, owner]).of(waiting) is None
