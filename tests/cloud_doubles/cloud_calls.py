@@ -8,12 +8,12 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from urllib.parse import parse_qsl, unquote_plus
 
-SERVICES = {"2016-11-15": "ec2", "2015-12-01": "elbv2", "2012-06-01": "elb", "2011-06-15": "sts"}
+SERVICES = {"2016-11-15": "ec2", "2015-12-01": "elbv2", "2012-06-01": "elb", "2011-06-15": "sts", "2010-05-08": "iam"}
 """By the version that a form of AWS' query protocol names"""
 READS = re.compile(
     r"\w+\.(Describe|Get|List|Search)\w*|gce\..*\.(get|list|aggregatedList|wait|getHealth|listInstances|getSerialPortOutput|getIamPolicy)"
 )
-CREATES = re.compile(r"\w+\.(Create(?!Tags|Route$|Listener$)\w+|RunInstances)|gce\..*\.insert")
+CREATES = re.compile(r"\w+\.(Create(?!Tags|Route$|Listener$)\w+|RunInstances|AllocateAddress)|gce\..*\.insert")
 """What makes a resource that needs an owner mark: a route of AWS can't have one, and a listener goes with its load balancer"""
 SCOPE = r"(?:(?P<scope>global|aggregated|zones/[^/]+|regions/[^/]+)/)?"
 PATH = re.compile(rf".*/projects/[^/]+/{SCOPE}(?P<collection>\w+)(?:/(?P<name>[^/]+))?(?:/(?P<verb>\w+))?$")

@@ -17,7 +17,7 @@ class Account:
     def __init__(self, double, clients, machines=2):
         double.reset()
         self.double, self.clients = double, clients
-        self.ec2, self.elb = clients["ec2"], clients["elbv2"]
+        self.ec2, self.elb = clients["owner ec2"], clients["owner elbv2"]
         self.machines = double.add_instances([f"node-{n}" for n in range(machines)])
         self.empty = double.state()
         self.parameters = {
@@ -42,8 +42,9 @@ class Account:
 
 
 def clients_for(double):
-    """Return clients of the double."""
-    return {name: make_client(name, double.region, double.url) for name in ("ec2", "elbv2")}
+    """Return the provider's clients, which have the documented policy of a server, and those of the account's owner."""
+    owners = {f"owner {name}": double.client(name) for name in ("ec2", "elbv2")}
+    return {name: make_client(name, double.region, double.url) for name in ("ec2", "elbv2")} | owners
 
 
 class Killed(BaseException):

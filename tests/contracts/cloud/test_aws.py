@@ -15,6 +15,7 @@ from moorings_cloud.engine.stacks import StackError
 from moorings_core.config import load_text
 from moorings_core.ports.server import ServerContext
 from moorings_labs.clouds.aws import AwsDouble
+from moorings_labs.clouds.aws.images import DEBIAN_12
 
 from .aws_account import Account, Cluster, Killed, clients_for
 
@@ -372,7 +373,7 @@ async def test_a_machine_is_found_alone_by_its_id_and_by_each_of_its_names(clust
 async def test_machines_of_other_vpcs_exist_until_they_are_terminated(cluster, account):
     vpc = account.ec2.create_vpc(CidrBlock="10.9.0.0/16")["Vpc"]["VpcId"]
     subnet = account.ec2.create_subnet(VpcId=vpc, CidrBlock="10.9.0.0/24")["Subnet"]["SubnetId"]
-    made = account.ec2.run_instances(ImageId="ami-12c6146b", MinCount=2, MaxCount=2, SubnetId=subnet)["Instances"]
+    made = account.ec2.run_instances(ImageId=DEBIAN_12, MinCount=2, MaxCount=2, SubnetId=subnet)["Instances"]
     ids = [f"aws:///eu-central-1a/{each['InstanceId']}" for each in made]
     assert not {each.provider_id for each in cluster.provider.instances()} & set(ids)
     account.ec2.terminate_instances(InstanceIds=[made[0]["InstanceId"]])

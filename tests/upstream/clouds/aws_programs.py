@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from moorings_labs.clouds.aws import AwsDouble
+from moorings_labs.clouds.aws import ADMINISTRATOR_KEY, AwsDouble
 
 UPSTREAM = Path(__file__).parents[3] / "build" / "upstream"
 CLUSTER = "test"
@@ -52,7 +52,7 @@ class Program:
 def endpoints(double: AwsDouble, url: str = "") -> dict[str, str]:
     """Return variables that lead every service of the SDK to the double. url: of a proxy before it."""
     names = ("AWS_ENDPOINT_URL", "AWS_EC2_ENDPOINT", "AWS_SAGEMAKER_ENDPOINT")
-    return {**dict.fromkeys(names, url or double.url), "AWS_REGION": double.region}
+    return {**dict.fromkeys(names, url or double.url), "AWS_REGION": double.region, "AWS_ACCESS_KEY_ID": ADMINISTRATOR_KEY}
 
 
 def cloud_config(directory: Path, double: AwsDouble, url: str = "") -> Path:

@@ -1,9 +1,12 @@
-"""AWS on loopback: moto's server in a thread of the test's process, with rules of AWS that moto lacks.
+"""A double of AWS: moto's server in a thread, with the rules of EC2, Elastic Load Balancing and IAM that moto lacks.
 
-`double` has the server and what holds for every call, `rules` how a rule looks; `disks`, `balancers`, `network` and `prefixes` are
-the rules themselves, `state` tells what exists without ids that differ between runs. Sources: the API's own descriptions in botocore.
+`double` is the server and `account` its state. `answers` has what holds for every call; `admission`, `authorization` and `policy` enforce
+each caller's IAM policies. `rules` says how a rule looks, and `instances`, `spot`, `vpcs`, `network`, `prefixes`, `disks` and
+`balancers` are the rules, each with its sources. `metadata` is the instance metadata service.
+`state` describes what exists, and `saved` stores it.
 """
 
+from .account import ADMINISTRATOR_KEY, CREATOR_KEY, SECRET, SERVER_KEY
 from .double import AwsDouble
 
-__all__ = ["AwsDouble"]
+__all__ = ["ADMINISTRATOR_KEY", "CREATOR_KEY", "SECRET", "SERVER_KEY", "AwsDouble"]

@@ -1,8 +1,13 @@
-"""Network load balancers: names, one listener a port, target groups of one load balancer, and targets that have to become healthy."""
+"""Network load balancers: names, one listener a port, target groups of one load balancer, and targets that have to become healthy.
+
+Sources: each operation with its errors in botocore's model of elbv2; the user guide of Network Load Balancers, "Quotas", "Listeners"
+and "Health checks for target groups".
+"""
 
 from __future__ import annotations
 
 import re
+from functools import partial
 from typing import Any
 from unittest import mock
 
@@ -70,8 +75,8 @@ def create_load_balancer(call: Call) -> ActionResult:
             other = getattr(each, "asked", None) != asked
             refuse(other, "DuplicateLoadBalancerName", f"A load balancer with the same name '{name}' exists, but with different settings")
             return ActionResult({"LoadBalancers": [each]})
-    full = len(double.elb.load_balancers) >= double.limits["network-load-balancers"]
-    refuse(full, "TooManyLoadBalancers", "The maximum number of load balancers has been reached")
+    if len(double.elb.load_balancers) >= double.limits["network-load-balancers"]:
+        double.refuse("limits", "TooManyLoadBalancers", "The maximum number of load balancers has been reached")
     check_groups(double, call.get("SecurityGroups", []))
     network = call.get("Type", "application") == "network"
     check_subnets(double, subnets_of(call), 1 if network else 2)
@@ -81,7 +86,7 @@ def create_load_balancer(call: Call) -> ActionResult:
     found: Any = answer.result
     balancer = found["LoadBalancers"][0]
     balancer.asked, balancer.scheme, balancer.mappings = asked, call.get("Scheme", "internet-facing"), mappings_of(call)
-    double.later(double.settle, lambda: setattr(balancer, "state", "active"))
+    double.later(double.settle, partial(setattr, balancer, "state", "active"))
     return answer
 
 
@@ -94,7 +99,7 @@ def delete_load_balancer(call: Call) -> ActionResult:
         kept = balancer.attrs.get("deletion_protection.enabled") == "true"
         refuse(kept, "OperationNotPermitted", f"Load balancer '{balancer.arn}' cannot be deleted because deletion protection is enabled")
         double.lingering.append(balancer)
-        double.later(double.settle, lambda: double.lingering.remove(balancer))
+        double.later(double.settle, partial(double.lingering.remove, balancer))
     return call.proceed()
 
 

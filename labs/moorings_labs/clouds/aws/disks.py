@@ -1,7 +1,12 @@
-"""Volumes and snapshots: attached to one instance of their zone, within sizes and limits, and each change takes its time."""
+"""Volumes and snapshots: attached to one instance of their zone, within sizes and limits, and each change takes its time.
+
+Sources: each operation in botocore's model of EC2; "Error codes for the Amazon EC2 API"; the EBS User Guide, "Amazon EBS volume types"
+and "Requirements for Amazon EBS volume modifications".
+"""
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Any
 
 from moto.core.responses import ActionResult
@@ -70,11 +75,14 @@ def create_volume(call: Call) -> ActionResult:
         size = snapshot.volume_size if size is None else size
         refuse(size < snapshot.volume_size, "InvalidParameterValue", f"Volume of {size}GiB is smaller than snapshot '{source}'")
     check_kind(kind, size, call.get("Iops"))
-    refuse(len(ec2.volumes) >= limits["volumes"], "VolumeLimitExceeded", "Maximum number of volumes exceeded.")
+    if len(ec2.volumes) >= limits["volumes"]:
+        call.double.refuse("limits", "VolumeLimitExceeded", "Maximum number of volumes exceeded.")
+    if zone in call.double.zones_down:
+        call.double.refuse("zones_down", "InsufficientVolumeCapacity", f"There is not enough capacity for the volume in {zone}.")
     answer = call.proceed()
     volume: Any = answer.result
     volume.size, volume.phase = size, "creating"
-    call.double.later(call.double.settle, lambda: setattr(volume, "phase", ""))
+    call.double.later(call.double.settle, partial(setattr, volume, "phase", ""))
     return answer
 
 
@@ -100,7 +108,7 @@ def copy(call: Call) -> ActionResult:
     answer: Any = call.proceed()
     volume = answer.result["Volumes"][0]
     volume.phase = "creating"
-    call.double.later(call.double.settle, lambda: setattr(volume, "phase", ""))
+    call.double.later(call.double.settle, partial(setattr, volume, "phase", ""))
     return answer
 
 
@@ -128,13 +136,14 @@ def attach_volume(call: Call) -> ActionResult:
     volume.others = before
     attachment, block = volume.attachment, instance.block_device_mapping[device]
     attachment.status = block.status = "attaching"
-
-    def end() -> None:
-        if attachment.status == "attaching":
-            attachment.status, block.status = "attached", "in-use"
-
-    double.later(double.settle, end)
+    double.later(double.settle, partial(_attached, attachment, block))
     return answer
+
+
+def _attached(attachment: Any, block: Any) -> None:
+    if attachment.status == "attaching":
+        attachment.status = "attached"
+        block.status = "in-use"
 
 
 @rule("ec2.DetachVolume")
@@ -147,7 +156,7 @@ def detach_volume(call: Call) -> ActionResult:
     assert found is not None
     if found.status != "detaching":
         found.status = "detaching"
-        call.double.later(call.double.settle, lambda: _remove(volume, found))
+        call.double.later(call.double.settle, partial(_remove, volume, found))
     names = {"VolumeId": volume.id, "InstanceId": found.instance.id, "Device": found.device}
     return ActionResult({**names, "State": "detaching", "AttachTime": found.attach_time})
 
@@ -175,8 +184,8 @@ def modify_volume(call: Call) -> ActionResult:
     volume.modified = [*recent, double.now]
     modification = volume.modifications[-1]
     modification.phase = "modifying"
-    double.later(double.settle, lambda: setattr(modification, "phase", "optimizing"))
-    double.later(2 * double.settle, lambda: setattr(modification, "phase", "completed"))
+    double.later(double.settle, partial(setattr, modification, "phase", "optimizing"))
+    double.later(2 * double.settle, partial(setattr, modification, "phase", "completed"))
     return answer
 
 
@@ -196,7 +205,7 @@ def create_snapshot(call: Call) -> ActionResult:
     answer = call.proceed()
     snapshot: Any = answer.result
     snapshot.size, snapshot.status = snapshot.volume.size, "pending"
-    call.double.later(call.double.settle, lambda: setattr(snapshot, "status", "completed"))
+    call.double.later(call.double.settle, partial(setattr, snapshot, "status", "completed"))
     return answer
 
 

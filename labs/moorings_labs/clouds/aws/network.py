@@ -1,4 +1,8 @@
-"""Security groups that are in use stay; routes are written in their canonical form and are not without end."""
+"""Security groups that are in use stay; routes are written in their canonical form and are not without end.
+
+Sources: DeleteSecurityGroup, AuthorizeSecurityGroupIngress and CreateRoute in botocore's model of EC2; the VPC User Guide, "Amazon VPC
+quotas"; the EC2 User Guide, "Find your Amazon EC2 resources" for wildcards in filters.
+"""
 
 from __future__ import annotations
 

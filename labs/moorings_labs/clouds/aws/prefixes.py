@@ -1,4 +1,7 @@
-"""Prefixes of network interfaces, which moto does not know: ranges of the subnet, each in the place of one address."""
+"""Prefixes of network interfaces, which moto does not know: ranges of the subnet, each in the place of one address.
+
+Source: the EC2 User Guide, "Prefix delegation for Amazon EC2 network interfaces".
+"""
 
 from __future__ import annotations
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, TypeVar
 
 from moto.core.exceptions import ServiceException
 from moto.core.responses import ActionResult
@@ -27,6 +27,12 @@ class Call:
         return default if found is None else found
 
     @property
+    def tags(self) -> dict[str, dict[str, str]]:
+        """The tags that a call of EC2 asks for, by the type of resource."""
+        specifications = self.get("TagSpecifications", [])
+        return {given["ResourceType"]: {tag["Key"]: tag.get("Value", "") for tag in given["Tags"]} for given in specifications}
+
+    @property
     def asked(self) -> Any:
         """All parameters as they are compared with those of an earlier call."""
         return in_order(self.parameters)
@@ -39,10 +45,11 @@ def in_order(value: Any) -> Any:
     return sorted(map(in_order, value), key=str) if isinstance(value, list) else value
 
 
+T = TypeVar("T")
 Rule = Callable[[Call], ActionResult]
 RULES: dict[str, Rule] = {}
 """By service and operation, such as "ec2.AttachVolume\""""
-PATCHES: list[tuple[type, str, Any]] = []
+PATCHES: list[tuple[object, str, object]] = []
 """Attributes of moto's classes that are exchanged while a double runs"""
 
 
@@ -56,10 +63,10 @@ def rule(*operations: str) -> Callable[[Rule], Rule]:
     return note
 
 
-def patch(owner: type, name: str) -> Callable[[Any], Any]:
-    """Make something the attribute of a class of moto."""
+def patch(owner: object, name: str) -> Callable[[T], T]:
+    """Make something the attribute of a class or module of moto."""
 
-    def note(value: Any) -> Any:
+    def note(value: T) -> T:
         PATCHES.append((owner, name, value))
         return value
 

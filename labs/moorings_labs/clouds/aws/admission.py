@@ -1,0 +1,64 @@
+"""What is checked before any rule: who calls, how often, and whether their policies allow it. Signatures are not verified.
+
+Sources: "Error codes for the Amazon EC2 API" and "Request throttling" in the EC2 Developer Guide; "Common Errors" in the references of
+Elastic Load Balancing and IAM; the service-linked roles in the user guides of Elastic Load Balancing and Spot Instances. That the first
+load balancer needs two reads of EC2: terraform-aws-modules/terraform-aws-eks#900.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from fnmatch import fnmatchcase
+
+from .account import ACCOUNT, Account
+from .authorization import accesses
+from .policy import Access, allows
+from .rules import Call, refuse
+
+STATUS = {"AuthFailure": 401, "InvalidClientTokenId": 403, "UnauthorizedOperation": 403, "AccessDenied": 403, "RequestLimitExceeded": 503}
+"""HTTP statuses other than 400, which moto would answer with"""
+BALANCING = "elasticloadbalancing.amazonaws.com"
+SPOT = "spot.amazonaws.com"
+
+
+def admit(call: Call, key: str) -> None:
+    """Refuse a call of an access key unless it may be made now."""
+    double = call.double
+    of_ec2 = call.operation.startswith("ec2.")
+    policies = _policies(double, key)
+    refuse(policies is None, "AuthFailure" if of_ec2 else "InvalidClientTokenId", "The provided access credentials are not valid")
+    assert policies is not None
+    if double.is_throttling():
+        double.refuse("throttled", "RequestLimitExceeded" if of_ec2 else "Throttling", "Request limit exceeded.")
+    for access in accesses(call):
+        _require(double, key, policies, access, "UnauthorizedOperation" if of_ec2 else "AccessDenied")
+    if call.operation == "elbv2.CreateLoadBalancer" and BALANCING not in double.linked_services:
+        for access in (Access("ec2:DescribeAccountAttributes"), Access("ec2:DescribeInternetGateways"), _linking(BALANCING)):
+            _require(double, key, policies, access, "AccessDenied")
+        double.linked_services.add(BALANCING)
+    if call.operation == "ec2.RunInstances" and call.get("InstanceMarketOptions") and SPOT not in double.linked_services:
+        _require(double, key, policies, _linking(SPOT), "AuthFailure.ServiceLinkedRoleCreationNotPermitted")
+        double.linked_services.add(SPOT)
+
+
+def _policies(double: Account, key: str) -> Sequence[str] | None:
+    """Return the policies of a user, or the present ones of the role whose session the key belongs to."""
+    if key not in double.sessions:
+        return double.users.get(key)
+    role = next((role for role in double.iam.roles.values() if role.name == double.sessions[key]), None)
+    return None if role is None else list(role.policies.values())
+
+
+def _require(double: Account, key: str, policies: Sequence[str], access: Access, code: str) -> None:
+    caller = f"assumed-role/{double.sessions[key]}" if key in double.sessions else f"user/{key}"
+    text = f"User: arn:aws:iam::{ACCOUNT}:{caller} is not authorized to perform: {access.action} on resource: {access.resource}"
+    if any(fnmatchcase(access.action, pattern) for pattern in double.denied):
+        double.refuse("denied", code, f"{text} with an explicit deny in a service control policy")
+    refuse(not allows(policies, access), code, f"{text} because no identity-based policy allows the {access.action} action")
+    double.allowed.add(access.action)
+
+
+def _linking(service: str) -> Access:
+    return Access(
+        "iam:CreateServiceLinkedRole", f"arn:aws:iam::{ACCOUNT}:role/aws-service-role/{service}/*", {"iam:AWSServiceName": service}
+    )
