@@ -21,6 +21,9 @@ SUMMARIES = {
     "shop": "a load balancer, volumes and a network policy (kubectl apply -f)",
     "trace": "a day of jobs and machines (moorings simulate)",
     "demo": "one server and three nodes (moorings up -f)",
+    "gce": "a cluster on Compute Engine (moorings cluster create -f, or up --like gce -f)",
+    "aws": "a cluster on AWS (moorings cluster create -f, or up --like aws -f)",
+    "metal": "a cluster on your own hosts (moorings cluster create -f, or up --like metal -f)",
     "thousands": "three real nodes and 5,000 simulated ones (moorings up -f)",
 }
 

@@ -26,6 +26,8 @@ def blueprint(name: str, text: str, config: ClusterConfig | None, like: Like | N
     if hosts and (like != "metal" or (config and config.machines.hosts)):
         raise click.UsageError("--hosts is for --like metal without a file that lists hosts")
     if not (like or platform):
+        if config and config.machines.pools and config.cloud.backend in ("gce", "aws"):  # its server would use the real account
+            raise click.UsageError(f"the file describes machines in a cloud: rehearse it with --like {config.cloud.backend}")
         return None
     from moorings_labs.like import creation
 

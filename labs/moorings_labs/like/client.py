@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from ipaddress import ip_address, ip_network
 from pathlib import Path
 
+from moorings_core.component_helpers.probe_pods import LAB_IMAGE
 from moorings_core.ports.machines import MachinesConfig, SshConfig
 from moorings_labs.layout import Layout
 from moorings_labs.node import platform_environment, seed
@@ -56,4 +57,13 @@ def prepare_command(plan: NodePlan, words: Sequence[str]) -> list[str]:
     if plan.node.name != CLIENT:
         return ["env", f"PATH={seed.PATH}", *words] if plan.is_bare else list(words)
     path = os.pathsep.join((str(Path(sys.executable).parent), environment["PATH"], seed.PATH))
-    return ["env", f"PATH={path}", "sh", "-c", 'cd "$0" 2>/dev/null || cd; exec "$@"', os.getcwd(), *words]
+    return [
+        "env",
+        f"PATH={path}",
+        f"MOORINGS_CHECK_IMAGE={LAB_IMAGE}",
+        "sh",
+        "-c",
+        'cd "$0" 2>/dev/null || cd; exec "$@"',
+        os.getcwd(),
+        *words,
+    ]

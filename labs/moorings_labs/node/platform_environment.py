@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import os
 import pwd
-import threading
 from collections.abc import Mapping
 from pathlib import Path
 
@@ -45,8 +44,6 @@ NO_CREDENTIALS = {
 API_PORT = 8480
 SHARED = "/run/lab-cloud"
 """Where machines see `shared_directory`"""
-_RECORDING = threading.Lock()
-"""Machines start in threads, which would share the record's temporary file"""
 
 
 def shared_directory(layout: Layout) -> Path:
@@ -86,11 +83,6 @@ def credential_paths(layout: Layout) -> list[str]:
 
     Those that variables name are recorded, since the double's process starts machines without the user's variables.
     """
-    with _RECORDING:
-        return _credential_paths(layout)
-
-
-def _credential_paths(layout: Layout) -> list[str]:
     record = layout.root / "hidden-paths"
     known = set(map(os.fsdecode, record.read_bytes().split(b"\0"))) if record.exists() else set()
     named = {os.path.abspath(os.path.expanduser(os.environ[name])) for name in PATH_VARIABLES if os.environ.get(name)}

@@ -1,0 +1,16 @@
+# A cluster on AWS: moorings cluster create -f aws.yaml
+# To rehearse it without an account: moorings up --like aws -f aws.yaml
+apiVersion: moorings/v1
+kind: Cluster
+metadata: {name: shop}
+cloud:
+  backend: aws
+  parameters: {region: eu-central-1}
+network: {backend: underlay, parameters: {outside: true}}   # the VPC routes to pods
+storage:
+- {name: disks, backend: aws, default: true}
+machines:
+  allowFrom: [203.0.113.0/24]   # replace it with your own addresses: only they reach SSH and the API
+  pools:
+  - {name: main, roles: [server, node], type: m5.large, zones: [eu-central-1a]}
+  - {name: spot, count: 1, type: m5.large, zones: [eu-central-1a], spot: true}

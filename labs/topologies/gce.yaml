@@ -1,0 +1,16 @@
+# A cluster on Compute Engine: moorings cluster create -f gce.yaml
+# To rehearse it without an account: moorings up --like gce -f gce.yaml
+apiVersion: moorings/v1
+kind: Cluster
+metadata: {name: shop}
+cloud:
+  backend: gce
+  parameters: {project: my-project, region: europe-west4}
+network: {backend: underlay, parameters: {outside: true}}   # the VPC routes to pods
+storage:
+- {name: disks, backend: gce, default: true}
+machines:
+  allowFrom: [203.0.113.0/24]   # replace it with your own addresses: only they reach SSH and the API
+  pools:
+  - {name: main, roles: [server, node], type: e2-standard-2, zones: [europe-west4-a]}
+  - {name: spot, count: 1, type: e2-standard-2, zones: [europe-west4-a], spot: true}
