@@ -11,16 +11,16 @@ from typing import TYPE_CHECKING, cast
 import click
 
 if TYPE_CHECKING:
+    from .ceph.driver import CephDriver
     from .disks.driver import DiskDriver
 
+CEPH = ("ceph", "cephfs")
 PATH = click.Path(path_type=Path)
 
 
 @click.command(name="csi")
 @click.option("--endpoint", required=True, metavar="unix://PATH", help="the CSI socket")
-@click.option(
-    "--pool", required=True, help="kind of volumes: image, btrfs, hostpath, lvm, nfs, or the cloud whose disks they are: gce, aws, libvirt"
-)
+@click.option("--pool", required=True, help="image, btrfs, hostpath, lvm, nfs, ceph, cephfs, or the cloud of the disks: gce, aws, libvirt")
 @click.option("--root", type=PATH, help="directory of volumes and journal; nfs and disks of clouds need none")
 @click.option("--role", type=click.Choice(["controller", "node", "both"]), default="both", show_default=True)
 @click.option("--node-id", default=socket.gethostname, show_default="the host's name", help="the Node of this machine")
@@ -42,7 +42,7 @@ def csi(
     log_level: str,
 ) -> None:
     """Run the CSI driver on a unix socket until SIGTERM."""
-    from moorings_core.config.backends import installed
+    from moorings_core.config.backends import check, installed
     from moorings_core.kernel import open_file_limit
     from moorings_core.log import setup_logging
     from moorings_core.supervise import until_stopped
@@ -67,16 +67,22 @@ def csi(
         from .nfs.driver import NfsDriver
 
         asyncio.run(until_stopped(NfsDriver(node_id, Path(path), registration_directory, part, given).run()))
-    elif pool not in POOLS:
-        raise click.UsageError(f"--pool {pool}: expected one of {', '.join((*POOLS, 'nfs', *sorted(installed('disks'))))}")
+    elif pool not in (*POOLS, *CEPH):
+        raise click.UsageError(f"--pool {pool}: expected one of {', '.join((*POOLS, 'nfs', *CEPH, *sorted(installed('disks'))))}")
     elif root is None:
         raise click.UsageError(f"--pool {pool} needs --root: the directory of volumes and journal")
+    elif pool in CEPH:
+        from .ceph.driver import CephDriver
+
+        check("storage", pool, given)
+        ceph = partial(CephDriver, pool, node_id, root.absolute(), Path(path), registration_directory, part, given)
+        asyncio.run(until_stopped(_serve_disks(ceph, kubeconfig)))
     else:
         options = DriverOptions(pool, node_id, root.absolute(), Path(path), registration_directory, part, given)
         asyncio.run(until_stopped(Driver(options).run()))
 
 
-async def _serve_disks(driver: partial[DiskDriver], kubeconfig: Path | None) -> None:
+async def _serve_disks(driver: partial[DiskDriver] | partial[CephDriver], kubeconfig: Path | None) -> None:
     """Run a driver of disks with the API that the kubeconfig or the pod's service account leads to; without both it has none."""
     from moorings_core.client.http import HttpClient
     from moorings_core.client.kubeconfig import KubeconfigError, in_pod, load

@@ -85,10 +85,14 @@ def mount_device(device: Path, target: Path, fs_type: str, options: Sequence[str
 
 def refuse_second(target: Path, source: Path, staging: Path) -> None:
     """Raise WrongState where source is bound to another path than target already."""
-    allowed = {os.path.realpath(target), os.path.realpath(staging)}
-    for mount in _binds_of(source):
-        if mount.path not in allowed:
-            raise FailedPrecondition(f"the volume is for one writer and is published at {mount.path} already")
+    for path in other_targets(source, target, staging):
+        raise FailedPrecondition(f"the volume is for one writer and is published at {path} already")
+
+
+def other_targets(source: Path, *known: Path) -> list[str]:
+    """Return where source, a staged directory or a device, is bound besides some paths."""
+    allowed = {os.path.realpath(path) for path in known}
+    return [mount.path for mount in _binds_of(source) if mount.path not in allowed]
 
 
 def _binds_of(source: Path) -> list[mounts.Mount]:

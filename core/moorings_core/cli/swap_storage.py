@@ -34,6 +34,7 @@ def storage(storage_class: str, backend: str, cluster: ChosenCluster, **flags: A
 
     Example: moorings swap storage local btrfs -p poolSize=20Gi
     """
+    from moorings_core.config.kubeconfig_choice import labs
     from moorings_core.operations.volumes import class_swap
 
     parameters = parameter_patch(flags["given"])
@@ -44,6 +45,8 @@ def storage(storage_class: str, backend: str, cluster: ChosenCluster, **flags: A
     async def work(client: Client) -> None:
         spec = await class_swap.swap_spec(client, storage_class, backend, parameters, options)
         spec["timeoutSeconds"] = flags["timeout"]
+        if not cluster.hosts_kubeconfig():
+            spec["parameters"] = await labs(cluster.lab).prepare_storage(cluster.lab, backend, spec["parameters"], dry_run=flags["dry_run"])
         if flags["dry_run"]:
             await class_swap.preview(client, spec)
         else:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Mapping
 from importlib import import_module
 from pathlib import Path
 from typing import Any, Protocol, cast
@@ -30,6 +31,9 @@ class Labs(Protocol):
 
     def default_parameters(self, lab: str | None, port: str, backend: str) -> dict[str, object]:
         """Return the parameters that a backend has in a lab unless they are given."""
+
+    async def prepare_storage(self, lab: str | None, backend: str, parameters: Mapping[str, object], *, dry_run: bool) -> dict[str, object]:
+        """Return the parameters that a storage backend has in a lab, and start the servers that the lab provides for it."""
 
     def site(self, lab: str | None, text: str, source: str) -> Any:
         """Return the `operations.apply.site.Site` of the lab that a cluster file is meant for."""

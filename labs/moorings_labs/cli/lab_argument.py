@@ -6,7 +6,7 @@ Core's verbs reach labs through this module (`kubeconfig_choice.Labs`). Only cli
 from __future__ import annotations
 
 import functools
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -88,6 +88,20 @@ def default_parameters(lab: str | None, port: str, backend: str) -> dict[str, ob
     section = Section(port)
     own = find_lab(resolve(lab))
     return dict(section.read(with_pools(section.write("", Choice(backend)), own.layout, own.config.lab)).parameters)
+
+
+async def prepare_storage(lab: str | None, backend: str, parameters: Mapping[str, object], *, dry_run: bool) -> dict[str, object]:
+    """Return the parameters of a storage backend in a lab, and start the Ceph that they name, for `moorings swap`. Raises MooringsError."""
+    from moorings_core.ports.cluster import StorageConfig
+    from moorings_labs.ceph import defaults
+    from moorings_labs.lab import find_lab
+    from moorings_labs.lifecycle import late_ceph
+
+    own = find_lab(resolve(lab))
+    completed = defaults.parameters_in(own.layout, backend, parameters, own.config.storage)
+    if not dry_run:
+        await late_ceph.provide(own.state.name, [StorageConfig("", backend, parameters=completed)])
+    return completed
 
 
 def site(lab: str | None, text: str, source: str) -> Site:

@@ -86,10 +86,23 @@ def freeze(lab: str, node: str) -> None:
 
 
 def is_frozen(lab: str, node: str) -> bool:
-    """Whether all processes of a node are frozen by now."""
+    """Whether all processes of a node are frozen by now, or wait in the kernel and freeze before they leave it.
+
+    One that waits for a volume which a frozen process serves never gets to the freezer.
+    """
     group = _group_with(FREEZERS, lab, node)
-    states = (group / name for name in ("freezer.state", "cgroup.events")) if group else ()
-    return any(file.exists() and not {"FROZEN", "frozen 1"}.isdisjoint(file.read_text().splitlines()) for file in states)
+    files = (group / name for name in ("freezer.state", "cgroup.events", "cgroup.freeze")) if group else ()
+    lines = {line for file in files if file.exists() for line in file.read_text().splitlines()}
+    if not lines.isdisjoint({"FROZEN", "frozen 1"}):
+        return True
+    return not lines.isdisjoint({"FREEZING", "1"}) and not any(map(_is_runnable, members(lab, node)))
+
+
+def _is_runnable(pid: int) -> bool:
+    """Whether a thread of a process runs. Source: proc_pid_stat(5)."""
+    with suppress(OSError):  # it has ended
+        return any(file.read_text().rpartition(")")[2].split()[0] == "R" for file in Path(f"/proc/{pid}/task").glob("*/stat"))
+    return False
 
 
 def thaw(lab: str, node: str) -> None:

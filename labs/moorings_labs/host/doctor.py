@@ -25,6 +25,7 @@ from moorings_core.kernel import device_mapper, filesystems, packet_filter
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.parameters import Declaration
 from moorings_labs import layout
+from moorings_labs.ceph import daemons as ceph_daemons
 from moorings_labs.links import shaper
 
 from . import busybox, host_packages, kubectl_program, snapshotter
@@ -285,6 +286,7 @@ OPTIONAL = (
     _program_check("haproxy", "haproxy", "gateway backend haproxy: Ingress and the Gateway API"),
     _program_check("bird", "bird2", "BGP for pods and load balancers"),
     _program_check("etcd", "etcd-server", "labs with several servers"),
+    Check("ceph", ceph_daemons.missing, "labs with the storage backend ceph or cephfs and no monitors"),
     Check("link shaping", _shaping, "rate, delay and loss on links", packages=partial(_package_if_missing, "iptables", "iptables")),
     Check("tzdata", partial(_path, "/usr/share/zoneinfo/Etc/UTC"), "time zones of CronJobs", packages=lambda: ["tzdata"]),
     _program_check("strace", "strace", "faults disk-full, io-error and slow-disk"),

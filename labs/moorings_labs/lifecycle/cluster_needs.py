@@ -50,6 +50,8 @@ def _needed_names(config: ClusterConfig) -> Iterator[str]:
         yield "stages"
     if etcd_member.is_wanted(config):
         yield "etcd"
+    if lab_needs.has_own_ceph(config):
+        yield "ceph"
     if lab_needs.has_shaped_links(config):
         yield "link shaping"
     if config.server.backups.scheme == "s3":

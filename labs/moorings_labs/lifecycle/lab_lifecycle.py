@@ -27,6 +27,8 @@ from moorings_core.terminal.progress import say, step
 from moorings_labs import journal, platform_record
 from moorings_labs import layout as layouts
 from moorings_labs.access import api_port, kubeconfig_contexts, port_publishing, reachability
+from moorings_labs.ceph import host as ceph_host
+from moorings_labs.ceph.defaults import BACKENDS as CEPH
 from moorings_labs.disks import mounting, power
 from moorings_labs.disks.disk import Disk, disks_of
 from moorings_labs.egress import control as egress
@@ -95,6 +97,8 @@ async def up(
         if begun is not None and layouts.load(name) is None:
             begun(name)
         lab = _prepare(name, text, config, platform, unnamed=unnamed)
+        storage = load_text(with_pools(text, lab.layout)).storage if any(each.backend in CEPH for each in config.storage) else ()
+        lab = await asyncio.to_thread(ceph_host.enlist, lab, storage)
         changed = replace(lab, config=node_overrides.apply(lab.layout, config))
         port_publishing.probe(lab.layout, port_publishing.ports_of_lab(lab.layout, changed.config.lab.nodes, publish))
         port_publishing.save(lab.layout, publish)
@@ -121,6 +125,7 @@ async def up(
             api_port.reserve(lab)
             await _publish_api(changed)
             await api_readiness.wait(lab, lab.servers, timeout)
+        await ceph_host.provide(lab, storage)
         with step("nodes ready"):
             await ready(lab, {plan.node.name for plan in lab.plans if plan.is_node}, timeout)
         is_new_file = with_pools(text, lab.layout) != lab.layout.cluster_file.read_text() or lab.layout.former_cluster_file.exists()

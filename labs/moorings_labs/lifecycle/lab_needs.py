@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from moorings_core import programs
 from moorings_core.ports.cluster import ClusterConfig
+from moorings_labs.ceph import daemons
+from moorings_labs.ceph.defaults import BACKENDS
 from moorings_labs.lab import LabError
 from moorings_labs.links import shaper
 from moorings_labs.node import etcd_member
@@ -12,6 +14,12 @@ from moorings_labs.node import etcd_member
 def has_shaped_links(config: ClusterConfig) -> bool:
     """Whether a link has a rate, delay or loss."""
     return any(node.link.is_shaped for node in config.lab.nodes) or any(link.properties.is_shaped for link in config.lab.topology.links)
+
+
+def has_own_ceph(config: ClusterConfig) -> bool:
+    """Whether a lab starts a Ceph."""
+    named = {entry.backend for entry in config.storage if "monitors" in entry.parameters}
+    return "ceph" not in named and any(entry.backend in BACKENDS and entry.backend not in named for entry in config.storage)
 
 
 def shaping_refusal(config: ClusterConfig) -> str:
@@ -28,5 +36,7 @@ def require(config: ClusterConfig) -> None:
     """Raise LabError where something is missing."""
     if etcd_member.is_wanted(config) and not programs.find("etcd"):
         raise LabError("etcd is not installed (Debian: apt-get install etcd-server): a lab with several servers needs it")
+    if has_own_ceph(config) and (problem := daemons.missing()):
+        raise LabError(f"a lab without `monitors` starts its own Ceph: {problem}")
     if reason := shaping_refusal(config):
         raise LabError(f"links can't have a rate, delay or loss here: {reason}")

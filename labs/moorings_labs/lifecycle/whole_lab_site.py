@@ -24,7 +24,7 @@ from moorings_labs.lab import Lab, LabError, NoSuchLab, find_lab, need_server
 from moorings_labs.networking.load_balancer_pool import with_pools
 from moorings_labs.node import node_overrides
 
-from . import add_remove_node, lab_lifecycle, preflight
+from . import add_remove_node, lab_lifecycle, late_ceph, preflight
 from .lab_site import LabSite, planned_changes
 from .locks import locked
 
@@ -81,6 +81,7 @@ class WholeLabSite(LabSite):
         coming = [node for node in self.wanted.lab.nodes if node.name in names]
         going = sorted(names - {node.name for node in coming})
         return [
+            Step("", partial(late_ceph.provide, self._name, self.wanted.storage, timeout)),
             *(Step(f"adding {node.name}", partial(add_remove_node.add, self._name, node, timeout)) for node in coming),
             *(Step(f"removing {node}", partial(self._remove, node, timeout)) for node in going),
             Step("" if self._way_out == self._recorded else "the way out", partial(self._change_way_out, timeout)),

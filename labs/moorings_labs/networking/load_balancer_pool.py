@@ -12,6 +12,7 @@ from moorings_core.config.cluster_file import parse
 from moorings_core.config.parameters import declaration
 from moorings_core.config.yaml_reader import parse_document
 from moorings_core.ports.cluster import LabConfig
+from moorings_labs.ceph import defaults as ceph
 from moorings_labs.layout import FIRST_BALANCER, LAST_BALANCER, Layout
 from moorings_labs.topology import peering
 
@@ -20,11 +21,16 @@ LAST = LAST_BALANCER
 
 
 def with_pools(document: str, layout: Layout, lab: LabConfig | None = None) -> str:
-    """Return the cluster file's text with a pool for `metal`, and peers for it and `routed`, where it names none. lab: default: its own."""
+    """Return the cluster file's text with a pool for `metal`, peers for it and `routed`, and Ceph's monitors, where it names none.
+
+    lab: default: its own.
+    """
     given = yaml.safe_load(document) or {}
     tree = dict(given)
     if (gateway := tree.get("gateway") or {}).get("backend", "none") != "none":
         tree = _for_gateway(tree, gateway)
+    if any(entry.get("backend") in ceph.BACKENDS for entry in tree.get("storage") or ()):
+        tree["storage"] = ceph.with_own_ceph(tree["storage"], parse(parse_document(document, "cluster.yaml")).storage, layout)
     lab = lab or parse(parse_document(document, "cluster.yaml")).lab
     segment = peering.pool_segment(lab)
     pool = f"{layout.address(FIRST, segment)}-{layout.address(LAST, segment)}"

@@ -12,6 +12,8 @@ from pathlib import Path
 from moorings_core import atomic_files
 from moorings_core.ports import dns
 from moorings_core.ports.cluster import LabMount, LabNode
+from moorings_labs.ceph.defaults import HOST as CEPH
+from moorings_labs.ceph.defaults import daemons_of
 from moorings_labs.host import oci_runtime, snapshotter
 from moorings_labs.image import golden_image
 from moorings_labs.layout import Layout
@@ -220,5 +222,8 @@ def _children(plan: NodePlan) -> list[dict[str, object]]:
         found.append(
             {"name": "agent", "command": [*program, "agent", *options], "log": str(logs / "agent.log"), "sockets": sockets, "nice": FIRST}
         )
+    if plan.node.name == CEPH and daemons_of(plan.layout).configuration.exists():
+        for name, command in daemons_of(plan.layout).commands().items():
+            found.append({"name": name, "command": command, "log": str(logs / f"{name}.log")})
     of_lab = {"lab_environment_file": str(egress_layout.environment(plan.layout))}
     return [child | of_lab | {"environment_file": str(plan.environment_file(str(child["name"])))} for child in found]

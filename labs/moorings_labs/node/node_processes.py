@@ -15,7 +15,7 @@ from moorings_core import atomic_files
 from moorings_labs.host import cgroups
 from moorings_labs.layout import Layout
 
-from . import written_files
+from . import served_files, written_files
 
 KILL_SECONDS, THAW_SECONDS = 10.0, 1.0
 
@@ -126,6 +126,11 @@ async def power_off(layout: Layout, node: str) -> None:
 
 async def kill(layout: Layout, node: str, together: int = 1) -> None:
     """Kill the processes of a node, and wait until they are gone. together: how many nodes share the kernel's time to end."""
+    async with served_files.released_after(first_process(layout, node)):
+        await _kill(layout, node, together)
+
+
+async def _kill(layout: Layout, node: str, together: int) -> None:
     first, holder = first_process(layout, node), pid_of(layout, node)
     written_files.release_loops(first, layout.node_root(node))
     for pid in (first, holder):

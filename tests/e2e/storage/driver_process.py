@@ -30,6 +30,8 @@ POOLS = {
     "hostpath": ("--pool", "hostpath"),
     "lvm": ("--pool", "lvm"),
     "nfs": ("--pool", "nfs"),
+    "ceph": ("--pool", "ceph"),
+    "cephfs": ("--pool", "cephfs"),
     "files": ("--pool", "files", "--provider-id", "files:///z1/node-a", "--parameter", "cluster=c"),
 }
 """What the tests call a pool, and how the driver is started on it."""

@@ -1,0 +1,97 @@
+"""The storage backends `ceph` and `cephfs`."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from moorings_core import programs
+from moorings_core.kernel import filesystems
+from moorings_core.ports.node import NodeContext
+from moorings_core.ports.storage import ControllerContext
+from moorings_csi import encryption, luks, requirements
+from moorings_csi.errors import StorageError
+
+from .parameters import driver_name
+
+if TYPE_CHECKING:
+    from moorings_csi.ledger import Role
+
+    from .driver import CephDriver
+
+CLIENTS = {"ceph": "ceph-common", "rados": "ceph-common", "rbd": "ceph-common"}
+ADVICE = "in a clone, `scripts/setup.sh ceph` unpacks what labs need"
+
+
+@dataclass(frozen=True, slots=True)
+class Rbd:
+    """RBD images. The controller runs in the server: the agent that would fence may be the one that is lost."""
+
+    def create(self, context: NodeContext, parameters: Mapping[str, Any]) -> CephDriver:
+        """Return the driver of this node."""
+        return _on_node("ceph", context, "node", parameters)
+
+    def create_controller(self, context: ControllerContext, parameters: Mapping[str, Any]) -> CephDriver:
+        """Return the driver's part in the server."""
+        from .driver import CephDriver
+
+        _require(CLIENTS)
+        return CephDriver("ceph", "", context.socket.parent, context.socket, None, "controller", parameters, context.client)
+
+    def check(self, parameters: Mapping[str, Any]) -> None:
+        """Raise StorageError where this machine can't map images."""
+        from . import krbd
+
+        in_kernel = _is_in_kernel(parameters, "rbd", krbd.is_available)
+        _require(CLIENTS if in_kernel else CLIENTS | {"qemu-storage-daemon": "qemu-system-common qemu-block-extra"})
+        requirements.check({"fsType": parameters.get("fsType")})
+        if str(parameters.get(encryption.ENCRYPTED)).lower() == "true" and (problem := luks.problem()):
+            raise StorageError(problem)
+
+
+@dataclass(frozen=True, slots=True)
+class Cephfs:
+    """Directories of CephFS. The controller runs in the agents, since it mounts the file system."""
+
+    def create(self, context: NodeContext, parameters: Mapping[str, Any]) -> CephDriver:
+        """Return the driver of this node; without monitors of its own it has those of `ceph`."""
+        of_rbd = next((entry.parameters for entry in context.config.storage if entry.backend == "ceph"), {})
+        inherited = {"monitors": of_rbd["monitors"]} if "monitors" in of_rbd else {}
+        return _on_node("cephfs", context, "both", {**inherited, **parameters})
+
+    def check(self, parameters: Mapping[str, Any]) -> None:
+        """Raise StorageError where this machine can't mount CephFS."""
+        if not _is_in_kernel(parameters, "ceph", lambda: filesystems.is_known("ceph")):
+            _require({"ceph": "ceph-common", "ceph-fuse": "ceph-fuse"})
+
+
+def _on_node(backend: str, context: NodeContext, role: Role, parameters: Mapping[str, Any]) -> CephDriver:
+    from .driver import CephDriver  # here: a check of the machine needs no gRPC
+
+    name = driver_name(backend, parameters)
+    socket = context.sockets / "plugins" / name / "csi.sock"
+    registry = context.sockets / "plugins_registry"
+    return CephDriver(backend, context.name, context.root / "ceph" / name, socket, registry, role, parameters, context.client)
+
+
+def _is_in_kernel(parameters: Mapping[str, Any], module: str, is_available: Callable[[], bool]) -> bool:
+    client = parameters.get("client") or "auto"
+    if client != "userspace" and is_available():
+        return True
+    if client == "kernel":
+        raise StorageError(f"client is kernel, but this kernel has no module {module}")
+    if not os.path.exists("/dev/fuse"):
+        raise StorageError(f"Ceph's clients in user space need /dev/fuse (modprobe fuse); the kernel's needs the module {module}")
+    return False
+
+
+def _require(packages: Mapping[str, str]) -> None:
+    if missing := [name for name in packages if not programs.find(name)]:
+        advice = f"apt-get install {' '.join(dict.fromkeys(packages[name] for name in missing))}"
+        raise StorageError(f"not installed: {', '.join(missing)} ({advice}; {ADVICE})")
+
+
+ceph = Rbd()
+cephfs = Cephfs()

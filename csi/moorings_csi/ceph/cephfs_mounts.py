@@ -1,0 +1,110 @@
+"""Mounts directories of a CephFS by the kernel's client, or by a ceph-fuse that detaches from the agent and outlives it.
+
+Source: ceph-fuse(8), mount.ceph(8), Documentation/filesystems/ceph.rst.
+"""
+
+from __future__ import annotations
+
+import errno
+import os
+import socket
+import tempfile
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from pathlib import Path
+
+from moorings_core.kernel import filesystems, mounts, remote_mounts
+from moorings_csi.errors import FailedPrecondition, NoSuchVolume, PoolFull, Unavailable
+
+from .connection import CONNECT_SECONDS, Ceph, Refused
+from .parameters import MONITOR
+from .volumes import Id
+
+PROGRAM = "ceph-fuse"
+
+
+@dataclass(frozen=True, slots=True)
+class Filesystem:
+    """A CephFS and its directory for volumes. client: the parameter of that name; work: where the controller mounts it."""
+
+    name: str
+    directory: str
+    client: str
+    work: Path
+
+    def mount(self, ceph: Ceph, below: str, target: Path, options: Sequence[str] = ()) -> None:
+        """Mount a path below the directory. Raises NoSuchVolume, StorageError."""
+        path = f"{self.directory.rstrip('/')}/{below}".rstrip("/")
+        try:
+            if self.client == "kernel" or (self.client == "auto" and filesystems.is_known("ceph")):
+                self._mount_in_kernel(ceph, path, target, options)
+            else:
+                self._mount_by_fuse(ceph, path, target, options)
+        except Refused as refusal:
+            if refusal.errno != errno.ENOENT:
+                raise
+            raise (NoSuchVolume if below else FailedPrecondition)(f"Ceph has no file system {self.name} with a directory {path}") from None
+
+    def require_own(self, subject: Id) -> None:
+        """Raise NoSuchVolume for what is in another file system."""
+        if subject.place != self.name:
+            raise NoSuchVolume(f"{subject} is not in the file system {self.name}")
+
+    @contextmanager
+    def mounted(self, ceph: Ceph, subject: Id) -> Iterator[Path]:
+        """Yield the directory while it is mounted, for work on a volume or snapshot. Raises StorageError."""
+        self.require_own(subject)
+        self.work.mkdir(parents=True, exist_ok=True, mode=0o700)
+        place = Path(tempfile.mkdtemp(dir=self.work))
+        try:
+            self.mount(ceph, "", place)
+            yield place
+            with filesystems.opened(place) as descriptor:
+                os.fsync(descriptor)  # the MDS answers before its journal is written
+            filesystems.sync(place)
+        except OSError as error:
+            if error.errno in (errno.ENOSPC, errno.EDQUOT):
+                raise PoolFull(f"the file system {self.name} is full, or {self.directory} is at its quota") from error
+            raise
+        finally:
+            _discard(place)
+
+    def clean_up(self) -> None:
+        """Remove the mounts of a controller that was killed."""
+        for name in os.listdir(self.work) if self.work.exists() else ():
+            _discard(self.work / name)
+
+    def _mount_by_fuse(self, ceph: Ceph, path: str, target: Path, options: Sequence[str]) -> None:
+        # Reconnecting: a client that the MDS has evicted during a partition would otherwise fail until it is mounted again.
+        flags = ["--client_fs", self.name, "--client_reconnect_stale=true", "-r", path, *(["-o", ",".join(options)] if options else [])]
+        ceph.start_daemon(lambda file: [PROGRAM, "-c", file, "--id", ceph.user, *flags, str(target)])
+
+    def _mount_in_kernel(self, ceph: Ceph, path: str, target: Path, options: Sequence[str]) -> None:
+        own = [f"name={ceph.user}", f"secret={ceph.key}", f"mds_namespace={self.name}", f"mount_timeout={CONNECT_SECONDS}"]
+        own += ["recover_session=clean", *(["ms_mode=prefer-crc"] if ceph.is_msgr2 else [])]
+        try:
+            mounts.mount(f"{','.join(_addresses(ceph.monitors))}:{path}", target, "ceph", [*options, *own])
+        except OSError as error:
+            if error.errno in (errno.EPERM, errno.EACCES):
+                raise FailedPrecondition(f"Ceph does not accept the key of client.{ceph.user}, or its caps, for {path}") from None
+            problem = f"mounting {path} from the monitors {', '.join(ceph.monitors)} failed: {os.strerror(error.errno)}"
+            raise Refused(f"{problem}{' (no MDS is up)' if error.errno == errno.EHOSTUNREACH else ''}", error.errno) from None
+
+
+def _addresses(monitors: Sequence[str]) -> list[str]:
+    """Return the monitors by address: the kernel resolves no names."""
+    addresses = []
+    for parts in filter(None, map(MONITOR.fullmatch, monitors)):
+        with suppress(socket.gaierror):
+            host = str(socket.getaddrinfo(parts["host"].strip("[]"), None)[0][4][0])
+            addresses.append((f"[{host}]" if ":" in host else host) + (f":{parts['port']}" if parts["port"] else ""))
+    if not addresses:
+        raise Unavailable(f"none of the monitors {', '.join(monitors)} has an address")
+    return addresses
+
+
+def _discard(place: Path) -> None:
+    if remote_mounts.is_mounted(place):
+        mounts.unmount(place, detach=True)
+    place.rmdir()

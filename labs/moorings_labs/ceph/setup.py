@@ -1,0 +1,63 @@
+"""What the administrator of a Ceph does for moorings, by the commands and with the caps of docs/ceph.md. All of it can be repeated."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from dataclasses import replace
+
+from .daemons import Daemons
+
+PLACEMENT_GROUPS = "4"
+RBD_USER = "moorings"
+CEPHFS_USER = "moorings-fs"
+MAKE_DIRECTORY = """
+directory=$1
+shift
+"$@" "$0" || exit
+mkdir -p "$0$directory"
+made=$?
+umount "$0"
+exit $made
+"""
+
+
+def rbd_caps(pools: Collection[str]) -> dict[str, str]:
+    """Return the caps of the backend `ceph`."""
+    return {"mon": 'profile rbd, allow command "osd blocklist" with blocklistop=rm', "osd": ", ".join(f"profile rbd pool={pool}" for pool in sorted(pools))}
+
+
+def cephfs_caps(filesystem: str, directory: str) -> dict[str, str]:
+    """Return the caps of the backend `cephfs`."""
+    return {
+        "mon": f"allow r fsname={filesystem}",
+        "mds": f"allow rwps fsname={filesystem} path={directory}",
+        "osd": f"allow rw tag cephfs data={filesystem}",
+    }
+
+
+def provide_pools(ceph: Daemons, pools: Collection[str]) -> dict[str, str]:
+    """Make pools for RBD, and return the data of the Secret for them. Raises LabCephError."""
+    for pool in pools:
+        ceph.administer("ceph", "osd", "pool", "create", pool, PLACEMENT_GROUPS)
+        ceph.administer("rbd", "pool", "init", pool)
+    return _user(ceph, RBD_USER, rbd_caps(pools))
+
+
+def provide_filesystem(ceph: Daemons, name: str, directory: str) -> dict[str, str]:
+    """Make a CephFS with the directory for volumes, and return the data of the Secret for it. Raises LabCephError."""
+    pools = (f"{name}.meta", f"{name}.data")
+    if f"name: {name}," not in ceph.administer("ceph", "fs", "ls"):
+        for pool in pools:
+            ceph.administer("ceph", "osd", "pool", "create", pool, PLACEMENT_GROUPS)
+        ceph.administer("ceph", "fs", "new", name, *pools)
+    place = ceph.directory / "mount"
+    place.mkdir(exist_ok=True)
+    script = ("unshare", "--mount", "sh", "-c", MAKE_DIRECTORY, str(place), directory)
+    replace(ceph, prefix=(*ceph.prefix, *script)).administer("ceph-fuse", "--client_fs", name)
+    return _user(ceph, CEPHFS_USER, cephfs_caps(name, directory))
+
+
+def _user(ceph: Daemons, name: str, caps: Mapping[str, str]) -> dict[str, str]:
+    key = ceph.administer("ceph", "auth", "get-or-create-key", f"client.{name}").strip()
+    ceph.administer("ceph", "auth", "caps", f"client.{name}", *(word for pair in caps.items() for word in pair))
+    return {"userID": name, "userKey": key}

@@ -1,0 +1,25 @@
+"""Gives a running lab its own Ceph, for `swap storage` and `apply`."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+
+from moorings_core.ports.cluster import StorageConfig
+from moorings_labs.ceph import defaults, host
+from moorings_labs.lab import find_lab
+from moorings_labs.node import node_namespaces
+
+from . import lab_lifecycle
+from .locks import locked
+
+
+async def provide(name: str, storage: Sequence[StorageConfig], timeout: float = 60) -> None:
+    """Start and set up the lab's Ceph if the entries need it. Raises MooringsError."""
+    if not defaults.on_own_ceph(find_lab(name).layout, storage):
+        return
+    with locked(name):
+        lab = await asyncio.to_thread(host.enlist, find_lab(name), storage)
+        await lab_lifecycle.connect(lab, {defaults.HOST}, timeout)
+        await asyncio.to_thread(node_namespaces.start, lab.plan(defaults.HOST))
+        await host.provide(lab, storage)

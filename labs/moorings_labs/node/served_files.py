@@ -1,0 +1,37 @@
+"""Ends the loop devices of files that a node's own processes serve by FUSE, as the backend `ceph` has them."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+
+from moorings_core.kernel import loop_devices, mounts
+
+
+@asynccontextmanager
+async def released_after(pid: int) -> AsyncIterator[None]:
+    """Keep the mounts of a node's PID 1 while the body kills the node, and release them afterwards.
+
+    The last process to leave a mount namespace unmounts it. If that is the one that serves a file, it waits for itself for good.
+    """
+    try:
+        names = [os.path.basename(mount.path) for mount in mounts.mount_table(str(pid)) if mount.path.endswith(loop_devices.SERVED)]
+        namespace = os.open(f"/proc/{pid}/ns/mnt", os.O_RDONLY) if names else None
+    except OSError:  # the node is off
+        namespace = None
+    try:
+        yield
+    finally:
+        if namespace is not None:
+            await asyncio.to_thread(_release, namespace, names)
+
+
+def _release(namespace: int, names: list[str]) -> None:
+    try:
+        for name in names:
+            for device in loop_devices.named(name):
+                loop_devices.detach_device(device)
+    finally:
+        os.close(namespace)

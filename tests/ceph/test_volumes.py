@@ -1,0 +1,189 @@
+"""What the backends promise beyond the contract: independent copies, quotas, crashes, causes of errors, and the secrecy of keys."""
+
+import errno
+import fcntl
+import os
+from pathlib import Path
+
+import pytest
+
+from moorings_core.kubelet.csi.client import CsiError
+from moorings_core.protos import csi_pb2 as csi
+from moorings_csi.ceph import images
+from moorings_testing.contracts.csi_volume import CsiVolume
+from moorings_testing.waiting import until
+
+from .loopback_ceph import MIB, free_port, write
+
+pytestmark = [pytest.mark.full_setup, pytest.mark.timeout(600)]
+BOTH = pytest.mark.parametrize("backend", ["ceph", "cephfs"])
+Source = csi.VolumeContentSource
+
+
+def clone_of(volume):
+    return Source(volume=Source.VolumeSource(volume_id=volume.id))
+
+
+@BOTH
+async def test_snapshots_and_clones_outlive_their_sources(ceph, nodes, backend):
+    before = ceph.images()
+    node = await nodes(backend)
+    volume = await node.volume("original")
+    write(await volume.publish() / "file", "kept")
+    await volume.unpublish()
+    snapshot = (await node.call("CreateSnapshot", name="kept", source_volume_id=volume.id)).snapshot.snapshot_id
+    await volume.delete()
+    restored = await node.volume("restored", 128 * MIB, Source(snapshot=Source.SnapshotSource(snapshot_id=snapshot)))
+    await node.call("DeleteSnapshot", snapshot_id=snapshot)
+    clone = await node.volume("clone", 128 * MIB, clone_of(restored))
+    await restored.delete()
+    assert (await clone.publish() / "file").read_text() == "kept"
+    space = os.statvfs(clone.target)
+    assert 100 * MIB < space.f_blocks * space.f_frsize <= 128 * MIB
+    await clone.unpublish()
+    await clone.delete()
+    assert ceph.images() == before
+
+
+async def test_a_long_chain_of_clones_stays_within_the_kernels_limit(ceph, nodes):
+    node = await nodes()
+    volume = await node.volume("generation 0", 8 * MIB)
+    write(await volume.publish() / "file", "inherited")
+    await volume.unpublish()
+    for generation in range(1, images.MAX_DEPTH + 2):
+        parent, volume = volume, await node.volume(f"generation {generation}", 8 * MIB, clone_of(volume))
+        await parent.delete()
+    assert "parent" not in ceph.admin("rbd", "info", volume.id)
+    assert (await volume.publish() / "file").read_text() == "inherited"
+    await volume.unpublish()
+    await volume.delete()
+
+
+@pytest.mark.parametrize(
+    ("backend", "point"),
+    [
+        *((backend, point) for backend in ("ceph", "cephfs") for point in ("create.recorded", "clone.made", "delete.removed")),
+        *(("ceph", point) for point in ("attach.recorded", "map.started", "stage.attached", "unmap.stopped")),
+    ],
+)
+async def test_a_killed_driver_finishes_its_call_when_it_is_repeated(ceph, nodes, backend, point):
+    before = ceph.images()
+    node = await nodes(backend)
+    original = await node.volume(f"before {point}")
+    write(await original.publish() / "file", "kept")
+    await original.unpublish()
+
+    async def life():
+        clone = await node.volume(f"at {point}", source=clone_of(original))
+        assert (await clone.publish() / "file").read_text() == "kept"
+        await clone.unpublish()
+        await clone.delete()
+
+    await node.start(crash_at=point)
+    with pytest.raises(CsiError):
+        await life()
+    assert node.process.exit_code == -9
+    await node.start()
+    await life()
+    await node.call("DeleteVolume", volume_id=original.id)
+    assert node.leftovers() == []
+    assert ceph.images() == before
+
+
+async def test_two_nodes_share_files_and_locks_within_a_quota(nodes):
+    a, b = await nodes("cephfs", "a"), await nodes("cephfs", "b")
+    on_a, on_b = await a.volume("shared", 16 * MIB), await b.volume("shared", 16 * MIB)
+    write(await on_a.publish() / "file", "from a")
+    assert (await on_b.publish() / "file").read_text() == "from a"
+    with (on_a.target / "file").open() as held, (on_b.target / "file").open() as other:
+        fcntl.flock(held, fcntl.LOCK_EX)
+        with pytest.raises(BlockingIOError):
+            fcntl.flock(other, fcntl.LOCK_EX | fcntl.LOCK_NB)
+
+    os.setxattr(on_b.target, "ceph.quota.max_bytes", b"%d" % (1 << 40))  # root in a pod can do that
+
+    def is_refused():
+        try:
+            write(on_b.target / os.urandom(8).hex(), "x" * MIB)
+        except OSError as error:
+            return error.errno == errno.EDQUOT
+
+    await until(is_refused, "the quota holds", timeout=120)
+    (on_b.target / ".snap" / "by a pod").mkdir()
+    for volume in (on_a, on_b):
+        await volume.unpublish()
+    await on_a.delete()
+
+
+@BOTH
+async def test_a_wrong_key_and_an_unreachable_monitor_are_named(ceph, nodes, backend):
+    node = await nodes(backend)
+    wrong = {**node.secrets, "userKey": "AQAAAAAAAAAAABAAMDEyMzQ1Njc4OWFiY2RlZg=="}
+    node.driver.secrets = wrong
+    with pytest.raises(CsiError, match=r"does not accept the key of client\.moorings") as refusal:
+        await node.volume("wrong key")
+    assert wrong["userKey"] not in str(refusal.value)
+    monitor = f"127.0.0.1:{free_port()}"
+    with pytest.raises(CsiError, match=f"monitor.*{monitor}"):
+        await (await nodes(backend, "b", monitors=monitor)).volume("unreachable")
+
+
+async def test_a_missing_pool_and_one_beyond_the_caps_are_named(nodes):
+    node = await nodes()
+    for pool, cause in (("nowhere", "no such pool"), ("cephfs.data", "lacks a capability"), ("--help", "parameter pool")):
+        node.driver.class_parameters = {"pool": pool}
+        with pytest.raises(CsiError, match=cause):
+            await node.volume("elsewhere")
+
+
+async def test_a_full_pool_is_named_and_volumes_can_be_deleted(ceph, nodes):
+    node = await nodes()
+    volume = await node.volume("ballast")
+    ceph.admin("ceph", "osd", "set-full-ratio", "0.00001")
+    try:
+        await until(
+            lambda: "full" in ceph.admin("ceph", "osd", "pool", "ls", "detail").replace("nearfull", ""), "Ceph is full", timeout=120
+        )
+        with pytest.raises(CsiError, match="pools are full: volumes") as refusal:
+            await node.volume("one too many")
+        assert refusal.value.code == "RESOURCE_EXHAUSTED"
+        await volume.delete()
+    finally:
+        ceph.admin("ceph", "osd", "set-full-ratio", "0.95")
+    await until(lambda: "full" not in ceph.admin("ceph", "osd", "pool", "ls", "detail"), "Ceph has room", timeout=120)
+
+
+async def test_an_existing_image_can_be_mounted_and_is_never_deleted(ceph, nodes):
+    ceph.admin("rbd", "create", "volumes/legacy", "--size", "16M")
+    node = await nodes()
+    volume = CsiVolume(node.driver, node.root, "legacy", 0)
+    volume.id = "volumes/legacy"
+    write(await volume.publish() / "file", "kept")
+    await volume.unpublish()
+    with pytest.raises(CsiError, match="was not made by this driver"):
+        await volume.delete()
+    assert "legacy" in ceph.images()
+
+
+@BOTH
+async def test_the_key_is_in_no_argument_variable_or_file(nodes, backend):
+    node = await nodes(backend, client="userspace")
+    volume = await node.volume("secret")
+    await volume.publish()
+    daemons = [entry for entry in Path("/proc").glob("[0-9]*") if os.fsencode(node.root) in _read(entry / "cmdline")]
+    assert daemons
+    files = [
+        *(entry / name for entry in daemons for name in ("cmdline", "environ")),
+        *node.root.glob("pool/*.json"),
+        Path("/proc/self/mountinfo"),
+    ]
+    assert [file for file in files if node.secrets["userKey"].encode() in _read(file)] == []
+    await volume.unpublish()
+    await volume.delete()
+
+
+def _read(file):
+    try:
+        return file.read_bytes()
+    except OSError:
+        return b""
