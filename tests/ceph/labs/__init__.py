@@ -1,0 +1,1 @@
+"""Labs with a Ceph of their own."""
