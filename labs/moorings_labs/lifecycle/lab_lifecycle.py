@@ -27,7 +27,6 @@ from moorings_core.terminal.progress import say, step
 from moorings_labs import journal, platform_record
 from moorings_labs import layout as layouts
 from moorings_labs.access import api_port, kubeconfig_contexts, port_publishing, reachability
-from moorings_labs.ceph import host as ceph_host
 from moorings_labs.ceph.defaults import BACKENDS as CEPH
 from moorings_labs.disks import mounting, power
 from moorings_labs.disks.disk import Disk, disks_of
@@ -45,7 +44,7 @@ from moorings_labs.node import bytecode, identity, node_files, node_namespaces, 
 from moorings_labs.node.node_files import NodePlan
 from moorings_labs.platform_record import Platform
 
-from . import api_readiness, certificates, convergence, lab_needs, name_validation, preflight, removal, routers
+from . import api_readiness, ceph_host, certificates, convergence, lab_needs, name_validation, preflight, removal, routers
 from .lab_status import is_ready
 from .locks import faults_locked, locked, numbering
 from .storage_readiness import poll_seconds, wait_for_storage

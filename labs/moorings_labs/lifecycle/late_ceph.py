@@ -6,11 +6,11 @@ import asyncio
 from collections.abc import Sequence
 
 from moorings_core.ports.cluster import StorageConfig
-from moorings_labs.ceph import defaults, host
+from moorings_labs.ceph import defaults
 from moorings_labs.lab import find_lab
 from moorings_labs.node import node_namespaces
 
-from . import lab_lifecycle
+from . import ceph_host, lab_lifecycle
 from .locks import locked
 
 
@@ -19,7 +19,7 @@ async def provide(name: str, storage: Sequence[StorageConfig], timeout: float = 
     if not defaults.on_own_ceph(find_lab(name).layout, storage):
         return
     with locked(name):
-        lab = await asyncio.to_thread(host.enlist, find_lab(name), storage)
+        lab = await asyncio.to_thread(ceph_host.enlist, find_lab(name), storage)
         await lab_lifecycle.connect(lab, {defaults.HOST}, timeout)
         await asyncio.to_thread(node_namespaces.start, lab.plan(defaults.HOST))
-        await host.provide(lab, storage)
+        await ceph_host.provide(lab, storage)

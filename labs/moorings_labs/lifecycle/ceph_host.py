@@ -16,12 +16,11 @@ from moorings_core.ports.cluster import LabNode, StorageConfig
 from moorings_core.ports.errors import AlreadyExists
 from moorings_core.terminal.progress import step
 from moorings_csi.ceph import parameters
+from moorings_labs.ceph import daemons, setup
+from moorings_labs.ceph.daemons import Daemons
+from moorings_labs.ceph.defaults import HOST, daemons_of, on_own_ceph
 from moorings_labs.lab import Lab, LabError, find_lab
 from moorings_labs.node import node_namespaces, node_overrides, root_plan
-
-from . import daemons, setup
-from .daemons import Daemons
-from .defaults import HOST, daemons_of, on_own_ceph
 
 FORMAT = 1
 
