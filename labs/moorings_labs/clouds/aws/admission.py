@@ -15,7 +15,14 @@ from .authorization import accesses
 from .policy import Access, allows
 from .rules import Call, refuse
 
-STATUS = {"AuthFailure": 401, "InvalidClientTokenId": 403, "UnauthorizedOperation": 403, "AccessDenied": 403, "RequestLimitExceeded": 503}
+STATUS = {
+    "AuthFailure": 401,
+    "InvalidClientTokenId": 403,
+    "UnauthorizedOperation": 403,
+    "AccessDenied": 403,
+    "RequestLimitExceeded": 503,
+    "InsufficientInstanceCapacity": 500,
+}
 """HTTP statuses other than 400, which moto would answer with"""
 BALANCING = "elasticloadbalancing.amazonaws.com"
 SPOT = "spot.amazonaws.com"

@@ -1,6 +1,6 @@
 """What holds for every call: it is admitted, idempotent by its token, and answered in pages.
 
-Sources: the EC2 Developer Guide, "Ensuring idempotency in Amazon EC2 API requests"; the paginators in botocore.
+Sources: the EC2 Developer Guide, "Ensuring idempotency in Amazon EC2 API requests" and "Error codes"; the paginators in botocore.
 """
 
 from __future__ import annotations
@@ -29,6 +29,9 @@ def answer(call: Call, key: str) -> ActionResult:
         return call.double.answers[scope][1]
     first, answered = call.double.answers[scope]
     refuse(first != asked, "IdempotentParameterMismatch", f"The client token {token} was used with other parameters")
+    reservation: Any = answered.result
+    gone = call.operation == "ec2.RunInstances" and any(instance.state == "terminated" for instance in reservation.instances)
+    refuse(gone, "IdempotentInstanceTerminated", f"The client token {token} belongs to an instance that was terminated")
     return answered
 
 

@@ -74,10 +74,10 @@ def _named(call: Call, operation: str) -> Iterator[str]:
             yield from value if isinstance(value, list) else [value]
     if operation == "AssociateAddress" and (instance := call.double.resource(call.get("InstanceId", ""))):
         yield instance.nics[0].id
-    if operation == "DisassociateRouteTable":
-        for table in ec2.route_tables.values():
-            if subnet := table._associations.get(call.get("AssociationId")):
-                yield from (table.id, subnet)
+    if operation == "DisassociateAddress":
+        for address in ec2.addresses:
+            if address.eni and address.association_id == call.get("AssociationId"):
+                yield from (address.id, address.eni.id)
 
 
 def _of_elb(call: Call, action: str, operation: str) -> Iterator[Access]:

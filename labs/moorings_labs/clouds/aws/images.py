@@ -6,10 +6,12 @@ Source: wiki.debian.org/Cloud/AmazonEC2Image/Bookworm. The ids and build numbers
 from __future__ import annotations
 
 from datetime import datetime
+from typing import Any
 
 from moto.ec2.models.amis import Ami
 
 from .account import Account
+from .rules import patch
 
 DEBIAN = "136693071363"
 DEBIAN_12 = "ami-0deb12000000a0002"
@@ -20,6 +22,13 @@ IMAGES = (
     ("ami-0deb12000000b0002", DEBIAN, "debian-12-arm64-20260202-2", "arm64"),
     ("ami-0bad12000000a0003", "210987654321", "debian-12-amd64-20260303-3", "x86_64"),  # anyone may publish under any name
 )
+
+
+@patch(Ami, "block_device_mappings")
+@property
+def block_device_mappings(image: Any) -> list[dict[str, object]]:
+    """The root volume, with the size of its snapshot: moto's is always 15 GiB."""
+    return [{"DeviceName": image.root_device_name, "Ebs": {"SnapshotId": image.ebs_snapshot.id, "VolumeSize": image.ebs_snapshot.size}}]
 
 
 def publish(double: Account) -> None:

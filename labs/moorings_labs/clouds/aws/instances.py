@@ -14,15 +14,22 @@ from typing import Any
 
 from moto.core.responses import ActionResult
 from moto.core.types import Base64EncodedString
+from moto.ec2 import utils
 from moto.ec2.models.instance_types import INSTANCE_TYPES
+from moto.ec2.responses import EC2Response
 
 from . import spot
 from .account import Account
 from .lifecycle import begin
-from .rules import Call, refuse, rule
+from .rules import Call, patch, refuse, rule
 
 USER_DATA_BYTES = 16384
 CONSOLE_BYTES = 65536
+
+patch(utils, "filter_dict_attribute_mapping")({**utils.filter_dict_attribute_mapping, "client-token": "client_token"})
+patch(EC2Response, "RESPONSE_KEY_PATH_TO_TRANSFORMER")(  # moto answers "pending" also to a repeated launch
+    {path: change for path, change in EC2Response.RESPONSE_KEY_PATH_TO_TRANSFORMER.items() if not path.startswith("RunInstances.")}
+)
 
 
 @rule("ec2.RunInstances")

@@ -48,7 +48,7 @@ def _values(double: Account, instance: Any) -> dict[str, str | bytes | None]:
         "meta-data/public-ipv4": instance.public_ip,
         "meta-data/placement/availability-zone": instance.availability_zone,
         "meta-data/placement/region": double.region,
-        "user-data": base64.b64decode(instance.user_data) if instance.user_data else None,
+        "user-data": base64.b64decode(str(instance.user_data)) if instance.user_data else None,
     }
     if role := double.role_of(instance.id):
         now = datetime.now(UTC)

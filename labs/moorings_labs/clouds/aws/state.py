@@ -105,6 +105,6 @@ def _infrastructure(double: Account, names: dict[str, str]) -> Iterator[tuple[st
 
 
 def _rule(rule: Any, names: dict[str, str]) -> str:
-    ranges = [next(iter(each.values())) for each in ([rule.ip_range] if rule.ip_range else [])]
+    ranges = [value for key, value in (rule.ip_range or {}).items() if key.startswith("Cidr")]
     group = names.get((rule.source_group or {}).get("GroupId", ""), "")
     return f"{rule.ip_protocol} {rule.from_port}-{rule.to_port} {''.join(ranges)}{group}"
