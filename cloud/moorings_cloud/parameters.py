@@ -92,6 +92,32 @@ AWS = Declaration(
 )
 
 
+def _aws_vpc_range(value: Any) -> str:
+    try:
+        valid = 16 <= IPv4Network(str(value)).prefixlen <= 25
+    except ValueError:
+        valid = False
+    return "" if valid else f"expected an IPv4 range from /16 to /25, such as {AWS_VPC_RANGE}, got {value!r}"
+
+
+AWS_VPC_RANGE = "172.20.0.0/16"
+AWS_MACHINES = Declaration(
+    (
+        Parameter("vpcRange", "IPv4 range", "the machines' addresses in a new VPC", AWS_VPC_RANGE, _aws_vpc_range),
+        Parameter("subnets", "list of ids or names", "the machines' subnets in an existing VPC, one a zone", "its public ones", _list),
+        Parameter(
+            "externalAddresses",
+            parameter_types.TRUE_OR_FALSE,
+            "whether machines have public addresses; without them they need an existing VPC with NAT",
+            "true",
+            parameter_types.flag,
+        ),
+        Parameter("instanceProfile", "name", "an existing instance profile for servers", "one is created", parameter_types.text),
+    ),
+    meaning="the VPC, role and instances of a cluster on AWS",
+)
+
+
 def _matches(kind: str, pattern: str) -> Check:
     """Return a check for texts that match a pattern as a whole."""
     return lambda value: "" if re.fullmatch(pattern, str(value)) else f"expected {kind}, got {value!r}"

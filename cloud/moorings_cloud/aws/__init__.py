@@ -3,10 +3,12 @@
 `network_load_balancer`, `listeners`, `health`, `rules`, `shared_access` and `routes` build what is desired, purely. `facts` is what they
 have to know of the VPC. `security_groups`, `target_groups`, `load_balancer_calls`, `routes` and `prefixes` are the types of resources with
 their calls; `client` makes these. Data: Services and Nodes in; calls of EC2 and Elastic Load Balancing out.
+`provisioning` creates a cluster's network and machines, and `permissions` has the IAM policies for all of this.
 """
 
 from __future__ import annotations
 
+import importlib
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
@@ -16,6 +18,7 @@ from moorings_cloud.engine.errors import InvalidConfiguration
 from moorings_cloud.parameters import AWS
 from moorings_core import extras
 from moorings_core.ports.backend import Component
+from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.server import ServerContext
 
@@ -33,9 +36,11 @@ def of_cluster(context: NodeContext | ServerContext, parameters: Mapping[str, An
 
     Routes have no owner tag, and another cluster in the VPC may have the same pod ranges: who needs no routes has none to delete.
     """
-    if not isinstance(context, ServerContext):
-        return parameters
-    config = context.config
+    return of_config(context.config, parameters) if isinstance(context, ServerContext) else parameters
+
+
+def of_config(config: ClusterConfig, parameters: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return the same for a cluster file."""
     known = {"clusterName": config.name, "podRanges": list(config.network.pod_cidrs), "nodePorts": list(config.services.node_ports)}
     found = {**known, **parameters}
     return found if needs_routes(config, found) else {**found, "routes": "none"}
@@ -43,10 +48,17 @@ def of_cluster(context: NodeContext | ServerContext, parameters: Mapping[str, An
 
 def create_provider(parameters: Mapping[str, Any], *, cluster: str) -> AwsProvider:
     """Return the provider for a cluster, by the UID of its namespace kube-system. Raises InvalidConfiguration without boto3."""
+    require_boto3()
+    from .provider import AwsProvider
+
+    return AwsProvider(parameters, cluster=cluster)
+
+
+def require_boto3() -> None:
+    """Raise InvalidConfiguration if the extra is not installed."""
     try:
-        from .provider import AwsProvider
+        importlib.import_module("boto3")
     except ModuleNotFoundError as error:
         if error.name not in ("boto3", "botocore"):
             raise
         raise InvalidConfiguration(f"the cloud backend aws needs boto3: {extras.install_command('aws')}") from None
-    return AwsProvider(parameters, cluster=cluster)

@@ -5,6 +5,7 @@ Every attempt passes the rate limits: botocore's own repetitions are off, since 
 
 from __future__ import annotations
 
+import os
 import threading
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -25,14 +26,21 @@ from .errors import first_line, translate
 Item = Mapping[str, Any]
 CONNECTIONS = 50
 """As many threads may call at once, as when many disks are attached"""
-RATES = {"ec2 read": (20, 100), "ec2 write": (5, 50), "elbv2 read": (10, 40), "elbv2 write": (10, 40), "elbv2 targets": (4, 20)}
+RATES = {
+    "ec2 read": (20, 100), "ec2 write": (5, 50), "elbv2 read": (10, 40), "elbv2 write": (10, 40), "elbv2 targets": (4, 20),
+    "iam read": (5, 20), "iam write": (5, 20),
+}  # fmt: skip
 """Calls a second, and at once. Sources: "Request throttling" for the APIs of EC2 and ELB; defaults of aws-load-balancer-controller"""
 TOKENS = {"ec2": ("NextToken", "NextToken"), "elbv2": ("NextMarker", "Marker")}
 """Where an answer has the token of the next page, and where a request takes it"""
 
 
-HARMLESS = ("describe", "create_volume", "copy_volumes", "delete_volume", "detach_volume", "delete_snapshot", "create_tags", "delete_tags")
-"""What is called again where an answer was lost. Volumes are made with a client token, by which EC2 recognizes the second call"""
+READS = ("describe", "get")
+HARMLESS = (
+    *READS, "create_volume", "copy_volumes", "delete_volume", "detach_volume", "delete_snapshot", "create_tags", "delete_tags",
+    "run_instances", "start_instances", "terminate_instances", "cancel_spot_instance_requests", "put_role_policy",
+)  # fmt: skip
+"""What is called again where an answer was lost. Volumes and instances are made with a client token, by which EC2 knows the repetition"""
 
 
 class Api:
@@ -51,6 +59,11 @@ class Api:
         self._limiters: dict[str, RateLimiter] = {}
         self._clients: dict[str, Any] = {}
         self._lock = threading.Lock()
+
+    @property
+    def resolved_region(self) -> str:
+        """The region, also where it comes from the environment or the profile. Raises InvalidConfiguration."""
+        return self.region or str(self._client("ec2").meta.region_name)
 
     def call(self, service: str, operation: str, **parameters: Any) -> Item:
         """Return the answer of an operation, by its name in boto3 such as "describe_subnets". Raises CloudError."""
@@ -106,6 +119,7 @@ def make_client(service: str, region: str, endpoint: str) -> Any:
     )
     if service == "s3" and endpoint:  # many S3-compatible servers reject the checksums that boto3 adds by default
         config = config.merge(Config(request_checksum_calculation="when_required", response_checksum_validation="when_required"))
+    region = region or os.environ.get("AWS_REGION", "")  # as AWS' command line does; boto3 reads only AWS_DEFAULT_REGION
     try:
         return boto3.session.Session().client(service, region_name=region or None, endpoint_url=endpoint or None, config=config)
     except NoRegionError:
@@ -120,7 +134,7 @@ def matching(wanted: Mapping[str, Sequence[str]]) -> list[Item]:
 
 
 def _class(service: str, operation: str) -> str:
-    if operation.startswith("describe"):
+    if operation.startswith(READS):
         return f"{service} read"
     return f"{service} targets" if operation in ("register_targets", "deregister_targets") else f"{service} write"
 

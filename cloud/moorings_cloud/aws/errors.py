@@ -1,6 +1,6 @@
 """AWS' error codes, by what is to be done about them.
 
-Sources: the lists of errors in the API references of EC2 and Elastic Load Balancing (version 2015-12-01).
+Sources: the lists of errors in the API references of EC2, IAM and Elastic Load Balancing (version 2015-12-01).
 """
 
 from __future__ import annotations
@@ -24,31 +24,37 @@ from moorings_cloud.engine.errors import (
 _CODES: dict[type[CloudError], str] = {
     Throttled: (
         "Throttling ThrottlingException ThrottledException RequestThrottled RequestThrottledException RequestLimitExceeded"
-        " TooManyRequestsException SlowDown BandwidthLimitExceeded EC2ThrottledException PriorRequestNotComplete"
+        " TooManyRequestsException SlowDown BandwidthLimitExceeded EC2ThrottledException PriorRequestNotComplete ConcurrentModification"
     ),
     ResourceNotFound: (
         "LoadBalancerNotFound TargetGroupNotFound ListenerNotFound InvalidGroup.NotFound InvalidGroupId.NotFound"
         " InvalidSecurityGroupID.NotFound InvalidRoute.NotFound InvalidRouteTableID.NotFound InvalidInstanceID.NotFound"
         " InvalidPermission.NotFound InvalidNetworkInterfaceID.NotFound InvalidVolume.NotFound InvalidSnapshot.NotFound"
         " InvalidAttachment.NotFound InvalidInstanceID.Malformed InvalidVolumeID.Malformed InvalidSnapshotID.Malformed"
+        " InvalidVpcID.NotFound InvalidSubnetID.NotFound InvalidInternetGatewayID.NotFound InvalidAllocationID.NotFound"
+        " InvalidAssociationID.NotFound Gateway.NotAttached NoSuchEntity"
     ),
     ResourceExists: (
         "DuplicateLoadBalancerName DuplicateTargetGroupName DuplicateListener InvalidGroup.Duplicate InvalidPermission.Duplicate"
-        " RouteAlreadyExists IdempotentParameterMismatch"
+        " RouteAlreadyExists IdempotentParameterMismatch InvalidSubnet.Conflict EntityAlreadyExists"
     ),
     ResourceInUse: (
         "ResourceInUse DependencyViolation TargetGroupAssociationLimit InvalidGroup.InUse VolumeInUse InvalidSnapshot.InUse IncorrectState"
+        " InvalidIPAddress.InUse DeleteConflict"
     ),
-    NoCapacity: "InsufficientVolumeCapacity",
+    NoCapacity: (
+        "InsufficientVolumeCapacity InsufficientInstanceCapacity InsufficientCapacity InsufficientFreeAddressesInSubnet"
+        " UnfulfillableCapacity SpotMaxPriceTooLow IncorrectSpotRequestState"
+    ),
     InvalidConfiguration: "UnknownParameter UnknownVolumeType",
     QuotaExceeded: (
         "TooManyLoadBalancers TooManyTargetGroups TooManyListeners TooManyTargets TooManyRegistrationsForTargetId TooManyCertificates"
-        " TooManyTags TooManyActions TooManyUniqueTargetGroupsPerLoadBalancer"
+        " TooManyTags TooManyActions TooManyUniqueTargetGroupsPerLoadBalancer MaxSpotInstanceCountExceeded"
     ),
     AccessDenied: (
         "AccessDenied AccessDeniedException UnauthorizedOperation AuthFailure Blocked InvalidClientTokenId SignatureDoesNotMatch"
         " ExpiredToken ExpiredTokenException RequestExpired OptInRequired UnrecognizedClientException MissingAuthenticationToken"
-        " IncompleteSignature NotAuthorized"
+        " IncompleteSignature NotAuthorized AuthFailure.ServiceLinkedRoleCreationNotPermitted"
     ),
     OutcomeUnknown: "InternalError InternalFailure ServiceUnavailable ServiceUnavailableException Unavailable RequestTimeout",
 }
@@ -69,7 +75,8 @@ def translate(code: str, text: str, status: int = 400) -> CloudError:
             "NotFound"
         )
         kind = InvalidConfiguration if refused else CloudError
-    return kind(f"{first_line(text) or 'no reason given'} ({code})")
+    reason = first_line(text).partition(" Encoded authorization failure message")[0]
+    return kind(f"{reason or 'no reason given'} ({code})")
 
 
 def first_line(text: str) -> str:

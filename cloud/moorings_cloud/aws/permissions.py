@@ -134,7 +134,7 @@ CREATOR = (
             "AssociateAddress AssociateRouteTable AttachInternetGateway AuthorizeSecurityGroupIngress CancelSpotInstanceRequests"
             " CreateRoute CreateRouteTable CreateSubnet"
             " DeleteInternetGateway DeleteRouteTable DeleteSecurityGroup DeleteSubnet DeleteVpc DetachInternetGateway"
-            " DisassociateRouteTable GetConsoleOutput ReleaseAddress RevokeSecurityGroupIngress RunInstances StartInstances"
+            " DisassociateAddress GetConsoleOutput ReleaseAddress ReplaceRoute RevokeSecurityGroupIngress RunInstances StartInstances"
             " TerminateInstances"
         ),
         condition=_has(f"aws:ResourceTag/{INFRASTRUCTURE}"),

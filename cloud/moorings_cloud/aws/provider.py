@@ -125,6 +125,11 @@ class AwsProvider:
         by_id = {each.rpartition("/")[2]: each for each in provider_ids}
         return {by_id[each] for each in self.network.existing(list(by_id))}
 
+    def start_machine(self, provider_id: str) -> None:
+        """Start a stopped instance. Raises CloudError: NoCapacity for an interrupted Spot instance, which only EC2 can start again."""
+        self.api.call("ec2", "start_instances", InstanceIds=[provider_id.rpartition("/")[2]])
+        self.network.instances.changed()
+
     def settle(self, intents: Sequence[Intent]) -> None:
         """Wait until requests of an earlier process have taken effect."""
         time.sleep(SETTLE_SECONDS)
@@ -138,7 +143,7 @@ class AwsProvider:
             ),
             "target-groups": sum(1 for _ in self.api.items("elbv2", "describe_target_groups", "TargetGroups")),
         }
-        return [Quota(name, limits[name], used[name], self.api.region) for name in used if name in limits]
+        return [Quota(name, limits[name], used[name], self.api.resolved_region) for name in used if name in limits]
 
     def _named(self, view: ClusterView) -> ClusterView:
         """Return a view with the name that AWS' tags have."""

@@ -1,0 +1,28 @@
+"""The provisioner of AWS: the VPC, the servers' role and the instances of `moorings cluster`. boto3 is imported once it is used.
+
+Pure: `blueprint` (options from the cluster file), `ownership` (tags) and `stacks` (the desired resources). `network_types`, `groups` and
+`identity` are their types for the engine. `launch`, `machines`, `addresses` and `spot_requests` make instances, `leftovers` removes what
+the running cluster made, and `provisioner` puts them together.
+"""
+
+from __future__ import annotations
+
+from moorings_cloud.aws import require_boto3
+from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.provisioning import Provisioner, ProvisioningContext
+
+
+def find_cluster(config: ClusterConfig) -> str:
+    """Return the UID that the resources with this cluster's name carry, "" if there are none. Raises CloudError."""
+    require_boto3()
+    from .discovery import cluster_uid
+
+    return cluster_uid(config)
+
+
+def create(context: ProvisioningContext) -> Provisioner:
+    """Return the provisioner. Raises InvalidConfiguration."""
+    require_boto3()
+    from .provisioner import AwsProvisioner
+
+    return AwsProvisioner(context)

@@ -1,0 +1,56 @@
+"""What the provisioner's calls have in common. Source: the EC2 Developer Guide, "Eventual consistency in the Amazon EC2 API"."""
+
+from __future__ import annotations
+
+import itertools
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from typing import TypeVar
+
+from moorings_cloud.aws.client import Api
+from moorings_cloud.engine.errors import AccessDenied, CloudError, ResourceNotFound
+from moorings_cloud.engine.infrastructure import RETRY
+from moorings_cloud.engine.inventory import GRACE
+from moorings_core.ports.cluster import ClusterConfig
+
+T = TypeVar("T")
+
+
+def api_of(config: ClusterConfig) -> Api:
+    """Return AWS in the file's region."""
+    return Api(str(config.cloud.parameters.get("region") or ""), str(config.cloud.parameters.get("endpoint") or ""))
+
+
+def has_code(error: CloudError, *codes: str) -> bool:
+    """Whether AWS has answered with one of these error codes."""
+    return any(str(error).endswith(f"({code})") for code in codes)
+
+
+def is_unknown_yet(error: CloudError) -> bool:
+    """Whether a call has named something that may be too new to be known everywhere."""
+    return isinstance(error, ResourceNotFound) or "Invalid IAM Instance Profile" in str(error)
+
+
+def patiently(call: Callable[[], T], passes: Callable[[CloudError], bool] = is_unknown_yet) -> T:
+    """Make a call, and again for up to GRACE seconds while its error is one that passes. Raises CloudError."""
+    deadline = time.monotonic() + GRACE
+    for attempt in itertools.count(1):
+        try:
+            return call()
+        except CloudError as error:
+            if not passes(error) or time.monotonic() > deadline:
+                raise
+        time.sleep(RETRY.delay(attempt))
+    raise AssertionError("the last attempt returns or raises")
+
+
+@contextmanager
+def advising() -> Iterator[None]:
+    """Say what to do about a missing permission, also where the engine has wrapped the error. Works as a decorator."""
+    try:
+        yield
+    except CloudError as error:
+        if "not authorized" not in str(error) or "moorings cloud permissions" in str(error):
+            raise
+        raise AccessDenied(f"{error}. `moorings cloud permissions aws --role creator` prints the policy that you need") from None
