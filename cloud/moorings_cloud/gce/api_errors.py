@@ -78,6 +78,11 @@ STATUSES: Mapping[int, type[CloudError]] = {
     412: Outdated,
     429: Throttled,
 }
+ADVICE = {
+    "insufficient authentication scopes": "The server's machine needs the access scope of Compute Engine: --scopes compute-rw",
+    "features are not compatible": "Each machine series takes certain disk types; the newest only hyperdisks such as hyperdisk-balanced",
+}
+"""What to do, by a part of Google's message"""
 LONGEST = 500
 """Characters of a message that are kept: an error of a proxy on the way is a whole page"""
 
@@ -91,7 +96,8 @@ def error_of(status: int, reason: str, message: str) -> CloudError:
         kind = ApiDisabled
     text = re.sub(r"^[A-Z]+ https?://\S+: ", "", message)
     text = " ".join(re.sub(r"<[^<>]*>", " ", text).split()) if text.startswith("<") else text
-    return kind(text[:LONGEST] or reason or f"HTTP status {status}")
+    advice = "".join(f" {advice}" for cause, advice in ADVICE.items() if cause in text)
+    return kind((text[:LONGEST] or reason or f"HTTP status {status}") + advice)
 
 
 def operation_error(operation: Mapping[str, Any]) -> CloudError | None:

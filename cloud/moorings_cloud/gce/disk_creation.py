@@ -7,13 +7,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from moorings_cloud.disks.sizes import spread
+from moorings_cloud.disks.sizes import size_of, spread
 from moorings_cloud.disks.waiting import until
 from moorings_cloud.engine.errors import NoCapacity, ResourceExists
 from moorings_core.ports.disks import DiskError, DiskExists, DiskRefused, DiskRequest
 
 from .disk_operations import Operations
-from .disk_parameters import Plan, is_owned, plan_disk
+from .disk_parameters import LEAST_GIB, Plan, is_owned, plan_disk
 from .disk_paths import Path, Place, parse, resource_name
 from .disk_reads import Reads, path_of, source_of, zones_of
 from .paths import Json, last
@@ -28,8 +28,10 @@ class Creation:
 
     def create(self, request: DiskRequest) -> Json:
         """Return the disk of a request. Raises DiskExists, DiskRefused, DiskQuota, DiskNotFound for its source."""
-        plan, name = plan_disk(request, self._cluster), resource_name(request.name)
-        places = self._places(request, plan)
+        is_clone = request.source.startswith("volume:")
+        original = self._reads.existing(parse(request.source.removeprefix("volume:"), "disks")) if is_clone else None
+        plan, name = plan_disk(request, self._cluster, original), resource_name(request.name)
+        places = self._places(request, plan, original)
         self._operations.settle(*(Path(self._project, place, "disks", name) for place, _ in places))
         if found := self._existing(name, request, plan):
             return self._wait(path_of(found, self._project))
@@ -50,7 +52,9 @@ class Creation:
 
     def _expect_same(self, disk: Json, request: DiskRequest, plan: Plan) -> None:
         mine = is_owned(disk, self._cluster)
-        same = (int(disk["sizeGb"]), last(disk["type"]), source_of(disk)) == (plan.size, plan.kind, request.source)
+        kind = last(disk["type"])
+        sizes = (plan.size,) if plan.names_kind else (plan.size, size_of(request, LEAST_GIB.get(kind, 1)))
+        same = int(disk["sizeGb"]) in sizes and source_of(disk) == request.source and (kind == plan.kind or not plan.names_kind)
         if not mine or not same or (request.zones and not set(request.zones) & set(zones_of(disk))):
             raise DiskExists(
                 f"there is {path_of(disk, self._project)}: {int(disk['sizeGb'])} GiB, {last(disk['type'])}"
@@ -58,11 +62,10 @@ class Creation:
                 + ("" if mine else ", of another owner")
             )
 
-    def _places(self, request: DiskRequest, plan: Plan) -> Sequence[tuple[Place, Sequence[str]]]:
+    def _places(self, request: DiskRequest, plan: Plan, source: Json | None) -> Sequence[tuple[Place, Sequence[str]]]:
         """Return where a disk may be made, the best first, each with its zones."""
         zones = list(request.zones)
-        if request.source.startswith("volume:"):
-            source = self._reads.existing(parse(request.source.removeprefix("volume:"), "disks"))
+        if source:
             near = [zone for zone in zones_of(source) if not zones or zone in zones]
             if not near:
                 raise DiskRefused(f"a copy of {request.source} is in {' or '.join(zones_of(source))}, not in {', '.join(zones)}")

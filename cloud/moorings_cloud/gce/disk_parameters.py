@@ -6,14 +6,16 @@ Sources: pkg/parameters and pkg/convert of that driver, v1.28.1; the least perfo
 from __future__ import annotations
 
 import json
+import math
 import re
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
 from moorings_cloud.disks.parameters import Parameters
 from moorings_cloud.disks.sizes import size_of
-from moorings_core.ports.disks import DiskRefused, DiskRequest
+from moorings_core.ports.disks import INSTANCE_TYPE, DiskRefused, DiskRequest
 
+from .disk_types import data_disk_type
 from .paths import Json, last
 
 CREATE = (
@@ -49,20 +51,24 @@ _LABEL_KEY, _LABEL_VALUE = re.compile(r"[a-z][a-z0-9_-]{0,62}"), re.compile(r"[a
 
 
 class Plan(NamedTuple):
-    """What a new disk is made with. resource: fields of the Disk, apart from name, type's URL, source and place; pools: by zone."""
+    """What a new disk is made with. resource: fields of the Disk, apart from name, type's URL, source and place; pools: by zone.
+
+    names_kind: whether the class names the type. The default depends on a node, which a repeated request may not name any more.
+    """
 
     kind: str
     size: int
     replicated: bool
     resource: Mapping[str, Any]
     pools: Mapping[str, str]
+    names_kind: bool
 
 
-def plan_disk(request: DiskRequest, cluster: str) -> Plan:
-    """Return what to make a disk with. Raises DiskRefused."""
+def plan_disk(request: DiskRequest, cluster: str, original: Json | None = None) -> Plan:
+    """Return what to make a disk with. original: the disk that is cloned. Raises DiskRefused."""
     given = Parameters(request.parameters, CREATE, missing=MISSING)
     mutable = Parameters(request.mutable, MODIFY, missing=MODIFY_MISSING)
-    kind = (given.text("type") or "pd-standard").lower()
+    kind = given.text("type").lower() or _default_type(request, given, original)
     if not kind.startswith(("pd-", "hyperdisk-")):
         raise DiskRefused(f"disk type {kind!r} is unknown: there are pd-balanced, pd-ssd, hyperdisk-balanced and others")
     replicated = _one_of(given, "replication-type", ("none", "regional-pd")) == "regional-pd" or kind == HIGHLY_AVAILABLE
@@ -76,12 +82,15 @@ def plan_disk(request: DiskRequest, cluster: str) -> Plan:
     if confidential and not key:
         raise DiskRefused("enable-confidential-storage needs disk-encryption-kms-key")
     size = size_of(request, LEAST_GIB.get(kind, 1))
+    least = plan_growth(original, size) if original else {}  # a clone has its original's performance, which may be too little for its size
     resource = {
         "size_gb": size,
         "labels": {**read_labels(given.text("labels")), OWNER_LABEL: cluster},
         "description": describe(cluster, {**request.tags, **given.created_for}),
-        "provisioned_iops": mutable.whole("iops") or given.whole("provisioned-iops-on-create"),
-        "provisioned_throughput": mutable.whole("throughput", MIB) or given.whole("provisioned-throughput-on-create", MIB),
+        "provisioned_iops": mutable.whole("iops") or given.whole("provisioned-iops-on-create") or least.get("provisionedIops"),
+        "provisioned_throughput": mutable.whole("throughput", MIB)
+        or given.whole("provisioned-throughput-on-create", MIB)
+        or least.get("provisionedThroughput"),
         "access_mode": mode,
         "disk_encryption_key": {"kms_key_name": key} if key else None,
         "enable_confidential_compute": confidential,
@@ -89,7 +98,14 @@ def plan_disk(request: DiskRequest, cluster: str) -> Plan:
     pools = read_pools(given.text("storage-pools"))
     if pools and replicated:
         raise DiskRefused("regional disks can't be in a storage pool")
-    return Plan(kind, size, replicated, {name: value for name, value in resource.items() if value}, pools)
+    return Plan(kind, size, replicated, {name: value for name, value in resource.items() if value}, pools, bool(given.text("type")))
+
+
+def _default_type(request: DiskRequest, given: Parameters, original: Json | None) -> str:
+    if original:
+        return last(original["type"])
+    kind = data_disk_type(request.parameters.get(INSTANCE_TYPE, ""))
+    return HIGHLY_AVAILABLE if kind == "hyperdisk-balanced" and given.text("replication-type").lower() == "regional-pd" else kind
 
 
 def plan_update(parameters: Mapping[str, str], disk: Json) -> dict[str, int]:
@@ -107,13 +123,13 @@ def plan_growth(disk: Json, size: int) -> dict[str, int]:
     kind = last(disk["type"])
     fields = {"sizeGb": size}
     if kind.startswith("hyperdisk-balanced"):
-        least = {"provisionedIops": min(3 * size, 3000)}
+        least = {"provisionedIops": min(500 * size, 3000)}
     elif kind == "hyperdisk-extreme":
         least = {"provisionedIops": 2 * size}
     elif kind == "hyperdisk-ml":
-        least = {"provisionedThroughput": size * 12 // 100}
+        least = {"provisionedThroughput": math.ceil(size * 12 / 100)}
     elif kind == "hyperdisk-throughput":
-        least = {"provisionedThroughput": 10 * size // 1024}
+        least = {"provisionedThroughput": math.ceil(10 * size / 1024)}
     else:
         least = {}
     return fields | {name: value for name, value in least.items() if int(disk.get(name) or 0) < value}

@@ -11,6 +11,7 @@ import random
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
+from typing import Any
 
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
@@ -18,6 +19,7 @@ from moorings_core.client.resources import CSI_NODES, NODES, PERSISTENT_VOLUME_C
 from moorings_core.component_helpers.storage_class import allows_topology
 from moorings_core.kubelet.csi.driver_registration import Driver
 from moorings_core.ports.client import Client
+from moorings_core.ports.disks import INSTANCE_TYPE
 from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import REAL_NODES
 
@@ -74,6 +76,14 @@ class CentralProvisioner(Provisioner):
         if not has(claim, INTENT) and _recorded(claim) != topology:
             claim = await self._annotate(claim, {PLACE: json.dumps(topology, sort_keys=True)})
         return await super()._provision(claim, storage_class, replace(driver, topology=topology))
+
+    async def _request(self, claim: Object, storage_class: Object, driver: Driver) -> dict[str, Any]:
+        """Add the selected node's machine type, on which the default type of a cloud's disk may depend."""
+        fields = await super()._request(claim, storage_class, driver)
+        labels = (self.nodes.get(chosen_node(claim)) or {"metadata": {}})["metadata"].get("labels") or {}
+        if driver.topology and (instance_type := labels.get("node.kubernetes.io/instance-type")):
+            fields["parameters"][INSTANCE_TYPE] = instance_type
+        return fields
 
     async def _without_place(self, claim: Object, driver: Driver) -> None:
         node = chosen_node(claim)

@@ -18,6 +18,9 @@ from typing import Any, Literal, NamedTuple, Protocol
 
 from .errors import MooringsError
 
+INSTANCE_TYPE = "csi.storage.k8s.io/node/instance-type"
+"""A key of `DiskRequest.parameters`: the machine type of the node that the disk is for. A repeated request may lack it"""
+
 
 class DiskError(MooringsError):
     """A call failed; it may be tried again."""

@@ -25,11 +25,13 @@ from moorings_core.csi_sidecars.central_provisioner import PLACE
 from moorings_core.csi_sidecars.data_sources import SELECTED_NODE, TOPOLOGY
 from moorings_core.csi_sidecars.external_provisioner import INTENT
 from moorings_core.kernel import loop_devices
+from moorings_core.ports.disks import INSTANCE_TYPE
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.server import ServerContext
 from moorings_core.ports.storage import IN_SERVER, is_controlled_by_server
 from moorings_core.swaps.storage import controller_service
 from moorings_core.swaps.storage.server import ServerStorage
+from moorings_csi.disks import volume_request
 from moorings_csi.disks.driver import DiskDriver
 
 from .agents import cluster
@@ -131,6 +133,16 @@ async def test_a_disk_is_deleted_after_the_last_node_of_its_zone(running):
     await running.client.delete(NODES, "b")
     await running.client.delete(PERSISTENT_VOLUME_CLAIMS, "data", "d")
     await running.agents.until(running.is_empty)
+
+
+async def test_a_disk_is_requested_for_the_machine_type_of_its_node(running, monkeypatch):
+    requests = []
+    disk_request = volume_request.disk_request
+    monkeypatch.setattr(volume_request, "disk_request", lambda request, *more: requests.append(request) or disk_request(request, *more))
+    await running.client.patch(NODES, "b", "", {"metadata": {"labels": {"node.kubernetes.io/instance-type": "n4-standard-2"}}})
+    await running.claim("data", "b")
+    await running.zone("data")
+    assert requests[0].parameters[INSTANCE_TYPE] == "n4-standard-2"
 
 
 async def test_clones_are_made_in_the_zone_of_their_source_and_volumes_grow(running):
