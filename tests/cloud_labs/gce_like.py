@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Self
 
@@ -33,7 +34,7 @@ class GceLike:
         self.double.add(subnetwork, name=NETWORK, network=f"global/networks/{NETWORK}", ipCidrRange=str(self._layout.subnet))
         for zone, (name, address) in zip("abc", self.nodes.items(), strict=False):
             port = {"subnetwork": f"{subnetwork}/{NETWORK}", "networkIP": address, "accessConfigs": [{}]}
-            self.double.add_instance(name, f"{REGION}-{zone}", networkInterfaces=[port])
+            self.double.add_instance(name, f"{REGION}-{zone}", networkInterfaces=[port], canIpForward=True)
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -53,9 +54,9 @@ class GceLike:
         return ingress["ip"]
 
     def left(self) -> list[str]:
-        """Return what exists beside the machines, their network and the routes to their pods."""
+        """Return what exists beside the machines, their network and the routes and the firewall rule for their pods."""
         own = {f"/disks/{name}" for name in self.nodes} | {f"/networks/{NETWORK}", f"/subnetworks/{NETWORK}"}
-        return [path for path in self.double.state() if not path.endswith(tuple(own)) and "/routes/" not in path]
+        return [path for path in self.double.state() if not path.endswith(tuple(own)) and not re.search("/routes/|/k8s-from-pods-", path)]
 
     def disks(self) -> dict[str, int]:
         """Return the bytes of each disk that machines have, by the name of its device."""

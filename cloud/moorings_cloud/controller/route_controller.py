@@ -7,15 +7,16 @@ from __future__ import annotations
 
 import asyncio
 from collections import OrderedDict
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
+from functools import partial
 from itertools import islice
 from typing import Any
 
 from moorings_cloud.engine.errors import CloudError
 from moorings_cloud.engine.model import Resource, ResourceKey
-from moorings_cloud.engine.provider import ClusterView, RoutesByNode
+from moorings_cloud.engine.provider import ChecksPodNetwork, ClusterView, RoutesByNode
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import NODES
 from moorings_core.log import get_logger
@@ -24,7 +25,7 @@ from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.objects import Object
 
 from .context import Cloud
-from .nodes import NodeSet, routed_facts
+from .nodes import NodeSet, is_of, routed_facts
 from .route_index import Claim, RouteIndex
 from .stack_queue import StackQueue
 
@@ -70,8 +71,9 @@ class RouteController:
         async with self._syncing:
             if what == ROUTES:
                 await self._sync_all()
+                await self._warn(self._nodes.nodes)
             elif not self._wanted:
-                self._nodes.take_changes()  # they would pile up
+                await self._warn([node for node in self._nodes.take_changes().values() if node is not None])
             elif self._index is None or self._index.view.facts is not self._facts():
                 self.look_again()
             elif what == CHANGED:
@@ -88,7 +90,9 @@ class RouteController:
             self._index = RouteIndex(self._cloud.provider, view)
         desired = self._desired(view)
         if self._cloud.stacks.is_settled(ROUTES, desired):
-            await self._tell([node for node in view.nodes if _condition(node)[:1] != CREATED[:1]], view, None)
+            unroutable = await self._unroutable(view.nodes)
+            due = [node for node in view.nodes if _condition(node)[:1] != CREATED[:1] or node["metadata"]["name"] in unroutable]
+            await self._tell(due, view, None, unroutable)
         else:
             await self._make(view, desired, None)
 
@@ -115,7 +119,8 @@ class RouteController:
         if claims:
             part = index.part(claims)
             view = replace(index.view, nodes=part.nodes)
-            await self._make(view, self._desired(view), part.keys)
+            desired = self._desired(view)
+            await self._make(view, desired, part.keys | {resource.key for resource in desired})
 
     def _desired(self, view: ClusterView) -> Sequence[Resource]:
         try:
@@ -129,9 +134,30 @@ class RouteController:
         try:
             await self._apply(desired, only)
         except CloudError as error:
-            await self._tell(view.nodes, view, error)
+            await self._tell(view.nodes, view, error, await self._unroutable(view.nodes))
             raise
-        await self._tell(view.nodes, view, None)
+        await self._tell(view.nodes, view, None, await self._unroutable(view.nodes))
+
+    async def _unroutable(self, nodes: Sequence[Object]) -> Mapping[str, str]:
+        provider = self._cloud.provider
+        return (
+            await self._cloud.stacks.call(partial(provider.unroutable, nodes)) if nodes and isinstance(provider, ChecksPodNetwork) else {}
+        )
+
+    async def _warn(self, nodes: Sequence[Object]) -> None:
+        """Tell nodes that pods probably can't reach them. Two peers are enough: one of them is another node."""
+        provider = self._cloud.provider
+        if not nodes or not isinstance(provider, ChecksPodNetwork):
+            return
+        peers = list(islice((node for node in self._cloud.nodes.items.values() if is_of(node, provider.name)), 2))
+        try:
+            warnings = await self._cloud.stacks.call(partial(provider.network_warnings, nodes, peers))
+        except CloudError as error:
+            log.warning("checking the network between nodes failed", error=str(error))
+            return
+        for node in nodes:
+            if text := warnings.get(node["metadata"]["name"]):
+                self._events.event(node, "Warning", "PodNetworkBlocked", text, every=600)
 
     async def _apply(self, desired: Sequence[Resource], only: Collection[ResourceKey] | None) -> None:
         """Make routes. Where that fails, those that nobody needs go first: the new ones may lack their room, or their range."""
@@ -146,17 +172,22 @@ class RouteController:
             await stacks.apply(ROUTES, kept, only)
             await stacks.apply(ROUTES, desired, only)
 
-    async def _tell(self, nodes: Sequence[Object], view: ClusterView, error: CloudError | None) -> None:
+    async def _tell(self, nodes: Sequence[Object], view: ClusterView, error: CloudError | None, unroutable: Mapping[str, str]) -> None:
         """Write the condition of nodes where it is another one. Nodes that need no route have none."""
+        provider = self._cloud.provider
         patches = []
         for node in nodes:
-            name, own = node["metadata"]["name"], self._cloud.provider.routes([node], view)
-            exists = all(self._cloud.stacks.inventory.get(route.key) is not None for route in own)
-            wanted = CREATED if exists else MISSING
+            name, needed = node["metadata"]["name"], provider.routes([node], view)
+            own = provider.routes_of(node, view) if isinstance(provider, RoutesByNode) else needed
+            absent = {resource.key for resource in needed if self._cloud.stacks.inventory.get(resource.key) is None}
+            wanted = CREATED if absent.isdisjoint(route.key for route in own) else MISSING
+            if name in unroutable:
+                wanted = ("True", "NoRouteCreated", unroutable[name])
+                self._complain(node, CloudError(unroutable[name]))
             if own and _condition(self._cloud.nodes.get(name) or node)[:2] != wanted[:2]:
                 patches.append(Patch(NODES, "", name, _patch(*wanted), "strategic", "status"))
             self._unrouted.pop(name, None)
-            if not exists and error is not None:
+            if absent and error is not None:
                 self._unrouted[name] = None
                 self._complain(node, error)
         for patch, result in zip(patches, await self._cloud.client.commit(patches) if patches else (), strict=True):

@@ -169,7 +169,21 @@ class RoutesByNode(Protocol):
     """A provider whose routes each depend on one node. Without it all routes are planned when a node changes."""
 
     def routes_of(self, node: Object, view: ClusterView) -> Sequence[Resource]:
-        """Return a node's part of `routes`. `view.nodes` may lack any other node, there too. Pure."""
+        """Return a node's part of `routes`. `view.nodes` may lack any other node, there too. Pure.
+
+        `routes` may have more that all nodes share, such as a firewall rule. A node is not taken out of service for lack of that.
+        """
+
+
+@runtime_checkable
+class ChecksPodNetwork(Protocol):
+    """A provider that can tell where the cloud drops the packets of pods. Its methods return reasons by node name, or raise CloudError."""
+
+    def unroutable(self, nodes: Sequence[Object]) -> Mapping[str, str]:
+        """Return the nodes whose routes can't work, although the cloud accepts them."""
+
+    def network_warnings(self, nodes: Sequence[Object], peers: Sequence[Object]) -> Mapping[str, str]:
+        """Return the nodes that the pods on some other nodes probably can't reach."""
 
 
 @runtime_checkable

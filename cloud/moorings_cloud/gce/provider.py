@@ -18,13 +18,15 @@ from .annotations import CLASSES, options_of, warnings_of
 from .api import Api, Request, start_of
 from .facts import Facts, read_facts
 from .frontends import Frontends
-from .instance_groups import InstanceGroups
+from .instance_groups import NAMES_A_FILTER, InstanceGroups
 from .instances import FIELDS, filters_for, instance_of
 from .kinds import BACKEND_SERVICE, FIREWALL, HEALTH_CHECK, ROUTE
 from .load_balancer import build_load_balancer
-from .paths import Json, machine_of
+from .paths import Json, last, machine_of, path_of
+from .pod_network import CANNOT_FORWARD, TUNNEL_CLOSED, admits_udp
+from .pod_network import FIELDS as POD_FIELDS
 from .resources import JsonResources
-from .routes import build_routes
+from .routes import build_pod_firewalls, build_routes
 from .settings import Settings
 from .shared import build_shared, families_of, member_of, unusual_port
 
@@ -100,12 +102,43 @@ class GceProvider:
         return member.zone if member else None
 
     def routes(self, nodes: Sequence[Object], view: ClusterView) -> Sequence[Resource]:
-        """Return a route or an alias range for each pod range."""
-        return build_routes(self._settings, nodes, view.cluster)
+        """Return a route or an alias range for each pod range, and the firewall rules that admit pods."""
+        return [*build_routes(self._settings, nodes, view.cluster), *build_pod_firewalls(self._settings, nodes, view.cluster)]
 
     def routes_of(self, node: Object, view: ClusterView) -> Sequence[Resource]:
         """Return the routes of one node."""
-        return self.routes([node], view)
+        return build_routes(self._settings, [node], view.cluster)
+
+    def unroutable(self, nodes: Sequence[Object]) -> Mapping[str, str]:
+        """Return the nodes whose machines can't forward. Google accepts routes to them, and drops the packets."""
+        machines = self._machines_by_node(nodes) if self._settings.makes_routes else {}
+        return {name: CANNOT_FORWARD.format(name=machine["name"]) for name, machine in machines.items() if not machine.get("canIpForward")}
+
+    def network_warnings(self, nodes: Sequence[Object], peers: Sequence[Object]) -> Mapping[str, str]:
+        """Return the nodes that the tunnel of a peer can't reach; none if the firewall rules may not be read."""
+        settings = self._settings
+        if not settings.tunnel_port:
+            return {}
+        try:
+            rules = self._api.list_all("firewalls", project=settings.network_project, filter=f'network eq ".*/{last(settings.network)}"')
+        except AccessDenied:
+            return {}
+        machines = self._machines_by_node([*nodes, *peers])
+        sources = [machines[name] for peer in peers if (name := peer["metadata"]["name"]) in machines]
+        return {
+            name: TUNNEL_CLOSED.format(port=settings.tunnel_port, peer=source["name"], name=target["name"])
+            for node in nodes
+            if (target := machines.get(name := node["metadata"]["name"]))
+            for source in sources
+            if source is not target and not admits_udp(rules, source, target, settings.tunnel_port)
+        }
+
+    def _machines_by_node(self, nodes: Sequence[Object]) -> Mapping[str, Json]:
+        ids = {node["metadata"]["name"]: node["spec"].get("providerID") or "" for node in nodes}
+        filters = [{"filter": text} for text in filters_for(list(ids.values()), ())] if len(ids) <= NAMES_A_FILTER else [{}]
+        listed = {path_of(machine["selfLink"]): machine for query in filters for machine in self._api.machines(POD_FIELDS, **query)}
+        paths = {name: machine.path for name, provider_id in ids.items() if (machine := machine_of(provider_id))}
+        return {name: listed[path] for name, path in paths.items() if path in listed}
 
     def ingress(self, service: Object, observed: Sequence[Observed]) -> Sequence[Object]:
         """Return the addresses of a Service in the order of its families, none before all of them are there.

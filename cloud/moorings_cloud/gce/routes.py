@@ -24,6 +24,23 @@ def build_routes(settings: Settings, nodes: Sequence[Object], cluster: str) -> S
     return [resource for node in nodes for resource in build(settings, node, cluster)]
 
 
+def build_pod_firewalls(settings: Settings, nodes: Sequence[Object], cluster: str) -> Sequence[Resource]:
+    """Return a rule for each of the cluster's pod ranges that these nodes use: Google drops routed packets that no rule admits.
+
+    Without `nodeTags` it would hold for every machine of the network, so it then admits only packets to pods.
+    """
+    if not settings.firewalls or settings.routes == "none":
+        return ()
+    rules = []
+    for cidr in map(ipaddress.ip_network, settings.pod_cidrs):
+        if any(cidr.overlaps(ipaddress.ip_network(own)) for node in nodes for own in _ranges(node)):
+            limit = {"targetTags": list(settings.node_tags)} if settings.node_tags else {"destinationRanges": [str(cidr)]}
+            spec = {"network": settings.network, "priority": PRIORITY, "allowed": ["ALL:all"], "sourceRanges": [str(cidr)], **limit}
+            name = name_of("from-pods", facts=[cluster, settings.network, settings.node_tags, str(cidr)], limit=63)
+            rules.append(Resource("firewall", name, STACK, spec))
+    return rules
+
+
 def _ranges(node: Object) -> list[str]:
     spec = node["spec"]
     return [str(ipaddress.ip_network(each)) for each in spec.get("podCIDRs") or filter(None, [spec.get("podCIDR")])]

@@ -17,6 +17,7 @@ class Settings:
     """`cloud.parameters` of the backend gce. network: as a path, "projects/P/global/networks/N"; the others as they are written.
 
     routes: "auto", "alias" or "none". pod_range: the secondary range that alias ranges are taken from, "" where pod ranges get routes.
+    pod_cidrs, tunnel_port: from the section `network`; the port is 0 unless pods' packets are tunnelled.
     """
 
     project: str
@@ -30,6 +31,8 @@ class Settings:
     endpoint: str = ""
     rate: float = RATE
     credentials_file: str = ""
+    pod_cidrs: tuple[str, ...] = ()
+    tunnel_port: int = 0
 
     @property
     def makes_routes(self) -> bool:
@@ -62,4 +65,6 @@ def read_settings(parameters: Mapping[str, Any]) -> Settings:
         endpoint=str(parameters.get("endpoint") or ""),
         rate=float(parameters.get("callsPerSecond") or RATE),
         credentials_file=str(parameters.get("credentialsFile") or ""),
+        pod_cidrs=tuple(parameters.get("podRanges") or ()),
+        tunnel_port=int(parameters.get("tunnelPort") or 0),
     )

@@ -182,9 +182,11 @@ class GceProvisioner:
 
     @_advised()
     def default_zones(self) -> Sequence[str]:
-        """Return the zones of the region. Before the API is enabled they can't be read, but every region has the zones b and c."""
+        """Return the zones of the region. Before the API is enabled they can't be read, and are those of "Regions and zones"."""
         region = self._blueprint.settings.region
-        return [f"{region}-b", f"{region}-c"] if COMPUTE in self._disabled else preflight.region_zones(self._api, region)
+        if COMPUTE in self._disabled:
+            return [f"{region}-{letter}" for letter in ("bcd" if region in ("us-east1", "europe-west1") else "abc")]
+        return preflight.region_zones(self._api, region)
 
     @_advised()
     def machines(self) -> Sequence[Machine]:
