@@ -1,13 +1,12 @@
 """NFS volumes of pods, with the kernel's own client and server. Most kernels of containers and small machines have neither."""
 
 import asyncio
-import os
 import subprocess
 from pathlib import Path
 
 import pytest
 from tests.unit.kubelet.builders import container, pod
-from tests.vm import machine
+from tests.vm import machine, nfs_server
 
 from moorings_core.kernel import mounts, remote_mounts
 from moorings_core.kubelet.volumes import nfs
@@ -16,7 +15,6 @@ from moorings_core.kubelet.volumes.image_volumes import ImageVolumes
 from moorings_core.kubelet.volumes.volume_manager import VolumeManager
 
 PACKAGES = Path(__file__).parents[3] / "build" / "nfs"
-LIBRARIES = f"{PACKAGES}/usr/lib/x86_64-linux-gnu:{PACKAGES}/lib/x86_64-linux-gnu"
 NOT_ANSWERING = "table inet away { chain in { type filter hook input priority 0; tcp dport 2049 drop; }; }"
 MORE_THAN_THREADS = 8
 """Python's own pool has six on two processors"""
@@ -33,23 +31,7 @@ def run(*command, **more):
 @pytest.fixture(scope="module")
 def export():
     """The directory that is the root of this machine's NFS server; the machine ends with the test, and nothing of it stays."""
-    os.environ["LD_LIBRARY_PATH"] = LIBRARIES
-    if not Path("/sbin/mount.nfs").exists():
-        Path("/sbin/mount.nfs").symlink_to(PACKAGES / "sbin" / "mount.nfs")
-    export = Path("/tmp/export")
-    export.mkdir()
-    Path("/var/lib/nfs/v4recovery").mkdir(parents=True, exist_ok=True)
-    for name in ("etab", "rmtab"):
-        Path("/var/lib/nfs", name).touch()
-    Path("/etc/exports").write_text(f"{export} *(rw,no_root_squash,insecure,no_subtree_check,fsid=0)\n")
-    for module in ("nfsd", "nfsv4"):
-        run("modprobe", module)
-    run("mount", "-t", "nfsd", "nfsd", "/proc/fs/nfsd")
-    run(f"{PACKAGES}/usr/sbin/exportfs", "-a")
-    run(f"{PACKAGES}/usr/sbin/rpc.mountd", "--no-nfs-version", "3")
-    run(f"{PACKAGES}/usr/sbin/rpc.nfsd", "--no-nfs-version", "3", "2")
-    Path("/proc/fs/nfsd/v4_end_grace").write_text("Y")
-    return export
+    return nfs_server.start()
 
 
 class Claims:
