@@ -83,9 +83,14 @@ def is_mounted(path: str | Path) -> bool:
 
 def mount_at(path: str | Path) -> mounts.Mount | None:
     """Return the latest mount at a path in the mount table; what is there is not asked."""
-    parent, name = os.path.split(path)
-    real = os.path.join(os.path.realpath(parent), name)
+    real = table_path(path)
     return next((mount for mount in reversed(mounts.mount_table()) if mount.path == real), None)
+
+
+def table_path(path: str | Path) -> str:
+    """Return a mount point as the mount table has it. Only its parents are resolved: lstat(2) on itself would ask the server."""
+    parent, name = os.path.split(path)
+    return os.path.join(os.path.realpath(parent), name)
 
 
 def below(directory: Path) -> list[str]:

@@ -16,6 +16,7 @@ import grpc.aio
 from moorings_core.kernel import device_mapper, loop_devices, mounts
 from moorings_core.protos import csi_pb2 as csi
 from moorings_core.protos.services import CONTROLLER, GROUP_CONTROLLER, IDENTITY, NODE
+from tests.vm import machine
 
 from . import zygote
 
@@ -23,6 +24,8 @@ Mode = csi.VolumeCapability.AccessMode
 
 
 RECONNECT = (("grpc.initial_reconnect_backoff_ms", 20), ("grpc.max_reconnect_backoff_ms", 20), ("grpc.min_reconnect_backoff_ms", 20))
+EMULATED_RECONNECT = (("grpc.initial_reconnect_backoff_ms", 1000), ("grpc.max_reconnect_backoff_ms", 1000))
+"""The least back-off is also the time that a handshake may take"""
 POOLS = {
     "image": ("--pool", "image", "--parameter", "capacity=1Gi", "--parameter", "fsType=ext4"),
     "image-xfs": ("--pool", "image", "--parameter", "fsType=xfs", "--parameter", "poolFsType=xfs", "--parameter", "poolSize=6Gi"),
@@ -55,7 +58,7 @@ class DriverProcess:
         where = ["--endpoint", f"unix://{self.socket}", "--root", str(self.root / "pool"), "--node-id", "node-a"]
         self._pid = await asyncio.to_thread(zygote.run, [*where, *POOLS[self.pool], *place, *self.more], crash_at)
         self._exit_code = None
-        self._channel = grpc.aio.insecure_channel(f"unix://{self.socket}", options=RECONNECT)
+        self._channel = grpc.aio.insecure_channel(f"unix://{self.socket}", options=EMULATED_RECONNECT if machine.is_inside() else RECONNECT)
         probe = asyncio.ensure_future(self.call("Probe", wait=True))
         died = asyncio.ensure_future(asyncio.to_thread(_wait_for_end, self._pid, probe))
         await asyncio.wait([probe, died], return_when=asyncio.FIRST_COMPLETED)
@@ -135,7 +138,7 @@ def _wait_for_end(pid: int, until: asyncio.Future[Any]) -> None:
     """Return when a process has ended, or when it no longer matters."""
     descriptor = os.pidfd_open(pid)
     try:
-        while not until.done() and not select.select([descriptor], [], [], 0.01)[0]:
+        while not until.done() and not select.select([descriptor], [], [], 0.3 if machine.is_inside() else 0.01)[0]:
             pass
     finally:
         os.close(descriptor)

@@ -14,7 +14,6 @@ import asyncio
 import glob
 import hashlib
 import json
-import os
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import asdict, fields, replace
 from pathlib import Path
@@ -25,7 +24,7 @@ from moorings_core import atomic_files
 from moorings_core.backoff import Backoff
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES
 from moorings_core.component_helpers.volume_moves import HOLD, annotation
-from moorings_core.kernel import mounts
+from moorings_core.kernel import mounts, remote_mounts
 from moorings_core.kubelet.token_manager import SECONDS, TokenManager
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
@@ -260,7 +259,7 @@ class CsiMounter:
     def mounted(self) -> list[PublishedVolume]:
         """Return the volumes whose driver has done its part, as the mount table says. Blocks: run it in a thread."""
         present = {mount.path for mount in mounts.mount_table()}
-        return [p for p in self.published() if p.bare or os.path.realpath(p.target) in present]
+        return [p for p in self.published() if p.bare or remote_mounts.table_path(p.target) in present]
 
     def published(self) -> Iterator[PublishedVolume]:
         """Yield every volume that a pod on this node has or that was left half set up, from disk."""
