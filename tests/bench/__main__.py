@@ -27,7 +27,7 @@ HEADLINES = (
     "agent, idle, PSS",
 )
 """What README shows of them"""
-BY_NAME = ("clouds", "moves", "real_nodes", "watches", "scheduler_perf", "soak")
+BY_NAME = ("ceph", "clouds", "moves", "real_nodes", "watches", "scheduler_perf", "soak")
 """These run only when named: they need the vendors' programs, 40 GB of disk, or many minutes"""
 
 

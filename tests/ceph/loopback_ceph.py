@@ -23,8 +23,8 @@ def free_port():
 
 
 class LoopbackCeph:
-    def __init__(self, directory):
-        self.daemons = daemons.Daemons(directory / "ceph", "127.0.0.1", free_port())
+    def __init__(self, directory, address="127.0.0.1"):
+        self.daemons = daemons.Daemons(directory / "ceph", address, free_port())
         self.processes = {}
         self.secrets = {}
 

@@ -7,9 +7,11 @@ from pathlib import Path
 
 import pytest
 
+from moorings_core.kernel import mounts
 from moorings_core.kubelet.csi.client import CsiError
+from moorings_core.ports.cleanup import CleanupContext
 from moorings_core.protos import csi_pb2 as csi
-from moorings_csi.ceph import images
+from moorings_csi.ceph import cleanup, images
 from moorings_testing.contracts.csi_volume import CsiVolume
 from moorings_testing.waiting import until
 
@@ -180,6 +182,21 @@ async def test_the_key_is_in_no_argument_variable_or_file(nodes, backend):
     assert [file for file in files if node.secrets["userKey"].encode() in _read(file)] == []
     await volume.unpublish()
     await volume.delete()
+
+
+async def test_uninstall_unmaps_what_the_agent_has_left(nodes, tmp_path):
+    node = await nodes()
+    volume = await node.volume("uninstalled")
+    await volume.publish()
+    await node.stop()
+    for path in (volume.target, volume.staging):
+        mounts.unmount(path)
+    (tmp_path / "ceph").mkdir()
+    (tmp_path / "ceph/driver").symlink_to(node.root / "pool")
+    context = CleanupContext(tmp_path, tmp_path, "", None)
+    for removal in cleanup.removals(context):
+        removal.apply()
+    assert cleanup.removals(context) == node.leftovers() == []
 
 
 def _read(file):

@@ -5,6 +5,7 @@ that list, which run in CI, and some of passing-more.txt at random, others at ea
 which pass; `--record` adds those to the list. `--more` is about upstream's specs that are not part of conformance (network policy, for
 one), and passing-more.txt; with `--untried` it runs those that are not in that list and that skip.txt has no reason against. `--storage`
 is about the specs that upstream has for any CSI driver, with the image driver as storage.yaml tells of it, and passing-storage.txt.
+`--ceph` is the same with the backend ceph, storage-ceph.yaml and passing-ceph.txt.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ from moorings_labs.pytest_plugin import Watchdog
 from tests.gates.rotation import Part, offset
 
 from . import programs, suite
-from .lists import FOLDER, LAB, MORE, PASSING, QUICK, SLOW, SLOW_SECONDS, STORAGE, cost, lab_of, lines, record, sample, untried
+from .lists import CEPH, FOLDER, LAB, MORE, PASSING, QUICK, SLOW, SLOW_SECONDS, STORAGE, cost, lab_of, lines, record, sample, untried
 from .suite import NOT_RUN, RESULTS, Outcome
 
 DRIVER = FOLDER / "storage.yaml"
@@ -32,10 +33,10 @@ MOORINGS = [sys.executable, "-m", "moorings_core.cli"]
 def main() -> None:
     """Run the specs and report; exit code 1 when a listed one did not pass, or none passed."""
     options = _options()
-    passing = STORAGE if options.storage else MORE if options.more else PASSING
+    passing = CEPH if options.ceph else STORAGE if options.storage else MORE if options.more else PASSING
     listed = QUICK if options.quick else passing
     programs.build(programs.ALWAYS)
-    known = suite.storage_names(DRIVER) if options.storage else suite.names(more=options.more)
+    known = suite.storage_names(driver) if (driver := _driver(options)) else suite.names(more=options.more)
     wanted = untried(known, lines(passing)) if options.untried else chosen(known, options.focus, lines(listed))
     wanted = options.part.of(wanted, functools.partial(cost, slow=lines(SLOW)))
     if not wanted:
@@ -53,6 +54,11 @@ def main() -> None:
     sys.exit(1 if failed & (lines(passing) | lines(MORE)) or len(failed) == len(ended) else 0)
 
 
+def _driver(options: argparse.Namespace) -> Path | None:
+    """Return the definition of the storage driver whose specs are run."""
+    return FOLDER / "storage-ceph.yaml" if options.ceph else DRIVER if options.storage else None
+
+
 def _sample(count: int) -> list[str]:
     """Return specs beside conformance that are known to pass, and quickly: others at each commit, so that all have their turn."""
     return sample({name for name in lines(MORE) - lines(SLOW) if not programs.additional([name])}, count, str(offset()))
@@ -65,6 +71,7 @@ def _options() -> argparse.Namespace:
     which.add_argument("--quick", "--landing", action="store_true", help="run the quick ones that quick.txt lists")
     parser.add_argument("--more", action="store_true", help="the specs that are not part of conformance, and passing-more.txt")
     parser.add_argument("--storage", action="store_true", help="the specs for a CSI driver, and passing-storage.txt")
+    parser.add_argument("--ceph", action="store_true", help="the same specs with the backend ceph, and passing-ceph.txt")
     parser.add_argument("--untried", action="store_true", help="with --more: run the specs that a lab can run and no list has")
     parser.add_argument("--sample", type=int, default=20, metavar="N", help="with --quick: how many others, at random")
     parser.add_argument("--part", type=Part.parse, default=Part(), metavar="I/N", help="run one of N parts of the specs")
@@ -112,7 +119,7 @@ def _on_new(file: Path, wanted: Sequence[str], options: argparse.Namespace, resu
     name = f"specs{os.getpid()}"
     watchdog = Watchdog(name)
     try:
-        run([*MOORINGS, "up", "-f", str(file), "--name", name], timeout=120)
+        run([*MOORINGS, "up", "-f", str(file), "--name", name], timeout=240)
         return _on(Cluster(name), wanted, options, results)
     finally:
         run([*MOORINGS, "down", name], check=False)
@@ -120,7 +127,7 @@ def _on_new(file: Path, wanted: Sequence[str], options: argparse.Namespace, resu
 
 
 def _on(lab: Cluster, wanted: Sequence[str], options: argparse.Namespace, results: Path) -> dict[str, Outcome]:
-    more = [f"-repo-root={FOLDER}", f"-storage.testdriver={DRIVER}"] if options.storage else []
+    more = [f"-repo-root={FOLDER}", f"-storage.testdriver={driver}"] if (driver := _driver(options)) else []
     with suite.with_images(lab, wanted):
         return suite.outcomes(lab, wanted, procs=options.procs, minutes=options.minutes, more=more, results=results)
 

@@ -9,6 +9,7 @@ from pathlib import Path
 
 FOLDER = Path(__file__).parent
 PASSING, QUICK, MORE, STORAGE = (FOLDER / f"{name}.txt" for name in ("passing", "quick", "passing-more", "passing-storage"))
+CEPH, CEPH_LAB = FOLDER / "passing-ceph.txt", FOLDER / "ceph-lab.yaml"
 SKIP, SLOW = FOLDER / "skip.txt", FOLDER / "slow.txt"
 EXTERNAL = "External Storage "
 """How the names of specs begin that upstream has for any CSI driver"""
@@ -30,7 +31,7 @@ def lines(path: Path) -> set[str]:
 def lab_of(name: str) -> Path:
     """Return the cluster file of the lab that a spec runs on."""
     if name.startswith(EXTERNAL):
-        return STORAGE_LAB
+        return CEPH_LAB if "[Driver: ceph." in name else STORAGE_LAB
     if COREDNS in name or CREDENTIAL_PROVIDER in name:
         return ADDONS_LAB
     return WIDE_LAB if WIDE.search(name) else LAB

@@ -35,8 +35,8 @@ def _runtime(name: str) -> Suite:
     return Suite("runtimes", name, command=command, setup="go", programs=name)
 
 
-def _specs(area: str, flags: str, parts: int) -> Suite:
-    return Suite(area, "specs", command=f"{SPECS} {flags}", parts=parts, setup="go")
+def _specs(area: str, flags: str, parts: int, setup: str = "go") -> Suite:
+    return Suite(area, "specs", command=f"{SPECS} {flags}", parts=parts, setup=setup)
 
 
 UNIT = Suite("unit", "all", "unit interface", PARALLEL, parts=3)
@@ -74,12 +74,13 @@ SUITES = (
     Suite("crashes", "gce-cluster", "contracts/cloud/gce/test_provisioner_crashes.py", EVERY_CRASH, parts=2, setup="quick"),
     Suite("ceph", "drivers", "ceph", parts=2),
     Suite("ceph", "labs", "ceph/labs", parts=2),
-    Suite("vm", "ceph", command="python -m tests.vm ceph"),
+    Suite("vm", "ceph", command="python -m tests.ceph.kernel_clients"),
     Suite("vm", "ipvs", command="python -m tests.vm ipvs", setup="vm"),
     *(Suite("vm", name, command=f"python -m tests.vm {name}") for name in ("node", "install", "eviction", "links", "cluster")),
     *(Suite("vm", name, command=f"python -m tests.vm storage {name}") for name in STORAGE_IN_VM),
     _specs("conformance", "", 10),
     _specs("conformance-storage", "--storage", 6),
+    _specs("conformance-ceph", "--ceph", 6, "go ceph"),
     _specs("conformance-more", "--more --minutes 240", 48),
     _upstream("clients", "clients", "informer operator mock-csi dra-test-driver"),
     _upstream("helm", "clients/test_helm.py", "helm"),

@@ -75,11 +75,14 @@ def version() -> str:
     return found[-1].name
 
 
-def run(command: Sequence[str], *, seconds: float, memory: int = 1024) -> int:
-    """Run a command in the machine, as root in this repository, its output on stdout; return its exit code. Raises MachineError."""
+def run(command: Sequence[str], *, seconds: float, memory: int = 1024, network: bool = False) -> int:
+    """Run a command in the machine, as root in this repository, its output on stdout; return its exit code. Raises MachineError.
+
+    network: it has a card behind NAT, and reaches what the caller reaches. Call it from a closed network namespace.
+    """
     with tempfile.TemporaryDirectory(prefix="machine") as scratch, _file_server(Path(scratch)) as socket:
         initramfs = _initramfs(Path(scratch), command)
-        return _boot(initramfs, socket, memory, seconds)
+        return _boot(initramfs, socket, memory, seconds, network=network)
 
 
 @contextlib.contextmanager
@@ -100,7 +103,7 @@ def _file_server(scratch: Path) -> Iterator[Path]:
         server.wait(timeout=20)
 
 
-def _boot(initramfs: Path, socket: Path, memory: int, seconds: float) -> int:
+def _boot(initramfs: Path, socket: Path, memory: int, seconds: float, *, network: bool) -> int:
     kernel = next((KERNEL / "boot").glob("vmlinuz-*"))
     arguments = [
         "qemu-system-x86_64", "-accel", "tcg,thread=multi", "-cpu", "max", "-smp", "2", "-m", str(memory), "-nodefaults", "-no-reboot",
@@ -109,6 +112,7 @@ def _boot(initramfs: Path, socket: Path, memory: int, seconds: float) -> int:
         "-object", f"memory-backend-memfd,id=memory,size={memory}M,share=on", "-numa", "node,memdev=memory",
         "-chardev", f"socket,id=files,path={socket}", "-device", "vhost-user-fs-pci,chardev=files,tag=host",
     ]  # fmt: skip
+    arguments += ["-nic", "user,model=virtio-net-pci"] if network else []
     lines: list[str] = []
     machine = subprocess.Popen(arguments, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL, text=True)
     watchdog = subprocess.Popen([sys.executable, "-c", f"import time, os, signal; time.sleep({seconds}); os.kill({machine.pid}, 9)"])

@@ -67,9 +67,15 @@ class Mappings:
     """Maps and unmaps images. Callers take turns for each image. client: the parameter of that name."""
 
     def __init__(self, directory: Path, node: str, client: str) -> None:
-        self._directory = directory
+        self._directory = directory.resolve()
         self._node = node
         self._client = client
+
+    @staticmethod
+    def listed(directory: Path) -> list[tuple[str, Id]]:
+        """Return the node and the image of each mapping in a directory."""
+        notes = (json.loads(file.read_bytes()) for file in sorted(directory.glob("*.json")))
+        return [(fields["node"], Id(*fields["image"].split("/"))) for fields in notes]
 
     def find(self, image: Id) -> Mapping | None:
         """Return what was made for an image, in whatever state it is."""
@@ -163,4 +169,4 @@ class Mappings:
             raise DamagedRecord(f"{file} can't be read ({error}): reboot this node, then delete the file") from error
 
     def _write(self, file: Path, image: Id, note: Note) -> None:
-        atomic_files.write(file, json.dumps({"format": FORMAT, "image": str(image), **asdict(note)}).encode())
+        atomic_files.write(file, json.dumps({"format": FORMAT, "node": self._node, "image": str(image), **asdict(note)}).encode())
