@@ -16,7 +16,7 @@ from moorings_labs.pytest_plugin import Watchdog
 
 KUBELET = {"evictionHard": {"memory.available": "100Mi"}, "imageGCHighThresholdPercent": 100}
 """How full this machine's disk is must not matter"""
-LEFTOVERS = """
+LEFTOVERS = """set +e
 ls -d /opt/moorings /usr/local/bin/moorings /etc/moorings /etc/systemd/system/moorings-* /var/lib/moorings-etcd 2>/dev/null
 ls -d /var/lib/moorings/server/pki /run/moorings-cluster.lock 2>/dev/null
 nft list tables; ip -o link | grep moorings; pgrep -af 'moorings_core.cl[i]|etc[d] --name'; true

@@ -17,7 +17,7 @@ WORKER = {
     "labels": {"disk": "ssd", "node-role.kubernetes.io/worker": ""},
     "taints": ["a=b:NoSchedule"],
 }
-JUMP = "Host host-1 host-2\n  ProxyJump host-3\nInclude /root/.ssh/config\n"
+JUMP = "Host host-1 host-2\n  ProxyJump host-3\nHost *\nInclude /root/.ssh/config\n"
 NO_DIRECT_WAY = "add table inet office; add chain inet office out {{ type filter hook output priority 0; ip daddr {{ {} }} reject; }}"
 DROP = "add table inet bad; add chain inet bad forward { type filter hook forward priority 0; policy drop; }"
 RECORDING_SSH = '#!/bin/sh\necho "$@" >> /root/ssh.log\nexec /usr/bin/ssh "$@"\n'

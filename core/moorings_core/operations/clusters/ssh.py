@@ -51,6 +51,8 @@ ADVICE = {
     "Host key verification failed": "its host key is not known. Log in once with ssh and compare the fingerprint, or add it to known_hosts",
     "Permission denied": "it accepts none of your keys. Check machines.ssh.user and identityFile; a key with a passphrase needs ssh-add",
 }
+JUMP_FAILED = "UNKNOWN port 65535"
+"""What ssh calls its peer when it speaks through ProxyJump or ProxyCommand"""
 SHOWN_LINES = 15
 
 
@@ -112,6 +114,8 @@ class Connection:
         output = self._log.read_text(errors="replace").strip()
         advice = next((text for symptom, text in ADVICE.items() if symptom in output), "")
         reason = " ".join(output.splitlines()[-2:]) or f"no answer in {CONNECT_SECONDS} s"
+        if JUMP_FAILED in output:
+            raise Unreachable(f"the jump host or proxy does not lead to it; try `ssh {self.address}` (ssh: {output.splitlines()[0]})")
         raise Unreachable(f"{advice} (ssh: {reason})" if advice else f"SSH can't log in: {reason}")
 
     async def read(self, script: str) -> str:
