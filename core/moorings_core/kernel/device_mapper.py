@@ -19,6 +19,7 @@ from . import block_devices, filesystems
 NODES = Path("/dev/mapper")
 CONTROL_NUMBER = os.makedev(10, 236)
 DEV_REMOVE, DEV_STATUS = 0xC138FD04, 0xC138FD07
+DEFERRED_REMOVE = 1 << 17
 INITIAL_IPC_NAMESPACE = 0xEFFFFFFF
 """PROC_IPC_INIT_INO in linux/proc_ns.h"""
 BUSY_SECONDS = 5.0
@@ -91,7 +92,7 @@ def remove(name: str) -> bool:
 
 
 def remove_holders(device: str | Path) -> None:
-    """Remove all mappings on top of a device, as far as they are not in use."""
+    """Remove all mappings on top of a device; those that are in use go with their last user."""
     with suppress(FileNotFoundError):
         _remove_holders(_directory(Path(device)))
 
@@ -100,17 +101,19 @@ def _remove_holders(directory: Path) -> None:
     for holder in [path.resolve() for path in directory.glob("holders/dm-*")]:
         with suppress(FileNotFoundError):  # it was on top of another holder, too
             _remove_holders(holder)
-            remove(_name(holder))
+            name = _name(holder)
+            _call(DEV_REMOVE, name, DEFERRED_REMOVE)
+            (NODES / name).unlink(missing_ok=True)
 
 
-def _call(request: int, name: str) -> int:
+def _call(request: int, name: str, flags: int = 0) -> int:
     """Make a request about a device, and return its open count; a device that does not exist has none."""
     control = NODES / "control"
     if not control.exists():
         NODES.mkdir(exist_ok=True)
         with suppress(FileExistsError):
             os.mknod(control, stat.S_IFCHR | 0o600, CONTROL_NUMBER)
-    buffer = bytearray(_REQUEST.pack(4, 0, 0, _REQUEST.size, 0, 0, 0, 0, 0, 0, 0, name.encode()))
+    buffer = bytearray(_REQUEST.pack(4, 0, 0, _REQUEST.size, 0, 0, 0, flags, 0, 0, 0, name.encode()))
     with filesystems.opened(control, os.O_RDWR) as descriptor:
         try:
             fcntl.ioctl(descriptor, request, buffer)

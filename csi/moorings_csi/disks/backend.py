@@ -12,9 +12,12 @@ from moorings_core.ports.backend import Preflight
 from moorings_core.ports.cluster import CloudConfig
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.storage import ControllerContext
+from moorings_csi import luks, requirements
+from moorings_csi.errors import StorageError
 
 from .driver import DiskDriver, name_of
 from .halves import ControllerHalf, NodeHalf
+from .luks_volumes import switch_of
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,6 +51,8 @@ class DiskBackend:
         found = backends.registered("disks.node" if self._is_split() else "disks", self.name)
         if isinstance(found, Preflight):
             found.check(parameters)
+        if requirements.is_encrypted(parameters, switch_of(self.name)) and (problem := luks.problem()):
+            raise StorageError(problem)
 
 
 gce = DiskBackend("gce")

@@ -45,12 +45,15 @@ class Locations:
         return self._groups.get(location.partition("/")[0])
 
     def space(self, location: str) -> GroupSpace:
-        """Return the space of a location's group. Raises PoolFull if the group is missing, so that another node is tried."""
+        """Return the space of a location's group. Raises PoolFull if it is missing or partial, so that another node is tried."""
         group = self.group(location)
         space = group.space()
-        if space is None:
+        if space is None or space.is_partial:
             self._extent_sizes.pop(location, None)
+        if space is None:
             raise PoolFull(f"this node has no volume group {group.name}: create it with vgcreate, or list blank disks in `devices`")
+        if space.is_partial:
+            raise PoolFull(f"volume group {group.name} lacks a physical volume: see `pvs`")
         self._extent_sizes[location] = space.extent_size
         return space
 

@@ -8,11 +8,11 @@ from collections.abc import Sequence
 
 from moorings_core import problems
 from moorings_core.log import get_logger
-from moorings_csi.errors import PoolFull, StorageError
+from moorings_csi.errors import StorageError, Unavailable
 from moorings_csi.threads import in_thread
 
 from .groups import Groups
-from .locations import Locations
+from .locations import Locations, thin_pool_of
 from .volume_group import WAIT_SECONDS
 
 log = get_logger(__name__)
@@ -77,13 +77,19 @@ class Monitor:
 
     def _problem(self, location: str) -> str:
         try:
-            return self._locations.problem(location, self._locations.group(location).volumes())
+            return self._inspect(location)
         except (StorageError, OSError, ValueError) as error:
-            failure = str(error)
-        try:
+            return str(error)
+
+    def _inspect(self, location: str) -> str:
+        group = self._locations.group(location)
+        if not self._every_node and group.space() is None:
+            return ""
+        if not thin_pool_of(location):
             self._locations.space(location)
-        except PoolFull as missing:
-            return str(missing) if self._every_node else ""
-        except (StorageError, OSError, ValueError):
-            pass  # the first failure says the same
-        return failure
+            return ""
+        try:
+            return self._locations.problem(location, group.volumes())
+        except Unavailable:
+            self._locations.space(location)  # its error says more if the group is missing
+            raise

@@ -24,10 +24,11 @@ PRIVATE_CONFIG = "backup{backup=0 archive=0} activation{monitoring=0}"
 
 @dataclass(frozen=True, slots=True)
 class GroupSpace:
-    """In bytes."""
+    """Sizes are in bytes. is_partial: a physical volume is missing, so LVM refuses changes."""
 
     extent_size: int
     free: int
+    is_partial: bool
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,8 +94,10 @@ class VolumeGroup:
 
     def space(self) -> GroupSpace | None:
         """Return None if this node has no such group."""
-        rows = self.report("vgs", "vg_extent_size,vg_free", "--select", f'vg_name="{self.name}"')
-        return GroupSpace(int(rows[0]["vg_extent_size"]), int(rows[0]["vg_free"])) if rows else None
+        rows = self.report("vgs", "vg_extent_size,vg_free,vg_missing_pv_count", "--select", f'vg_name="{self.name}"')
+        if not rows:
+            return None
+        return GroupSpace(int(rows[0]["vg_extent_size"]), int(rows[0]["vg_free"]), rows[0]["vg_missing_pv_count"] != "0")
 
     def volumes(self) -> dict[str, LogicalVolume]:
         """Return all logical volumes by name. Raises Unavailable, also if the group is missing."""

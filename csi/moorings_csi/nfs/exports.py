@@ -27,6 +27,9 @@ SECONDS = {"create": 50.0, "size": 50.0, "delete": 3600.0}
 WORKERS_PER_SERVER = 4
 ONE_ATTEMPT = "retry=0"
 """mount.nfs would otherwise retry for two minutes before it names the cause"""
+NO_SUCH_PATH = "No such file or directory"
+REFUSALS = (NO_SUCH_PATH, "access denied by server", "incorrect mount option")
+"""What mount.nfs prints when waiting won't help"""
 WORKER_OPTIONS = ("rw", "soft", "timeo=100", "retrans=2", "nolock", ONE_ATTEMPT)
 
 
@@ -46,7 +49,7 @@ class Exports:
         try:
             await remote_mounts.mount(volume.data, Path(request.staging_target_path), "nfs", options, worker.MOUNT_SECONDS)
         except RemoteMountError as error:
-            if "No such file or directory" in str(error):
+            if NO_SUCH_PATH in str(error):
                 raise NoSuchVolume(f"{volume.data} does not exist on the server") from error
             raise
 
@@ -54,7 +57,7 @@ class Exports:
         """Return the size of the volume if it exists after the action. Raises Unavailable, FailedPrecondition."""
         arguments = [action, volume.export, ",".join((*self._options, *WORKER_OPTIONS)), volume.directory, str(size)]
         # As a slave, the namespace does not keep other volumes mounted that the node has unmounted.
-        command = ["unshare", "--mount", "--propagation", "slave", sys.executable, "-m", worker.__name__, *arguments]
+        command = ["unshare", "--mount", "--propagation", "slave", sys.executable, "-P", "-m", worker.__name__, *arguments]
         slots = self._workers.setdefault(f"{action} {volume.server}", asyncio.Semaphore(WORKERS_PER_SERVER))
         try:
             async with slots, asyncio.timeout(SECONDS[action]):
@@ -65,7 +68,9 @@ class Exports:
         if "refused" in outcome:
             raise FailedPrecondition(f"NFS export {volume.export}: {outcome['refused']}")
         if "unreachable" in outcome:
-            raise Unavailable(": ".join(filter(None, (f"NFS export {volume.export}", outcome["unreachable"], errors))))
+            message = ": ".join(filter(None, (f"NFS export {volume.export}", outcome["unreachable"], errors)))
+            # Only a final error tells the provisioner that nothing was made, so that the claim can be deleted.
+            raise FailedPrecondition(message) if any(words in errors for words in REFUSALS) else Unavailable(message)
         return outcome.get("size")
 
 
@@ -73,7 +78,12 @@ async def _output(command: Sequence[str]) -> tuple[bytes, str]:
     """Return what a process prints, and the end of its errors. Files, not pipes: a child that hangs in a mount would hold those open."""
     with tempfile.TemporaryFile() as output, tempfile.TemporaryFile() as errors:
         process = await asyncio.create_subprocess_exec(
-            *tied(command), stdin=asyncio.subprocess.DEVNULL, stdout=output, stderr=errors, start_new_session=True
+            *tied(command),
+            env={**os.environ, "LC_ALL": "C"},
+            stdin=asyncio.subprocess.DEVNULL,
+            stdout=output,
+            stderr=errors,
+            start_new_session=True,
         )
         try:
             await process.wait()

@@ -53,7 +53,7 @@ async def test_refusals_name_their_cause_and_foreign_directories_stay(export, dr
     async with refused("FAILED_PRECONDITION", "root_squash"):
         await shared(driver, server="127.0.0.1", path="/squashed/roots").create()
     (nfs_server.SQUASHED / "roots").rmdir()
-    async with refused("UNAVAILABLE", "No such file or directory"):
+    async with refused("FAILED_PRECONDITION", "No such file or directory"):
         await shared(driver, server="127.0.0.1", path="/absent").create()
     foreign = export / f"vol-{'0' * 32}"
     (foreign / "data").mkdir(parents=True)
