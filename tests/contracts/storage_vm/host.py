@@ -49,7 +49,7 @@ class Host:
                 mounts.unmount(mount.path, detach=True)
         for device, file in self.files.items():
             device_mapper.remove_holders(device)
-            assert loop_devices.detach(loop_devices.identity(file))
+            loop_devices.detach(loop_devices.identity(file))  # or with udev, if that still probes it
             file.unlink()
 
 

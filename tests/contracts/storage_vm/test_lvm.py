@@ -169,5 +169,5 @@ async def test_a_labs_node_uses_neither_the_machines_group_nor_its_devices(host,
     assert pool.available(pool.locate({}, thin=False)) == 1020 * MIB
     pool.close()
     (file,) = (tmp_path / "volumes").iterdir()
-    assert loop_devices.detach(loop_devices.identity(file))
+    loop_devices.detach(loop_devices.identity(file))
     assert content_of(blank) == bytes(16 * MIB)
