@@ -185,6 +185,15 @@ MAX_MOVED_FILES = 5_000_000
 MAX_MOVED_PATH_BYTES = 4095
 """One path inside such a volume. Source: PATH_MAX of linux/limits.h"""
 
+MAX_LISTED_BACKUPS = 1000
+"""Backups in the answer to one RepositoryRequest, the newest ones. Older ones are still found by their ID"""
+
+MAX_BACKUP_PASSWORD_BYTES = 1024
+"""The password of a backup repository"""
+
+MAX_RESTIC_LINE_BYTES = 64 * 1024 * 1024
+"""One line of restic's output: the longest is the list of a repository's backups, with about 1 KiB for each"""
+
 MAX_MOVER_MESSAGE_BYTES = 64 * 1024 * 1024
 """One message between the movers of two nodes: 1 MiB of data, or 2,000 names"""
 

@@ -21,7 +21,7 @@ from moorings_core.ports.network import CLAIMS
 from moorings_core.ports.objects import Object, Resource
 from moorings_core.ports.storage import IN_SERVER
 
-from .apiextensions import backend_swap_crd, group_snapshot_crds, snapshot_crds, volume_move_crd
+from .apiextensions import backend_swap_crd, group_snapshot_crds, snapshot_crds, volume_backup_crds, volume_move_crd
 from .config_passwords import secret_of
 from .flowcontrol import bootstrap_config as flows
 
@@ -50,7 +50,9 @@ def objects(config: ClusterConfig, text: str, address: str, port: int) -> list[t
     made += flows.objects()
     for storage in config.storage:
         made += storage_objects(storage)
-    return [*made, *snapshot_crds.objects(), *group_snapshot_crds.objects(), *volume_move_crd.objects(), *backend_swap_crd.objects()]
+    for definitions in (snapshot_crds, group_snapshot_crds, volume_move_crd, volume_backup_crds, backend_swap_crd):
+        made += definitions.objects()
+    return made
 
 
 def storage_objects(storage: StorageConfig) -> list[tuple[Resource, Object]]:

@@ -1,9 +1,8 @@
-"""`moorings volume`: moves of volumes while their pods run."""
+"""`moorings volume`: moves of volumes while their pods run, and backups of their data."""
 
 from __future__ import annotations
 
-import re
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 from click.core import ParameterSource
@@ -11,28 +10,20 @@ from click.core import ParameterSource
 from .cluster_options import ChosenCluster, with_cluster, with_cluster_options
 from .move_options import FORCE, KEEP, NO_WAIT, TRUST_TRACKING, given
 from .options import DRY_RUN, OUTPUT
+from .volume_backups import VERBS as BACKUP_VERBS
+from .volume_options import ANY_SECTOR_SIZE, MODES, NAMESPACE, claim_key, valid_size
 
-if TYPE_CHECKING:
-    from moorings_core.ports.objects import Key
-
-MODES = ("ReadWriteOnce", "ReadWriteOncePod", "ReadWriteMany", "ReadOnlyMany")
-NAMESPACE = click.option("-n", "--namespace", default="default", show_default=True, help="the namespace of the claim")
 READ_ALL = click.option("--read-all", is_flag=True, help="compare every byte while the pods are held; this is the default")
-ANY_SECTOR_SIZE = click.option("--allow-sector-size-change", is_flag=True, help="let a raw block volume get another logical sector size")
 
 
 @click.group()
 def volume() -> None:
-    """Move volumes to other classes, nodes and zones while their pods run. Example: moorings volume move data-db-0 --class fast"""
+    """Move volumes while their pods run, and back up their data. Example: moorings volume move data-db-0 --class fast"""
 
 
 command = volume
-
-
-def _size(context: click.Context, parameter: click.Parameter, text: str | None) -> str | None:
-    if text is not None and not re.fullmatch(r"[1-9][0-9]{0,17}([KMGTP]i|[kMGTP])?", text):
-        raise click.BadParameter(f"{text!r}: expected a whole number with a unit, such as 20Gi or 1500Mi")
-    return text
+for verb in BACKUP_VERBS:
+    volume.add_command(verb)
 
 
 @volume.command()
@@ -40,7 +31,7 @@ def _size(context: click.Context, parameter: click.Parameter, text: str | None) 
 @with_cluster
 @NAMESPACE
 @click.option("--class", "storage_class", metavar="NAME", help="the StorageClass of the new volume; default: that of the present one")
-@click.option("--size", callback=_size, help="its size, such as 20Gi; default and least: that of the present one")
+@click.option("--size", callback=valid_size, help="its size, such as 20Gi; default and least: that of the present one")
 @click.option("--access-mode", "modes", multiple=True, type=click.Choice(MODES, case_sensitive=False), help="its access modes")
 @click.option("--node", metavar="NAME", help="the node on which it is made; pods that can't reach it are replaced")
 @click.option("--zone", metavar="NAME", help="the zone in which it is made")
@@ -61,7 +52,7 @@ def move(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, wait
     spec = given(storageClassName=options["storage_class"], size=options["size"], accessModes=list(options["modes"]))
     spec |= given(nodeName=options["node"], zone=options["zone"]) | _common(options)
     flags = {"dry_run": dry_run, "wait": wait, "any_sector_size": options["allow_sector_size_change"]}
-    cluster.run(lambda client: verbs.move(client, _key(claim, namespace), spec, **flags))
+    cluster.run(lambda client: verbs.move(client, claim_key(claim, namespace), spec, **flags))
 
 
 @volume.command()
@@ -85,7 +76,7 @@ def back(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, wait
 
     spec = given(discardChanges=options["discard"]) | _common(options)
     flags = {"dry_run": dry_run, "wait": wait, "any_sector_size": options["allow_sector_size_change"]}
-    cluster.run(lambda client: verbs.back(client, _key(claim, namespace), spec, **flags))
+    cluster.run(lambda client: verbs.back(client, claim_key(claim, namespace), spec, **flags))
 
 
 @volume.command()
@@ -109,7 +100,7 @@ def cancel(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, ti
     """End the move of a claim. Before the switch the claim keeps its volume, and the new one is deleted."""
     from moorings_core.operations.volumes import verbs
 
-    cluster.run(lambda client: verbs.cancel(client, _key(claim, namespace), dry_run=dry_run, timeout=timeout))
+    cluster.run(lambda client: verbs.cancel(client, claim_key(claim, namespace), dry_run=dry_run, timeout=timeout))
 
 
 @volume.command()
@@ -142,7 +133,7 @@ def forget(
         raise click.UsageError("-A needs --all, and can't be combined with -n or a claim")
     if not namespace:
         raise click.UsageError("-n is empty: name a namespace, or give --all -A for all of them")
-    key = None if claim is None else _key(claim, namespace)
+    key = None if claim is None else claim_key(claim, namespace)
     scope = namespace if is_scoped else ""
     cluster.run(lambda client: verbs.forget(client, key, timeout, namespace=scope, dry_run=dry_run))
 
@@ -151,14 +142,3 @@ def _common(options: dict[str, Any]) -> dict[str, Any]:
     if options["read_all"] and options["trust_tracking"]:
         raise click.UsageError("give either --read-all or --trust-tracking")
     return given(keepSeconds=options["keep"], force=options["force"]) | {"readAll": not options["trust_tracking"]}
-
-
-def _key(claim: str, namespace: str) -> Key:
-    """Return a claim as kubectl would take it. Raises UsageError."""
-    from moorings_core.ports.objects import Key
-    from moorings_core.values import names
-
-    claim = re.sub(r"^(pvc|persistentvolumeclaims?)/", "", claim)
-    if wrong := names.subdomain(claim) or names.label(namespace):
-        raise click.UsageError(f"claim {claim!r} in namespace {namespace!r} (-n): {wrong}")
-    return Key(namespace, claim)

@@ -72,6 +72,12 @@ VOLUME_GROUP_SNAPSHOT_CLASSES = Resource(
     "groupsnapshot.storage.k8s.io", "v1", "volumegroupsnapshotclasses", "VolumeGroupSnapshotClass", False
 )
 VOLUME_MOVES = Resource("storage.moorings.dev", "v1alpha1", "volumemoves", "VolumeMove", True)
+BACKUP_REPOSITORIES = Resource("storage.moorings.dev", "v1alpha1", "backuprepositories", "BackupRepository", True)
+BACKUP_SCHEDULES = Resource("storage.moorings.dev", "v1alpha1", "backupschedules", "BackupSchedule", True)
+VOLUME_BACKUPS = Resource("storage.moorings.dev", "v1alpha1", "volumebackups", "VolumeBackup", True)
+VOLUME_RESTORES = Resource("storage.moorings.dev", "v1alpha1", "volumerestores", "VolumeRestore", True)
+REPOSITORY_REQUESTS = Resource("storage.moorings.dev", "v1alpha1", "repositoryrequests", "RepositoryRequest", True)
+BACKUP_TASKS = {resource.kind: resource for resource in (VOLUME_BACKUPS, VOLUME_RESTORES, REPOSITORY_REQUESTS)}
 BACKEND_SWAPS = Resource("moorings.dev", "v1alpha1", "backendswaps", "BackendSwap", False)
 TOKEN_REVIEWS = Resource("authentication.k8s.io", "v1", "tokenreviews", "TokenReview", False)
 SUBJECT_ACCESS_REVIEWS = Resource("authorization.k8s.io", "v1", "subjectaccessreviews", "SubjectAccessReview", False)

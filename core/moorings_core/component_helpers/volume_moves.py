@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from moorings_core.ports.objects import Object
 
+from .volume_backups import is_task_reference
+
 PENDING, PROVISIONING, COPYING, HOLDING, SWITCHING, RESUMING = "Pending", "Provisioning", "Copying", "Holding", "Switching", "Resuming"
 COMPLETED, FAILED = "Completed", "Failed"
 MOVE = "storage.moorings.dev/move"
-"""Label of the pods, claims and snapshots that a move makes: its uid"""
+"""Label of the pods, claims and snapshots that a move or a backup task makes: its uid"""
 HOLD = "storage.moorings.dev/hold"
 """Annotation of a claim: while it is there no container starts with the volume. The move's uid, a slash, and its attempt"""
 MOVED_FROM = "storage.moorings.dev/moved-from"
@@ -43,8 +45,9 @@ def move_of(obj: Object) -> str:
 
 
 def owning_moves(obj: Object) -> list[str]:
-    """Return the uids of an object's owners of the kind VolumeMove."""
-    return [owner["uid"] for owner in obj["metadata"].get("ownerReferences") or () if owner["kind"] == "VolumeMove"]
+    """Return the uids of an object's owners of the kind VolumeMove, and of backup tasks, which use the same movers."""
+    owners = obj["metadata"].get("ownerReferences") or ()
+    return [owner["uid"] for owner in owners if owner["kind"] == "VolumeMove" or is_task_reference(owner)]
 
 
 def is_mover(pod: Object) -> bool:

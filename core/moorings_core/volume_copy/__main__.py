@@ -3,6 +3,7 @@
 in   {"receive": PATH, "address", "peer", "certificates"}      out  {"port": N}, and it serves
 in   {"target": PATH}, or {"address", "port", "peer", "certificates"}, with "any_sector_size"; then for each round
 in   {"source": PATH, "root", "is_final", "reads_all"}         out  {"progress": {...}} meanwhile, then {"result": {...}}
+in   {"job", "repository", "place", "options"}                 out  {"progress": {...}}, each answered by a line, then {"result": {...}}
 out  {"error": TEXT, "kind": NAME OF THE EXCEPTION}, at any time, before it ends
 """
 
@@ -17,6 +18,7 @@ from dataclasses import asdict
 from typing import Any
 
 from moorings_core.log import setup_logging
+from moorings_core.ports.objects import Object
 
 from .errors import CopyFailed, CopyInterrupted
 from .port import Target
@@ -31,15 +33,30 @@ NAMED_SOCKETS = 20
 
 
 def main() -> None:
-    """Copy or receive."""
+    """Copy, receive, or do a job of `backups`."""
     setup_logging("INFO")
     os.umask(0)
     order = json.loads(sys.stdin.readline())
     try:
-        (_receive if "receive" in order else _send)(order)
+        (_do_job if "job" in order else _receive if "receive" in order else _send)(order)
     except (CopyFailed, CopyInterrupted) as error:
         _say({"error": str(error), "kind": type(error).__name__})
         sys.exit(1)
+
+
+def _do_job(order: Object) -> None:
+    from .backups import jobs
+
+    def report(fields: Object) -> None:
+        _say({"progress": fields})
+        if not sys.stdin.readline():
+            raise CopyInterrupted("the agent has ended")
+
+    os.umask(0o077)
+    try:
+        _say({"result": jobs.run(order, report)})
+    except OSError as error:
+        raise CopyInterrupted(str(error)) from error
 
 
 def _receive(order: dict[str, Any]) -> None:

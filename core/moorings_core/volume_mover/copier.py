@@ -9,6 +9,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress
 
 from moorings_core.kernel.parent_death_signal import tied
+from moorings_core.limits import MAX_MOVER_MESSAGE_BYTES
 from moorings_core.ports.objects import Object
 from moorings_core.volume_copy.errors import CopyFailed, CopyInterrupted, TargetFull, TargetTooSmall, TargetUnfit
 
@@ -51,7 +52,8 @@ class Copier:
 async def copier(order: Object) -> AsyncIterator[Copier]:
     """Start a copier; after the block it has ended, and has no volume open."""
     command = tied([sys.executable, "-m", "moorings_core.volume_copy"])
-    process = await asyncio.create_subprocess_exec(*command, stdin=asyncio.subprocess.PIPE, stdout=asyncio.subprocess.PIPE)
+    pipe = asyncio.subprocess.PIPE
+    process = await asyncio.create_subprocess_exec(*command, stdin=pipe, stdout=pipe, limit=MAX_MOVER_MESSAGE_BYTES)
     try:
         started = Copier(process)
         started.send(order)

@@ -6,9 +6,11 @@ import asyncio
 from contextlib import suppress
 
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, VOLUME_MOVES
+from moorings_core.component_helpers.volume_backups import task_owner
 from moorings_core.ports.errors import Conflict, NotFound
 from moorings_core.ports.objects import Object
 
+from .backup_tasks import TaskMover
 from .node import MoverNode
 from .receiving import receive
 from .sending import Sender
@@ -16,21 +18,24 @@ from .watched_move import WatchedMove
 
 
 async def run(node: MoverNode, pod: Object) -> None:
-    """Send or receive until cancelled. A pod that its move does not name, as a user could make one, does nothing."""
+    """Send, receive or do a backup task until cancelled. A pod that its move does not name, as a user could make one, does nothing."""
     metadata, move = pod["metadata"], WatchedMove(node.client, pod)
     async with asyncio.TaskGroup() as tasks:
         tasks.create_task(move.run())
         own = {"node": node.name, "pod": metadata["name"]}
-        await move.until(lambda: any(own.items() <= move.side(side).items() for side in ("source", "target")))
+        await move.until(lambda: any(own.items() <= side.items() for side in (move.side("source"), move.side("target"), move.status)))
         running = {"metadata": {"uid": metadata["uid"]}, "status": {"phase": "Running"}}
         await node.client.patch(PODS, metadata["name"], metadata["namespace"], running, subresource="status")
-        await (Sender(node, pod, move).run() if move.side("source")["pod"] == metadata["name"] else receive(node, pod, move))
+        if task_owner(pod):
+            await TaskMover(node, pod, move).run()
+        else:
+            await (Sender(node, pod, move).run() if move.side("source")["pod"] == metadata["name"] else receive(node, pod, move))
 
 
 async def end(node: MoverNode, pod: Object) -> None:
     """Start the held pods, release the volumes, and remove a deleted mover pod. Raises MooringsError, OSError."""
     metadata = pod["metadata"]
-    claim = await _claim_of(node, pod)
+    claim = None if task_owner(pod) else await _claim_of(node, pod)
     users = node.users(metadata["namespace"], claim["metadata"]["name"]) if claim else []
     if claim and await _is_for_one_pod(node, claim):
         await node.volumes.teardown(metadata["uid"])

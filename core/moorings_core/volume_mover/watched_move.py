@@ -1,4 +1,4 @@
-"""The VolumeMove of a mover pod: watched, and reported to."""
+"""The VolumeMove or backup task of a mover pod: watched, and reported to."""
 
 from __future__ import annotations
 
@@ -7,27 +7,29 @@ from collections.abc import Callable
 from contextlib import suppress
 
 from moorings_core.client.informer import Informer
-from moorings_core.client.resources import VOLUME_MOVES
+from moorings_core.client.resources import BACKUP_TASKS, VOLUME_MOVES
+from moorings_core.component_helpers.volume_backups import task_owner
 from moorings_core.component_helpers.volume_moves import move_of
 from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Object
 
 
 class WatchedMove:
-    """One move; `status` is empty while it is not known, or another one has its name."""
+    """One move or task; `status` is empty while it is not known, or another one has its name."""
 
     def __init__(self, client: Client, pod: Object) -> None:
         self._client, self._uid = client, move_of(pod)
         self.name, self.namespace = self.name_in(pod), pod["metadata"]["namespace"]
-        self._informer = Informer(client, VOLUME_MOVES, self.namespace, fields=f"metadata.name={self.name}")
+        self._resource = BACKUP_TASKS[owner["kind"]] if (owner := task_owner(pod)) else VOLUME_MOVES
+        self._informer = Informer(client, self._resource, self.namespace, fields=f"metadata.name={self.name}")
         self._informer.on_change(lambda old, new: self._take(new))
         self._changed = asyncio.Event()
         self.object: Object = {}
 
     @staticmethod
     def name_in(pod: Object) -> str:
-        """Return the name of a mover pod's move."""
-        return str(next(owner["name"] for owner in pod["metadata"]["ownerReferences"] if owner["kind"] == VOLUME_MOVES.kind))
+        """Return the name of a mover pod's move or task."""
+        return str(next(owner["name"] for owner in pod["metadata"]["ownerReferences"] if owner["uid"] == move_of(pod)))
 
     @property
     def spec(self) -> Object:
@@ -57,7 +59,7 @@ class WatchedMove:
         """Replace a part of the status, provided that a field, given as a JSON pointer, has a value. Raises ApiError."""
         tests = [{"op": "test", "path": path, "value": wanted} for path, wanted in (("/metadata/uid", self._uid), expected)]
         patch: list[Object] = [*tests, {"op": "add", "path": f"/status/{part}", "value": value}]
-        self._take(await self._client.patch(VOLUME_MOVES, self.name, self.namespace, patch, type="json", subresource="status"))
+        self._take(await self._client.patch(self._resource, self.name, self.namespace, patch, type="json", subresource="status"))
 
     def _take(self, found: Object | None) -> None:
         if found is None or found["metadata"]["uid"] != self._uid:

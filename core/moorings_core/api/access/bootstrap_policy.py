@@ -56,8 +56,17 @@ MOORINGS_ROLES: Object = {
                 f"patch|{GROUPS}|volumegroupsnapshots/status,volumegroupsnapshotcontents/status",
                 "get,list,watch|storage.moorings.dev|volumemoves",  # movers: what to copy, and how far they are
                 "patch|storage.moorings.dev|volumemoves/status",
+                "get,list,watch|storage.moorings.dev|volumebackups,volumerestores,repositoryrequests",
+                "patch|storage.moorings.dev|volumebackups/status,volumerestores/status,repositoryrequests/status",
+                "get|storage.moorings.dev|backuprepositories",
             ]
-        }
+        },
+        "moorings:volume-backups": {  # for users, in a RoleBinding beside `edit`
+            "rules": [
+                "get,list,watch,create,update,patch,delete|storage.moorings.dev|"
+                "backuprepositories,backupschedules,volumebackups,volumerestores,repositoryrequests"
+            ]
+        },
     },
     "clusterrolebindings": {
         NODE_ROLE: {"role": f"ClusterRole:{NODE_ROLE}", "to": ["Group:system:nodes"]},

@@ -18,6 +18,7 @@ from .attributes import Attributes, Decision
 from .csi_driver_secrets import is_of_driver
 from .node_view import NodeIndexes, NodeView
 from .policy_rules import PolicyRule
+from .volume_backup_guard import secrets_of_movers
 
 NODES, PREFIX = "system:nodes", "system:node:"
 LEASES = "kube-node-lease"
@@ -171,6 +172,8 @@ class NodeAuthorizer:
         if any(key.name in _REFERENCES[plural](pod) for pod in pods if pod["metadata"]["namespace"] == key.namespace):
             return True
         if plural == "secrets" and any(key in self._secrets_of_volumes(pod) for pod in pods):  # in the namespace that the volume names
+            return True
+        if plural == "secrets" and key in secrets_of_movers(self._cache, node, pods):
             return True
         view = NodeView(self._cache, node, self._indexes)
         return plural == "secrets" and bool(view.find("", "nodes", node)) and is_of_driver(view, key)

@@ -32,6 +32,7 @@ from . import (
     service_account,
     storage_object_in_use_protection,
     taint_nodes_by_condition,
+    volume_backup_checks,
     volume_move_ownership,
 )
 from .attributes import Attributes, Operation
@@ -69,6 +70,7 @@ VALIDATE: Sequence[PluginStep] = (
     *persistent_volume_claim_resize.RESIZE,
     *persistent_volume_claim_switch.VALIDATE,
     *volume_move_ownership.VALIDATE,
+    *volume_backup_checks.VALIDATE,
     *runtime_class.VALIDATE,
     *certificate_subject.VALIDATE,
     *pod_resize_validator.FEATURES,

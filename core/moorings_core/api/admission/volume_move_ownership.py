@@ -26,7 +26,7 @@ def check_marks(cluster: ClusterView, a: Attributes) -> None:
         previous = _marks(a.old)
         allowed = marks == previous or (marks < previous and (is_controller or not is_mover(a.old)))
     if not allowed:
-        raise a.forbidden(f"the label {MOVE} and owners of the kind VolumeMove are set only by the controller of VolumeMoves")
+        raise a.forbidden(f"the label {MOVE} and the owners of movers are set only by the controller of VolumeMoves and backups")
 
 
 def _marks(obj: Object) -> set[tuple[str, str]]:

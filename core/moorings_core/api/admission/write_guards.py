@@ -6,7 +6,7 @@ import functools
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from moorings_core.api.access import backend_swap_guard, cluster_file_guard
+from moorings_core.api.access import backend_swap_guard, cluster_file_guard, volume_backup_guard
 from moorings_core.api.access.attributes import RBAC, Attributes, forbidden_request, quoted, with_verb
 from moorings_core.api.access.authorizer import UnionAuthorizer
 from moorings_core.api.access.escalation import EscalationCheck
@@ -60,6 +60,8 @@ class WriteGuards:
             guards.append(cluster_file_guard.ClusterFileGuard(self.access, user))
         if (target.group, target.plural) in (backend_swap_guard.SWAPS, backend_swap_guard.DEFINITIONS) and MASTERS not in user.groups:
             guards.append(backend_swap_guard.BackendSwapGuard(self.access, user))
+        if (target.group, target.plural) in volume_backup_guard.GUARDED and MASTERS not in user.groups:
+            guards.append(volume_backup_guard.VolumeBackupGuard(self.access, self.cache, user))
         if (target.group, target.plural, target.subresource) == STATUS and MASTERS not in user.groups:
             guards.append(ClaimStatusGuard(self.access, asked))
         if asked.verb in ("update", "patch") and MASTERS not in user.groups:

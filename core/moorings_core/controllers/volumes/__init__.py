@@ -1,5 +1,5 @@
 """Volume controllers: binding of PersistentVolumes, attach/detach, claims of ephemeral volumes, protection of VolumeAttributesClasses,
-clean-up of selected nodes and storage capacities after nodes or drivers are gone, and VolumeMoves.
+clean-up of selected nodes and storage capacities after nodes or drivers are gone, VolumeMoves, and backups.
 
 Volumes are provisioned, attached, resized and deleted by drivers (`agent.csi`), never here. Source: upstream's volume controllers.
 """
@@ -12,6 +12,8 @@ from moorings_core.controllers.framework import Controller
 def volume_controllers() -> Sequence[Controller]:
     """Return one of each."""
     from .attachdetach import AttachDetachController
+    from .backups.controller import BackupTaskController
+    from .backups.schedules import BackupScheduleController
     from .ephemeral_volumes import EphemeralVolumeController
     from .moves.controller import VolumeMoveController
     from .moves.former_volumes import FormerVolumeController
@@ -31,4 +33,6 @@ def volume_controllers() -> Sequence[Controller]:
         VolumeMoveController(),
         FormerVolumeController(),
         StrandedVolumeController(),
+        BackupTaskController(),
+        BackupScheduleController(),
     )

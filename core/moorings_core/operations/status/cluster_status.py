@@ -17,6 +17,7 @@ from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.swaps.store.steps import IN_USE
 
 from . import cluster_findings as findings
+from .backup_findings import volume_backups
 from .cluster_findings import SERVER_LOG, Finding
 from .volume_findings import stranded_volumes
 
@@ -50,6 +51,7 @@ async def _read(client: HttpClient, server: str, now: datetime, *, is_lab: bool)
         *findings.nodes((await client.list(NODES, labels=REAL_NODES)).items),
         *findings.certificates(ends, (await client.list(EVENTS, fields="reason=CertificateExpiring")).items, server, now),
         *await stranded_volumes(client),
+        *await volume_backups(client, now),
         *findings.ca_rotation(config_map),
         *findings.cloud(config.cloud.backend, config_map, server),
         *findings.backups(config.server.backups, newest_backup, server, now, required=not is_lab),

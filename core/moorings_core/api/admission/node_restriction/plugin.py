@@ -260,6 +260,7 @@ _PARTS: dict[tuple[str, str], Part] = {
     ("storage.k8s.io", "volumeattachments"): volumes.attachment,
     ("storage.k8s.io", "csistoragecapacities"): volumes.capacity,
     ("storage.moorings.dev", "volumemoves"): volumes.move,
+    **{("storage.moorings.dev", plural): volumes.backup_task for plural in ("volumebackups", "volumerestores", "repositoryrequests")},
     ("", "services"): network.service,
     ("discovery.k8s.io", "endpointslices"): network.endpoint_slice,
     ("", "configmaps"): network.config_map,

@@ -14,13 +14,14 @@ from moorings_core.controllers import pods, timestamps, writes
 from moorings_core.controllers.controller_ref import controller_of
 from moorings_core.controllers.framework import LiveRead, Result, View, Watch, WorkKey
 from moorings_core.controllers.volumes.attachdetach import claim_keys
+from moorings_core.controllers.volumes.mover_objects import BY_CLAIM, BY_MOVE, made_by
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.objects import Object, Resource, key_of
 
 from . import budgets, cleanup, hold, placement, start, switch
 from .objects import SNAPSHOT
 from .start import FINALIZER, is_over
-from .state import BY_CLAIM, BY_MOVE, NEW, MoveState
+from .state import NEW, MoveState
 
 OF_CLAIM, AFTER = "claim", "after"
 GONE_SECONDS = 60.0
@@ -38,7 +39,7 @@ class VolumeMoveController:
         return (
             Watch(PERSISTENT_VOLUME_CLAIMS, _of_claim),
             Watch(PERSISTENT_VOLUMES, _of_volume),
-            Watch(PODS, _of_pod, {BY_CLAIM: claim_keys, BY_MOVE: _made_by}),
+            Watch(PODS, _of_pod, {BY_CLAIM: claim_keys, BY_MOVE: made_by}),
             Watch(resources.CSI_STORAGE_CAPACITIES, _nothing, {placement.BY_CLASS: placement.class_of_capacity}),
             *(Watch(resource, _nothing) for resource in (*quiet, resources.VOLUME_ATTRIBUTES_CLASSES, resources.POD_DISRUPTION_BUDGETS)),
         )
@@ -156,10 +157,6 @@ def _moved_claim(move: Object) -> Iterable[str]:
 
 def _after(move: Object) -> Iterable[str]:
     return (move["spec"]["after"],) if move["spec"].get("after") else ()
-
-
-def _made_by(obj: Object) -> Iterable[str]:
-    return (f"{obj['metadata']['namespace']}/{move_of(obj)}",) if move_of(obj) else ()
 
 
 def _nothing(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:

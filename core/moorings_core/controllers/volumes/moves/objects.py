@@ -1,20 +1,14 @@
-"""The objects that a move makes in the claim's namespace: claims for the new volume and a snapshot, and mover pods.
-
-A mover pod has no container that runs. It stands for the agent's copier, so that attaching, protection of claims and the node
-authorizer work for any CSI driver as they do for any pod.
-"""
+"""The objects that a move makes in the claim's namespace: claims for the new volume and a snapshot, and mover pods."""
 
 from __future__ import annotations
 
 import hashlib
 from collections.abc import Sequence
 
-from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PODS
-from moorings_core.component_helpers.volume_moves import HOLD, MOVE
+from moorings_core.client.resources import PODS
 from moorings_core.controllers import writes
-from moorings_core.controllers.controller_ref import reference_to
 from moorings_core.controllers.framework import Intent
-from moorings_core.controllers.volumes.pv_claim_binder import SELECTED_NODE
+from moorings_core.controllers.volumes.mover_objects import create_held_claim, mover_pod, own_metadata
 from moorings_core.ports.client import Create
 from moorings_core.ports.errors import AlreadyExists
 from moorings_core.ports.objects import Object
@@ -22,23 +16,18 @@ from moorings_core.ports.objects import Object
 from .state import NEW, MoveState
 
 SNAPSHOT = "snapshot"
-RESOURCES = {"cpu": "10m", "memory": "32Mi"}
-"""What a mover pod asks for, since quotas may demand that"""
 
 
 def metadata(state: MoveState, part: str) -> Object:
     """Return the metadata of an object of a move."""
-    labels = {MOVE: state.uid}
-    return {"name": state.name_of(part), "namespace": state.namespace, "labels": labels, "ownerReferences": [reference_to(state.move)]}
+    return own_metadata(state.move, state.name_of(part))
 
 
 def create_claim(state: MoveState, part: str, node: str, size: str, spec: Object) -> Intent:
     """Create a claim whose volume is made on a node, and which no other pod can mount."""
     assert state.claim is not None
-    marked = metadata(state, part) | {"annotations": {SELECTED_NODE: node, HOLD: state.token}}
     common = {"volumeMode": state.claim["spec"].get("volumeMode", "Filesystem"), "resources": {"requests": {"storage": size}}}
-    claim = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": marked, "spec": common | spec}
-    return Intent(Create(PERSISTENT_VOLUME_CLAIMS, claim), ignored_errors=(AlreadyExists,))
+    return create_held_claim(metadata(state, part), node, state.token, common | spec)
 
 
 def sides(state: MoveState, source_node: str) -> Object:
@@ -71,15 +60,4 @@ def _wanted(state: MoveState) -> dict[str, Object]:
 
 
 def _pod(state: MoveState, side: Object, claims: Sequence[str]) -> Object:
-    """Return a mover pod that the Pod Security level `restricted` admits."""
-    confined = {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}}
-    resources = {"requests": RESOURCES, "limits": RESOURCES}
-    spec = {
-        "nodeName": side["node"],
-        "automountServiceAccountToken": False,
-        "securityContext": {"runAsNonRoot": True, "seccompProfile": {"type": "RuntimeDefault"}},
-        "tolerations": [{"operator": "Exists"}],
-        "containers": [{"name": "mover", "image": "moorings.dev/volume-mover:none", "securityContext": confined, "resources": resources}],
-        "volumes": [{"name": f"volume-{number}", "persistentVolumeClaim": {"claimName": name}} for number, name in enumerate(claims)],
-    }
-    return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata(state, "") | {"name": side["pod"]}, "spec": spec}
+    return mover_pod(own_metadata(state.move, side["pod"]), side["node"], claims)

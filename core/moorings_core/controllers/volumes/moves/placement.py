@@ -52,11 +52,7 @@ def plan_move(spec: Object, claim: Object | None, users: Sequence[Object], view:
     wanted = wanted_volume(spec, claim, source, view)
     check_pods(users, force=bool(spec.get("force")), relocates=False)
     check_access_modes(users, wanted.access_modes)
-    if not users and not spec.get("discardChanges") and _is_ambiguous(source, view):
-        raise Refused(f"no pod shows which node has the data of volume {name_of(source)}: start its pod, or {_pin_advice(source)}")
-    readers = [users[0]["spec"]["nodeName"]] if users else [name_of(node) for node in view.all(NODES) if _reads(node, source, view)]
-    if not readers and not spec.get("discardChanges"):
-        raise Refused(f"no Ready node reaches volume {name_of(source)}: `kubectl get nodes`")
+    readers = _readers(source, users, view) if spec.get("discardChanges") else reading_nodes(source, users, view)
     candidates = _candidates(spec, wanted, users, readers, view)
     near = [node for node in candidates if name_of(node) in readers]
     node, room = _with_room(near or candidates, candidates, wanted, view, taken)
@@ -68,6 +64,22 @@ def plan_move(spec: Object, claim: Object | None, users: Sequence[Object], view:
     if former is not None and _is_ambiguous(former, view) and (relocates or annotation(former, READ_ON) != name_of(node)):
         raise Refused(f"the path of volume {name_of(former)} may hold other data on {name_of(node)}: {_pin_advice(former)}")
     return MovePlan(source, wanted, name_of(node) if near or not readers else readers[0], name_of(node), relocates, room)
+
+
+def reading_nodes(source: Object, users: Sequence[Object], view: View) -> list[str]:
+    """Return the nodes on which a volume can be read, at least one. users: the pods that have it. Raises Refused."""
+    if not users and _is_ambiguous(source, view):
+        raise Refused(f"no pod shows which node has the data of volume {name_of(source)}: start its pod, or {_pin_advice(source)}")
+    if not (readers := _readers(source, users, view)):
+        raise Refused(f"no Ready node reaches volume {name_of(source)}: `kubectl get nodes`")
+    return readers
+
+
+def node_for_new_volume(spec: Object, wanted: Wanted, pods: Sequence[Object], preferred: str, view: View) -> str:
+    """Return a node with room for a new volume, which would take the pods that wait for it. Raises Refused."""
+    candidates = _candidates(spec, wanted, pods, (), view)
+    candidates.sort(key=lambda node: (name_of(node) != preferred, bool(node["spec"].get("taints"))))
+    return name_of(_with_room(candidates, candidates, wanted, view, {})[0])
 
 
 def check_relocation(users: Sequence[Object], moved_claim: str, node: Object, view: View) -> None:
@@ -104,6 +116,10 @@ def _pin_advice(volume: Object) -> str:
     term = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": [annotation(volume, READ_ON) or "NODE"]}]}
     change = json.dumps({"spec": {"nodeAffinity": {"required": {"nodeSelectorTerms": [term]}}}}, separators=(",", ":"))
     return f"name its node with `kubectl patch pv {name_of(volume)} -p '{change}'`"
+
+
+def _readers(source: Object, users: Sequence[Object], view: View) -> list[str]:
+    return [users[0]["spec"]["nodeName"]] if users else [name_of(node) for node in view.all(NODES) if _reads(node, source, view)]
 
 
 def _reads(node: Object, volume: Object, view: View) -> bool:

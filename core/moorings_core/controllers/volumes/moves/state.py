@@ -13,10 +13,10 @@ from moorings_core.component_helpers.volume_moves import FAILED, FORGOTTEN, HOLD
 from moorings_core.controllers import conditions, timestamps, writes
 from moorings_core.controllers.framework import Intent, PendingEvent, Result, View
 from moorings_core.controllers.volumes.attachdetach import claim_keys
+from moorings_core.controllers.volumes.mover_objects import BY_CLAIM, BY_MOVE
 from moorings_core.ports.client import Patch
 from moorings_core.ports.objects import Object, Resource
 
-BY_CLAIM, BY_MOVE = "claim on node", "move"
 NEW = "new"
 POLL_SECONDS = 1.0
 """Nodes, budgets and snapshots wake no move: one that has begun looks at them as often"""

@@ -1,0 +1,80 @@
+"""Admission plugin VolumeBackups: valid addresses and schedules, immutable specs, and protection of passwords and unfinished restores."""
+
+from __future__ import annotations
+
+from zoneinfo import ZoneInfo
+
+from moorings_core.component_helpers import volume_backups as backups
+from moorings_core.component_helpers.volume_backups import GROUP, TASK_PLURALS
+from moorings_core.component_helpers.volume_moves import HOLD, annotation
+from moorings_core.ports.objects import Key
+from moorings_core.values import cron
+
+from .attributes import Attributes
+from .persistent_volume_claim_switch import CONTROLLERS
+from .plugin import ClusterView, PluginStep
+
+PLUGIN = "VolumeBackups"
+REPOSITORIES = "backuprepositories"
+
+
+def check_repository(cluster: ClusterView, a: Attributes) -> None:
+    """Refuse a bad address, and S3 without keys: restic would look for the node's own. Raises Forbidden."""
+    spec = a.new["spec"]
+    if problem := backups.address_problem(spec["url"], spec.get("endpoint", "")):
+        raise a.forbidden(problem)
+    if not backups.is_directory(spec["url"]) and not spec.get("credentialsSecretName"):
+        raise a.forbidden("a repository in S3 needs spec.credentialsSecretName: the credentials of nodes are never used")
+
+
+def check_immutable(cluster: ClusterView, a: Attributes) -> None:
+    """Refuse a changed spec: rights were checked for the first one. Raises Forbidden."""
+    if a.old is not None and a.new["spec"] != a.old["spec"]:
+        raise a.forbidden("spec is immutable: delete the object and create another one; the backups stay in the repository")
+
+
+def check_schedule(cluster: ClusterView, a: Attributes) -> None:
+    """Refuse a cron expression or time zone that can't be read. Raises Forbidden."""
+    spec = a.new["spec"]
+    try:
+        zone, expression = cron.split_zone(spec["schedule"].strip())
+        cron.parse(expression)
+        ZoneInfo(zone or spec.get("timeZone") or "UTC")
+    except (ValueError, KeyError, OSError) as error:
+        raise a.forbidden(f"the schedule {spec['schedule']!r} or its time zone is not valid: {error}") from error
+
+
+def protect_password(cluster: ClusterView, a: Attributes) -> None:
+    """Refuse to delete or change the password of a repository, unless its namespace is being deleted. Raises Forbidden."""
+    if a.old is None:
+        return
+    password = (a.old.get("data") or {}).get(backups.PASSWORD)
+    if password is None or (a.object is not None and (a.object.get("data") or {}).get(backups.PASSWORD) == password):
+        return
+    namespace = cluster.cache.collection("", "namespaces").get(Key("", a.key.namespace))
+    if namespace is None or "deletionTimestamp" in namespace.object["metadata"]:
+        return
+    for stored in cluster.cache.collection(GROUP, REPOSITORIES).select(a.key.namespace):
+        repository = stored.object
+        if repository["spec"]["passwordSecretName"] == a.key.name and (repository.get("status") or {}).get("id"):
+            raise a.forbidden(
+                f"the backups in {repository['spec']['url']} can't be read without this password: "
+                f"keep a copy of it, then delete the BackupRepository {repository['metadata']['name']} first"
+            )
+
+
+def protect_restore(cluster: ClusterView, a: Attributes) -> None:
+    """Refuse to release a claim that a task still fills. Raises Forbidden."""
+    if a.old is None or a.context.user.name == CONTROLLERS or backups.task_owner(a.old) is None:
+        return
+    if annotation(a.old, HOLD) and not annotation(a.new, HOLD):
+        raise a.forbidden(f"the claim's data is incomplete, so the annotation {HOLD} has to stay")
+
+
+VALIDATE = (
+    PluginStep(PLUGIN, check_repository, ("CREATE",), (GROUP, REPOSITORIES)),
+    *(PluginStep(PLUGIN, check_immutable, ("UPDATE",), (GROUP, plural)) for plural in (REPOSITORIES, *TASK_PLURALS.values())),
+    PluginStep(PLUGIN, check_schedule, ("CREATE", "UPDATE"), (GROUP, "backupschedules")),
+    PluginStep(PLUGIN, protect_password, ("UPDATE", "DELETE"), ("", "secrets")),
+    PluginStep(PLUGIN, protect_restore, ("UPDATE",), ("", "persistentvolumeclaims"), ("", "status")),
+)

@@ -1,0 +1,33 @@
+"""Options that the verbs of `moorings volume` share."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING
+
+import click
+
+if TYPE_CHECKING:
+    from moorings_core.ports.objects import Key
+
+MODES = ("ReadWriteOnce", "ReadWriteOncePod", "ReadWriteMany", "ReadOnlyMany")
+NAMESPACE = click.option("-n", "--namespace", default="default", show_default=True, help="the namespace of the claim")
+ANY_SECTOR_SIZE = click.option("--allow-sector-size-change", is_flag=True, help="let a raw block volume get another logical sector size")
+
+
+def valid_size(context: click.Context, parameter: click.Parameter, text: str | None) -> str | None:
+    """Callback of --size."""
+    if text is not None and not re.fullmatch(r"[1-9][0-9]{0,17}([KMGTP]i|[kMGTP])?", text):
+        raise click.BadParameter(f"{text!r}: expected a whole number with a unit, such as 20Gi or 1500Mi")
+    return text
+
+
+def claim_key(claim: str, namespace: str) -> Key:
+    """Return a claim as kubectl would take it. Raises UsageError."""
+    from moorings_core.ports.objects import Key
+    from moorings_core.values import names
+
+    claim = re.sub(r"^(pvc|persistentvolumeclaims?)/", "", claim)
+    if wrong := names.subdomain(claim) or names.label(namespace):
+        raise click.UsageError(f"claim {claim!r} in namespace {namespace!r} (-n): {wrong}")
+    return Key(namespace, claim)

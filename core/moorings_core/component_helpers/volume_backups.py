@@ -1,0 +1,86 @@
+"""Backups of volume data: what the API server, the controllers, the agents and the command line all know of their objects.
+
+A *task* is a VolumeBackup, a VolumeRestore or a RepositoryRequest. One mover pod carries it out and reports in status.mover.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import TypedDict
+
+from moorings_core.ports.objects import Key, Object
+
+GROUP = "storage.moorings.dev"
+TASK_PLURALS = {"VolumeBackup": "volumebackups", "VolumeRestore": "volumerestores", "RepositoryRequest": "repositoryrequests"}
+PENDING, PREPARING, RUNNING, COMPLETED, FAILED = "Pending", "Preparing", "Running", "Completed", "Failed"
+PERIODS = ("last", "hourly", "daily", "weekly", "monthly", "yearly")
+"""The fields of a retention policy, named as the --keep-* options of `restic forget`"""
+PASSWORD = "password"
+ACCESS_KEY, SECRET_KEY, SESSION_TOKEN, AUTHORITY = "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "ca.crt"
+AWS_ENDPOINT = "https://s3.amazonaws.com"
+PUBLIC_ENDPOINTS = (AWS_ENDPOINT, "https://storage.googleapis.com")
+"""Endpoints that every user may name. Any other one could be a service that only nodes can reach"""
+_SEGMENTS = r"(/(?!\.\.?(/|$))[^/\x00-\x1f\x7f]+)"
+_BUCKET = re.compile(r"s3://[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](/(?!\.\.?(/|$))[A-Za-z0-9._=+@-]+)*")
+_DIRECTORY = re.compile(f"{_SEGMENTS}+")
+_ENDPOINT = re.compile(r"https?://([A-Za-z0-9.-]+|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?")
+
+
+class BackupEntry(TypedDict):
+    """A backup in a repository. size: of the volume; request: of its claim; source: `snapshot` or `live`."""
+
+    id: str
+    time: str
+    namespace: str
+    claim: str
+    volumeMode: str
+    accessModes: list[str]
+    size: str
+    request: str
+    source: str
+    schedule: str
+    dataBytes: int
+    addedBytes: int
+
+
+def is_task_reference(owner: Object) -> bool:
+    """Whether an owner reference names a task. The group counts, because other products have kinds of these names."""
+    return owner["kind"] in TASK_PLURALS and owner.get("apiVersion", "").startswith(f"{GROUP}/")
+
+
+def task_owner(obj: Object) -> Object | None:
+    """Return the owner reference that names a task, if there is one."""
+    owners: list[Object] = obj["metadata"].get("ownerReferences") or []
+    return next(filter(is_task_reference, owners), None)
+
+
+def is_finished(task: Object) -> bool:
+    """Whether a task has completed or failed."""
+    return (task.get("status") or {}).get("phase") in (COMPLETED, FAILED)
+
+
+def repository_key(obj: Object) -> Key:
+    """Return the BackupRepository of a task or a schedule. Only a restore can name one in another namespace."""
+    namespace = obj["spec"].get("repositoryNamespace") if obj["kind"] == "VolumeRestore" else None
+    return Key(namespace or obj["metadata"]["namespace"], obj["spec"]["repositoryName"])
+
+
+def secret_names(repository: Object) -> list[str]:
+    """Return the Secrets that a BackupRepository names in its namespace."""
+    return [name for field in ("passwordSecretName", "credentialsSecretName") if (name := repository["spec"].get(field))]
+
+
+def is_directory(url: str) -> bool:
+    """Whether a repository's address is a directory of the nodes."""
+    return url.startswith("/")
+
+
+def address_problem(url: str, endpoint: str) -> str:
+    """Return what is wrong with a repository's address, or "". None of restic's other backends passes, since some run programs."""
+    if not (_DIRECTORY if is_directory(url) else _BUCKET).fullmatch(url):
+        return f"{url[:200]!r} is not a repository address: expected s3://BUCKET/PREFIX or an absolute directory, without `.` or `..`"
+    if endpoint and is_directory(url):
+        return "a directory has no endpoint"
+    if endpoint and not _ENDPOINT.fullmatch(endpoint):
+        return f"{endpoint[:200]!r} is not an endpoint: expected https://HOST or http://HOST:PORT, without a path"
+    return ""

@@ -1,0 +1,109 @@
+"""The BackupSchedule controller: creates a VolumeBackup at each time, one at a time, and notices when none has succeeded."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from datetime import datetime, timedelta
+
+from moorings_core.client.resources import BACKUP_SCHEDULES, VOLUME_BACKUPS
+from moorings_core.component_helpers.volume_backups import COMPLETED, is_finished
+from moorings_core.controllers import pods, timestamps, writes
+from moorings_core.controllers.controller_ref import reference_to
+from moorings_core.controllers.cron_schedule import Schedule
+from moorings_core.controllers.framework import Intent, PendingEvent, Result, View, Watch, WorkKey
+from moorings_core.ports.client import Create
+from moorings_core.ports.errors import AlreadyExists
+from moorings_core.ports.objects import Object, Resource, key_of
+
+OF_SCHEDULE = "backup schedule"
+OVERDUE_SECONDS = 3600
+COPIED_FIELDS = ("claimName", "repositoryName", "live", "trustTimestamps", "keep")
+
+
+class BackupScheduleController:
+    """Runs BackupSchedules, by (namespace, name). Of several missed times only the last is made up for."""
+
+    name = "backupschedule-controller"
+
+    def watches(self) -> Sequence[Watch]:
+        """Reads only custom kinds."""
+        return ()
+
+    def adopt(self, resource: Resource) -> Watch | None:
+        """Watch schedules and their backups."""
+        if resource == BACKUP_SCHEDULES:
+            return Watch(resource, lambda view, old, new: [key_of(new or old or {})], {OF_SCHEDULE: lambda schedule: ()})
+        return Watch(resource, _of_backup, {OF_SCHEDULE: _schedule_uid}) if resource == VOLUME_BACKUPS else None
+
+    def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
+        """Start the backup that is due, and bring the status up to date."""
+        if not all(each in view.caches and view.caches[each].has_index(OF_SCHEDULE) for each in (BACKUP_SCHEDULES, VOLUME_BACKUPS)):
+            return Result(requeue_after=1.0)
+        schedule = view.get(BACKUP_SCHEDULES, key[1], key[0])
+        if schedule is None or pods.is_terminating(schedule):
+            return Result()
+        backups = view.by_index(VOLUME_BACKUPS, OF_SCHEDULE, schedule["metadata"]["uid"])
+        status = _with_history(schedule.get("status") or {}, backups)
+        if schedule["spec"].get("suspend"):
+            return Result(writes.status(BACKUP_SCHEDULES, schedule, status))
+        times = _times(schedule)
+        due, _ = times.latest(timestamps.parse(status.get("lastScheduleTime") or schedule["metadata"]["creationTimestamp"]) or now, now)
+        creations = [_create_backup(schedule, due)] if due is not None and all(map(is_finished, backups)) else []
+        deadline = overdue_time(schedule | {"status": status})
+        events = []
+        if deadline is not None and deadline <= now:
+            status["overdueSince"] = timestamps.stamp(deadline)
+            if status["overdueSince"] != (schedule.get("status") or {}).get("overdueSince"):
+                events.append(PendingEvent(schedule, "Warning", "BackupOverdue", overdue_message(schedule, backups)))
+        waits = [(time - now).total_seconds() for time in (times.after(now), deadline) if time is not None and time > now]
+        return Result([*creations, *writes.status(BACKUP_SCHEDULES, schedule, status)], events, requeue_after=min(waits, default=None))
+
+
+def overdue_time(schedule: Object) -> datetime | None:
+    """Return from when a schedule is overdue unless another backup succeeds; None if it is suspended."""
+    last = timestamps.parse((schedule.get("status") or {}).get("lastSuccessTime") or schedule["metadata"]["creationTimestamp"])
+    due = None if last is None or schedule["spec"].get("suspend") else _times(schedule).after(last)
+    return None if due is None else due + timedelta(seconds=schedule["spec"].get("overdueSeconds", OVERDUE_SECONDS))
+
+
+def overdue_message(schedule: Object, backups: Sequence[Object]) -> str:
+    """Return since when a schedule has had no success, and what its newest backup says."""
+    last = (schedule.get("status") or {}).get("lastSuccessTime")
+    newest = (max(backups, key=timestamps.created).get("status") or {}) if backups else {}
+    cause = f"; the newest is {newest.get('phase', 'Pending')}: {newest.get('message') or 'no message'}" if backups else ""
+    return f"no backup of claim {schedule['spec']['claimName']} has succeeded {f'since {last}' if last else 'yet'}{cause}"
+
+
+def backup_spec(schedule: Object) -> Object:
+    """Return the spec of a schedule's VolumeBackups."""
+    copied = {field: schedule["spec"][field] for field in COPIED_FIELDS if field in schedule["spec"]}
+    return copied | {"schedule": {"name": schedule["metadata"]["name"], "uid": schedule["metadata"]["uid"]}}
+
+
+def _times(schedule: Object) -> Schedule:
+    return Schedule.parse(schedule["spec"]["schedule"], schedule["spec"].get("timeZone", ""))
+
+
+def _with_history(status: Object, backups: Sequence[Object]) -> Object:
+    """The times come from the backups themselves, so a backup whose creation was refused is still due."""
+    successes = [each["status"]["completionTime"] for each in backups if (each.get("status") or {}).get("phase") == COMPLETED]
+    starts = [each["metadata"]["creationTimestamp"] for each in backups]
+    times = {"lastSuccessTime": successes, "lastScheduleTime": starts}
+    return {field: newest for field, values in times.items() if (newest := max([status.get(field, ""), *values]))}
+
+
+def _create_backup(schedule: Object, due: datetime) -> Intent:
+    name = f"{schedule['metadata']['name'][:230].rstrip('.-')}-{int(due.timestamp())}"
+    metadata = {"name": name, "namespace": schedule["metadata"]["namespace"], "ownerReferences": [reference_to(schedule)]}
+    backup = {"apiVersion": VOLUME_BACKUPS.api_version, "kind": VOLUME_BACKUPS.kind, "metadata": metadata, "spec": backup_spec(schedule)}
+    refused = PendingEvent(schedule, "Warning", "FailedCreate", "the VolumeBackup was refused: {error}")
+    return Intent(Create(VOLUME_BACKUPS, backup), failed=refused, ignored_errors=(AlreadyExists,))
+
+
+def _schedule_uid(backup: Object) -> Iterable[str]:
+    return (backup["spec"]["schedule"]["uid"],) if "schedule" in backup["spec"] else ()
+
+
+def _of_backup(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
+    backup = new or old or {}
+    return [(backup["metadata"]["namespace"], backup["spec"]["schedule"]["name"])] if "schedule" in backup["spec"] else []

@@ -1,0 +1,245 @@
+"""Connects a namespace to a backup repository: its BackupRepository, its Secrets, and the copy of its password outside the cluster."""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+import os
+import re
+import secrets
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+
+from moorings_core import atomic_files, text_files
+from moorings_core.client.resources import BACKUP_REPOSITORIES, SECRETS
+from moorings_core.component_helpers import volume_backups as backups
+from moorings_core.limits import MAX_BACKUP_PASSWORD_BYTES
+from moorings_core.ports.client import Client
+from moorings_core.ports.errors import AlreadyExists, ApiError, MooringsError, NotFound
+from moorings_core.ports.objects import Object, Resource
+from moorings_core.terminal.progress import say
+
+MAX_FILE_BYTES = 64 * 1024
+
+
+class BackupError(MooringsError):
+    """A command about backups was refused or has failed; the text says why, and what helps."""
+
+
+@dataclass(frozen=True, slots=True)
+class Address:
+    """A repository as the command line names it. location: a URL, a directory, the name of a BackupRepository, or ""."""
+
+    location: str = ""
+    endpoint: str = ""
+    region: str = ""
+    password_file: Path | None = None
+    credentials_secret: str = ""
+    ca_file: Path | None = None
+
+    @property
+    def url(self) -> str:
+        return self.location.rstrip("/")
+
+    @property
+    def is_name(self) -> bool:
+        return not re.search("[/:]", self.location)
+
+
+async def repositories_of(client: Client, namespace: str) -> list[Object]:
+    """Return the BackupRepositories of a namespace. Raises ApiError."""
+    return list((await client.list(BACKUP_REPOSITORIES, namespace)).items)
+
+
+async def connect(client: Client, namespace: str, address: Address, *, may_create: bool) -> Object:
+    """Return the BackupRepository for an address, and create it if there is none. Raises BackupError, ApiError.
+
+    may_create: the repository may be a new one, so a password is generated if none is known.
+    """
+    known = await repositories_of(client, namespace)
+    if address.is_name:
+        return _named(known, namespace, address.location)
+    if problem := backups.address_problem(address.url, address.endpoint):
+        raise BackupError(problem)
+    same = [each for each in known if each["spec"]["url"] == address.url and address.endpoint in ("", each["spec"].get("endpoint"))]
+    if len(same) > 1:
+        raise BackupError(f"several BackupRepositories have the address {address.url}: name one of {_names(same)}")
+    if same and ((same[0].get("status") or {}).get("id") or not _is_correction(address, same[0])):
+        await _check_password(client, same[0], address)
+        await _renew_credentials(client, same[0], address)
+        return same[0]
+    return await _create(client, namespace, address, same[0] if same else None, may_create=may_create)
+
+
+async def disconnect_unopened(client: Client, repository: Object) -> None:
+    """Remove a BackupRepository of `connect` that no node has ever opened, with its Secrets. Raises ApiError."""
+    name, namespace = repository["metadata"]["name"], repository["metadata"]["namespace"]
+    with suppress(NotFound):
+        current = await client.get(BACKUP_REPOSITORIES, name, namespace)
+        if not (current.get("status") or {}).get("id") and name == _name(current["spec"]["url"], current["spec"].get("endpoint", "")):
+            await client.delete(BACKUP_REPOSITORIES, name, namespace, version=current["metadata"]["resourceVersion"])
+            for secret in {f"{name}-password", f"{name}-credentials"} & set(backups.secret_names(current)):
+                await client.delete(SECRETS, secret, namespace)
+
+
+def saved_password_file(name: str) -> Path:
+    """Return where a generated password is kept."""
+    return Path(os.environ.get("XDG_CONFIG_HOME") or Path.home() / ".config", "moorings", "backup-passwords", name)
+
+
+def discard_generated_password(repository: Object, since: float) -> None:
+    """Remove the password file that this command has generated for what has turned out to be an existing repository."""
+    path = saved_password_file(repository["metadata"]["name"])
+    if path.exists() and path.stat().st_mtime >= since:
+        path.unlink()
+        say(f"{repository['spec']['url']} exists already, so the generated password is of no use: {path} is removed")
+
+
+def _named(known: list[Object], namespace: str, name: str) -> Object:
+    matching = [each for each in known if name in ("", each["metadata"]["name"])]
+    if len(matching) != 1:
+        choices = f", or one of the repositories of namespace {namespace}: {_names(known)}" if known else ""
+        raise BackupError(f"name the repository with --to or --from: s3://BUCKET/PREFIX, an absolute directory{choices}")
+    return matching[0]
+
+
+def _names(repositories: list[Object]) -> str:
+    return ", ".join(f"{each['metadata']['name']} ({each['spec']['url']})" for each in repositories)
+
+
+def _name(url: str, endpoint: str) -> str:
+    words = "-".join(re.findall("[a-z0-9]+", url.removeprefix("s3://").lower()))[-30:].strip("-")
+    return f"{words or 'backups'}-{hashlib.sha256(f'{endpoint} {url}'.encode()).hexdigest()[:8]}"
+
+
+def _is_correction(address: Address, repository: Object) -> bool:
+    """Whether the command gives new settings for a repository that an earlier command has named, and that could not be opened."""
+    is_generated = repository["metadata"]["name"] == _name(repository["spec"]["url"], repository["spec"].get("endpoint", ""))
+    return is_generated and bool(address.password_file or address.region or address.credentials_secret)
+
+
+async def _create(client: Client, namespace: str, address: Address, replaced: Object | None, *, may_create: bool) -> Object:
+    is_directory = backups.is_directory(address.url)
+    endpoint = address.endpoint or (replaced["spec"].get("endpoint", "") if replaced else _environment_endpoint() * (not is_directory))
+    name = _name(address.url, endpoint)
+    spec = {"url": address.url, "passwordSecretName": f"{name}-password"}
+    credentials = {} if is_directory or address.credentials_secret else _credentials(address)
+    if not is_directory:
+        if not address.credentials_secret and backups.ACCESS_KEY not in credentials:
+            raise BackupError(f"S3 needs keys: set {backups.ACCESS_KEY} and {backups.SECRET_KEY}, or give --credentials-secret")
+        region = address.region or os.environ.get("AWS_REGION") or os.environ.get("AWS_DEFAULT_REGION", "")
+        settings = {"endpoint": endpoint, "region": region, "credentialsSecretName": address.credentials_secret or f"{name}-credentials"}
+        spec |= {field: value for field, value in settings.items() if value}
+    password = _given_password(address) or await _earlier_password(client, namespace, name)
+    if not password and not may_create:
+        raise BackupError(f"the password of {address.url} is not known here: give it with --password-file")
+    if replaced is not None:
+        await disconnect_unopened(client, replaced)
+    repository = await client.create(BACKUP_REPOSITORIES, new_object(BACKUP_REPOSITORIES, namespace, name, spec=spec))
+    try:
+        await _store_password(client, namespace, name, password or _generate_password(name, address))
+        if credentials:
+            await _store(client, namespace, f"{name}-credentials", credentials)
+    except (ApiError, BackupError):
+        await client.delete(BACKUP_REPOSITORIES, name, namespace, uid=repository["metadata"]["uid"])
+        raise
+    return repository
+
+
+def new_object(resource: Resource, namespace: str, name: str, **parts: object) -> Object:
+    """Return an object to create. A name that ends with a dash is completed by the server."""
+    metadata = {"generateName" if name.endswith("-") else "name": name, "namespace": namespace}
+    return {"apiVersion": resource.api_version, "kind": resource.kind, "metadata": metadata, **parts}
+
+
+def _environment_endpoint() -> str:
+    return (os.environ.get("AWS_ENDPOINT_URL_S3") or os.environ.get("AWS_ENDPOINT_URL", "")).rstrip("/")
+
+
+def _credentials(address: Address) -> dict[str, str]:
+    values = {name: os.environ.get(name, "") for name in (backups.ACCESS_KEY, backups.SECRET_KEY)}
+    values = values | {backups.SESSION_TOKEN: os.environ.get(backups.SESSION_TOKEN, "")} if all(values.values()) else {}
+    return values | ({backups.AUTHORITY: _read(address.ca_file, MAX_FILE_BYTES)} if address.ca_file else {})
+
+
+async def _renew_credentials(client: Client, repository: Object, address: Address) -> None:
+    """Keys from the environment replace stored ones only until the repository has been opened: they may be of another account."""
+    name = f"{repository['metadata']['name']}-credentials"
+    is_unopened = not (repository.get("status") or {}).get("id")
+    if is_unopened and repository["spec"].get("credentialsSecretName") == name and (credentials := _credentials(address)):
+        await _store(client, repository["metadata"]["namespace"], name, credentials)
+
+
+def _given_password(address: Address) -> str:
+    if address.password_file is None:
+        return ""
+    if not (password := _read(address.password_file, MAX_BACKUP_PASSWORD_BYTES)):
+        raise BackupError(f"{address.password_file} is empty: it has to hold the repository's password")
+    return password
+
+
+async def _stored_password(client: Client, namespace: str, secret: str) -> str:
+    with suppress(NotFound):
+        data = (await client.get(SECRETS, secret, namespace)).get("data") or {}
+        return base64.b64decode(data.get(backups.PASSWORD, "")).decode("utf-8-sig", "replace").strip()
+    return ""
+
+
+async def _earlier_password(client: Client, namespace: str, name: str) -> str:
+    saved = saved_password_file(name)
+    stored = await _stored_password(client, namespace, f"{name}-password")
+    return stored or (_read(saved, MAX_BACKUP_PASSWORD_BYTES) if saved.exists() else "")
+
+
+async def _check_password(client: Client, repository: Object, address: Address) -> None:
+    """Refuse another password than the stored one, and store it where an interrupted command has not."""
+    name, namespace = repository["metadata"]["name"], repository["metadata"]["namespace"]
+    secret = repository["spec"]["passwordSecretName"]
+    stored, given = await _stored_password(client, namespace, secret), _given_password(address)
+    if stored and given and stored != given:
+        raise BackupError(f"{address.password_file} differs from the repository's password in Secret {secret}: leave --password-file out")
+    if not stored and secret == f"{name}-password":
+        password = given or await _earlier_password(client, namespace, name) or _generate_password(name, address)
+        await _store_password(client, namespace, name, password)
+
+
+def _generate_password(name: str, address: Address) -> str:
+    """The file is on disk before the cluster gets the password, so no backup exists whose password only the cluster has."""
+    path, password = saved_password_file(name), secrets.token_urlsafe(32)
+    try:
+        path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        atomic_files.write(path, f"{password}\n".encode())
+    except OSError as error:
+        raise BackupError(f"the new password can't be saved in {path}: {error.strerror}; give one with --password-file") from error
+    say(f"The password of {address.url} is in {path}\nKeep a copy in another place: without it, no backup can be restored.")
+    return password
+
+
+async def _store_password(client: Client, namespace: str, name: str, password: str) -> None:
+    secret = f"{name}-password"
+    stored = await _stored_password(client, namespace, secret)
+    if stored and stored != password:
+        raise BackupError(f"Secret {secret} has another password for this address: leave --password-file out, or delete the Secret")
+    await _store(client, namespace, secret, {backups.PASSWORD: password})
+
+
+async def _store(client: Client, namespace: str, name: str, values: dict[str, str]) -> None:
+    data = {key: base64.b64encode(value.encode()).decode() for key, value in values.items()}
+    try:
+        await client.create(SECRETS, new_object(SECRETS, namespace, name, data=data))
+    except AlreadyExists:
+        await client.patch(SECRETS, name, namespace, {"data": data})
+
+
+def _read(path: Path, limit: int) -> str:
+    """A password may come through a pipe, so the size is not known beforehand."""
+    try:
+        with path.open("rb") as file:
+            data = file.read(4 * limit + 5)
+    except OSError as error:
+        raise BackupError(f"{path} can't be read: {error.strerror}") from error
+    text = text_files.decode(data, str(path)).text.strip() if len(data) <= 4 * limit + 4 else None
+    if text is None or len(text.encode()) > limit or "\0" in text:
+        raise BackupError(f"{path} has to be text of at most {limit} bytes")
+    return text

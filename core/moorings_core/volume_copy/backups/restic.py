@@ -1,0 +1,201 @@
+"""Runs restic, follows its output, and names the cause when it fails.
+
+Source: restic's doc/075_scripting.rst (exit codes, JSON messages) and internal/backend/retry, which repeats a failed request for
+15 minutes and reports each attempt on stderr.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import selectors
+import subprocess
+import time
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+
+from moorings_core import programs
+from moorings_core.component_helpers.volume_backups import AWS_ENDPOINT, is_directory
+from moorings_core.limits import MAX_RESTIC_LINE_BYTES
+from moorings_core.ports.objects import Object
+from moorings_core.volume_copy.errors import CopyInterrupted
+
+from . import sandbox
+from .job import JobFailed, Repository
+
+LEAST_VERSION = (0, 18, 0)
+"""0.17 restores non-UTF-8 link targets and has exit codes for causes; 0.18 selects extended attributes and reports errors as JSON"""
+INSTALL = "install restic 0.18 or later on every node (Debian 13's package, restic's own release, or `scripts/setup.sh backups`)"
+PROXY_VARIABLES = ("HTTPS_PROXY", "HTTP_PROXY", "NO_PROXY", "https_proxy", "http_proxy", "no_proxy")
+EXIT_REASONS = {10: "RepositoryNotFound", 11: "RepositoryLocked", 12: "WrongPassword"}
+FULL = re.compile(r"no space left|quota exceeded|QuotaExceeded|storage backend has reached|insufficient storage", re.IGNORECASE)
+DENIED = re.compile(r"access ?denied|forbidden|access key|signature|permission denied|read-only file system|token", re.IGNORECASE)
+UNREACHABLE = re.compile(r"dial tcp|connection re|no such host|timeout|unreachable|no route|x509|tls:|EOF|HTTP response", re.IGNORECASE)
+RETRY, RECOVERED = "returned error, retrying after", "operation successful after"
+OUTAGE_SECONDS = 180.0
+
+
+@dataclass(slots=True)
+class Call:
+    """One run of restic. The callbacks may raise, which kills it.
+
+    on_error gets restic's message about a single file; on_data gets stdout instead of on_message. outage_seconds: how long requests
+    may keep failing. seconds: the limit for the whole run.
+    """
+
+    arguments: Sequence[str]
+    capabilities: Sequence[str] = sandbox.READING
+    stdin: int = subprocess.DEVNULL
+    on_message: Callable[[Object], None] | None = None
+    on_error: Callable[[str], None] | None = None
+    on_data: Callable[[bytes], None] | None = None
+    outage_seconds: float = OUTAGE_SECONDS
+    seconds: float | None = None
+    hides_processes: bool = False
+    last_line: bytes = b""
+    complaints: list[str] = field(default_factory=list)
+
+
+def find() -> str:
+    """Return the path of a restic that is recent enough. Raises JobFailed."""
+    path = programs.find("restic")
+    if path is None:
+        raise JobFailed("ProgramMissing", f"restic is not installed: {INSTALL}")
+    output = subprocess.run([path, "version"], capture_output=True, text=True, errors="replace", timeout=60, check=False).stdout
+    match = re.match(r"restic (\d+)\.(\d+)\.(\d+)", output)
+    if match is None or tuple(map(int, match.groups())) < LEAST_VERSION:
+        raise JobFailed("ProgramMissing", f"{path} is {match[0] if match else 'of an unknown version'}: {INSTALL}")
+    return path
+
+
+class Restic:
+    """restic with one repository. Its environment is built from nothing, so it never sees credentials or settings of the node."""
+
+    def __init__(self, box: sandbox.Sandbox, repository: Repository) -> None:
+        self._box = box
+        self._url = repository.url
+        self._options = ["--json", *(["--cacert", sandbox.AUTHORITY] if repository.authority else [])]
+        self._environment = {
+            "PATH": programs.SEARCH,
+            "RESTIC_PASSWORD": repository.password,
+            "RESTIC_REPOSITORY": sandbox.REPOSITORY,
+            "RESTIC_CACHE_DIR": sandbox.CACHE,
+            "RESTIC_PROGRESS_FPS": "1",
+            "TMPDIR": sandbox.CACHE,
+            "TZ": "UTC",
+        }
+        if not is_directory(repository.url):
+            self._options += ["--option", "s3.retries=2"]
+            self._environment |= _s3_environment(repository)
+
+    def run(self, call: Call, tolerated: Sequence[int] = ()) -> int:
+        """Return the exit code, which is 0 or tolerated. Raises JobFailed, and CopyInterrupted if restic was killed."""
+        command = self._box.command([*self._options, *call.arguments], call.capabilities, hides_processes=call.hides_processes)
+        with subprocess.Popen(command, stdin=call.stdin, stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=self._environment) as process:
+            try:
+                self._follow(process, call)
+                code = process.wait()
+            finally:
+                process.kill()
+        if code < 0 or code == 130:
+            raise CopyInterrupted(f"restic was ended by a signal (exit code {code}); the node may be short of memory")
+        if code and code not in tolerated:
+            raise self.failure(call.complaints[-1] if call.complaints else f"restic has ended with exit code {code}", code)
+        return code
+
+    def failure(self, text: str, code: int = 1) -> JobFailed:
+        """Return the failure for what restic has said."""
+        patterns = (("RepositoryFull", FULL), ("AccessDenied", DENIED), ("RepositoryUnreachable", UNREACHABLE))
+        reason = EXIT_REASONS.get(code) or next((name for name, pattern in patterns if pattern.search(text)), "ResticFailed")
+        causes = {
+            "RepositoryNotFound": "does not exist",
+            "RepositoryLocked": "is locked",
+            "WrongPassword": "has another password",
+            "RepositoryFull": "is full, or the node's disk with restic's cache is",
+            "AccessDenied": "refuses access",
+            "RepositoryUnreachable": "is unreachable",
+        }
+        return JobFailed(reason, f"the repository {self._url} {causes.get(reason, 'could not be used')}: {printable(text)}")
+
+    def _follow(self, process: subprocess.Popen[bytes], call: Call) -> None:
+        assert process.stdout is not None
+        assert process.stderr is not None
+        start = time.monotonic()
+        outage_start: float | None = None
+        with selectors.DefaultSelector() as selector:
+            for stream in (process.stdout, process.stderr):
+                selector.register(stream, selectors.EVENT_READ, bytearray())
+            while selector.get_map():
+                for key, _ in selector.select(1.0):
+                    data = os.read(key.fd, 1 << 20)
+                    if not data:
+                        selector.unregister(key.fileobj)
+                    elif key.fileobj is process.stderr:
+                        for line in _lines(key.data, data):
+                            outage_start = self._complain(call, line, outage_start)
+                    elif call.on_data:
+                        call.on_data(data)
+                    else:
+                        _take_output(call, _lines(key.data, data))
+                if outage_start is not None and time.monotonic() - outage_start >= call.outage_seconds:
+                    raise self.failure(call.complaints[-1])
+                if call.seconds is not None and time.monotonic() - start > call.seconds:
+                    raise self.failure(call.complaints[-1] if call.complaints else f"timeout: no answer within {call.seconds:g} s")
+
+    def _complain(self, call: Call, line: bytes, outage_start: float | None) -> float | None:
+        """Take a line of stderr, and return since when requests have been failing."""
+        message = _json(line)
+        text = str(message.get("message") or (message.get("error") or {}).get("message") or line.decode(errors="replace"))
+        if RECOVERED in text:
+            return None
+        call.complaints[:] = [text]
+        if message.get("message_type") == "error" and call.on_error:
+            call.on_error(text if message.get("item", "") in text else f"{message['item']}: {text}")
+        if RETRY in text and FULL.search(text):
+            raise self.failure(text)
+        return (outage_start or time.monotonic()) if RETRY in text else outage_start
+
+
+def printable(text: str) -> str:
+    """Return a text for a status: names in a volume may hold any bytes, and those of a terminal's commands."""
+    return " ".join("".join(each if each.isprintable() else " " for each in text[:700]).split())
+
+
+def _s3_environment(repository: Repository) -> dict[str, str]:
+    if not (repository.access_key and repository.secret_key):  # without both, restic asks the cloud's metadata service
+        raise JobFailed("SecretInvalid", "the Secret with the credentials needs the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+    return {name: os.environ[name] for name in PROXY_VARIABLES if name in os.environ} | {
+        "RESTIC_REPOSITORY": f"s3:{repository.endpoint or AWS_ENDPOINT}/{repository.url.removeprefix('s3://')}",
+        "AWS_ACCESS_KEY_ID": repository.access_key,
+        "AWS_SECRET_ACCESS_KEY": repository.secret_key,
+        "AWS_SESSION_TOKEN": repository.session_token,
+        "AWS_DEFAULT_REGION": repository.region,
+    }
+
+
+def _lines(rest: bytearray, data: bytes) -> list[bytes]:
+    """Return the lines that data completes, and keep what follows them in rest."""
+    rest += data
+    if len(rest) > MAX_RESTIC_LINE_BYTES:
+        raise JobFailed("ResticFailed", f"restic has printed a line of more than {MAX_RESTIC_LINE_BYTES} bytes: too many backups")
+    if b"\n" not in data:
+        return []
+    *lines, tail = bytes(rest).split(b"\n")
+    rest[:] = tail
+    return [line for line in lines if line.strip()]
+
+
+def _take_output(call: Call, lines: Sequence[bytes]) -> None:
+    for line in lines:
+        call.last_line = line
+        if call.on_message:
+            call.on_message(_json(line))
+
+
+def _json(line: bytes) -> Object:
+    try:
+        message = json.loads(line)
+    except ValueError:
+        return {}
+    return message if isinstance(message, dict) else {}
