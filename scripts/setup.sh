@@ -6,6 +6,7 @@
 #   vm       quick, QEMU and a kernel
 #   go       quick and Go's tool chain
 #   ceph     labs, and Ceph's programs in build/ceph, for labs with the backends ceph and cephfs
+#   backups  labs, and restic for backups of volumes; it is built with Go unless a recent one is installed
 #   tests    all of these, the other tests' programs and upstream's suites
 #   libvirt  labs, libvirt and its Python binding
 set -eu
@@ -15,6 +16,7 @@ export UV_SYSTEM_CERTS="${UV_SYSTEM_CERTS:-true}"  # like apt and pip, trust the
 umask 022  # what root sets up is also run by the clone's owner, and by other users in tests
 
 CSI_SANITY=github.com/kubernetes-csi/csi-test/v5/cmd/csi-sanity@v5.6.0
+RESTIC=github.com/restic/restic/cmd/restic@v0.18.1
 CNITOOL=github.com/containernetworking/cni/cnitool@v1.3.1
 CNI_PLUGINS=github.com/containernetworking/plugins
 CNI_PLUGINS_VERSION=v1.9.1
@@ -72,6 +74,16 @@ find_go() {
     export PATH GOTOOLCHAIN=local
 }
 
+# Debian 12 has restic 0.14, which fills holes and changes link targets that are not UTF-8.
+recent_restic() {
+    for program in restic build/bin/restic; do
+        if "$program" version 2>/dev/null | grep -Eq '^restic (0\.(1[89]|[2-9][0-9])|[1-9])'; then return 0; fi
+    done
+    find_go || fail "backups need restic 0.18 or later, and no Go module proxy answers to build it"
+    say "building $RESTIC into build/bin"
+    CGO_ENABLED=0 GOBIN="$PWD/build/bin" GOFLAGS=-mod=mod go install "$RESTIC"
+}
+
 upstream_suites() {
     if ! find_go; then
         echo "setup: no Go and no Go module proxy: csi-sanity, cnitool and the comparison with upstream's files are skipped" >&2
@@ -101,10 +113,10 @@ upstream_suites() {
 case ${1:-labs} in
     python) groups="" ;;
     labs) groups="labs" ;;
-    quick | libvirt | ceph) groups="labs $1" ;;
+    quick | libvirt | ceph | backups) groups="labs $1" ;;
     vm | go) groups="labs quick $1" ;;
-    tests) groups="labs quick vm go ceph tests" ;;
-    *) fail "unknown stage '$1': use python, quick, vm, go, ceph, tests or libvirt, or none for labs" ;;
+    tests) groups="labs quick vm go ceph backups tests" ;;
+    *) fail "unknown stage '$1': use python, quick, vm, go, ceph, backups, tests or libvirt, or none for labs" ;;
 esac
 
 if [ -z "$groups" ]; then  # without a scratch folder: after `sudo make demo`, build/ belongs to root
@@ -129,8 +141,9 @@ ceph_programs="ceph ceph-fuse ceph-mds ceph-mon ceph-osd rados rbd qemu-storage-
 for program in $ceph_programs; do
     [ ! -x "build/ceph/usr/bin/$program" ] || ln -sf ../../scripts/unpacked-ceph.sh "build/bin/$program"
 done
+! wanted backups || recent_restic
 # moorings also looks for programs next to its Python, so .venv/bin/moorings works without build/bin in PATH.
-for program in haproxy bird birdc sshd $ceph_programs; do
+for program in haproxy bird birdc sshd restic $ceph_programs; do
     [ ! -x "build/bin/$program" ] || ln -sf "../../build/bin/$program" .venv/bin/
 done
 if wanted tests; then

@@ -56,6 +56,7 @@ SUITES = (
     Suite("e2e", "api", "e2e/api e2e/access", parts=3),
     Suite("e2e", "storage", "e2e/storage e2e/store", parts=3),
     Suite("e2e", "moves", "e2e/moves", setup="quick"),
+    Suite("e2e", "backups", "e2e/backups contracts/volume_backups", parts=2, setup="quick backups"),
     Suite("e2e", "swaps", "e2e/swaps", parts=3),
     Suite("e2e", "netlab", "e2e/netlab", parts=4),
     Suite("e2e", "hosts", "e2e/hosts", parts=3),

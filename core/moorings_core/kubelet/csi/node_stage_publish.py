@@ -72,7 +72,7 @@ class CsiMounter:
         if claim.get("status", {}).get("phase") != "Bound":
             raise VolumeNotReady(f"persistentvolumeclaim {claim_name!r} is not bound")
         if annotation(claim, HOLD):
-            raise VolumeHeld(f"persistentvolumeclaim {claim_name!r} is being moved to another volume")
+            raise VolumeHeld(f"persistentvolumeclaim {claim_name!r} is being moved to another volume, or restored from a backup")
         volume = await self._client.get(PERSISTENT_VOLUMES, claim["spec"]["volumeName"])
         if volume["spec"].get("claimRef", {}).get("uid") != claim["metadata"]["uid"]:
             raise VolumeNotReady(f"persistentvolume {volume['metadata']['name']!r} belongs to another claim")

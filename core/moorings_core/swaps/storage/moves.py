@@ -11,11 +11,12 @@ from moorings_core.component_helpers.storage_class import class_of
 from moorings_core.component_helpers.volume_matching import size
 from moorings_core.component_helpers.volume_moves import ANY_SECTOR_SIZE
 from moorings_core.controllers.framework import View
+from moorings_core.controllers.volumes.mover_objects import BY_CLAIM
 from moorings_core.controllers.volumes.moves import budgets
 from moorings_core.controllers.volumes.moves.controller import OF_CLAIM
 from moorings_core.controllers.volumes.moves.placement import MovePlan, name_of, plan_move
 from moorings_core.controllers.volumes.moves.preflight import Refused, must_end_first
-from moorings_core.controllers.volumes.moves.state import BY_CLAIM, users_of
+from moorings_core.controllers.volumes.moves.state import users_of
 from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Key, Object, key_of
 

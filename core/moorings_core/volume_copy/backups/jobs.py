@@ -14,6 +14,7 @@ from moorings_core.component_helpers.volume_backups import PERIODS
 from moorings_core.kernel import block_devices, filesystems
 from moorings_core.limits import MAX_LISTED_BACKUPS
 from moorings_core.ports.objects import Object
+from moorings_core.volume_copy.errors import CopyInterrupted
 
 from . import catalog, restored, sandbox
 from .job import JobFailed, Repository, Workplace
@@ -67,10 +68,18 @@ def restore(session: Session, backup: str, mode: str, *, is_retry: bool, privile
     entry = catalog.entry_of(snapshot)
     if entry["volumeMode"] != mode:
         raise JobFailed("VolumeUnfit", f"the backup has the volumeMode {entry['volumeMode']}, and the new claim has {mode}")
-    if mode == "Block":
-        _restore_device(session, snapshot, any_sector_size=any_sector_size)
-        return {"backups": [entry]}
-    return {"backups": [entry], **_restore_files(session, backup, is_retry=is_retry, privileged=privileged)}
+    if mode != "Block" and snapshot["paths"] != [sandbox.DATA]:
+        raise JobFailed("RestoreFailed", f"backup {backup[:8]} is not of a volume: its only path has to be {sandbox.DATA}")
+    index_files = session.index_files()
+    try:
+        if mode == "Block":
+            _restore_device(session, snapshot, any_sector_size=any_sector_size)
+            return {"backups": [entry]}
+        return {"backups": [entry], **_restore_files(session, backup, is_retry=is_retry, privileged=privileged)}
+    except JobFailed as error:
+        if error.reason in ("RestoreFailed", "ResticFailed") and not index_files <= session.index_files():
+            raise CopyInterrupted("the repository was pruned during the restore") from error
+        raise
 
 
 def delete_and_list(session: Session, delete: list[str], prefix: str) -> Object:

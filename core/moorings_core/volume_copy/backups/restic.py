@@ -10,6 +10,7 @@ import json
 import os
 import re
 import selectors
+import shutil
 import subprocess
 import time
 from collections.abc import Callable, Sequence
@@ -59,14 +60,15 @@ class Call:
 
 def find() -> str:
     """Return the path of a restic that is recent enough. Raises JobFailed."""
-    path = programs.find("restic")
-    if path is None:
-        raise JobFailed("ProgramMissing", f"restic is not installed: {INSTALL}")
-    output = subprocess.run([path, "version"], capture_output=True, text=True, errors="replace", timeout=60, check=False).stdout
-    match = re.match(r"restic (\d+)\.(\d+)\.(\d+)", output)
-    if match is None or tuple(map(int, match.groups())) < LEAST_VERSION:
-        raise JobFailed("ProgramMissing", f"{path} is {match[0] if match else 'of an unknown version'}: {INSTALL}")
-    return path
+    candidates = (shutil.which("restic", path=directory) for directory in programs.SEARCH.split(os.pathsep))
+    problem = "restic is not installed"
+    for path in dict.fromkeys(filter(None, candidates)):  # the distribution's old one may come first
+        output = subprocess.run([path, "version"], capture_output=True, text=True, errors="replace", check=False).stdout
+        match = re.match(r"restic (\d+)\.(\d+)\.(\d+)", output)
+        if match and tuple(map(int, match.groups())) >= LEAST_VERSION:
+            return path
+        problem = f"{path} is {match[0] if match else 'of an unknown version'}"
+    raise JobFailed("ProgramMissing", f"{problem}: {INSTALL}")
 
 
 class Restic:

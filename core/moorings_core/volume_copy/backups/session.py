@@ -24,7 +24,7 @@ Report = Callable[[Object], None]
 """Takes fields of status.mover"""
 OPEN_SECONDS, OPEN_OUTAGE_SECONDS = 120.0, 8.0
 NOT_FOUND, LOCKED = 10, 11
-LOCK_RETRY = "20s"
+LOCK_RETRY_SECONDS = 10
 OWN_NAMES = {"data", "index", "keys", "locks", "snapshots", "lost+found"}
 """What a directory may have in which a repository is created: an interrupted `restic init` leaves some of these"""
 
@@ -71,27 +71,37 @@ class Session:
         self.restic.run(call)
         return sorted(json.loads(call.last_line), key=catalog.time_of)
 
+    def index_files(self) -> set[bytes]:
+        """Return the names of the repository's index files. Only a prune removes any."""
+        output = bytearray()
+        self.restic.run(Call(["list", "index", "--no-lock"], on_data=output.extend))
+        return set(bytes(output).split())
+
     def run_locked(self, call: Call, seconds: float, tolerated: Sequence[int] = ()) -> int:
         """Run a command that takes a lock in the repository, and wait some time for the locks of others."""
-        call.arguments = ["--retry-lock", LOCK_RETRY, *call.arguments]
+        call.arguments = [f"--retry-lock={LOCK_RETRY_SECONDS}s", *call.arguments]
         deadline = time.monotonic() + seconds
         Path(self.place.locks).mkdir(mode=0o700, exist_ok=True)
         with open(Path(self.place.locks, self._hostname), "ab") as users:
+            patience = 0
             while True:
-                self._remove_stale_locks(users.fileno())
+                self._remove_stale_locks(users.fileno(), patience)
                 code = self.restic.run(call, [*tolerated, LOCKED] if time.monotonic() < deadline else tolerated)
                 if code != LOCKED:
                     return code
+                patience = 2 * LOCK_RETRY_SECONDS  # until the other jobs of this node that wait for the same lock have paused, too
                 self.report({"error": "the repository is locked by another task, or by one that died less than 30 minutes ago"})
 
-    def _remove_stale_locks(self, users: int) -> None:
+    def _remove_stale_locks(self, users: int, seconds: float) -> None:
         """Remove locks that are 30 minutes old, and all of this node, provided that none of its jobs is using the repository.
 
         `restic unlock` sends SIGHUP to the PID in a lock with its own host name. In a PID namespace that reaches no process of the node.
         """
         fcntl.flock(users, fcntl.LOCK_UN)
-        with suppress(BlockingIOError):
-            fcntl.flock(users, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        deadline = time.monotonic() + seconds
+        while not (is_alone := _try_exclusive(users)) and time.monotonic() < deadline:
+            time.sleep(0.2)
+        if is_alone:
             self.restic.run(Call(["unlock"], hides_processes=True))
         fcntl.flock(users, fcntl.LOCK_SH)
 
@@ -110,3 +120,10 @@ class Session:
             raise JobFailed("RepositoryNotFound", f"the directory {directory} does not exist on {self.place.node}: {advice}")
         if may_create and not (directory / "config").exists() and set(os.listdir(directory)) - OWN_NAMES:
             raise JobFailed("RepositoryNotFound", f"{directory} has other files and is no repository: name a new directory below it")
+
+
+def _try_exclusive(descriptor: int) -> bool:
+    with suppress(BlockingIOError):
+        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        return True
+    return False

@@ -5,7 +5,7 @@ from __future__ import annotations
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, STORAGE_CLASSES
 from moorings_core.component_helpers.pod_references import claims
 from moorings_core.component_helpers.storage_class import is_default
-from moorings_core.component_helpers.volume_backups import is_directory
+from moorings_core.component_helpers.volume_backups import FAILED, is_directory
 from moorings_core.component_helpers.volume_moves import HOLD, MOVE, annotation, is_mover
 from moorings_core.controllers import pods, timestamps, writes
 from moorings_core.controllers.framework import Result, View
@@ -80,7 +80,7 @@ def clean_up(state: TaskState) -> Result | None:
     It stays held while a pod names it: a StatefulSet would replace it with an empty one, and start the pod on that.
     """
     claim = state.own_claim(state.spec["claimName"])
-    if claim is None:
+    if claim is None or state.phase != FAILED:
         return None
     if intents := unretained(state, claim):
         return state.do(intents)

@@ -83,7 +83,7 @@ class TaskState:
         claim = self.view.get(PERSISTENT_VOLUME_CLAIMS, name, self.namespace)
         return claim if claim is not None and move_of(claim) == self.uid else None
 
-    def update(self, event: PendingEvent | None = None, **fields: object) -> Result:
+    def update(self, event: PendingEvent | None = None, /, **fields: object) -> Result:
         """Write fields of the status, on exactly the version that was read."""
         status: Object = {**self.status, **fields}
         status["message"] = status.get("message", "")[:1024]

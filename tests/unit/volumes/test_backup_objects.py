@@ -1,0 +1,122 @@
+"""Addresses of repositories, the rights for backups, and what `cluster status` says of them."""
+
+from datetime import UTC, datetime
+
+import pytest
+
+from moorings_core.api.access.attributes import Decision
+from moorings_core.api.access.volume_backup_guard import VolumeBackupGuard, secrets_of_movers
+from moorings_core.api.apiextensions import volume_backup_crds
+from moorings_core.api.context import User
+from moorings_core.client.resources import BACKUP_REPOSITORIES, BACKUP_SCHEDULES, SECRETS, VOLUME_BACKUPS, VOLUME_RESTORES
+from moorings_core.component_helpers.volume_backups import address_problem
+from moorings_core.component_helpers.volume_moves import is_mover
+from moorings_core.controllers.volumes.mover_objects import mover_pod, own_metadata
+from moorings_core.operations.status.backup_findings import volume_backups
+from moorings_core.operations.volumes.repositories import new_object
+from moorings_core.ports.errors import Forbidden
+
+S3 = {"url": "s3://bucket/db", "passwordSecretName": "password", "credentialsSecretName": "keys"}
+BACKUP = {"claimName": "data", "repositoryName": "store"}
+RESTORE = BACKUP | {"backupID": "0" * 64, "size": "1Gi"}
+
+
+class NamespaceOwner:
+    """An authorizer that allows everything in one namespace, except on some resources."""
+
+    def __init__(self, namespace, *denied):
+        self.namespace, self.denied = namespace, denied
+
+    def decide(self, asked):
+        return Decision(asked.namespace == self.namespace and asked.plural not in self.denied)
+
+
+@pytest.fixture
+async def store(api):
+    await api.create(*(made for _, made in volume_backup_crds.objects()))
+    return await api.client.create(BACKUP_REPOSITORIES, new_object(BACKUP_REPOSITORIES, "default", "store", spec=S3))
+
+
+@pytest.mark.parametrize(
+    "url",
+    ["rclone:a:b", "sftp:host:/a", "rest:http://a/", "s3:http://a/b", "s3://a.b:80/c", "s3://bucket/../b", "/a/../b", "/", "a/b", "/a\n"],
+)
+def test_other_addresses_are_refused(url):
+    assert "not a repository address" in address_problem(url, "")
+
+
+@pytest.mark.parametrize("endpoint", ["minio:9000", "https://a/path", "https://user@a", "https://a\n", "file:///a"])
+def test_other_endpoints_are_refused(endpoint):
+    assert "not an endpoint" in address_problem("s3://bucket", endpoint)
+
+
+async def test_writing_an_object_takes_the_rights_to_do_its_work_by_hand(api, store):
+    def check(resource, spec, namespace="default", denied=()):
+        guard = VolumeBackupGuard(NamespaceOwner(namespace, *denied), api.core.cache, User("user"))
+        try:
+            guard("CREATE", resource, "", new_object(resource, namespace, "a", spec=spec), None)
+        except Forbidden as error:
+            return str(error)
+        return "allowed"
+
+    assert {check(BACKUP_REPOSITORIES, S3), check(VOLUME_BACKUPS, BACKUP), check(VOLUME_RESTORES, RESTORE)} == {"allowed"}
+    assert "use-node-access" in check(BACKUP_REPOSITORIES, S3 | {"url": "/etc"})
+    assert "use-node-access" in check(BACKUP_REPOSITORIES, S3 | {"endpoint": "http://127.0.0.1:1"})
+    assert "use-node-access" in check(VOLUME_RESTORES, RESTORE | {"privileged": True})
+    assert "secrets/password" in check(BACKUP_REPOSITORIES, S3, denied=["secrets"])
+    assert "secrets/password" in check(VOLUME_RESTORES, RESTORE, denied=["secrets"])
+    assert "create on pods" in check(BACKUP_SCHEDULES, BACKUP, denied=["pods"])
+    assert "in namespace default" in check(VOLUME_RESTORES, RESTORE | {"repositoryNamespace": "default"}, "other")
+    assert "other/store" in check(VOLUME_BACKUPS, BACKUP | {"repositoryNamespace": "default"}, "other")
+    assert all("is required" in check(BACKUP_REPOSITORIES, spec) for spec in (None, [], {}, {"url": 1}, S3 | {"passwordSecretName": []}))
+
+
+async def test_admission_keeps_addresses_passwords_and_the_nodes_credentials_safe(api, store):
+    client = api.client
+    with pytest.raises(Forbidden, match="immutable"):
+        await client.patch(BACKUP_REPOSITORIES, "store", "default", {"spec": {"url": "/etc"}})
+    with pytest.raises(Forbidden, match="credentials of nodes"):
+        await api.create(new_object(BACKUP_REPOSITORIES, "default", "b", spec={"url": "s3://bucket", "passwordSecretName": "a"}))
+    for wrong in ({"schedule": "daily"}, {"schedule": "@daily", "timeZone": "../Mars"}):
+        with pytest.raises(Forbidden, match="not valid"):
+            await client.create(BACKUP_SCHEDULES, new_object(BACKUP_SCHEDULES, "default", "a", spec=BACKUP | wrong))
+    await client.create(SECRETS, new_object(SECRETS, "default", "password", data={"password": "YQ=="}))
+    await client.patch(BACKUP_REPOSITORIES, "store", "default", {"status": {"id": "1"}}, subresource="status")
+    with pytest.raises(Forbidden, match="keep a copy"):
+        await client.patch(SECRETS, "password", "default", {"data": {"password": "Yg=="}})
+    with pytest.raises(Forbidden, match="keep a copy"):
+        await client.delete(SECRETS, "password", "default")
+    await client.delete(BACKUP_REPOSITORIES, "store", "default")
+    await client.delete(SECRETS, "password", "default")
+
+
+async def test_a_node_reads_the_secrets_only_while_it_has_the_task(api, store):
+    backup = await api.client.create(VOLUME_BACKUPS, new_object(VOLUME_BACKUPS, "default", "a", spec=BACKUP))
+    pod = mover_pod(own_metadata(backup, "mover"), "n1", [])
+
+    async def readable(**status):
+        await api.client.patch(VOLUME_BACKUPS, "a", "default", {"status": status}, subresource="status")
+        return [key.name for key in secrets_of_movers(api.core.cache, "n1", [pod])]
+
+    assert await readable(phase="Running", node="n1") == ["password", "keys"]
+    assert await readable(phase="Running", node="n2") == await readable(phase="Completed", node="n1") == []
+    pod["metadata"]["ownerReferences"][0]["apiVersion"] = "federation.pingcap.com/v1alpha1"
+    assert not is_mover(pod)
+
+
+async def test_the_status_shows_an_overdue_schedule_and_the_last_failure_only(api, store):
+    async def finish(name, phase):
+        await api.client.create(VOLUME_BACKUPS, new_object(VOLUME_BACKUPS, "default", name, spec=BACKUP))
+        status = {"phase": phase, "reason": "RepositoryFull", "message": "full", "completionTime": "2030-01-01T00:00:00Z"}
+        await api.client.patch(VOLUME_BACKUPS, name, "default", {"status": status}, subresource="status")
+
+    async def problems(hour):
+        return [each.text for each in await volume_backups(api.client, datetime(2030, 1, 2, hour, 30, tzinfo=UTC)) if each.advice]
+
+    await api.client.create(BACKUP_SCHEDULES, new_object(BACKUP_SCHEDULES, "default", "a", spec=BACKUP | {"schedule": "0 3 * * *"}))
+    await api.client.patch(BACKUP_SCHEDULES, "a", "default", {"status": {"lastSuccessTime": "2030-01-01T03:05:00Z"}}, subresource="status")
+    await finish("b", "Failed")
+    assert await problems(3) == ["the backup of default/data failed at 2030-01-01T00:00:00Z: RepositoryFull: full"]
+    await finish("a", "Completed")
+    assert await problems(3) == []
+    assert await problems(4) == ["BackupSchedule default/a is overdue: no backup of claim data has succeeded since 2030-01-01T03:05:00Z"]
