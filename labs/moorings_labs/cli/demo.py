@@ -7,11 +7,18 @@ import click
 
 @click.command()
 @click.option("--name", default="demo", envvar="MOORINGS_LAB_NAME", show_default=True, help="name of the lab")
-def demo(name: str) -> None:
+@click.option(
+    "--like", "platforms", type=click.Choice(["gce", "aws", "metal"]), multiple=True, help="show the example shop there; repeatable"
+)
+def demo(name: str, platforms: tuple[str, ...] = ()) -> None:
     """Create a three-node lab and show it at work.
 
     It needs root and kubectl, and requests nothing from outside. The lab stays up until `moorings down demo`.
     """
+    from moorings_labs.bundled import shop_demo
     from moorings_labs.bundled.demo import main
 
-    main(name)
+    if platforms:
+        shop_demo.demo(name, platforms)
+    else:
+        main(name)
