@@ -23,7 +23,10 @@ exit $made
 
 def rbd_caps(pools: Collection[str]) -> dict[str, str]:
     """Return the caps of the backend `ceph`."""
-    return {"mon": 'profile rbd, allow command "osd blocklist" with blocklistop=rm', "osd": ", ".join(f"profile rbd pool={pool}" for pool in sorted(pools))}
+    return {
+        "mon": 'profile rbd, allow command "osd blocklist" with blocklistop=rm',
+        "osd": ", ".join(f"profile rbd pool={pool}" for pool in sorted(pools)),
+    }
 
 
 def cephfs_caps(filesystem: str, directory: str) -> dict[str, str]:

@@ -29,12 +29,16 @@ class Rule:
 
 @dataclass(frozen=True, slots=True)
 class Guest:
-    """What the programs of a cloud's image apply inside a machine. keys: public SSH keys by user; local_routes: forwarded addresses."""
+    """What the programs of a cloud's image apply inside a machine. keys: public SSH keys by user; local_routes: forwarded addresses.
+
+    runs_script_once: only at the first boot, else at each.
+    """
 
     hostname: str = ""
     keys: Mapping[str, Sequence[str]] = field(default_factory=dict)
     startup_script: str = ""
     local_routes: tuple[str, ...] = ()
+    runs_script_once: bool = False
 
 
 @dataclass(frozen=True, slots=True)

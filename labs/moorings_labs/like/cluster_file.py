@@ -9,17 +9,24 @@ from moorings_labs.platform_record import Like
 
 PARAMETERS: dict[Like, dict[str, str]] = {
     "gce": {"project": "lab-project", "region": "europe-west4", "network": "lab"},
-    "aws": {"region": "eu-central-1", "vpc": "vpc-0000001ab"},
+    "aws": {"region": "eu-central-1"},
     "metal": {},
 }
 
 
 def parameters(like: Like, config: ClusterConfig, *, is_empty: bool) -> dict[str, str]:
-    """Return where the cloud's double is: in the file's project, region and zones, or in those of PARAMETERS."""
+    """Return where the cloud's double is: in the file's project, region and network, or in those of PARAMETERS.
+
+    zones: those that pools name, separated by spaces. podRange and podCIDR: a secondary range that the lab's network needs.
+    """
     given = config.cloud.parameters if config.cloud.backend == like else {}
     place = {name: str(given.get(name) or default) for name, default in PARAMETERS[like].items()}
     if is_empty:
         place = {name: value for name, value in place.items() if name in ("project", "region")}
+    elif like == "gce" and given.get("podRange"):
+        place |= {"podRange": str(given["podRange"]), "podCIDR": config.network.pod_cidrs[0]}
+    elif like == "aws":
+        place["clusterName"] = str(given.get("clusterName") or config.name)
     zones = sorted({zone for pool in config.machines.pools for zone in pool.zones if zone.startswith(place.get("region", ""))})
     return place | ({"zones": " ".join(zones)} if zones else {})
 
@@ -34,5 +41,9 @@ def completed(like: Like, text: str, place: dict[str, str]) -> str:
             "network": {"backend": "underlay", "parameters": {"outside": True}},
             "storage": [{"name": "disks", "backend": like, "default": True}],
         }
-        tree = defaults | tree | {"cloud": cloud | {"parameters": place | (cloud.get("parameters") or {})}}
+        tree = (
+            defaults
+            | tree
+            | {"cloud": cloud | {"parameters": {name: place[name] for name in PARAMETERS[like]} | (cloud.get("parameters") or {})}}
+        )
     return text if tree == given else yaml.safe_dump(tree, sort_keys=False)

@@ -89,8 +89,8 @@ def _check(like: Like, config: ClusterConfig) -> None:
         raise LabError(f"lab.egress: a lab like {like} stays closed, so that nothing in it can reach a real cloud")
     if like != "metal" and (config.lab.topology.device_names or config.has_lab_ipv6):
         raise LabError(f"a lab like {like} has the cloud's IPv4 network: leave out racks, sites, switches, routers and IPv6")
-    for name in config.cloud.parameters.keys() & {"endpoint", "credentialsFile"}:
-        raise LabError(f"cloud.parameters.{name}: a lab like {like} has its own API and credentials; leave the field out")
+    for name in config.cloud.parameters.keys() & {"endpoint", "credentialsFile", "vpc", "subnets"}:
+        raise LabError(f"cloud.parameters.{name}: a lab like {like} has its own API, credentials and network; leave the field out")
     if any(node.name == CLIENT for node in config.lab.nodes):
         raise LabError(f"lab.nodes: {CLIENT} is the name of the machine outside; choose another one")
     if not all(map(find_spec, MODULES[like])):

@@ -21,11 +21,12 @@ OWNER_CREDENTIALS = f"{client.HOME}/.config/gcloud/owner.json"
 
 
 class Gce:
-    """parameters: project, region and network, and the zones that the cluster file names, separated by spaces."""
+    """parameters: see `cluster_file.parameters`."""
 
     def __init__(self, parameters: Mapping[str, str], listen: tuple[str, int], *, is_empty: bool = False) -> None:
         self._region = parameters["region"]
         self._network = parameters.get("network", "")
+        self._pod_ranges = [{"rangeName": parameters["podRange"], "ipCidrRange": parameters["podCIDR"]}] if "podRange" in parameters else []
         usual = REGIONS.get(self._region) or [f"{self._region}-{letter}" for letter in "abc"]
         self.zones: Sequence[str] = sorted({*usual, *parameters.get("zones", "").split()})
         self.quotas: Sequence[str] = sorted(QUOTAS)
@@ -51,7 +52,13 @@ class Gce:
         if subnet:
             network = f"global/networks/{self._network}"
             self.double.add("global/networks", name=self._network, autoCreateSubnetworks=False)
-            self.double.add(f"regions/{self._region}/subnetworks", name=self._network, network=network, ipCidrRange=subnet)
+            self.double.add(
+                f"regions/{self._region}/subnetworks",
+                name=self._network,
+                network=network,
+                ipCidrRange=subnet,
+                secondaryIpRanges=self._pod_ranges,
+            )
             internal = {"name": f"{self._network}-allow-internal", "sourceRanges": [subnet], "allowed": [{"IPProtocol": "all"}]}
             self.double.add("global/firewalls", network=network, priority=65534, **internal)
             self.double.add_service_account(ACCOUNT, permissions("server"))

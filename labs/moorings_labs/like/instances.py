@@ -134,7 +134,7 @@ class Instances:
         """Return whether the users have changed."""
         if not is_bare:
             return False
-        seed.set_startup_script(self._layout, instance.name, instance.guest.startup_script)
+        seed.set_startup_script(self._layout, instance.name, instance.guest.startup_script, once=instance.guest.runs_script_once)
         return seed.set_users(self._layout, instance.name, instance.guest.keys)
 
     def _update_guest(self, instance: Instance) -> None:

@@ -34,15 +34,14 @@ def write_access(lab: Lab, config: MachinesConfig, public_key: str) -> None:
     """Let the client log in to each host, and know its host key."""
     layout = lab.layout
     port = config.ssh.port or 22
+    user = config.ssh.user or USER
     entries = []
     known_hosts = []
     for host, name in zip(config.hosts, machines(config.hosts), strict=True):
-        user, _, alias = host.address.rpartition("@")
-        user = user or config.ssh.user or USER
         address = lab.addresses[name]
         seed.set_users(layout, name, {user: [public_key]})
         seed.add_file(layout, name, "/etc/ssh/sshd_config.d/port.conf", f"Port {port}\n")
-        entries.append(f"Host {alias} {name} {address}\n    HostName {address}\n    User {user}\n    Port {port}\n")
+        entries.append(f"Host {host.address} {name} {address}\n    HostName {address}\n    User {user}\n    Port {port}\n")
         known_hosts.append(f"{address if port == 22 else f'[{address}]:{port}'} {seed.host_key(layout, name)}\n")
     for path in {"~/.ssh/config", config.ssh.config_file} - {""}:
         seed.add_file(layout, CLIENT, client.inside(path), "".join(entries))
@@ -51,13 +50,13 @@ def write_access(lab: Lab, config: MachinesConfig, public_key: str) -> None:
 
 
 def _name(host: HostConfig, number: int) -> str:
-    label = host.address.rpartition("@")[2].partition(".")[0].lower()
+    label = host.address.partition(".")[0].lower()
     return host.name or (label if re.fullmatch(r"[a-z]([a-z0-9-]{0,38}[a-z0-9])?", label) else f"host-{number}")
 
 
 def _address(host: HostConfig) -> IPv4Address | None:
     """A host has one interface. With a `nodeIP` that is its address, and the client's SSH configuration leads there."""
-    for text in (*host.node_ip, host.address.rpartition("@")[2]):
+    for text in (*host.node_ip, host.address):
         try:
             address = ip_address(text)
         except ValueError:

@@ -27,7 +27,7 @@ class Router:
         self._client = client
         self._has_guest_agent = has_guest_agent
         self._text = ""
-        self._routes: dict[str, str] | None = None
+        self._routes: set[str] | None = None
         self._guests: dict[str, tuple[Path, set[str]]] = {}
 
     def follow(self, state: CloudState, healthy: Collection[Probe]) -> None:
@@ -38,37 +38,32 @@ class Router:
             self._text = text
         routes = ruleset.routes(state, healthy)
         if routes != self._routes:
-            self._replace_routes(routes)
+            self._replace_routes(routes, OWN_PROTOCOL)
             self._routes = routes
         for instance in state.instances if self._has_guest_agent else ():
             self._follow_guest(instance)
 
-    def _replace_routes(self, routes: dict[str, str]) -> None:
-        wanted = {cidr.removesuffix("/32") for cidr in routes}
-        lines = [f"route del {route}" for cidr, route in self._present(OWN_PROTOCOL).items() if cidr not in wanted]
-        lines += (f"route replace proto {OWN_PROTOCOL} {route}" for route in routes.values())
-        gateway.batch(self._layout, lines)
-
-    def _present(self, protocol: str, namespace: str = "") -> dict[str, str]:
+    def _replace_routes(self, routes: Collection[str], protocol: str, namespace: str = "") -> None:
+        """routes: as `ip route` takes them, each beginning with its destination or with "local" and its destination."""
+        wanted = {_key(route.split()[route.startswith("local")], "local" if route.startswith("local") else "main") for route in routes}
         listing = gateway.run(self._layout, "ip", "-4", "-json", "route", "show", "table", "all", "proto", protocol, namespace=namespace)
-        return {
-            route["dst"]: f"{route['dst']} proto {protocol} table {route.get('table', 'main')} scope nowhere"
-            for route in json.loads(listing)
-        }
+        present = {_key(route["dst"], route.get("table", "main")) for route in json.loads(listing)}
+        lines = [f"route del {key} proto {protocol} scope nowhere" for key in present - wanted]
+        gateway.batch(self._layout, [*lines, *(f"route replace proto {protocol} {route}" for route in routes)], namespace)
 
     def _follow_guest(self, instance: Instance) -> None:
         root = node_namespaces.root_of(self._layout, instance.name)
         if root is None:
             return
         aliases = instance.aliases if instance.aliases and _routes_aliases(root) else ()
-        wanted = {cidr.removesuffix("/32") for cidr in (*instance.guest.local_routes, *aliases)}
-        if self._guests.get(instance.name) == (root, wanted):
-            return
-        namespace = self._layout.namespace(instance.name)
-        lines = [f"route del {route}" for cidr, route in self._present(GUEST_PROTOCOL, namespace).items() if cidr not in wanted]
-        lines += (f"route replace to local {cidr} scope host dev eth0 proto {GUEST_PROTOCOL}" for cidr in wanted)
-        gateway.batch(self._layout, lines, namespace)
-        self._guests[instance.name] = root, wanted
+        routes = {f"local {cidr} scope host dev eth0" for cidr in (*instance.guest.local_routes, *aliases)}
+        if self._guests.get(instance.name) != (root, routes):
+            self._replace_routes(routes, GUEST_PROTOCOL, self._layout.namespace(instance.name))
+            self._guests[instance.name] = root, routes
+
+
+def _key(destination: str, table: str) -> str:
+    return f"{destination.removesuffix('/32').replace('0.0.0.0/0', 'default')} table {table}"
 
 
 def _routes_aliases(root: Path) -> bool:

@@ -25,14 +25,14 @@ def serving(frontend: Frontend, healthy: Collection[Probe]) -> list[str]:
     return sorted({probe.machine for probe in [probe for probe in frontend.backends if probe in healthy] or frontend.backends})
 
 
-def routes(state: CloudState, healthy: Collection[Probe]) -> dict[str, str]:
-    """Return the router's routes as `ip route` takes them, by destination."""
+def routes(state: CloudState, healthy: Collection[Probe]) -> set[str]:
+    """Return the router's routes as `ip route` takes them."""
     forwarding = {instance.nic.ip for instance in state.instances if instance.forwards}
     hops = {cidr: [address] for cidr, address in state.routes.items() if address in forwarding}
     hops |= {cidr: [instance.nic.ip] for instance in state.instances for cidr in instance.aliases}
     hops |= {frontend.address: serving(frontend, healthy) for frontend in state.frontends if frontend.backends and not frontend.port}
     table = {cidr: " ".join(f"nexthop via {hop} dev {BRIDGE} onlink" for hop in addresses) for cidr, addresses in hops.items()}
-    return {cidr: f"{cidr} {way}" for cidr, way in table.items()} | {address: f"local {address} dev lo" for address in _own(state)}
+    return {f"{cidr} {way}" for cidr, way in table.items()} | {f"local {address} dev lo" for address in _own(state)}
 
 
 def text(layout: Layout, client: str, state: CloudState, healthy: Collection[Probe]) -> str:

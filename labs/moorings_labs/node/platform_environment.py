@@ -17,7 +17,7 @@ from moorings_labs.platform_record import DAEMON, Platform
 INHERITED = ("PATH", "HOME", "LANG", "LANGUAGE", "TERM", "COLORTERM", "NO_COLOR", "TZ", "TMPDIR", "COLUMNS", "XDG_CACHE_HOME")
 INHERITED_PREFIXES = ("LC_", "PYTHON", "MOORINGS_LAB_", "COVERAGE_")
 """All other variables stay outside: a list of the secret ones would never be complete"""
-IN_HOME = (".aws", ".boto", ".config/gcloud", ".gsutil", ".kube", ".ssh")
+IN_HOME = (".aws", ".boto", ".config/gcloud", ".config/moorings", ".gsutil", ".kube", ".ssh")
 OF_THE_MACHINE = ("/etc/boto.cfg",)
 PATH_VARIABLES = (
     "GOOGLE_APPLICATION_CREDENTIALS",
@@ -86,6 +86,8 @@ def credential_paths(layout: Layout) -> list[str]:
     record = layout.root / "hidden-paths"
     known = set(map(os.fsdecode, record.read_bytes().split(b"\0"))) if record.exists() else set()
     named = {os.path.abspath(os.path.expanduser(os.environ[name])) for name in PATH_VARIABLES if os.environ.get(name)}
+    if config_home := os.environ.get("XDG_CONFIG_HOME"):
+        named |= {os.path.abspath(f"{config_home}/{name}") for name in ("gcloud", "moorings")}
     homes = {os.path.expanduser("~"), *(user.pw_dir for user in pwd.getpwall() if user.pw_uid == 0 or user.pw_uid >= 1000)}
     if sudo_user := os.environ.get("SUDO_USER"):  # users of a directory service are not listed
         homes.add(os.path.expanduser(f"~{sudo_user}"))

@@ -99,8 +99,10 @@ def apply_users(entry: Sequence[str]) -> None:
     subprocess.run([*entry, "sh", "-e", f"{PLACE}/users.sh"], env={"PATH": PATH}, check=True, timeout=60)
 
 
-def set_startup_script(layout: Layout, name: str, script: str) -> None:
-    """Have a machine run a script as root at each boot."""
+def set_startup_script(layout: Layout, name: str, script: str, *, once: bool = False) -> None:
+    """Have a machine run a script as root, at each boot or only at its first."""
+    guard = "[ ! -e /var/lib/lab-script-done ] || exit 0\ntouch /var/lib/lab-script-done\n" if once else ""
+    _write(directory(layout, name) / "startup.sh", f"{guard}exec {PLACE}/startup-script\n")
     _write(directory(layout, name) / "startup-script", script if script.startswith("#!") else f"#!/bin/bash\n{script}", 0o700)
 
 
@@ -140,7 +142,7 @@ def write_host(layout: Layout, name: str, containerd: str, variables: Mapping[st
         "containerd": ("", f"ExecStart={programs.find('containerd')} --log-level warn\nRestart=always\nKillMode=process"),
         "startup-script": (
             "ssh.service",
-            f"Type=oneshot\nExecStart=/bin/sh -c '[ ! -e {PLACE}/startup-script ] || {PLACE}/startup-script'",
+            f"Type=oneshot\nExecStart=/bin/sh -c '[ ! -e {PLACE}/startup.sh ] || sh {PLACE}/startup.sh'",
         ),
     }
     for unit, (after, service) in units.items():
