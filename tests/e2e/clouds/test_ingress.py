@@ -2,8 +2,9 @@
 
 import pytest
 
-from tests.cloud_labs.edge import CLIENT
-from tests.cloud_labs.place import KINDS, place
+from moorings_labs.like import client
+
+from .platforms import TWO_NODES, balancer_address
 
 pytestmark = [pytest.mark.lab, pytest.mark.cloud_labs, pytest.mark.timeout(300)]
 SERVER = """
@@ -15,12 +16,10 @@ httpd -f -p 80 -h / & wait
 """
 
 
-@pytest.mark.parametrize("kind", KINDS, ids=lambda each: each.name)
-def test_a_client_outside_reaches_an_ingress(kind, tmp_path):
-    with place(kind, tmp_path, gateway={"backend": "haproxy"}) as found:
-        lab = found.lab
-        lab.kubectl("run", "web", "--image=moorings.dev/busybox:1", "--port=80", "--expose", "--command", "--", "sh", "-c", SERVER)
-        lab.kubectl("create", "ingress", "web", "--rule=/*=web:80")
-        (entry,) = lab.wait_for("an address", lambda: lab.get("ingress", "web")["status"]["loadBalancer"].get("ingress"), timeout=60)
-        address = found.cloud.address(entry)
-        lab.wait_for("the client's address", lambda: found.edge.ask(address, "/cgi-bin/client", CLIENT) == f"{CLIENT}\n", timeout=60)
+@pytest.mark.parametrize("like", ["gce", "aws", "metal"])
+def test_a_client_outside_reaches_an_ingress(like, make_lab):
+    lab = make_lab({"gateway": {"backend": "haproxy"}, "storage": [], "lab": TWO_NODES}, like=like)
+    lab.kubectl("run", "web", "--image=moorings.dev/busybox:1", "--port=80", "--expose", "--command", "--", "sh", "-c", SERVER)
+    lab.kubectl("create", "ingress", "web", "--rule=/*=web:80")
+    address = balancer_address(lab, "ingress", "web")
+    lab.wait_for("the client's address", lambda: lab.fetch(address, "/cgi-bin/client") == f"{client.ADDRESS}\n", timeout=60)

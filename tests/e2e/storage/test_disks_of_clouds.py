@@ -12,8 +12,8 @@ import pytest
 from moorings_core.protos import csi_pb2 as csi
 from moorings_labs.clouds.aws import AwsDouble
 from moorings_labs.clouds.gce import GceDouble
-from tests.cloud_devices import Devices
 
+from .devices_by_id import Devices
 from .driver_process import RECONNECT, DriverProcess
 from .volume import Volume
 

@@ -7,8 +7,7 @@ import pytest
 
 from moorings_core.bird.daemon import program
 from moorings_core.swaps.requests import SwapRefused
-from tests.cloud_labs.gce_like import GceLike
-from tests.cloud_labs.place import place
+from tests.e2e.clouds.platforms import TWO_NODES, platform_lab
 from tests.e2e.lab import places
 from tests.e2e.own_lab import own_lab
 
@@ -68,14 +67,13 @@ def test_bgp_peers_are_swapped_and_one_that_does_not_forward_is_refused(net, tmp
 
 
 def test_a_default_cluster_on_gce_gets_the_clouds_own_pod_network(tmp_path):
-    with place(GceLike, tmp_path, network={"backend": "vxlan"}, storage=[]) as site:
-        net = NetworkLab(site.lab, 2)
-        net.use_host_prefixes()
-        assert not site.cloud.fabric().routes
+    with platform_lab("gce", tmp_path, network={"backend": "vxlan"}, storage=[], lab=TWO_NODES) as lab:
+        net = NetworkLab(lab, 2)
+        assert not lab.cloud()["routes"]
         with net.lossless():
             with pytest.raises(SwapRefused, match="outside: true"):
                 net.swap("underlay")
-            site.lab.moorings("swap", "network", "underlay", "-p", "outside=true")
-            assert len(site.cloud.fabric().routes) == 2
+            lab.moorings("swap", "network", "underlay", "-p", "outside=true")
+            assert len(lab.cloud()["routes"]) == 2
             assert "dev eth0" in net.route() and not net.tunnels("node-1")
             net.swap("vxlan", replace=True)

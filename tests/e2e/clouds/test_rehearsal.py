@@ -1,0 +1,129 @@
+"""The life of a cluster on an empty platform, from the client outside, with the shipped files and only the documented rights."""
+
+import json
+
+import pytest
+import yaml
+
+from moorings_labs.bundled.cluster_files import by_name
+
+pytestmark = [pytest.mark.lab, pytest.mark.cloud_labs, pytest.mark.long, pytest.mark.timeout(1500)]
+DIARY = """
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: diary}
+spec:
+  selector: {matchLabels: {app: diary}}
+  template:
+    metadata: {labels: {app: diary}}
+    spec:
+      terminationGracePeriodSeconds: 1
+      affinity:
+        nodeAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - {weight: 100, preference: {matchExpressions: [{key: moorings.dev/spot, operator: Exists}]}}
+      containers:
+      - name: main
+        image: moorings.dev/busybox:1
+        command: [sh, -c, 'echo $NODE >> /data/diary; sync /data/diary /data; touch /ready; sleep 9999']
+        env: [{name: NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}]
+        readinessProbe: {exec: {command: [test, -e, /ready]}, periodSeconds: 1}
+        volumeMounts: [{name: data, mountPath: /data}]
+  volumeClaimTemplates:
+  - metadata: {name: data}
+    spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+"""
+
+
+class Rehearsal:
+    def __init__(self, lab, file):
+        self.lab = lab
+        self.file = file
+        self.kubeconfig = ""
+
+    def moorings(self, *words):
+        done = self.lab.client("moorings", *words, "-f", str(self.file))
+        print(done.stderr, done.stdout)
+        return done
+
+    def create(self):
+        done = self.moorings("cluster", "create")
+        self.kubeconfig = done.stdout.strip()
+        return done.stderr
+
+    def kubectl(self, *words):
+        return self.lab.client("kubectl", "--kubeconfig", self.kubeconfig, *words).stdout
+
+    def ready_nodes(self):
+        nodes = json.loads(self.kubectl("get", "nodes", "-o", "json"))["items"]
+        conditions = {node["metadata"]["name"]: {c["type"]: c["status"] for c in node["status"]["conditions"]} for node in nodes}
+        return {
+            node["metadata"]["name"]: conditions[node["metadata"]["name"]]["Ready"] == "True" and not node["spec"].get("taints")
+            for node in nodes
+        }
+
+    def resize(self, count):
+        tree = yaml.safe_load(self.file.read_text())
+        tree["machines"]["pools"][-1]["count"] = count
+        self.file.write_text(yaml.safe_dump(tree))
+        self.moorings("apply")
+
+    def diary(self):
+        return self.kubectl("exec", "diary-0", "--", "cat", "/data/diary").split()
+
+
+@pytest.fixture
+def rehearse(make_lab, tmp_path):
+    def start(like):
+        file = tmp_path / f"{like}.yaml"
+        file.write_text(by_name()[like].read_text())
+        return Rehearsal(make_lab(file, like=like), file)
+
+    return start
+
+
+@pytest.mark.parametrize("like", ["gce", "aws"])
+def test_one_command_creates_a_cluster_that_grows_heals_and_is_deleted(rehearse, tmp_path, like):
+    cluster = rehearse(like)
+    lab = cluster.lab
+    empty = lab.cloud()["resources"]
+    checks = cluster.create()
+    for check in ("pods", "service", "loadbalancer", "volume/disks"):
+        assert f"  {check}: ok" in checks
+    main, spot = "shop-main-1", "shop-spot-1"
+    assert cluster.ready_nodes() == {main: True, spot: True}
+
+    cluster.resize(2)
+    assert len(cluster.ready_nodes()) == len(lab.cloud()["instances"]) == 3
+    cluster.resize(1)
+    assert cluster.ready_nodes() == {main: True, spot: True}
+    assert len(lab.cloud()["instances"]) == 2
+
+    (tmp_path / "diary.yaml").write_text(DIARY)
+    cluster.kubectl("apply", "-f", str(tmp_path / "diary.yaml"))
+    cluster.kubectl("rollout", "status", "statefulset/diary", "--timeout=200s")
+    assert cluster.diary() == [spot]
+    (machine,) = (name for name, instance in lab.cloud()["instances"].items() if instance["devices"])
+    with lab.fault("deny", {"gce": "compute.instances.start", "aws": "ec2:StartInstances"}[like]):  # as long as there is no spot capacity
+        lab.moorings("fault", "preempt", machine)
+        lab.wait_for("the pod and its disk on the other node", lambda: cluster.diary() == [spot, main], timeout=300)
+        assert not lab.cloud()["instances"][machine]["devices"]
+    lab.wait_for("the node to be back", lambda: cluster.ready_nodes() == {main: True, spot: True}, timeout=400)
+
+    volume = json.loads(cluster.kubectl("get", "pv", "-o", "json"))["items"][0]["spec"]["csi"]["volumeHandle"].rpartition("/")[2]
+    done = cluster.moorings("cluster", "delete", "--yes")
+    (left,) = set(lab.cloud()["resources"]) - set(empty)
+    assert volume in left and volume in done.stdout + done.stderr
+    lab.wait_for("no machines", lambda: lab.moorings("status", "-o", "name").stdout.split() == ["client"])
+
+
+def test_the_file_for_metal_creates_a_cluster_that_outlives_a_power_cycle(rehearse):
+    cluster = rehearse("metal")
+    checks = cluster.create()
+    for check in ("pods", "loadbalancer", "volume/local"):
+        assert f"  {check}: ok" in checks
+    for verb in ("poweroff", "start"):
+        cluster.lab.moorings("node", verb, "host-1")
+    cluster.lab.wait_for("the API", lambda: cluster.kubectl("get", "--raw", "/readyz"), timeout=120)
+    cluster.moorings("cluster", "delete", "--yes", "--delete-data")
+    assert cluster.lab.node("host-1", "sh", "-c", "ls -d /opt/moorings /etc/moorings /etc/systemd/system/moorings* 2>&-; true") == ""
