@@ -142,8 +142,8 @@ def _is_within(balancer: Model, ranges: Sequence[str]) -> bool:
 
 def _guest(instance: Model) -> Guest:
     text = base64.b64decode(str(instance.user_data or "")).decode(errors="replace")
-    pair = instance.ec2_backend.keypairs.get(instance.key_name)
-    keys = {DEFAULT_USER: [pair.material_public]} if pair else {}
+    pair = instance.ec2_backend.key_pairs.get(instance.key_name)
+    keys = {DEFAULT_USER: [pair.material_public.decode()]} if pair else {}
     hostname = f"ip-{instance.private_ip}".replace(".", "-")
     try:
         config = yaml.safe_load(text) if text.startswith("#cloud-config") else {}

@@ -5,9 +5,9 @@ import os
 import pytest
 
 from moorings_labs import layout, pytest_plugin
-from tests.cloud_labs.endpoint import Endpoint
 from tests.e2e.own_lab import own_lab
 
+from .endpoint import Endpoint
 from .s3 import KEYS, s3_double
 from .tenant import Tenant
 

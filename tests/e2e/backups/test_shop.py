@@ -8,9 +8,9 @@ from moorings_core.kernel.namespaces import call_in
 from moorings_labs import layout
 from moorings_labs.networking.network import NETNS
 from moorings_labs.node.platform_environment import api_address
-from tests.cloud_labs.bare_metal import BareMetal
-from tests.cloud_labs.endpoint import Endpoint
-from tests.cloud_labs.place import SHOP, place
+from tests.e2e.clouds.platforms import SHOP, TWO_NODES, platform_lab
+
+from .endpoint import Endpoint
 
 pytestmark = [pytest.mark.lab, pytest.mark.full_setup, pytest.mark.timeout(900)]
 PODS = ("orders-0", "orders-1")
@@ -26,12 +26,12 @@ def orders(lab):
 
 
 def test_the_shop_moves_from_metal_to_gce_with_only_an_address_and_a_password(s3, make_lab, tmp_path):
-    with place(BareMetal, tmp_path) as metal, Endpoint(s3, metal.layout.address(254)) as endpoint:
-        open_shop(metal.lab)
+    with platform_lab("metal", tmp_path, lab=TWO_NODES) as metal, Endpoint(s3, layout.find(metal.name).address(254)) as endpoint:
+        open_shop(metal)
         for pod in PODS:
-            metal.lab.exec(pod, "wget", "-qO-", f"http://127.0.0.1:8080/cgi-bin/keep?apples-of-{pod}")
-            metal.lab.moorings("volume", "backup", f"data-{pod}", "--to", "s3://bucket/shop", "--endpoint", endpoint.url)
-        before = orders(metal.lab)
+            metal.exec(pod, "wget", "-qO-", f"http://127.0.0.1:8080/cgi-bin/keep?apples-of-{pod}")
+            metal.moorings("volume", "backup", f"data-{pod}", "--to", "s3://bucket/shop", "--endpoint", endpoint.url)
+        before = orders(metal)
     assert before == {pod: f"apples-of-{pod}\n" for pod in PODS}
     (saved,) = (tmp_path / "config/moorings/backup-passwords").iterdir()
     password = saved.rename(tmp_path / "password")
