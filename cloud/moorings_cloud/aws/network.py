@@ -74,7 +74,9 @@ class Network:
         return found
 
     def facts(self) -> Facts:
-        """Return what building needs to know."""
+        """Return what building needs to know, read anew: it is also asked for because something was missing a moment ago."""
+        for shared in (self.tables, self.groups, self.instances):
+            shared.changed()
         tables = self.tables.get()
         subnets = subnets_of(self._list("describe_subnets", "Subnets"), tables, self.zones.get())
         return facts_of(self.vpc, subnets, self.groups.get(), self.instances.get(), tables)

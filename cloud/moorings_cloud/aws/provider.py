@@ -88,6 +88,10 @@ class AwsProvider:
         machine = facts_in(view).machines.get(instance_id(node))
         return tuple(machine.groups) if machine else None
 
+    def lacks_machine(self, node: Object, view: ClusterView) -> bool:
+        """Whether a node's instance was launched after the facts were read."""
+        return instance_id(node) not in facts_in(view).machines
+
     def routes(self, nodes: Sequence[Object], view: ClusterView) -> Sequence[Resource]:
         """Return the routes to the pods of nodes."""
         if self.mode != "none" and not self._parameters.get("podRanges"):

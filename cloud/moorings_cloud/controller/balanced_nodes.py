@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Mapping
 from typing import Any
 
-from moorings_cloud.engine.provider import ClusterView, MembersByNode
+from moorings_cloud.engine.provider import ClusterView, HasMachinesInFacts, MembersByNode
 from moorings_core.ports.objects import Object
 
 from .context import Cloud
@@ -25,6 +25,8 @@ class BalancedNodes:
         self._kinds: dict[str, Hashable] = {}
         self._counts = Counter[Hashable]()
         self._kinds_changed = False
+        self.has_unknown = False
+        """Whether a node has come whose machine the facts don't have"""
 
     def view(self) -> ClusterView:
         """Return the view, built on demand: only whole plans need the sorted nodes."""
@@ -54,6 +56,8 @@ class BalancedNodes:
 
     def _count(self, nodes: Mapping[str, Object | None]) -> None:
         provider, view = self._cloud.provider, ClusterView(self._cloud.cluster, self._cloud.name, (), self._facts)
+        if isinstance(provider, HasMachinesInFacts):
+            self.has_unknown |= any(provider.lacks_machine(node, view) for node in nodes.values() if node is not None)
         if isinstance(provider, MembersByNode):
             kinds = {name: provider.node_kind(node, view) for name, node in nodes.items() if node is not None}
             self._counts -= Counter(self._kinds.pop(name) for name in nodes if name in self._kinds)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import time
 from collections.abc import AsyncIterator, Callable, Collection
 from contextlib import asynccontextmanager
 from typing import Any
@@ -21,6 +22,7 @@ from moorings_core.ports.client import Client, Patch
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound
 from moorings_core.ports.simulation import REAL_NODES
 
+from . import trouble
 from .context import Cloud, Timing
 from .node_controller import NodeController
 from .route_controller import ROUTES, RouteController
@@ -52,14 +54,17 @@ class CloudController:
                 await events.flush()
             raise
         async with self.opened(made) as cloud:
-            facts = await self._connected(cloud)
-            services = ServiceController(cloud, facts)
-            routes = RouteController(cloud, lambda: services.facts, wanted=self.routes)
-            log.info("cloud controllers start", cloud=cloud.provider.name, stacks=len(cloud.stacks.inventory.stacks))
-            async with asyncio.TaskGroup() as tasks:
-                for run in (services.run, routes.run, NodeController(cloud).run):
-                    tasks.create_task(run())
-                await self._refresh(cloud, services, routes)
+            try:
+                async with asyncio.TaskGroup() as tasks:
+                    tasks.create_task(NodeController(cloud).run())  # it needs only the machines, whatever else the cloud refuses
+                    services = ServiceController(cloud, await self._connected(cloud))
+                    routes = RouteController(cloud, lambda: services.facts, wanted=self.routes)
+                    log.info("cloud controllers start", cloud=cloud.provider.name, stacks=len(cloud.stacks.inventory.stacks))
+                    tasks.create_task(services.run())
+                    tasks.create_task(routes.run())
+                    await self._refresh(cloud, services, routes)
+            finally:
+                trouble.clear(cloud.provider.name)
 
     async def check_access(self) -> None:
         """Read the cloud's facts once. Raises MooringsError."""
@@ -114,8 +119,11 @@ class CloudController:
             while True:
                 try:
                     await cloud.stacks.start()
-                    return await cloud.stacks.call(cloud.provider.read_facts)
+                    facts = await cloud.stacks.call(cloud.provider.read_facts)
+                    trouble.report(cloud.provider.name, "resources", None)
+                    return facts
                 except TEMPORARY as error:
+                    trouble.report(cloud.provider.name, "resources", error)
                     log.warning("the cloud can't be used, retrying", cloud=cloud.provider.name, error=str(error), retry=delay)
                     await self._tell(events, classes_of(cloud.provider), error)
                     await asyncio.sleep(delay)
@@ -143,13 +151,15 @@ class CloudController:
         while True:
             await asyncio.sleep(self._timing.refresh)
             try:
-                services.take_facts(await cloud.stacks.call(cloud.provider.read_facts))
+                await services.facts_reader.read(time.monotonic())
                 for stack in await cloud.stacks.refresh() - {ROUTES}:
                     services.drifted(stack)
                 services.check_members()
                 routes.look_again()
                 await cloud.intents.clear()
+                trouble.report(cloud.provider.name, "resources", None)
             except TEMPORARY as error:
+                trouble.report(cloud.provider.name, "resources", error)
                 log.warning("reading the cloud's resources failed, retrying", error=str(error) or type(error).__name__)
 
 

@@ -19,6 +19,7 @@ from moorings_core.ports.cloud import UNINITIALIZED
 from moorings_core.ports.errors import ApiError, Conflict, NotFound
 from moorings_core.ports.objects import Object
 
+from . import trouble
 from .context import Cloud
 from .machine_lookup import MachineLookup
 from .node_plan import (
@@ -121,8 +122,13 @@ class NodeController:
     async def _looked(self, soon: float) -> bool:
         names, self._due = self._due, set()
         try:
-            return await self._look_at(names, soon)
+            waits = await self._look_at(names, soon)
+            trouble.report(self._cloud.provider.name, "machines", None)
+            return waits
         except (CloudError, ApiError, OSError, TimeoutError) as error:
+            trouble.report(self._cloud.provider.name, "machines", error)
+            for node in filter(is_uninitialized, self._cloud.nodes.items.values()):
+                self._events.event(node, "Warning", "CloudUnavailable", f"The node's machine can't be looked up: {error}", every=600)
             self._list_early(names, soon)
             log.warning("reading the cloud's machines failed, retrying", error=str(error) or type(error).__name__)
             return True

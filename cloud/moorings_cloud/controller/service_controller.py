@@ -8,6 +8,7 @@ What exists is read at the start and every few minutes, so that what was changed
 from __future__ import annotations
 
 import asyncio
+import time
 from collections.abc import Iterable
 from functools import partial
 from typing import Any
@@ -22,6 +23,7 @@ from moorings_core.ports.objects import Object
 
 from .balanced_nodes import BalancedNodes
 from .context import Cloud
+from .facts_reader import FactsReader
 from .member_lists import MemberLists
 from .service_sync import LatestServices, ServiceSync
 from .services import classes_of, ingress_of, is_changed, needs_cleanup, stack_of, wants_load_balancer, with_mode
@@ -47,7 +49,10 @@ class ServiceController:
         self.queue = StackQueue(self._handle, cloud.timing.retry)
         self._shared = SharedResources(cloud.provider, cloud.stacks, self._members, self._nodes.view, partial(self.queue.back_off, CLUSTER))
         self._latest = LatestServices(self._services)
-        self.sync = ServiceSync(cloud, self._shared, self._members, self._latest, self._events, self._nodes.view)
+        self.sync = ServiceSync(cloud, self._shared, self._members, self._latest, self._events, self._nodes.view, self._renew_facts)
+        self.facts_reader = FactsReader(cloud, self.take_facts)
+        self._changed_at: dict[str, float] = {}
+        """When Services with load balancers were last changed"""
         self._failed: dict[str, None] = {}
         self._cleaned = BoundedCache[str, None](REMEMBERED)
         """Stacks that were deleted here: what turns up of them later is deleted, too"""
@@ -87,7 +92,7 @@ class ServiceController:
     def _nodes_changed(self) -> None:
         if self._nodes.settle():
             self._replan(self._shared.users)
-        elif self._shared.error:
+        elif self._shared.error or (self._nodes.has_unknown and self._shared.users):
             self._replan(())
         for stack in [*self._members.due(), *self.sync.unfinished]:
             self.queue.add(stack)
@@ -124,8 +129,10 @@ class ServiceController:
             self._shared.use(stack, new)
             self._cleaned.pop(stack, None)
             if old is None or is_changed(old, new) or self._is_foreign_status(stack, old, new):
+                self._changed_at[stack] = time.monotonic()
                 self._plan(stack)
             return
+        self._changed_at.pop(stack, None)
         if new is None:
             self._latest.forget(stack)
         exists = stack in self._cloud.stacks.inventory.stacks
@@ -161,12 +168,26 @@ class ServiceController:
             self._cleaned[stack] = None
             if self._failed:  # it may have waited for what was given back
                 self._plan(next(iter(self._failed)))
-        if not self._shared.is_planned:
+        if not self._shared.is_planned or (self._nodes.has_unknown and self._shared.users):
             self._plan(CLUSTER)
         return delay
 
+    async def _renew_facts(self, stack: str) -> None:
+        await self.facts_reader.read(self._changed_at.get(stack, 0.0))
+
+    async def _learn_machines(self) -> None:
+        """Read the facts for nodes that are newer than they. A node that they still lack is not asked for again before it changes."""
+        self._nodes.has_unknown = False
+        try:
+            await self.facts_reader.read(time.monotonic())
+        except CloudError:
+            self._nodes.has_unknown = True
+            raise
+
     async def _handle_shared(self) -> None:
         """Keep what is shared; who has failed meanwhile may have lacked it."""
+        if self._nodes.has_unknown and self._shared.users:
+            await self._learn_machines()
         was_missing = self._shared.error is not None
         await self._shared.sync()
         for stack in list(self._failed) if was_missing else ():

@@ -6,7 +6,8 @@ and no odd Service keeps a Service from going.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
 
 from moorings_cloud.engine.errors import AccessDenied, CloudError, ForeignResource, InvalidConfiguration, QuotaExceeded, ResourceInUse
 from moorings_cloud.engine.model import Observed, Resource
@@ -93,10 +94,13 @@ class ServiceSync:
         services: LatestServices,
         events: EventRecorder,
         view: Callable[[], ClusterView],
+        renew_facts: Callable[[str], Awaitable[None]],
     ) -> None:
+        """renew_facts: makes the facts at least as new as the last change of a stack's Service."""
         self._client, self._provider, self._stacks = cloud.client, cloud.provider, cloud.stacks
         self._shared, self._services, self._events, self._view = shared, services, events, view
         self._members = members
+        self._renew_facts = renew_facts
         self._done: dict[str, Object] = {}
         """Services as they were when their load balancers were last as they should be"""
         self.given: dict[str, Sequence[Object]] = {}
@@ -134,6 +138,10 @@ class ServiceSync:
         try:
             desired = self._provider.load_balancer(service, view)
         except InvalidConfiguration as error:
+            with suppress(CloudError):  # the Service's own error is the one to tell
+                await self._renew_facts(stack)
+            if self._view().facts is not view.facts:
+                return None  # new facts have every Service planned again
             await self._failed(service, error)
             await self._close_if_too_open(stack, service, view)
             return None

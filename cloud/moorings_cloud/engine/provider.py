@@ -198,6 +198,14 @@ class MembersByNode(Protocol):
 
 
 @runtime_checkable
+class HasMachinesInFacts(Protocol):
+    """A provider whose facts describe machines. They are read again when a node comes that is newer than they."""
+
+    def lacks_machine(self, node: Object, view: ClusterView) -> bool:
+        """Whether the facts don't have a node's machine. Pure."""
+
+
+@runtime_checkable
 class ChangesMembers(Protocol):
     """The type of resources that have `Resource.members`."""
 

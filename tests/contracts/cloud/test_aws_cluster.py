@@ -58,3 +58,14 @@ async def test_nodes_and_services_get_what_aws_has(api, account):
         await reason(api, "DeletedLoadBalancer")
         await until(lambda: all(each.startswith("route ") for each in account.left()), "nothing is left")
     cluster.close()
+
+
+async def test_a_machine_that_is_newer_than_the_server_is_opened_to_load_balancers_at_once(api, account):
+    cluster = Cluster(account)
+    async with controlled(api, cluster.provider):
+        await api.create(balanced())
+        await reason(api, "EnsuredLoadBalancer")
+        (machine,) = account.double.add_instances(["later"])
+        await api.create(node("later", providerID=f"aws:///eu-central-1a/{machine}"))
+        await until(lambda: "security group default" in account.left(), "the node's group admits load balancers")
+    cluster.close()

@@ -148,6 +148,12 @@ def test_a_missing_region_is_named(monkeypatch):
         Api("").call("ec2", "describe_subnets")
 
 
+def test_the_region_comes_from_the_variable_that_the_error_names(monkeypatch):
+    monkeypatch.setenv("AWS_REGION", "eu-north-1")
+    monkeypatch.delenv("AWS_DEFAULT_REGION", raising=False)
+    assert [Api("").resolved_region, Api("eu-west-1").resolved_region] == ["eu-north-1", "eu-west-1"]
+
+
 def test_the_page_about_aws_has_all_annotations_with_what_they_do():
     text = (Path(__file__).parents[3] / "docs/aws.md").read_text()
     for name, meaning in {**SERVED, **NOT_SERVED}.items():
