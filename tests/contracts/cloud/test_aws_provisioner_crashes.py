@@ -8,8 +8,9 @@ import threading
 from functools import partial
 
 import pytest
-from tests.cloud_doubles.crash_search import CrashSearch
-from tests.gates.rotation import offset
+from tests.cloud_doubles.cloud_calls import is_read
+from tests.cloud_doubles.crash_search import Crash, CrashSearch
+from tests.gates.rotation import every_nth, offset
 
 from moorings_cloud.aws.client import Api
 from moorings_labs.clouds.aws import CREATOR_KEY, AwsDouble
@@ -17,9 +18,18 @@ from moorings_labs.clouds.aws import CREATOR_KEY, AwsDouble
 from .aws_account import Killed
 from .aws_creator import clients_of, cluster_file, create, delete, use_clients
 
-EVERY = int(os.environ.get("MOORINGS_EVERY_CRASH", "29"))
+EVERY = int(os.environ.get("MOORINGS_EVERY_CRASH", "7"))
 """1 tries all crashes, which takes minutes"""
 UID = r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"
+
+
+class AroundWrites(CrashSearch):
+    """A command that ends at a read leaves what it would leave right after the write before it, and it keeps no state of its own."""
+
+    def _crashes(self, life):
+        writes = [call for call in life.log if not is_read(call.operation)]
+        crashes = [Crash(when, call.operation, call.occurrence) for call in writes for when in ("before", "after")]
+        return every_nth(crashes, self._every, self._offset)
 
 
 class Lives:
@@ -63,7 +73,7 @@ async def test_a_crash_anywhere_leaves_no_duplicate_and_no_orphan(monkeypatch):
     with AwsDouble() as double:
         lives = Lives(double, monkeypatch)
         make, remove = (partial(lives.live, partial(command, config)) for command in (create, delete))
-        report = await CrashSearch(double, make, remove, every=EVERY, offset=offset(), differing=UID).run()
+        report = await AroundWrites(double, make, remove, every=EVERY, offset=offset(), differing=UID).run()
     print(report)
     assert report.wrong == []
     assert report.crashes >= 4

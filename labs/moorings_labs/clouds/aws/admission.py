@@ -10,10 +10,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from fnmatch import fnmatchcase
 
+from moto.core import errors
+
 from .account import ACCOUNT, Account
 from .authorization import accesses
 from .policy import Access, allows
-from .rules import Call, refuse
+from .rules import Call, patch, refuse
 
 STATUS = {
     "AuthFailure": 401,
@@ -26,6 +28,8 @@ STATUS = {
 """HTTP statuses other than 400, which moto would answer with"""
 BALANCING = "elasticloadbalancing.amazonaws.com"
 SPOT = "spot.amazonaws.com"
+
+patch(errors, "warn")(lambda *_, **__: None)  # moto warns of codes that a service's model lacks, as it lacks the common ones
 
 
 def admit(call: Call, key: str) -> None:
