@@ -1,4 +1,4 @@
-"""What provisioners tell cloud-init, and what they read back from a machine's console. Pure, and without any private key.
+"""What provisioners tell cloud-init, and what they read back from a machine. Pure, and without any private key.
 
 Sources: cloud-init's module reference (users and groups, write files, scripts per boot) and its tools/write-ssh-key-fingerprints.
 """
@@ -7,20 +7,27 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Mapping
 
 BEGIN = "-----BEGIN SSH HOST KEY KEYS-----"
 END = "-----END SSH HOST KEY KEYS-----"
 HOST_KEY = re.compile(r"(?:ssh-ed25519|ssh-rsa|ecdsa-sha2-nistp\d+) AAAA[A-Za-z0-9+/]+=*(?= |$)")
-PRINT_KEYS = f"#!/bin/sh\nprintf '\\n%s\\n%s\\n%s\\n' '{BEGIN}' \"$(cat /etc/ssh/ssh_host_*_key.pub)\" '{END}' > /dev/console\n"
-"""cloud-init prints the keys at the first boot only, and a console starts empty at each"""
 
 
-def user_data(hostname: str, user: str, public_key: str) -> str:
-    """Return the cloud-config of a machine with one user, who may use sudo. It is written as JSON, so every value stays text."""
+def cloud_config(hostname: str, user: str, public_key: str, device: str) -> dict[str, object]:
+    """Return the configuration of a machine with one user, who may use sudo. It writes its public host keys to a device at every boot.
+
+    cloud-init's own copy of them is printed at the first boot only, and a console starts empty at each.
+    """
     account = {"name": user, "shell": "/bin/bash", "sudo": "ALL=(ALL) NOPASSWD:ALL", "ssh_authorized_keys": [public_key.strip()]}
-    script = {"path": "/var/lib/cloud/scripts/per-boot/moorings-host-keys", "permissions": "0755", "content": PRINT_KEYS}
-    document = {"hostname": hostname, "manage_etc_hosts": "localhost", "users": [account], "ssh_pwauth": False, "write_files": [script]}
-    return f"#cloud-config\n{json.dumps(document, indent=1)}\n"
+    content = f"#!/bin/sh\nprintf '\\n%s\\n%s\\n%s\\n' '{BEGIN}' \"$(cat /etc/ssh/ssh_host_*_key.pub)\" '{END}' > {device}\nsync\n"
+    script = {"path": "/var/lib/cloud/scripts/per-boot/moorings-host-keys", "permissions": "0755", "content": content}
+    return {"hostname": hostname, "manage_etc_hosts": "localhost", "users": [account], "ssh_pwauth": False, "write_files": [script]}
+
+
+def user_data(configuration: Mapping[str, object]) -> str:
+    """Return a cloud-config file. It is written as JSON, which is YAML in which every value stays text."""
+    return f"#cloud-config\n{json.dumps(configuration, indent=1, ensure_ascii=False)}\n"
 
 
 def host_keys(console: str) -> list[str]:

@@ -92,18 +92,23 @@ AWS = Declaration(
 )
 
 
-def _aws_vpc_range(value: Any) -> str:
-    try:
-        valid = 16 <= IPv4Network(str(value)).prefixlen <= 25
-    except ValueError:
-        valid = False
-    return "" if valid else f"expected an IPv4 range from /16 to /25, such as {AWS_VPC_RANGE}, got {value!r}"
+def _ipv4_range(longest: int, example: str) -> Check:
+    """Return a check for ranges from /16 to a prefix length."""
+
+    def check(value: Any) -> str:
+        try:
+            valid = 16 <= IPv4Network(str(value)).prefixlen <= longest
+        except ValueError:
+            valid = False
+        return "" if valid else f"expected an IPv4 range from /16 to /{longest}, such as {example}, got {value!r}"
+
+    return check
 
 
 AWS_VPC_RANGE = "172.20.0.0/16"
 AWS_MACHINES = Declaration(
     (
-        Parameter("vpcRange", "IPv4 range", "the machines' addresses in a new VPC", AWS_VPC_RANGE, _aws_vpc_range),
+        Parameter("vpcRange", "IPv4 range", "the machines' addresses in a new VPC", AWS_VPC_RANGE, _ipv4_range(25, AWS_VPC_RANGE)),
         Parameter("subnets", "list of ids or names", "the machines' subnets in an existing VPC, one a zone", "its public ones", _list),
         Parameter(
             "externalAddresses",
@@ -251,4 +256,20 @@ LIBVIRT = Declaration(
     address_pools=METAL.address_pools,
     election_leases=METAL.election_leases,
     initializes_nodes=True,
+)
+LIBVIRT_NETWORK_RANGE = "192.168.124.0/24"
+LIBVIRT_MACHINES = Declaration(
+    (
+        Parameter(
+            "networkRange", "IPv4 range", "the range of a new network", LIBVIRT_NETWORK_RANGE, _ipv4_range(28, LIBVIRT_NETWORK_RANGE)
+        ),
+        Parameter(
+            "serversCallHypervisors",
+            parameter_types.TRUE_OR_FALSE,
+            "whether the cluster runs the cloud libvirt, for which its servers need access to the hypervisors",
+            "false",
+            parameter_types.flag,
+        ),
+    ),
+    meaning="the network and the virtual machines of a cluster on libvirt",
 )

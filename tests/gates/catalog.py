@@ -14,6 +14,7 @@ RUNTIME_TESTS = (
 )
 CLOUD_CRASHES = "contracts/cloud/test_crashes.py contracts/cloud/test_aws_crashes.py contracts/cloud/disks/test_crashes.py"
 LIBVIRT_TESTS = "unit/cloud/test_libvirt_machines.py contracts/cloud/test_libvirt_machines.py contracts/cloud/disks/test_libvirt.py"
+LIBVIRT_TESTS += " contracts/cloud/test_libvirt_provisioner.py"
 LIBVIRT_AMONG_OTHERS = "tests/unit/cloud/test_libvirt_documents.py tests/contracts/cloud/test_cloud.py"
 STORAGE_IN_VM = ("lvm", "encryption", "nfs", "contract", "csi_sanity", "lab", "speed")
 DIFFERENTIAL_CASES = ("mutated", "mixed", "gangs", "mutated updates", "populated", "published", "drawn")
@@ -72,6 +73,7 @@ SUITES = (
     _upstream("gce", "clouds", "gce-controller-manager gce-pd-csi-driver", "clouds", ON_LOOPBACK),
     Suite("crashes", "moves", "e2e/moves/test_kills.py", EVERY_CRASH, parts=4, setup="quick"),
     Suite("crashes", "clouds", CLOUD_CRASHES, EVERY_CRASH, parts=7, setup="quick"),
+    Suite("crashes", "aws-cluster", "contracts/cloud/test_aws_provisioner_crashes.py", EVERY_CRASH, parts=2, setup="quick"),
     Suite("crashes", "gce-cluster", "contracts/cloud/gce/test_provisioner_crashes.py", EVERY_CRASH, parts=2, setup="quick"),
     Suite("ceph", "drivers", "ceph", parts=2),
     Suite("ceph", "labs", "ceph/labs", parts=2),

@@ -2,7 +2,7 @@
 
 `domains` (pure) reads libvirt's XML, `connection` has the daemons. `provider` lists machines, `controller` runs beside the API server,
 `fencing` powers machines off. `machines` makes machines for nodes with `machine_definition`, `seed` and `iso9660` (pure). `disks` is the
-port of that name. No SDK is imported here.
+port of that name, `provisioning` that of `moorings cluster`. No SDK is imported here.
 """
 
 from .backend import check, create, machines

@@ -5,7 +5,7 @@ from __future__ import annotations
 import functools
 import socket
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from threading import Lock, Thread
 from typing import Any, TypeVar
 from urllib.parse import urlsplit
@@ -112,6 +112,18 @@ class Hypervisors:
         """End all connections."""
         for each in self:
             each.close()
+
+
+@contextmanager
+def unless_deleted() -> Iterator[None]:
+    """End a block without an error if the domain that it reads has just been deleted."""
+    import libvirt
+
+    try:
+        yield
+    except libvirt.libvirtError as error:
+        if error.get_error_code() != libvirt.VIR_ERR_NO_DOMAIN:
+            raise
 
 
 def _open(uri: str) -> Any:

@@ -20,10 +20,15 @@ CONVENTIONAL_SLOTS = 31
 
 
 class Owner(NamedTuple):
-    """Whose node a machine is. cluster: UID of the namespace kube-system; made: the machine was made for it, with its disk."""
+    """Whose node a machine is. cluster: UID of the namespace kube-system; made: the machine was made for it, with its disk.
+
+    pool, roles: of a machine that `moorings cluster` has made.
+    """
 
     cluster: str
     made: bool
+    pool: str = ""
+    roles: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,7 +104,9 @@ def _disk(found: Element) -> DomainDisk:
 
 def _owner(root: Element) -> Owner | None:
     found = root.find(f"metadata/{{{OWNER}}}machine")
-    return None if found is None else Owner(found.get("cluster", ""), found.get("made") == "yes")
+    if found is None:
+        return None
+    return Owner(found.get("cluster", ""), found.get("made") == "yes", found.get("pool", ""), tuple(found.get("roles", "").split()))
 
 
 def _free_slots(root: Element) -> int:

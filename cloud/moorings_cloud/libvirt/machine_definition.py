@@ -10,13 +10,17 @@ from .domains import AGENT, GIB, OWNER
 
 SPARE_PORTS = 24
 """Of PCI Express: each volume that is attached while the machine runs takes one"""
+REPORT_SERIAL = "moorings-report"
 CPUS, MEMORY = 2, 2 * GIB
 ElementTree.register_namespace("moorings", OWNER)
 
 
 @dataclass(frozen=True, slots=True)
 class Definition:
-    """disk, seed: paths on the hypervisor. cpus, memory (bytes), network: 0 and "" leave what the template has."""
+    """disk, seed: paths on the hypervisor. cpus, memory (bytes), network: 0 and "" leave what the template has.
+
+    report: the path of a small disk that the guest writes to. mac: of the interface in `network`. pool, roles: as in `Owner`.
+    """
 
     name: str
     cluster: str
@@ -25,6 +29,10 @@ class Definition:
     cpus: int = 0
     memory: int = 0
     network: str = ""
+    report: str = ""
+    mac: str = ""
+    pool: str = ""
+    roles: tuple[str, ...] = ()
 
 
 def define(wanted: Definition, template: str) -> str:
@@ -36,7 +44,7 @@ def define(wanted: Definition, template: str) -> str:
     _forget(root, devices)
     SubElement(root, "name").text = wanted.name
     metadata = root.find("metadata")
-    (SubElement(root, "metadata") if metadata is None else metadata).append(_owner(wanted.cluster, made=True))
+    (SubElement(root, "metadata") if metadata is None else metadata).append(_owner(wanted))
     if wanted.cpus:
         _replace(root, "vcpu", str(wanted.cpus))
     if wanted.memory:
@@ -44,9 +52,14 @@ def define(wanted: Definition, template: str) -> str:
         _drop(root, "currentMemory")
     devices.append(_disk(wanted.disk, "vda", "qcow2"))
     devices.append(_disk(wanted.seed, "vdb", "raw", read_only=True))
+    if wanted.report:
+        devices.append(_disk(wanted.report, "vdc", "raw"))
+        SubElement(devices[-1], "serial").text = REPORT_SERIAL
     if wanted.network:
         _drop(devices, "interface")
         devices.append(_interface(wanted.network))
+        if wanted.mac:
+            SubElement(devices[-1], "mac", address=wanted.mac)
     return ElementTree.tostring(root, encoding="unicode")
 
 
@@ -90,8 +103,9 @@ def _forget(root: Element, devices: Element) -> None:
                 _drop(device, name)
 
 
-def _owner(cluster: str, *, made: bool) -> Element:
-    return Element(f"{{{OWNER}}}machine", cluster=cluster, made="yes" if made else "no")
+def _owner(wanted: Definition) -> Element:
+    membership = {"pool": wanted.pool, "roles": " ".join(wanted.roles)} if wanted.pool else {}
+    return Element(f"{{{OWNER}}}machine", membership, cluster=wanted.cluster, made="yes")
 
 
 def _disk(path: str, target: str, kind: str, *, read_only: bool = False) -> Element:

@@ -15,17 +15,31 @@ from moorings_cloud.engine.errors import ForeignResource, InvalidConfiguration, 
 from moorings_core.ports.cloud import MachineRequest
 from moorings_core.values.quantity import to_int
 
-from .connection import Hypervisor, Hypervisors
+from .connection import Hypervisor, Hypervisors, unless_deleted
 from .disk_copies import volume_xml
 from .disk_names import encode, owner_of
-from .domains import GIB, OWNER, Domain, free_target, parse_domain
+from .domains import GIB, OWNER, Domain, Owner, free_target, parse_domain
 from .machine_definition import Definition, default_template, define, owner_element, seed_disk
 from .seed import AGENT, seed
 
 DISK = 20 * GIB
+REPORT_BYTES = 1 << 16
 SHUTDOWN_SECONDS = 90.0
 ASK_SECONDS = 10.0
 """A guest that is still booting misses the request to shut down"""
+
+
+@dataclass(frozen=True, slots=True)
+class NewMachine:
+    """A machine to make. seed: the image of its seed; cpus, memory (bytes): 0 takes the settings'; mac "": libvirt chooses."""
+
+    name: str
+    zone: str
+    seed: bytes
+    owner: Owner
+    cpus: int = 0
+    memory: int = 0
+    mac: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,17 +61,59 @@ class LibvirtMachines:
         """Start a machine as a node. Raises CloudError."""
         found = self._find(request.name)
         if found is None:
-            return self._make(request)
-        owner = found.domain.owner
-        if owner is not None and owner.cluster != self._cluster:
-            raise ForeignResource(f"machine {request.name} on {found.hypervisor.name} is a node of another cluster ({owner.cluster})")
+            owner = Owner(self._cluster, True)
+            return self._make(NewMachine(request.name, request.zone, self._seed(request), owner, request.cpus, request.memory))
+        marked = found.domain.owner
+        if marked is not None and marked.cluster != self._cluster:
+            raise ForeignResource(f"machine {request.name} on {found.hypervisor.name} is a node of another cluster ({marked.cluster})")
         if not found.active:
             found.hypervisor.call(lambda connection: self._start(connection, request, found.domain), repeat=False)
-        elif owner is None:
+        elif marked is None:
             raise ResourceInUse(f"machine {request.name} on {found.hypervisor.name} runs: shut it down first, it joins as it boots")
         return f"libvirt://{found.hypervisor.name}/{found.domain.uuid}"
 
-    def _make(self, request: MachineRequest) -> str:
+    def ensure(self, request: NewMachine) -> None:
+        """Make a machine of a pool, or start it. Unlike `add`, this takes over no other machine. Raises CloudError."""
+
+        def start(connection: Any) -> None:
+            domain = connection.lookupByName(request.name)
+            domain.setAutostart(1)
+            if not domain.isActive():
+                domain.create()
+
+        found = self._find(request.name)
+        if found is None:
+            self._make(request)
+        elif found.domain.owner is None or (found.domain.owner.cluster, found.domain.owner.pool) != (self._cluster, request.owner.pool):
+            raise ForeignResource(f"machine {request.name} on {found.hypervisor.name} is not of this cluster's pool: rename or delete it")
+        else:
+            found.hypervisor.call(start)
+
+    def report(self, name: str, zone: str) -> bytes:
+        """Return the content of the disk that a machine of a pool writes to. Raises CloudError."""
+
+        def work(connection: Any) -> bytes:
+            stream = connection.newStream()
+            volume = connection.storagePoolLookupByName(self._pool).storageVolLookupByName(self._volume(name, "report"))
+            volume.download(stream, 0, REPORT_BYTES)
+            content = b"".join(iter(lambda: stream.recv(REPORT_BYTES), b""))
+            stream.finish()
+            return content
+
+        return self._libvirt.of(zone).call(work)
+
+    def delete_unused_volumes(self) -> None:
+        """Delete the volumes of the cluster's machines, all of which must be gone. Raises CloudError."""
+
+        def work(connection: Any) -> None:
+            for file in connection.storagePoolLookupByName(self._pool).listVolumes():
+                if file.startswith(self._volume("", "").rstrip(".")):
+                    self._delete_volume(connection, file, "")
+
+        for hypervisor in self._libvirt:
+            hypervisor.call(work)
+
+    def _make(self, request: NewMachine) -> str:
         hypervisor = self._libvirt.of(request.zone or self._libvirt.names[0])
         image = str(self._settings.get("image") or "")
         if not image:
@@ -72,10 +128,14 @@ class LibvirtMachines:
                 request.name,
                 self._cluster,
                 disk,
-                self._make_seed(connection, request),
+                self._upload(connection, request.name, "seed", request.seed),
                 request.cpus or int(self._settings.get("cpus") or 0),
                 memory,
                 str(self._settings.get("network") or ""),
+                self._upload(connection, request.name, "report", bytes(REPORT_BYTES)) if request.owner.pool else "",
+                request.mac,
+                request.owner.pool,
+                request.owner.roles,
             )
             domain = connection.defineXML(define(wanted, self._template(connection)))
             domain.setAutostart(1)
@@ -102,10 +162,13 @@ class LibvirtMachines:
         self._delete_volume(connection, file, name)
         return str(pool.createXML(volume_xml(file, size).replace("</volume>", backing)).path())
 
-    def _make_seed(self, connection: Any, request: MachineRequest) -> str:
-        agent, more = str(self._settings.get("agent") or AGENT), self._settings.get("cloudConfig") or {}
-        content, file = seed(request, str(uuid.uuid4()), agent, more), self._volume(request.name, "seed")
-        self._delete_volume(connection, file, request.name)
+    def _seed(self, request: MachineRequest) -> bytes:
+        return seed(request, str(uuid.uuid4()), str(self._settings.get("agent") or AGENT), self._settings.get("cloudConfig") or {})
+
+    def _upload(self, connection: Any, name: str, kind: str, content: bytes) -> str:
+        """Make a volume of a machine anew, and return its path."""
+        file = self._volume(name, kind)
+        self._delete_volume(connection, file, name)
         volume = connection.storagePoolLookupByName(self._pool).createXML(volume_xml(file, len(content), "raw"))
         stream = connection.newStream()
         volume.upload(stream, 0, len(content))
@@ -117,7 +180,7 @@ class LibvirtMachines:
         """Start a machine that is there, with a new seed."""
         import libvirt
 
-        domain, path = connection.lookupByUUIDString(found.uuid), self._make_seed(connection, request)
+        domain, path = connection.lookupByUUIDString(found.uuid), self._upload(connection, request.name, "seed", self._seed(request))
         if not any(each.source == path for each in found.disks):
             domain.attachDeviceFlags(seed_disk(path, free_target([each.target for each in found.disks])), libvirt.VIR_DOMAIN_AFFECT_CONFIG)
         if found.owner is None:
@@ -193,7 +256,7 @@ class LibvirtMachines:
 
     def _delete_volumes(self, connection: Any, name: str) -> None:
         if self._pool in connection.listStoragePools():
-            for kind in ("seed", "disk"):
+            for kind in ("seed", "report", "disk"):
                 self._delete_volume(connection, self._volume(name, kind), name)
 
     def _delete_volume(self, connection: Any, file: str, machine: str) -> None:
@@ -206,8 +269,9 @@ class LibvirtMachines:
 def _require_no_other_user(connection: Any, path: str, machine: str) -> None:
     """Raise ResourceInUse if a machine of another name has a volume, as after `virsh domrename`. libvirt would delete it regardless."""
     for domain in connection.listAllDomains():
-        if domain.name() != machine and any(disk.source == path for disk in parse_domain(domain.XMLDesc()).disks):
-            raise ResourceInUse(f"{path} was not deleted: the machine {domain.name()} uses it. Detach it there first")
+        with unless_deleted():
+            if domain.name() != machine and any(disk.source == path for disk in parse_domain(domain.XMLDesc()).disks):
+                raise ResourceInUse(f"{path} was not deleted: the machine {domain.name()} uses it. Detach it there first")
 
 
 def _on(hypervisor: Hypervisor, name: str) -> _Found | None:

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from concurrent.futures import TimeoutError as FutureTimeout
-from contextlib import contextmanager
 from functools import partial
 from ipaddress import ip_address
 from typing import Any
@@ -19,7 +18,7 @@ from moorings_cloud.metal.pools import Pool
 from moorings_core.log import RepeatFilter, get_logger
 from moorings_core.ports.objects import Object
 
-from .connection import Hypervisors, Unreachable
+from .connection import Hypervisors, Unreachable, unless_deleted
 from .domains import Domain, parse_domain
 
 log = get_logger(__name__)
@@ -86,7 +85,7 @@ class LibvirtProvider:
         """Names are compared here, as a Node has its machine's name in lower case. Source: virDomainLookupByUUIDString."""
         domains = [each for each in connection.listAllDomains() if names & {each.name(), each.name().lower()}] if names else []
         for provider_id in (each for each in provider_ids if _host_of(each) == host):
-            with _unless_deleted():
+            with unless_deleted():
                 domains.append(connection.lookupByUUIDString(provider_id.rpartition("/")[2]))
         known, found = self._known[host], self._read(host, domains)
         named = [each.provider_id for each in known.values() if names & each.names] if names else []
@@ -97,7 +96,7 @@ class LibvirtProvider:
     def _read(self, host: str, domains: Collection[Any]) -> dict[str, Instance]:
         found = list[Instance]()
         for each in domains:
-            with _unless_deleted():
+            with unless_deleted():
                 found.append(self._instance(host, each))
         return {each.provider_id: each for each in found}
 
@@ -182,17 +181,6 @@ class LibvirtProvider:
 
 def _host_of(provider_id: str) -> str:
     return provider_id.removeprefix(f"{NAME}://").rpartition("/")[0]
-
-
-@contextmanager
-def _unless_deleted() -> Iterator[None]:
-    import libvirt
-
-    try:
-        yield
-    except libvirt.libvirtError as error:
-        if error.get_error_code() != libvirt.VIR_ERR_NO_DOMAIN:
-            raise
 
 
 def own_addresses(interfaces: Mapping[str, Any], macs: frozenset[str], pools: Sequence[Pool]) -> Sequence[str]:

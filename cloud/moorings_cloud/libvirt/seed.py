@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from shlex import quote
 from typing import Any
 
+from moorings_cloud.cloud_init import user_data
 from moorings_core.ports.cloud import MachineRequest
 
 from .iso9660 import image
@@ -42,9 +43,13 @@ def seed(request: MachineRequest, instance: str, agent: str, more: Mapping[str, 
     instance: another one than before lets cloud-init do everything again. agent: the path of `moorings` in the machine. more: cloud-config
     of the user, whose commands run before the agent starts.
     """
-    meta = {"instance-id": instance, "local-hostname": request.name}
-    user = f"#cloud-config\n{json.dumps(merged(more, cloud_config(request, agent)), indent=1)}\n"  # JSON is YAML
-    return image(LABEL, {"meta-data": json.dumps(meta).encode(), "user-data": user.encode()})
+    return image_of(request.name, instance, merged(more, cloud_config(request, agent)))
+
+
+def image_of(name: str, instance: str, configuration: Mapping[str, Any]) -> bytes:
+    """Return a seed with a cloud-config."""
+    meta = {"instance-id": instance, "local-hostname": name}
+    return image(LABEL, {"meta-data": json.dumps(meta).encode(), "user-data": user_data(configuration).encode()})
 
 
 def cloud_config(request: MachineRequest, agent: str) -> dict[str, Any]:

@@ -88,10 +88,12 @@ class ClusterSettings:
     """What the running cluster must know of its infrastructure. Values in the user's file take precedence.
 
     cloud: defaults of `cloud.parameters`; storage: defaults of `parameters` in the entries of `storage` whose backend is this cloud.
+    cloud_section: replaces the section `cloud`, for a cluster that is not to call the cloud that has created its machines.
     """
 
     cloud: Mapping[str, object] = field(default_factory=dict)
     storage: Mapping[str, object] = field(default_factory=dict)
+    cloud_section: Mapping[str, object] | None = None
 
 
 class Provisioner(Protocol):

@@ -90,7 +90,7 @@ def arguments(context: ProvisioningContext, mark: Mark, name: str, pool: PoolCon
         "BlockDeviceMappings": [{"DeviceName": image["RootDeviceName"], "Ebs": disk}],
         "NetworkInterfaces": [{**interface, "AssociatePublicIpAddress": public}],
         "MetadataOptions": {"HttpTokens": "required", "HttpPutResponseHopLimit": 1},  # one hop: the host, but no pod behind it
-        "UserData": cloud_init.user_data(name, context.ssh_user, context.public_key),
+        "UserData": cloud_init.user_data(cloud_init.cloud_config(name, context.ssh_user, context.public_key, "/dev/console")),
         "TagSpecifications": mark.specifications(name, *kinds, more=tags),
         **({"IamInstanceProfile": {"Name": placement.profile}} if placement.profile else {}),
         **({"InstanceMarketOptions": spot} if pool.spot else {}),

@@ -62,6 +62,9 @@ def completed(file: ClusterFile, servers: Collection[str], settings: ClusterSett
     if settings == ClusterSettings():
         return text
     tree = yaml.safe_load(text)
+    if settings.cloud_section is not None:
+        del tree["machines"]  # its pools are valid only with a cloud that creates machines
+        return yaml.safe_dump(tree | {"cloud": dict(settings.cloud_section)}, sort_keys=False)
     disks = [entry for entry in tree.get("storage") or () if entry.get("backend") == file.config.cloud.backend]
     for section, defaults in ((tree["cloud"], settings.cloud), *((entry, settings.storage) for entry in disks)):
         if defaults:
