@@ -40,6 +40,13 @@ rbd default clone format = 2
 rbd move parent to trash on remove = true
 """
 ERRNO = re.compile(r"\((\d{1,3})\) [A-Z]|Error (E[A-Z]+):|\[errno (\d+)\]")
+NO_MONITOR = (
+    "authenticate timed out",
+    "failed to fetch mon config",
+    "couldn't connect to",
+    "connecting to the cluster",
+    "unable to parse addrs",
+)
 LOG_LINE = re.compile(r"\d{4}-\d\d-\d\dT")
 
 
@@ -115,7 +122,7 @@ class Ceph:
     def _failure(self, program: str, code: int | None, text: str) -> StorageError:
         if "handle_auth_bad_method" in text or "RADOS permission" in text:
             return FailedPrecondition(f"Ceph does not accept the key of client.{self.user}: correct userKey in the Secret of the class")
-        if any(words in text for words in ("authenticate timed out", "failed to fetch mon config", "connect", "resolve")):
+        if any(words in text for words in NO_MONITOR):
             return Unavailable(f"no monitor of Ceph answers at {', '.join(self.monitors)}")
         if code is None:
             return Refused(f"{program}: Ceph has not answered in time", errno.ETIMEDOUT)

@@ -66,14 +66,15 @@ class RbdNode(DeviceNode):
     def _stage(self, request: csi.NodeStageVolumeRequest) -> None:
         image = volume_id(request.volume_id)
         ceph = self._credentials.of(request.secrets, image.place)
-        if not self._mappings.is_usable(ceph, image):
+        is_new = not self._mappings.is_usable(ceph, image)
+        if is_new:
             self._release(ceph, image, Path(request.staging_target_path))
             Images().size(ceph, image)
             self._mappings.map(ceph, image, read_only=request.volume_capability.access_mode.mode in target_path.READERS)
         try:
             super()._stage(request)
         except (StorageError, OSError):
-            if request.volume_capability.HasField("mount") and not mounts.is_mount_point(request.staging_target_path):
+            if is_new and not mounts.is_mount_point(request.staging_target_path):
                 self._mappings.unmap(ceph, image)  # after a final error the kubelet does not unstage
             raise
         if request.volume_capability.HasField("mount") and (mapping := self._mappings.find(image)):

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from moorings_labs.lab import Lab
 
 F = TypeVar("F", bound=Callable[..., None])
-PROGRAMS = click.Choice(["server", "agent", "containerd"], case_sensitive=False)
+PROGRAMS = click.Choice(["server", "agent", "containerd", "ceph-mon", "ceph-osd", "ceph-mds"], case_sensitive=False)
 PROGRAM = click.option("--program", type=PROGRAMS, help="only this program; default: the whole node")
 PEER = click.option("--peer", default="", metavar="TARGET", help="only traffic with this target; default: all, that of this machine too")
 ONE_WAY = click.option("--one-way", is_flag=True, help="only what the target sends")

@@ -114,4 +114,4 @@ def wait_until_serving(lab: Lab, node: str, timeout: float) -> None:
 
 
 def _shifted(lab: Lab, node: str) -> list[str]:
-    return [program for program in programs(lab, node) if program != "containerd"]
+    return [program for program in programs(lab, node) if program in ("server", "agent")]

@@ -28,7 +28,7 @@ class FaultError(LabError):
 def programs(lab: Lab, node: str) -> list[str]:
     """Return the names of a node's programs. Raises NoSuchNode."""
     plan = lab.plan(node)
-    return ["server"] * plan.is_server + ["agent", "containerd"] * plan.is_node
+    return ["server"] * plan.is_server + ["agent", "containerd"] * plan.is_node + list(plan.ceph_daemons)
 
 
 def require_running(lab: Lab, node: str) -> None:

@@ -82,6 +82,8 @@ async def remove(name: str, node: str, timeout: float, *, force: bool = False, d
             raise LabError(f"{node} is the server of lab {name}: without it there is no lab (`moorings down {name}`)")
         if plan.is_node and len([n for n in lab.config.lab.nodes if "node" in n.roles]) == 1 and not force:
             raise LabError(f"{node} is the last node that pods of lab {name} can run on: --force removes it nevertheless")
+        if plan.ceph_daemons and not force:
+            raise LabError(f"{node} has the Ceph of lab {name}, with the data of its volumes: --force removes it nevertheless")
         need_server(lab)
         removal.require_no_mounts([plan.root.resolve(), lab.layout.node_run(node)], [Disk(lab.layout, node)])
         if not plan.is_node:

@@ -110,6 +110,12 @@ class NodePlan:
         return "node" in self.node.roles
 
     @property
+    def ceph_daemons(self) -> dict[str, list[str]]:
+        """The commands of the daemons, if this is the host of the lab's own Ceph."""
+        daemons = daemons_of(self.layout)
+        return daemons.commands() if self.node.name == CEPH and daemons.configuration.exists() else {}
+
+    @property
     def booted(self) -> Path:
         """The file that PID 1 creates once the node has its mounts."""
         return self.run / identity.BOOTED
@@ -222,8 +228,6 @@ def _children(plan: NodePlan) -> list[dict[str, object]]:
         found.append(
             {"name": "agent", "command": [*program, "agent", *options], "log": str(logs / "agent.log"), "sockets": sockets, "nice": FIRST}
         )
-    if plan.node.name == CEPH and daemons_of(plan.layout).configuration.exists():
-        for name, command in daemons_of(plan.layout).commands().items():
-            found.append({"name": name, "command": command, "log": str(logs / f"{name}.log")})
+    found += [{"name": name, "command": command, "log": str(logs / f"{name}.log")} for name, command in plan.ceph_daemons.items()]
     of_lab = {"lab_environment_file": str(egress_layout.environment(plan.layout))}
     return [child | of_lab | {"environment_file": str(plan.environment_file(str(child["name"])))} for child in found]

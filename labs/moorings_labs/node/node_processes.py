@@ -83,9 +83,11 @@ def first_process(layout: Layout, node: str) -> int:
 
 
 def program_of(layout: Layout, node: str, program: str) -> int:
-    """Return the machine's id of a node's server, agent or containerd, 0 when it does not run."""
+    """Return the machine's id of a node's server, agent, containerd or daemon of Ceph, 0 when it does not run."""
     first = first_process(layout, node)
     mark = b"containerd\0--config\0" if program == "containerd" else b"\0-m\0moorings_core.cli\0%b\0" % program.encode()
+    if program.startswith("ceph-"):
+        mark = b"/%b\0-d\0" % program.encode()
     for pid in _read(f"/proc/{first}/task/{first}/children").split():
         command = command_line(int(pid))
         if mark in command and not command.startswith(b"sh\0"):

@@ -98,6 +98,8 @@ def test_writes_go_on_without_the_agent_and_wait_for_ceph(lab, namespace, outsid
     node = writer.node_after(0)
     lab.moorings("fault", "kill", node, "--program", "agent")
     writer.node_after(len(writer.acknowledged()) + 10)
+    lab.moorings("fault", "kill", "ceph", "--program", "ceph-osd")
+    writer.node_after(len(writer.acknowledged()) + 1)
     with lab.fault("kill", "ceph"):
         lab.apply(LOCAL_POD, namespace)
         lab.wait_ready("local", namespace=namespace, timeout=PATIENCE)

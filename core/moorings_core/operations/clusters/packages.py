@@ -12,6 +12,8 @@ from .cluster_text import has_own_etcd
 
 PROGRAMS = {
     "bird": "bird2",
+    "ceph": "ceph-common",
+    "ceph-fuse": "ceph-fuse",
     "clang": "clang",
     "conntrack": "conntrack",
     "containerd": "containerd",
@@ -22,6 +24,7 @@ PROGRAMS = {
     "mkfs.ext4": "e2fsprogs",
     "mkfs.xfs": "xfsprogs",
     "nft": "nftables",
+    "qemu-storage-daemon": "qemu-system-common qemu-block-extra",
     "runc": "runc",
     "tar": "tar",
 }
@@ -69,6 +72,8 @@ def _programs(config: ClusterConfig, roles: Collection[str]) -> Iterator[str]:
     yield "tar"
     if SERVER in roles and has_own_etcd(config):
         yield "etcd"
+    if any(entry.backend == "ceph" for entry in config.storage):
+        yield "ceph"
     if NODE not in roles:
         return
     yield from ("containerd", "runc", "nft", "conntrack")
@@ -76,5 +81,7 @@ def _programs(config: ClusterConfig, roles: Collection[str]) -> Iterator[str]:
         yield {"ebpf": "clang", "haproxy": "haproxy", "btrfs": "mkfs.btrfs"}.get(use.backend, "")
         if use.port in ("network", "cloud") and use.parameters.get("bgp"):
             yield "bird"
+        if use.port == "storage" and use.parameters.get("client") == "userspace":
+            yield from {"ceph": ("qemu-storage-daemon",), "cephfs": ("ceph", "ceph-fuse")}.get(use.backend, ())
         if use.port == "storage":
             yield from (f"mkfs.{use.parameters.get(name) or 'ext4'}" for name in ("fsType", "poolFsType"))
