@@ -141,17 +141,18 @@ async def test_a_missing_pool_and_one_beyond_the_caps_are_named(nodes):
 async def test_a_full_pool_is_named_and_volumes_can_be_deleted(ceph, nodes):
     node = await nodes()
     volume = await node.volume("ballast")
-    ceph.admin("ceph", "osd", "set-full-ratio", "0.00001")
+    ratios = {"set-full-ratio": "0.95", "set-backfillfull-ratio": "0.9", "set-nearfull-ratio": "0.85"}
+    for command in ratios:  # an OSD takes the highest of them
+        ceph.admin("ceph", "osd", command, "0.00001")
     try:
-        await until(
-            lambda: "full" in ceph.admin("ceph", "osd", "pool", "ls", "detail").replace("nearfull", ""), "Ceph is full", timeout=120
-        )
+        await until(lambda: ",full" in ceph.admin("ceph", "osd", "pool", "ls", "detail"), "Ceph is full", timeout=120)
         with pytest.raises(CsiError, match="pools are full: volumes") as refusal:
             await node.volume("one too many")
         assert refusal.value.code == "RESOURCE_EXHAUSTED"
         await volume.delete()
     finally:
-        ceph.admin("ceph", "osd", "set-full-ratio", "0.95")
+        for command, ratio in ratios.items():
+            ceph.admin("ceph", "osd", command, ratio)
     await until(lambda: "full" not in ceph.admin("ceph", "osd", "pool", "ls", "detail"), "Ceph has room", timeout=120)
 
 
