@@ -79,7 +79,7 @@ SUITES = (
     Suite("ceph", "labs", "ceph/labs", parts=2),
     Suite("vm", "ceph", command="python -m tests.ceph.kernel_clients"),
     Suite("vm", "ipvs", command="python -m tests.vm ipvs", setup="vm"),
-    *(Suite("vm", name, command=f"python -m tests.vm {name}") for name in ("node", "install", "eviction", "links", "cluster")),
+    *(Suite("vm", name, command=f"python -m tests.vm {name}") for name in ("node", "install", "eviction", "links", "disks", "cluster")),
     *(Suite("vm", name, command=f"python -m tests.vm storage {name}") for name in STORAGE_IN_VM),
     _specs("conformance", "", 10),
     _specs("conformance-storage", "--storage", 6),

@@ -1,9 +1,10 @@
-"""`python -m tests.vm [ipvs | node | quick | install | eviction | links | cluster | storage FILE | COMMAND ...]`: run tests or a command in the machine.
+"""`python -m tests.vm [SUITE | storage FILE | COMMAND ...]`: run tests or a command in the machine.
 
 ipvs: every test of the IPVS proxy, as in CI; quick: a few of them. node: NFS, I/O limits and systemd's cgroups. The default is ipvs
 and node. install: server and agent under systemd, which takes a boot's whole time.
 eviction: a lab whose node runs out of memory and process ids, and the memory limits of pods, on cgroup v2.
 cluster: `moorings cluster create` and `delete` over SSH, under systemd.
+disks: the disks of a lab's nodes and their faults, on cgroup v2.
 links: rate, delay and loss by netem, in namespaces without a cluster.
 storage: tests/contracts/storage_vm/test_FILE.py, for LVM, encryption and NFS.
 """
@@ -46,6 +47,8 @@ def main() -> None:
     command = words if chosen is None else [*PYTEST, "-k", chosen, *PLACES]
     if words == ["links"]:
         command = [*PYTEST, "-vv", "--tb=short", "tests/netns/test_link_shaping.py"]
+    if words == ["disks"]:
+        command = [*WITH_CGROUP_V2, *PYTEST, "tests/e2e/netlab/test_disks_on_the_machine.py"]
     memory = 1024
     if words == ["eviction"]:
         command = [*WITH_CGROUP_V2, *PYTEST, *EVICTION]
@@ -54,7 +57,14 @@ def main() -> None:
         command = [*PYTEST, "tests/e2e/clusters/test_systemd.py"]
         memory = 4096
     if len(words) == 2 and words[0] == "storage":
-        command = [*WITH_CGROUP_V2, *PYTEST, "--timeout=1200", "-rP", "--show-capture=stdout", f"tests/contracts/storage_vm/test_{words[1]}.py"]
+        command = [
+            *WITH_CGROUP_V2,
+            *PYTEST,
+            "--timeout=1200",
+            "-rP",
+            "--show-capture=stdout",
+            f"tests/contracts/storage_vm/test_{words[1]}.py",
+        ]
         memory = 4096
     try:
         sys.exit(machine.run(command, seconds=SECONDS, memory=memory))

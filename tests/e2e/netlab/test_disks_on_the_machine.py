@@ -4,6 +4,7 @@ import os
 import signal
 import subprocess
 import sys
+import time
 from contextlib import closing
 
 import pytest
@@ -15,8 +16,9 @@ from moorings_csi.ledger import Ledger
 from moorings_csi.pool import VolumeRequest
 from moorings_csi.volumes import Volumes
 from moorings_labs import layout
-from moorings_labs.disks import filling, mounting
+from moorings_labs.disks import filling, mounting, throttle
 from moorings_labs.disks.disk import Disk, DiskError
+from moorings_labs.host import cgroups
 from moorings_labs.lifecycle import removal
 
 pytestmark = pytest.mark.lab
@@ -131,3 +133,21 @@ def test_a_volume_can_be_deleted_to_make_room_on_a_full_disk(disk):
         filling.Filler(disk).fill()
         volumes.delete(volume.id)
         assert not pool.stored() and not volumes.list()
+
+
+def test_the_throttle_holds_below_the_nodes_cgroup_until_it_is_lifted(disk, monkeypatch):
+    """`python -m tests.vm disks` runs this on cgroup v2."""
+    group = f"throttled{os.getpid()}"
+    monkeypatch.setattr(layout.Layout, "cgroup", group)
+    mounting.provide(disk, SIZE)
+    dd = ["dd", "if=/dev/zero", f"of={disk.mount_point}/file", "bs=4k", "oflag=direct", "conv=notrunc", "status=none"]
+    try:
+        write = cgroups.joined(cgroups.make(group, disk.node), dd)
+        throttle.limit(disk, 250)
+        started = time.monotonic()
+        subprocess.run([*write, "count=17"], check=True)
+        assert time.monotonic() - started >= 3
+        throttle.limit(disk, 0)
+        subprocess.run([*write, "count=400"], check=True, timeout=50)  # half of what the limit would take
+    finally:
+        cgroups.remove(group, disk.node)
