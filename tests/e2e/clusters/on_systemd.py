@@ -21,6 +21,7 @@ SECONDS = 1500
 ADDRESS = "198.18.9.1"
 UNITS = ["moorings-server", "moorings-agent", "moorings-etcd"]
 SET_UP = f"""
+hostname localhost  # sudo looks its host up, and there is no DNS
 ip link add eth0 type veth peer name eth1; ip link set lo up; ip link set eth0 up; ip link set eth1 up
 ip address add {ADDRESS}/24 dev eth0; ip route add default via 198.18.9.9
 mkdir -p /run/containerd /run/sshd /etc/sudoers.d; ln -s "$1" /run/containerd/containerd.sock; ln -sf "$3" /usr/local/bin/etcd

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
-from packaging import tags
+if TYPE_CHECKING:
+    from packaging.tags import Tag
 
 ARCHITECTURES = ("x86_64", "aarch64")
 PYTHONS = ("3.11", "3.12", "3.13", "3.14")
@@ -32,8 +34,10 @@ class Platform:
         prefixes = [prefix for minor in minors for prefix in (f"manylinux_2_{minor}", LEGACY_NAMES.get(minor)) if prefix]
         return [f"{prefix}_{self.architecture}" for prefix in prefixes]
 
-    def runs(self, wheel_tags: Iterable[tags.Tag]) -> bool:
+    def runs(self, wheel_tags: Iterable[Tag]) -> bool:
         """Whether a wheel with these tags can be installed."""
+        from packaging import tags  # `moorings --help` imports this module, also in the smaller installations that lack it
+
         version = tuple(map(int, self.python.split(".")))
         interpreter = f"cp{self.python.replace('.', '')}"
         native = tags.cpython_tags(version, [interpreter], self.names())
