@@ -11,13 +11,14 @@ from pathlib import Path
 
 import click
 
-from moorings_core.operations.bundles.platforms import ARCHITECTURES, PYTHONS, Platform
+from moorings_core.operations.bundles.platforms import ARCHITECTURES, OLDEST_GLIBC, PYTHONS, Platform
 from moorings_core.terminal.progress import say
 from moorings_core.terminal.signals import ended_by_signals
 
 from .options import DRY_RUN
 
 MACHINE_SECONDS = 300
+GLIBCS = [f"2.{minor}" for minor in range(OLDEST_GLIBC, 60)]
 EXISTING_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 NEW_FILE = click.Path(dir_okay=False, path_type=Path)
 FILE = click.option("-f", "--file", type=EXISTING_FILE, required=True, help="the cluster file, with its section machines")
@@ -113,8 +114,9 @@ def delete(file: Path, dry_run: bool, yes: bool, delete_data: bool) -> None:
 @click.option("-f", "--file", type=EXISTING_FILE, help="a cluster file: include the SDK of its cloud")
 @click.option("--python", type=click.Choice(PYTHONS), default=PYTHONS[0], show_default=True, help="the hosts' Python")
 @click.option("--architecture", type=click.Choice(ARCHITECTURES), default=ARCHITECTURES[0], show_default=True, help="the hosts' CPU")
+@click.option("--glibc", type=click.Choice(GLIBCS), metavar="2.N", default="2.36", show_default=True, help="the hosts' oldest C library")
 @click.option("--add", "additions", type=EXISTING_FILE, multiple=True, help="the wheel of a backend of your own; repeatable")
-def bundle(output: Path, file: Path | None, python: str, architecture: str, additions: tuple[Path, ...]) -> None:
+def bundle(output: Path, file: Path | None, python: str, architecture: str, glibc: str, additions: tuple[Path, ...]) -> None:
     """Write this moorings and its dependencies to one file, for --bundle on a machine without a package index.
 
     Example: moorings cluster bundle moorings.bundle --python 3.12 --architecture aarch64
@@ -125,7 +127,8 @@ def bundle(output: Path, file: Path | None, python: str, architecture: str, addi
     if output.exists():
         raise click.UsageError(f"{output} exists: choose another name, or remove it")
     with tempfile.TemporaryDirectory() as directory:
-        built = building.build(Platform(python, architecture), building.extras_of(load_file(file)), Path(directory), additions)
+        platform = Platform(python, architecture, int(glibc.removeprefix("2.")))
+        built = building.build(platform, building.extras_of(load_file(file)), Path(directory), additions)
         built.save(output)
     click.echo(f"{output}: release {built.release}, {len(built.wheels)} wheels, {output.stat().st_size >> 20} MiB")
 

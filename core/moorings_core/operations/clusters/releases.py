@@ -62,8 +62,8 @@ class Bundles:
         for bundle in self._given:
             if bundle.runs_on(platform):
                 return bundle
-        command = f"moorings cluster bundle --python {platform.python} --architecture {platform.architecture}"
-        raise Refused(f"{host.name} has {platform}, which no --bundle is for: add one from `{command}`")
+        flags = f"--python {platform.python} --architecture {platform.architecture} --glibc 2.{platform.glibc}"
+        raise Refused(f"{host.name} has {platform}, which no --bundle is for: add one from `moorings cluster bundle {flags}`")
 
     def _new_directory(self) -> Path:
         return Path(tempfile.mkdtemp(dir=self._directory))
