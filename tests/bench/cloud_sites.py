@@ -73,9 +73,9 @@ class Gce:
     annotations: dict[str, str] = {}  # noqa: RUF012
 
     def __init__(self) -> None:
-        from moorings_labs.clouds.gce import GceDouble
+        from moorings_labs.clouds.gce import OWNER, GceDouble
 
-        self.double: Any = GceDouble()
+        self.double: Any = GceDouble(caller=OWNER)  # upstream's programs call it, too
 
     def reset(self) -> None:
         """Start with a new project."""

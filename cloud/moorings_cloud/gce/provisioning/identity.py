@@ -155,7 +155,7 @@ class Bindings(_Type):
 
         def add(bindings: Sequence[Json]) -> Sequence[Json]:
             role, member = resource.spec["role"], resource.spec["member"]
-            same = next((binding for binding in bindings if binding["role"] == role and "condition" not in binding), {"members": []})
+            same: Json = next((binding for binding in bindings if binding["role"] == role and "condition" not in binding), {"members": []})
             return [
                 *(binding for binding in bindings if binding is not same),
                 {"role": role, "members": sorted({*same["members"], member})},

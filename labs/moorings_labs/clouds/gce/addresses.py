@@ -5,13 +5,15 @@ from __future__ import annotations
 import ipaddress
 import itertools
 
+from .cloud import Cloud
+from .documents import Json, Network
 from .errors import GceError, invalid
 from .ipv6 import LOAD_BALANCERS, free_range, given_range
 from .links import canonical
 from .registry import PREPARE, READY, VIEW, default, on
 
 
-def range_of(text, field):
+def range_of(text: str, field: str) -> Network:
     """Return an IP range. Raises GceError."""
     try:
         return ipaddress.ip_network(text)
@@ -19,7 +21,7 @@ def range_of(text, field):
         raise invalid(field, text, "Must be a valid IP CIDR range.") from error
 
 
-def subnetwork_of(cloud, path, resource):
+def subnetwork_of(cloud: Cloud, path: str, resource: Json) -> Json:
     """Return the subnetwork of an internal address or rule, chosen as the API does where none is named."""
     if link := resource.get("subnetwork"):
         return cloud.require_link(link)[1]
@@ -30,7 +32,7 @@ def subnetwork_of(cloud, path, resource):
     return found[0]
 
 
-def internal_address(cloud, subnetwork, wanted=""):
+def internal_address(cloud: Cloud, subnetwork: Json, wanted: str = "") -> str:
     """Return an address of a subnetwork: the one that is wanted, or the next that is free."""
     block = range_of(subnetwork["ipCidrRange"], "ipCidrRange")
     if wanted:
@@ -43,19 +45,19 @@ def internal_address(cloud, subnetwork, wanted=""):
     return str(block[found])
 
 
-def external_address(cloud):
+def external_address(cloud: Cloud) -> str:
     """Return an external address that was never used before. They are of the range for benchmarks (RFC 2544), which leads nowhere."""
     cloud.issued["external"] += 1
     return str(ipaddress.ip_address("198.18.0.0") + cloud.issued["external"])
 
 
-def occupied(address):
+def occupied(address: str) -> GceError:
     message = f"IP_IN_USE_BY_ANOTHER_RESOURCE - IP '{address}' is already being used by another resource."
     return GceError(409, "ipInUseByAnotherResource", message)
 
 
 @on(PREPARE, "addresses")
-def prepare_address(cloud, path, resource):
+def prepare_address(cloud: Cloud, path: str, resource: Json) -> None:
     """An address in use can be reserved, which makes it static; one that is reserved already can't."""
     wanted = resource.get("address", "")
     if wanted and cloud.keepers_of(wanted):
@@ -75,7 +77,7 @@ def prepare_address(cloud, path, resource):
     resource["status"] = "RESERVING"
 
 
-def reserve_range(cloud, path, resource, wanted):
+def reserve_range(cloud: Cloud, path: str, resource: Json, wanted: str) -> Json:
     """Return the fields of a reserved IPv6 range for load balancers."""
     subnetwork, access = subnetwork_of(cloud, path, resource), resource["addressType"]
     block = given_range(subnetwork, access, f"{canonical(wanted)}/96") if wanted else free_range(cloud, subnetwork, access, LOAD_BALANCERS)
@@ -83,11 +85,11 @@ def reserve_range(cloud, path, resource, wanted):
 
 
 @on(READY, "addresses")
-def address_ready(cloud, path, resource):
+def address_ready(cloud: Cloud, path: str, resource: Json) -> None:
     cloud.put(path, resource | {"status": "RESERVED"})
 
 
 @on(VIEW, "addresses")
-def address_view(cloud, path, resource):
+def address_view(cloud: Cloud, path: str, resource: Json) -> Json:
     users = [cloud.links.url(user) for user in cloud.users_of(resource["address"]) if cloud.region(user) == cloud.region(path)]
     return {"users": users, "status": "IN_USE"} if users else {}

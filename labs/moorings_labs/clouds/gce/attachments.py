@@ -2,26 +2,29 @@
 
 from __future__ import annotations
 
+from .call import Call
 from .catalog import PUBLIC_IMAGES
+from .cloud import Cloud
 from .disk_rules import check_compatible, default_type
+from .documents import Json
 from .errors import GceError, in_use, invalid, not_found
 from .operations import timestamp
 from .registry import ACTIONS, on
 
 
-def attached(cloud, path, instance, disk):
+def attached(cloud: Cloud, path: str, instance: Json, disk: Json) -> Json:
     """Return a disk as an instance has it, complete; one that is described by initializeParams is made. Raises GceError."""
     if disk.get("initializeParams"):
         disk = {"source": make_disk(cloud, path, instance, disk["initializeParams"])} | disk
     index = len(instance["disks"])
-    given = {"mode": "READ_WRITE", "deviceName": f"persistent-disk-{index}", "boot": False, "autoDelete": False, "interface": "SCSI"}
+    given: Json = {"mode": "READ_WRITE", "deviceName": f"persistent-disk-{index}", "boot": False, "autoDelete": False, "interface": "SCSI"}
     complete = given | {key: value for key, value in disk.items() if key not in ("initializeParams", "forceAttach")}
     source = cloud.require_link(complete.get("source", ""))[1]
     complete.update(kind="compute#attachedDisk", type="PERSISTENT", index=index, diskSizeGb=source["sizeGb"], source=source["selfLink"])
     return complete
 
 
-def make_disk(cloud, path, instance, parameters):
+def make_disk(cloud: Cloud, path: str, instance: Json, parameters: Json) -> str:
     """Make a disk together with its instance."""
     from .verbs import prepare
 
@@ -39,7 +42,7 @@ def make_disk(cloud, path, instance, parameters):
     return cloud.links.url(disk)
 
 
-def check(cloud, path, disk, force):
+def check(cloud: Cloud, path: str, disk: Json, force: bool) -> None:
     """Check that a disk can be attached to an instance: this is done again when the operation takes effect."""
     instance = cloud.require(path)
     source, resource = cloud.require_link(disk["source"])
@@ -61,14 +64,14 @@ def check(cloud, path, disk, force):
 
 
 @on(ACTIONS, "instances.attachDisk")
-def attach(cloud, call):
+def attach(cloud: Cloud, call: Call) -> Json:
     instance = cloud.require(call.path)
     cloud.operations.require_free(call.path)
     force = call.parameters.get("forceAttach") == "true"
     disk = attached(cloud, call.path, instance, cloud.links.expand(call.body))
     check(cloud, call.path, disk, force)
 
-    def effect():
+    def effect() -> None:
         cloud.faults.check_zone(cloud.project, call.path)
         cloud.check_may_act_as(call.member, instance)
         check_compatible(instance["machineType"], cloud.require_link(disk["source"])[1])
@@ -85,20 +88,20 @@ def attach(cloud, call):
     return cloud.operations.start(call, effect)
 
 
-def stamp(cloud, disk, field):
+def stamp(cloud: Cloud, disk: Json, field: str) -> None:
     path = cloud.links.path(disk["source"])
     if resource := cloud.store.get(path):
         cloud.put(path, resource | {field: timestamp()})
 
 
-def take_away(cloud, source):
+def take_away(cloud: Cloud, source: str) -> None:
     """Detach a regional disk from whoever has it."""
     for user in cloud.store.users(cloud.links.path(source), "instances"):
         for disk in [disk for disk in cloud.require(user)["disks"] if disk["source"] == source]:
             remove(cloud, user, disk["deviceName"])
 
 
-def remove(cloud, path, device):
+def remove(cloud: Cloud, path: str, device: str) -> None:
     """Detach a device; one that is gone is no error here."""
     instance = cloud.require(path)
     for disk in [disk for disk in instance["disks"] if disk["deviceName"] == device]:
@@ -106,7 +109,7 @@ def remove(cloud, path, device):
         detached(cloud, instance, disk)
 
 
-def detached(cloud, instance, disk):
+def detached(cloud: Cloud, instance: Json, disk: Json) -> None:
     """Note that an instance no longer has a disk."""
     stamp(cloud, disk, "lastDetachTimestamp")
     if cloud.hooks.on_detach and (path := cloud.links.path(disk["source"])) and cloud.store.get(path):
@@ -114,7 +117,7 @@ def detached(cloud, instance, disk):
 
 
 @on(ACTIONS, "instances.detachDisk")
-def detach(cloud, call):
+def detach(cloud: Cloud, call: Call) -> Json:
     device = call.parameters["deviceName"]
     if not any(disk["deviceName"] == device for disk in cloud.require(call.path)["disks"]):
         raise invalid("deviceName", device, "No attached disk found with device name.")
@@ -122,10 +125,10 @@ def detach(cloud, call):
 
 
 @on(ACTIONS, "instances.setDiskAutoDelete")
-def set_auto_delete(cloud, call):
+def set_auto_delete(cloud: Cloud, call: Call) -> Json:
     device, value = call.parameters["deviceName"], call.parameters["autoDelete"] == "true"
 
-    def effect():
+    def effect() -> None:
         instance = cloud.require(call.path)
         disks = [disk | {"autoDelete": value} if disk["deviceName"] == device else disk for disk in instance["disks"]]
         cloud.put(call.path, instance | {"disks": disks})

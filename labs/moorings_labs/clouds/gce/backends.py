@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from .call import Call
+from .cloud import Cloud
+from .documents import Json
 from .errors import invalid
 from .groups import check_single_group, members
 from .registry import ACTIONS, PREPARE, default, on
@@ -14,7 +17,7 @@ CHECKS = {
 
 
 @on(PREPARE, "backendServices")
-def prepare_service(cloud, path, service):
+def prepare_service(cloud: Cloud, path: str, service: Json) -> None:
     default(service, loadBalancingScheme="EXTERNAL", protocol="TCP" if cloud.region(path) else "HTTP", timeoutSec=30)
     default(service, sessionAffinity="NONE", connectionDraining={"drainingTimeoutSec": 0}, backends=[])
     if cloud.region(path) and service["loadBalancingScheme"] in PASSTHROUGH and len(service.get("healthChecks", ())) != 1:
@@ -29,7 +32,7 @@ def prepare_service(cloud, path, service):
 
 
 @on(ACTIONS, "backendServices.getHealth")
-def service_health(cloud, call):
+def service_health(cloud: Cloud, call: Call) -> Json:
     service = cloud.require(call.path)
     group = cloud.links.path(call.body.get("group", ""))
     if group not in [cloud.links.path(backend["group"]) for backend in service["backends"]]:
@@ -38,7 +41,7 @@ def service_health(cloud, call):
     return {"kind": "compute#backendServiceGroupHealth"} | ({"healthStatus": states} if states else {})
 
 
-def health(cloud, path):
+def health(cloud: Cloud, path: str) -> Json:
     """Return the health of an instance: what the test said, and whether it runs."""
     instance = cloud.store.get(path) or {}
     healthy = instance.get("status") == "RUNNING" and instance["name"] not in cloud.unhealthy
@@ -47,8 +50,8 @@ def health(cloud, path):
 
 
 @on(PREPARE, "healthChecks")
-def prepare_check(cloud, path, check):
-    field = CHECKS.get(check.get("type"))
+def prepare_check(cloud: Cloud, path: str, check: Json) -> None:
+    field = CHECKS.get(check.get("type", ""))
     if not field or any(other in check for other in CHECKS.values() if other != field):
         raise invalid("resource.type", check.get("type", ""), "The type and the settings of the health check must match.")
     probe = check[field] = dict(check.get(field, {}))
@@ -59,12 +62,12 @@ def prepare_check(cloud, path, check):
 
 
 @on(PREPARE, "httpHealthChecks")
-def prepare_http_check(cloud, path, check):
+def prepare_http_check(cloud: Cloud, path: str, check: Json) -> None:
     default(check, port=80, requestPath="/")
     prepare_thresholds(cloud, path, check)
 
 
-def prepare_thresholds(cloud, path, check):
+def prepare_thresholds(cloud: Cloud, path: str, check: Json) -> None:
     default(check, checkIntervalSec=5, timeoutSec=5, healthyThreshold=2, unhealthyThreshold=2)
     if check["timeoutSec"] > check["checkIntervalSec"]:
         raise invalid("resource.timeoutSec", check["timeoutSec"], "Timeout can't be longer than the check interval.")

@@ -31,16 +31,16 @@ class Call:
     member: str = ""
 
     @property
-    def verb(self):
+    def verb(self) -> str:
         return self.method.rpartition(".")[2]
 
     @property
-    def writes(self):
+    def writes(self) -> bool:
         """Whether it may change anything."""
         return self.http_method != "GET" and self.verb not in ("wait", "getHealth", "listInstances", "listNetworkEndpoints", "getIamPolicy")
 
     @property
-    def scope(self):
+    def scope(self) -> str:
         """The scope of the operation that it starts: "global", or as "zones/europe-west4-a"."""
         segments = self.path.split("/")
         return "/".join(segments[:2]) if segments[0] in ("zones", "regions") else "global"

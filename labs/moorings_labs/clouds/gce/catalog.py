@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from .call import Call
+from .cloud import Cloud
+from .documents import Json
 from .operations import timestamp
 from .registry import ACTIONS, VIEW, on
 
@@ -24,7 +27,7 @@ PUBLIC_IMAGES = {
 """Images that everybody may use, each of 10 GB. Source: "Operating system details" in Compute Engine's docs"""
 
 
-def fill(cloud):
+def fill(cloud: Cloud) -> None:
     """Make what is there from the beginning."""
     for region, zones in cloud.regions.items():
         links = [cloud.links.url(f"zones/{zone}") for zone in zones]
@@ -37,7 +40,7 @@ def fill(cloud):
     cloud.ready("global/networks/default")
 
 
-def fill_zone(cloud, zone, region):
+def fill_zone(cloud: Cloud, zone: str, region: str) -> None:
     place = {"region": cloud.links.url(f"regions/{region}"), "availableCpuPlatforms": ["Intel Cascade Lake"]}
     cloud.make(f"zones/{zone}", {"name": zone, "description": zone, "status": "UP"} | place)
     disk_types(cloud, f"zones/{zone}")
@@ -47,12 +50,12 @@ def fill_zone(cloud, zone, region):
         cloud.make(f"zones/{zone}/machineTypes/{name}", machine | more)
 
 
-def disk_types(cloud, scope):
+def disk_types(cloud: Cloud, scope: str) -> None:
     for name, (size, valid) in DISKS.items():
         cloud.make(f"{scope}/diskTypes/{name}", {"name": name, "description": name, "defaultDiskSizeGb": str(size), "validDiskSize": valid})
 
 
-def is_given(path):
+def is_given(path: str) -> bool:
     """Return whether a resource was there from the beginning, or is an operation or a machine."""
     collection, name = path.split("/")[-2:]
     return collection in ("zones", "regions", "machineTypes", "diskTypes", "operations", "instances") or (
@@ -61,17 +64,17 @@ def is_given(path):
 
 
 @on(VIEW, "regions")
-def region_view(cloud, path, region):
+def region_view(cloud: Cloud, path: str, region: Json) -> Json:
     return {"quotas": cloud.quotas.show(region["name"])}
 
 
 @on(VIEW, "zones")
-def zone_view(cloud, path, zone):
+def zone_view(cloud: Cloud, path: str, zone: Json) -> Json:
     return {"status": "DOWN"} if zone["name"] in cloud.faults.zones_down else {}
 
 
 @on(ACTIONS, "projects.get")
-def project(cloud, call):
+def project(cloud: Cloud, call: Call) -> Json:
     answer = {"kind": "compute#project", "id": "1", "name": cloud.project, "selfLink": cloud.links.url("").rstrip("/")}
     account = {"defaultServiceAccount": "1-compute@developer.gserviceaccount.com", "defaultNetworkTier": "PREMIUM"}
     metadata = {"kind": "compute#metadata", "fingerprint": "AAAAAAAAAAA="}
@@ -80,25 +83,25 @@ def project(cloud, call):
 
 
 @on(ACTIONS, "projects.getXpnHost")
-def shared_network_host(cloud, call):
+def shared_network_host(cloud: Cloud, call: Call) -> Json:
     """The project has its own networks."""
     return {"kind": "compute#project"}
 
 
 @on(ACTIONS, "operations.get")
-def get_operation(cloud, call):
+def get_operation(cloud: Cloud, call: Call) -> Json:
     cloud.require(call.path)
     return cloud.operations.read(call.path)
 
 
 @on(ACTIONS, "operations.wait")
-def wait_operation(cloud, call):
+def wait_operation(cloud: Cloud, call: Call) -> Json:
     cloud.require(call.path)
     return cloud.operations.wait(call.path)
 
 
 @on(ACTIONS, "operations.delete")
-def delete_operation(cloud, call):
+def delete_operation(cloud: Cloud, call: Call) -> Json:
     cloud.require(call.path)
     cloud.store.remove(call.path)
     return {}

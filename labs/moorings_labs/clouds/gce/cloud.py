@@ -9,7 +9,7 @@ import secrets
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import Protocol
+from typing import Any, Protocol
 
 from .call import Call
 from .discovery import Api
@@ -106,29 +106,29 @@ class Cloud:
                 )
                 raise GceError(400, "serviceAccountAccessDenied", message)
 
-    def users_of(self, address, collection=""):
+    def users_of(self, address: str, collection: str = "") -> list[str]:
         """Return the paths of the rules and machines that use an IP address."""
         return self.store.users(f"ip:{canonical(address)}", collection)
 
-    def keepers_of(self, address):
+    def keepers_of(self, address: str) -> list[str]:
         """Return the paths of the `addresses` that reserve an IP address."""
         return self.store.users(f"reserved:{canonical(address)}")
 
-    def taken(self, address):
+    def taken(self, address: str) -> bool:
         return bool(self.users_of(address) or self.keepers_of(address))
 
-    def region(self, path):
+    def region(self, path: str) -> str:
         """Return the region of a path, "" for a global one."""
         return self.quotas.region(path)
 
-    def require(self, path):
+    def require(self, path: str) -> Json:
         """Return a resource. Raises GceError when there is none."""
         resource = self.store.get(path)
         if resource is None:
             raise not_found(self.links.short(path))
         return resource
 
-    def require_link(self, link):
+    def require_link(self, link: str) -> tuple[str, Json]:
         """Return path and resource of a link, which has to lead to one that is ready."""
         path = self.links.path(link)
         if not path:
@@ -140,7 +140,7 @@ class Cloud:
         self.operations.require_free(path)
         return path, resource
 
-    def view(self, path):
+    def view(self, path: str) -> Json:
         """Return a resource as the API shows it."""
         resource = self.require(path)
         shown = {key: value for key, value in resource.items() if not key.startswith("_")}
@@ -148,7 +148,7 @@ class Cloud:
         computed = compute(self, path, resource) if compute else {}
         return {key: value for key, value in (shown | computed).items() if value is not None}
 
-    def make(self, path, resource):
+    def make(self, path: str, resource: Json) -> None:
         """Keep a new resource, with what the server gives each."""
         collection = path.split("/")[-2]
         fields = self.api.properties(collection)
@@ -158,7 +158,7 @@ class Cloud:
             given[kind[:-1]] = self.links.url("/".join(path.split("/")[:2]))
         self.put(path, resource | given)
 
-    def put(self, path, resource):
+    def put(self, path: str, resource: Json) -> None:
         """Keep a resource with fresh fingerprints."""
         fields = self.api.properties(path.split("/")[-2])
         marked = dict(resource)
@@ -170,12 +170,12 @@ class Cloud:
         self.store.put(path, marked)
         self.changed = True
 
-    def ready(self, path):
+    def ready(self, path: str) -> None:
         """Finish the making of a resource."""
         if finish := READY.get(path.split("/")[-2]):
             finish(self, path, self.require(path))
 
-    def remove(self, path):
+    def remove(self, path: str) -> None:
         """Delete a resource, with all that goes with it."""
         resource = self.store.get(path)
         self.store.remove(path)
@@ -183,7 +183,7 @@ class Cloud:
         if resource and (clean := GONE.get(path.split("/")[-2])):
             clean(self, path, resource)
 
-    def check_references(self, resource, before=None):
+    def check_references(self, resource: Json, before: Json | None = None) -> None:
         """Check that what a resource newly refers to exists. Raises GceError."""
         known = dict(self.links.references(before or {}))
         for path, _ in self.links.references(resource):
@@ -195,7 +195,7 @@ class Cloud:
             self.operations.require_free(path)
 
 
-def fingerprint(value):
+def fingerprint(value: Any) -> str:
     """Return a short hash of a value, as the API has them."""
     text = json.dumps(value, sort_keys=True, default=sorted).encode()
     return base64.b64encode(hashlib.sha1(text, usedforsecurity=False).digest()[:8]).decode()

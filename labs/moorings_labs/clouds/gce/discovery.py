@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import importlib.util
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -30,26 +31,26 @@ class Method:
     scopes: tuple[str, ...]
 
     @property
-    def verb(self):
+    def verb(self) -> str:
         return self.id.rpartition(".")[2]
 
 
 class Api:
     """The whole document."""
 
-    def __init__(self, document):
+    def __init__(self, document: Json) -> None:
         self.schemas = document["schemas"]
         self.parameters = document["parameters"]
-        self.kinds = {}
+        self.kinds: dict[str, str] = {}
         """The name of the schema of a collection's resources"""
-        self.scopes = {}
+        self.scopes: dict[str, set[str]] = {}
         """Where a collection can be: any of "global", "regions" and "zones\""""
-        self._tree = {}
+        self._tree: Json = {}
         for name, resource in document["resources"].items():
             for verb, method in resource.get("methods", {}).items():
                 self._add(f"{name}.{verb}", method)
 
-    def _add(self, method_id, source):
+    def _add(self, method_id: str, source: Json) -> None:
         segments = source["flatPath"].split("/")
         collection, length = shape(method_id, segments[2:])
         names = tuple(segment[1:-1] for segment in segments if segment.startswith("{"))
@@ -63,7 +64,7 @@ class Api:
         if method.verb == "list" and len(segments) > 3:
             self.scopes.setdefault(collection, set()).add(segments[2])
 
-    def find(self, http_method, segments):
+    def find(self, http_method: str, segments: Sequence[str]) -> tuple[Method, dict[str, str]]:
         """Return the method of a path and the path's parameters. Raises GceError with 400, since clients take 404 for "is gone"."""
         found = search(self._tree, f" {http_method}", segments)
         if found is None:
@@ -71,18 +72,19 @@ class Api:
         method, values = found
         return method, dict(zip(method.names, values, strict=True))
 
-    def properties(self, collection):
+    def properties(self, collection: str) -> Json:
         """Return the schemas of the fields of a collection's resources."""
-        return self.schemas[self.kinds[collection]]["properties"]
+        properties: Json = self.schemas[self.kinds[collection]]["properties"]
+        return properties
 
     @functools.cache  # noqa: B019  one instance lives as long as the process
-    def output_only(self, collection):
+    def output_only(self, collection: str) -> set[str]:
         """Return the fields that only the server writes: those flagged so, and those whose description says it."""
         fields = self.properties(collection).items()
         return {name for name, field in fields if field.get("readOnly") or "[Output Only]" in field.get("description", "")[:60]}
 
 
-def shape(method_id, segments):
+def shape(method_id: str, segments: Sequence[str]) -> tuple[str, int]:
     """Return the collection of a path and the number of segments up to the resource or collection itself."""
     if method_id.startswith("projects."):
         return "projects", 0
@@ -91,7 +93,7 @@ def shape(method_id, segments):
     return rest[0], scope + 1 + int(len(rest) > 1 and rest[1].startswith("{"))
 
 
-def search(node, leaf, segments, values=()):
+def search(node: Json, leaf: str, segments: Sequence[str], values: tuple[str, ...] = ()) -> tuple[Method, tuple[str, ...]] | None:
     """Find a path in the tree; a literal segment goes before a parameter."""
     if not segments:
         return (node[leaf], values) if leaf in node else None
@@ -101,7 +103,7 @@ def search(node, leaf, segments, values=()):
 
 
 @functools.cache
-def load():
+def load() -> Api:
     """Read the document, once for a process: it has 5 MB."""
     return Api(_document("compute"))
 

@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import re
 
+from .call import Call
+from .cloud import Cloud
 from .disk_rules import check_iops, default_iops
+from .documents import Json
 from .errors import in_use, invalid
 from .registry import ACTIONS, PREPARE, READY, VIEW, default, on
 
@@ -15,7 +18,7 @@ TUNABLE = ("hyperdisk", "pd-extreme")
 MUTABLE = {"accessMode", "architecture", "labels", "provisionedIops", "provisionedThroughput", "sizeGb", "userLicenses"}
 
 
-def source_of(cloud, resource):
+def source_of(cloud: Cloud, resource: Json) -> tuple[str, Json]:
     """Return (field, resource) of what a disk, snapshot or image is made from, ("", {}) for nothing that is known here."""
     for field in SOURCES:
         path = cloud.links.path(resource.get(field, ""))
@@ -25,12 +28,12 @@ def source_of(cloud, resource):
 
 
 @on(PREPARE, "disks")
-def prepare_disk(cloud, path, disk):
+def prepare_disk(cloud: Cloud, path: str, disk: Json) -> None:
     scope = "/".join(path.split("/")[:2])
     disk.setdefault("type", cloud.links.url(f"{scope}/diskTypes/pd-standard"))
     field, source = source_of(cloud, disk)
     kind = cloud.require_link(disk["type"])[1]
-    size = int(source.get(SOURCES.get(field), 0))
+    size = int(source.get(SOURCES.get(field, ""), 0))
     disk.setdefault("sizeGb", str(size or kind["defaultDiskSizeGb"]))
     if int(disk["sizeGb"]) < size:
         raise invalid("resource.sizeGb", disk["sizeGb"], f"Disk size cannot be smaller than that of its source ({size} GB).")
@@ -43,7 +46,7 @@ def prepare_disk(cloud, path, disk):
     disk.update(status="CREATING", physicalBlockSizeBytes=disk.get("physicalBlockSizeBytes", "4096"))
 
 
-def check_disk(cloud, disk):
+def check_disk(cloud: Cloud, disk: Json) -> None:
     """Check size and performance by the disk's type.
 
     Persistent disks may be smaller than their type says: upstream's end-to-end tests have some of 2 GB on Compute Engine.
@@ -60,23 +63,23 @@ def check_disk(cloud, disk):
 
 
 @on(READY, "disks", "snapshots", "images")
-def ready(cloud, path, resource):
+def ready(cloud: Cloud, path: str, resource: Json) -> None:
     cloud.faults.check_zone(cloud.project, path)
     cloud.put(path, resource | {"status": "READY"})
 
 
 @on(VIEW, "disks")
-def disk_view(cloud, path, disk):
+def disk_view(cloud: Cloud, path: str, disk: Json) -> Json:
     return {"users": [cloud.links.url(user) for user in cloud.store.users(path, "instances")] or None}
 
 
 @on(ACTIONS, "disks.resize")
-def resize(cloud, call):
+def resize(cloud: Cloud, call: Call) -> Json:
     return modify(cloud, call, {"sizeGb": call.body.get("sizeGb", "0")}, growing=True)
 
 
 @on(ACTIONS, "disks.update")
-def update(cloud, call):
+def update(cloud: Cloud, call: Call) -> Json:
     """Change the fields that `paths` or `updateMask` name, without them those in the body.
 
     In the discovery document `updateMask` is a list with commas, but `paths` is repeated: each value is one field.
@@ -88,14 +91,14 @@ def update(cloud, call):
     return modify(cloud, call, {name: call.body[name] for name in chosen if name in call.body})
 
 
-def camel(name):
+def camel(name: str) -> str:
     return re.sub(r"_([a-z])", lambda match: match[1].upper(), name)
 
 
-def modify(cloud, call, changes, *, growing=False):
+def modify(cloud: Cloud, call: Call, changes: Json, *, growing: bool = False) -> Json:
     before = cloud.require(call.path)
     cloud.operations.require_free(call.path)
-    old, new = int(before["sizeGb"]), int(changes.get("sizeGb", before["sizeGb"]))
+    old, new = int(before["sizeGb"]), int(changes.get("sizeGb") or before["sizeGb"])
     if new < old or (growing and new == old):
         raise invalid("resource.sizeGb", new, f"New disk size '{new} GB' must be larger than existing size '{old} GB'.")
     check_disk(cloud, before | changes)
@@ -104,7 +107,7 @@ def modify(cloud, call, changes, *, growing=False):
 
 
 @on(PREPARE, "snapshots")
-def prepare_snapshot(cloud, path, snapshot):
+def prepare_snapshot(cloud: Cloud, path: str, snapshot: Json) -> None:
     if not snapshot.get("sourceDisk"):
         raise invalid("resource.sourceDisk", "", "It must be specified.")
     disk = cloud.require_link(snapshot["sourceDisk"])[1]
@@ -114,7 +117,7 @@ def prepare_snapshot(cloud, path, snapshot):
 
 
 @on(ACTIONS, "disks.createSnapshot")
-def create_snapshot(cloud, call):
+def create_snapshot(cloud: Cloud, call: Call) -> Json:
     from .verbs import prepare
 
     path, snapshot = prepare(cloud, "global/snapshots", call.body | {"sourceDisk": cloud.links.url(call.path)})
@@ -124,20 +127,20 @@ def create_snapshot(cloud, call):
 
 
 @on(PREPARE, "images")
-def prepare_image(cloud, path, image):
+def prepare_image(cloud: Cloud, path: str, image: Json) -> None:
     field, source = source_of(cloud, image)
     if not field and not image.get("rawDisk"):
         raise invalid("resource.sourceDisk", "", "A source must be specified.")
     users = cloud.store.users(cloud.links.path(image["sourceDisk"]), "instances") if field == "sourceDisk" else ()
     if users and not image.pop("_force", False):
         raise in_use("disk", image["sourceDisk"], cloud.links.short(users[0]))
-    image.update(diskSizeGb=source.get(SOURCES.get(field), "10"), status="PENDING", sourceType="RAW", archiveSizeBytes="0")
+    image.update(diskSizeGb=source.get(SOURCES.get(field, ""), "10"), status="PENDING", sourceType="RAW", archiveSizeBytes="0")
     if field:
         image[f"{field}Id"] = source["id"]
 
 
 @on(ACTIONS, "images.insert")
-def insert_image(cloud, call):
+def insert_image(cloud: Cloud, call: Call) -> Json:
     from .verbs import insert
 
     call.body = call.body | ({"_force": True} if call.parameters.get("forceCreate") == "true" else {})
@@ -145,7 +148,7 @@ def insert_image(cloud, call):
 
 
 @on(ACTIONS, "images.getFromFamily")
-def get_from_family(cloud, call):
+def get_from_family(cloud: Cloud, call: Call) -> Json:
     family = call.parameters["family"]
     images = cloud.store.collection(call.path).items()
     found = [(image["creationTimestamp"], path) for path, image in images if image.get("family") == family]

@@ -1,8 +1,10 @@
-"""The type of what goes over the wire."""
+"""Types that all modules of the double share."""
 
 from __future__ import annotations
 
+from ipaddress import IPv4Network, IPv6Network
 from typing import Any
 
 Json = dict[str, Any]
 """A resource, request or answer. Its fields are checked against Google's discovery document at run time, by `judge`"""
+Network = IPv4Network | IPv6Network

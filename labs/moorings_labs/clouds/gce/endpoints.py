@@ -3,23 +3,26 @@
 from __future__ import annotations
 
 from . import listing
+from .call import Call
+from .cloud import Cloud
+from .documents import Json
 from .errors import GceError, invalid
 from .registry import ACTIONS, PREPARE, VIEW, on
 
 
 @on(PREPARE, "networkEndpointGroups")
-def prepare_endpoints(cloud, path, group):
+def prepare_endpoints(cloud: Cloud, path: str, group: Json) -> None:
     group.setdefault("networkEndpointType", "GCE_VM_IP_PORT")
     group.setdefault("network", cloud.links.url("global/networks/default"))
     group.update(_endpoints=[])
 
 
 @on(VIEW, "networkEndpointGroups")
-def endpoints_view(cloud, path, group):
+def endpoints_view(cloud: Cloud, path: str, group: Json) -> Json:
     return {"size": len(group["_endpoints"])}
 
 
-def complete(cloud, group, endpoint):
+def complete(cloud: Cloud, group: Json, endpoint: Json) -> Json:
     """Return an endpoint with its address, and with its port where the type has one."""
     port = {"port": endpoint.get("port") or group.get("defaultPort", 0)} if group["networkEndpointType"] == "GCE_VM_IP_PORT" else {}
     if endpoint.get("port") and not port:
@@ -32,11 +35,11 @@ def complete(cloud, group, endpoint):
     return {"instance": instance["selfLink"], "ipAddress": address} | port
 
 
-def zone_of(group):
-    return group["zone"].split("/")[-2:]
+def zone_of(group: Json) -> list[str]:
+    return str(group["zone"]).split("/")[-2:]
 
 
-def edit(cloud, call, adding):
+def edit(cloud: Cloud, call: Call, adding: bool) -> Json:
     """Add or remove endpoints."""
     group = cloud.require(call.path)
     cloud.operations.require_free(call.path)
@@ -45,7 +48,7 @@ def edit(cloud, call, adding):
     if missing:
         raise GceError(400, "invalid", f"The network endpoint {missing[0]} is not in the group.")
 
-    def effect():
+    def effect() -> None:
         present = cloud.require(call.path)
         others = [endpoint for endpoint in present["_endpoints"] if endpoint not in endpoints]
         cloud.put(call.path, present | {"_endpoints": others + endpoints if adding else others})
@@ -54,16 +57,16 @@ def edit(cloud, call, adding):
 
 
 @on(ACTIONS, "networkEndpointGroups.attachNetworkEndpoints")
-def attach(cloud, call):
+def attach(cloud: Cloud, call: Call) -> Json:
     return edit(cloud, call, adding=True)
 
 
 @on(ACTIONS, "networkEndpointGroups.detachNetworkEndpoints")
-def detach(cloud, call):
+def detach(cloud: Cloud, call: Call) -> Json:
     return edit(cloud, call, adding=False)
 
 
 @on(ACTIONS, "networkEndpointGroups.listNetworkEndpoints")
-def list_endpoints(cloud, call):
+def list_endpoints(cloud: Cloud, call: Call) -> Json:
     items = [{"networkEndpoint": endpoint} for endpoint in cloud.require(call.path)["_endpoints"]]
     return listing.envelope(cloud, call, call.path, "") | ({"items": items} if items else {})

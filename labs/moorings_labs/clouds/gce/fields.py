@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 import re
+from typing import Any
+
+from .documents import Json
 
 
-def parse(text):
+def parse(text: str) -> Json:
     """Return the selection as a tree: {field: its selection}, {} for all of it."""
     tokens = re.findall(r"[^,()/\s]+|[,()/]", text)
     return group(tokens)
 
 
-def group(tokens):
-    tree = {}
+def group(tokens: list[str]) -> Json:
+    tree: Json = {}
     while tokens and tokens[0] != ")":
         if tokens[0] == ",":
             tokens.pop(0)
@@ -21,7 +24,7 @@ def group(tokens):
     return tree
 
 
-def below(tokens):
+def below(tokens: list[str]) -> Json:
     """Return the selection that follows a name."""
     if tokens and tokens[0] == "/":
         tokens.pop(0)
@@ -34,7 +37,7 @@ def below(tokens):
     return {}
 
 
-def select(value, tree):
+def select(value: Any, tree: Json) -> Any:
     """Return the selected part of an answer."""
     if not tree:
         return value
@@ -42,4 +45,4 @@ def select(value, tree):
         return [select(item, tree) for item in value]
     if not isinstance(value, dict):
         return value
-    return {key: select(item, tree.get(key, tree.get("*"))) for key, item in value.items() if key in tree or "*" in tree}
+    return {key: select(item, tree.get(key if key in tree else "*", {})) for key, item in value.items() if key in tree or "*" in tree}

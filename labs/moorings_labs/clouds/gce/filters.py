@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Callable, Sequence
+from typing import Any
 
+from .documents import Json
 from .errors import invalid
 
+Test = Callable[[Json], bool]
 REGULAR = re.compile(r"\s*([\w.-]+)\s+(eq|ne)\s+(.*?)\s*", re.DOTALL)
 TEXT = r""""(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'"""
 TOKEN = re.compile(rf"""\s*(?:{TEXT}|!=|<=|>=|[=<>:()]|-(?=[a-zA-Z(])|[^\s=<>:()!"']+)""")
 
 
-def compile_filter(text):
+def compile_filter(text: str) -> Test:
     """Return a function that says whether a resource passes. Raises GceError."""
     if not text.strip():
         return lambda resource: True
@@ -25,7 +29,7 @@ def compile_filter(text):
     return test
 
 
-def parts(text):
+def parts(text: str) -> list[str]:
     """Return the expressions in parentheses, or the whole of a single one."""
     text = text.strip()
     if not text.startswith("("):
@@ -40,7 +44,7 @@ def parts(text):
     return found
 
 
-def regular(part, whole):
+def regular(part: str, whole: str) -> Test:
     """Return the test of one `field eq regular expression`, which has to match all of the field."""
     match = REGULAR.fullmatch(part)
     if not match:
@@ -53,18 +57,18 @@ def regular(part, whole):
     return lambda resource: any(pattern.fullmatch(text(value)) for value in values(resource, field)) == (operator == "eq")
 
 
-def unquote(literal):
+def unquote(literal: str) -> str:
     quoted = len(literal) > 1 and literal[0] == literal[-1] and literal[0] in "\"'"
     return re.sub(r"\\([\"'\\])", r"\1", literal[1:-1]) if quoted else literal
 
 
-def text(value):
+def text(value: Any) -> str:
     return str(value).lower() if isinstance(value, bool) else str(value)
 
 
-def values(resource, field):
+def values(resource: Json, field: str) -> list[Any]:
     """Return all values of a field such as networkInterfaces.network; [""] where there is none."""
-    found = [resource]
+    found: list[Any] = [resource]
     for name in field.split("."):
         lists = [item if isinstance(item, list) else [item] for item in found]
         found = [entry[name] for entries in lists for entry in entries if isinstance(entry, dict) and name in entry]
@@ -75,7 +79,7 @@ def values(resource, field):
 class Parser:
     """AIP-160 as far as Compute Engine takes it; OR binds closer than AND, as there."""
 
-    def __init__(self, source):
+    def __init__(self, source: str) -> None:
         self.source, self.tokens, end = source, [], 0
         while match := TOKEN.match(source, end):
             self.tokens.append(match[0].strip())
@@ -83,26 +87,26 @@ class Parser:
         if source[end:].strip():
             raise invalid("filter", source, "Invalid list filter expression.")
 
-    def take(self, *expected):
+    def take(self, *expected: str) -> str:
         """Return the next token if it is one of these; any for none."""
         if self.tokens and (not expected or self.tokens[0] in expected):
             return self.tokens.pop(0)
         return ""
 
-    def sequence(self):
+    def sequence(self) -> Test:
         tests = [self.factor()]
         while self.tokens and self.tokens[0] != ")":
             self.take("AND")
             tests.append(self.factor())
         return lambda resource: all(test(resource) for test in tests)
 
-    def factor(self):
+    def factor(self) -> Test:
         tests = [self.term()]
         while self.take("OR"):
             tests.append(self.term())
         return lambda resource: any(test(resource) for test in tests)
 
-    def term(self):
+    def term(self) -> Test:
         if self.take("NOT", "-"):
             test = self.term()
             return lambda resource: not test(resource)
@@ -113,14 +117,14 @@ class Parser:
             return test
         return self.comparison()
 
-    def comparison(self):
+    def comparison(self) -> Test:
         field, operator, value = self.take(), self.take("=", "!=", "<", ">", "<=", ">=", ":"), self.take()
         if not operator or not value:
             raise invalid("filter", self.source, "Invalid list filter expression.")
         return lambda resource: compare(values(resource, field), operator, unquote(value))
 
 
-def compare(found, operator, value):
+def compare(found: Sequence[Any], operator: str, value: str) -> bool:
     """Compare the values of a field with one of a filter."""
     if operator == ":":
         return any(item != "" if value == "*" else value.lower() in text(item).lower() for item in found)
@@ -128,7 +132,7 @@ def compare(found, operator, value):
         pattern = ".*".join(re.escape(part) for part in value.split("*"))
         return any(re.fullmatch(pattern, text(item), re.IGNORECASE) for item in found) == (operator == "=")
     try:
-        pairs = [(float(item), float(value)) for item in found]
+        pairs: list[tuple[Any, Any]] = [(float(item), float(value)) for item in found]
     except ValueError:
         pairs = [(text(item), value) for item in found]
     return any({"<": a < b, ">": a > b, "<=": a <= b, ">=": a >= b}[operator] for a, b in pairs)

@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 from .addresses import external_address, internal_address, occupied, subnetwork_of
+from .call import Call
+from .cloud import Cloud
+from .documents import Json
 from .errors import invalid
 from .ipv6 import LOAD_BALANCERS, expanded, free_range, given_range
 from .registry import ACTIONS, CHANGED, PREPARE, on, only
@@ -13,7 +16,7 @@ CONFLICT = "Specified IP address is in-use and would result in a conflict."
 
 
 @on(PREPARE, "forwardingRules")
-def prepare_rule(cloud, path, rule):
+def prepare_rule(cloud: Cloud, path: str, rule: Json) -> None:
     rule.setdefault("loadBalancingScheme", "EXTERNAL")
     rule.setdefault("IPProtocol", "TCP")
     if bool(rule.get("target")) == bool(rule.get("backendService")):
@@ -27,7 +30,7 @@ def prepare_rule(cloud, path, rule):
             raise invalid("resource.IPAddress", rule["IPAddress"], CONFLICT)
 
 
-def check_ports(rule):
+def check_ports(rule: Json) -> None:
     """Check the three ways to name ports, of which a rule has one."""
     named = [field for field in ("portRange", "ports", "allPorts") if rule.get(field)]
     if len(named) > 1:
@@ -44,20 +47,21 @@ def check_ports(rule):
         raise invalid("resource.portRange", rule.get("portRange", rule.get("ports")), "Must be ports between 1 and 65535.")
 
 
-def ports(rule):
+def ports(rule: Json) -> list[tuple[int, int]]:
     """Return the ranges of ports of a rule."""
     if rule.get("portRange"):
-        return [tuple(int(port) for port in rule["portRange"].split("-"))]
+        first, last = rule["portRange"].split("-")
+        return [(int(first), int(last))]
     return [(int(port), int(port)) for port in rule.get("ports", ())] or ALL
 
 
-def overlap(one, other):
+def overlap(one: Json, other: Json) -> bool:
     """Return whether two rules of one address would get the same packets."""
     same = one["IPProtocol"] == other["IPProtocol"]
     return same and any(a <= d and c <= b for a, b in ports(one) for c, d in ports(other))
 
 
-def check_backend(cloud, path, rule):
+def check_backend(cloud: Cloud, path: str, rule: Json) -> None:
     """Check that scheme, protocol and region of the backend service fit."""
     link = rule.get("backendService") or rule["target"]
     target, backend = cloud.require_link(link)
@@ -70,16 +74,16 @@ def check_backend(cloud, path, rule):
             raise invalid("resource.IPProtocol", rule["IPProtocol"], f"The backend service's protocol is {backend['protocol']}.")
 
 
-def wanted_address(cloud, rule):
+def wanted_address(cloud: Cloud, rule: Json) -> str:
     """Return the address that a rule names, by itself or by a link to a reserved one."""
-    wanted = rule.get("IPAddress", "")
+    wanted: str = rule.get("IPAddress", "")
     if not cloud.links.path(wanted):
         return wanted
     reserved = cloud.require_link(wanted)[1]
-    return reserved["address"] + (f"/{reserved['prefixLength']}" if "prefixLength" in reserved else "")
+    return str(reserved["address"]) + (f"/{reserved['prefixLength']}" if "prefixLength" in reserved else "")
 
 
-def external_rule(cloud, path, rule):
+def external_rule(cloud: Cloud, path: str, rule: Json) -> str:
     wanted = wanted_address(cloud, rule)
     rule.setdefault("networkTier", "PREMIUM")
     if wanted and not any(cloud.region(user) == cloud.region(path) for user in cloud.keepers_of(wanted)):
@@ -89,14 +93,14 @@ def external_rule(cloud, path, rule):
     return wanted or external_address(cloud)
 
 
-def range_of_rule(cloud, path, rule, wanted):
+def range_of_rule(cloud: Cloud, path: str, rule: Json, wanted: str) -> str:
     """Return the range of an IPv6 rule, which is its subnetwork's."""
     subnetwork, access = subnetwork_of(cloud, path, rule), rule["loadBalancingScheme"]
     rule.update(subnetwork=subnetwork["selfLink"], ipVersion="IPV6")
     return expanded(given_range(subnetwork, access, wanted) if wanted else free_range(cloud, subnetwork, access, LOAD_BALANCERS))
 
 
-def internal_rule(cloud, path, rule):
+def internal_rule(cloud: Cloud, path: str, rule: Json) -> str:
     """An internal address serves several rules only where it was reserved for that."""
     wanted, subnetwork = wanted_address(cloud, rule), subnetwork_of(cloud, path, rule)
     rule.update(subnetwork=subnetwork["selfLink"], network=subnetwork["network"])
@@ -110,13 +114,13 @@ def internal_rule(cloud, path, rule):
 
 
 @on(CHANGED, "forwardingRules")
-def rule_changed(cloud, path, before, after):
+def rule_changed(cloud: Cloud, path: str, before: Json, after: Json) -> None:
     """Nearly nothing of a rule can be changed: others are made in its place."""
     only(before, after, CHANGEABLE)
 
 
 @on(ACTIONS, "forwardingRules.setTarget")
-def set_target(cloud, call):
+def set_target(cloud: Cloud, call: Call) -> Json:
     rule = cloud.require(call.path) | {"target": cloud.links.expand(call.body.get("target", ""))}
     check_backend(cloud, call.path, rule)
     return cloud.operations.start(call, lambda: cloud.put(call.path, cloud.require(call.path) | {"target": rule["target"]}))

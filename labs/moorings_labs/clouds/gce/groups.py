@@ -2,7 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from . import listing
+from .call import Call
+from .cloud import Cloud
+from .documents import Json
 from .errors import GceError, invalid, stale
 from .registry import ACTIONS, PREPARE, VIEW, on
 
@@ -10,14 +15,14 @@ MOST = 2000
 """Instances in a group"""
 
 
-def members(cloud, group):
+def members(cloud: Cloud, group: str) -> list[str]:
     """Return the paths of the instances in a group of either kind."""
     resource = cloud.store.get(group) or {}
     endpoints = [item["instance"] for item in resource.get("_endpoints", ()) if "instance" in item]
     return [cloud.links.path(link) for link in [*resource.get("_members", ()), *endpoints]]
 
 
-def check_single_group(cloud, groups, joining=()):
+def check_single_group(cloud: Cloud, groups: Sequence[str], joining: Sequence[str] = ()) -> None:
     """An instance may be in one instance group only that a load balancer uses."""
     for group in groups:
         for instance in [*members(cloud, group), *joining]:
@@ -29,16 +34,16 @@ def check_single_group(cloud, groups, joining=()):
 
 
 @on(PREPARE, "instanceGroups")
-def prepare_group(cloud, path, group):
+def prepare_group(cloud: Cloud, path: str, group: Json) -> None:
     group.update(_members=[])
 
 
 @on(VIEW, "instanceGroups")
-def group_view(cloud, path, group):
+def group_view(cloud: Cloud, path: str, group: Json) -> Json:
     return {"size": len(group["_members"])}
 
 
-def named(cloud, call):
+def named(cloud: Cloud, call: Call) -> list[str]:
     """Return the links of the instances that a call names, all in the group's zone."""
     links = [cloud.links.expand(item.get("instance", "")) for item in call.body.get("instances", ())]
     for link in links:
@@ -49,7 +54,7 @@ def named(cloud, call):
 
 
 @on(ACTIONS, "instanceGroups.addInstances")
-def add_instances(cloud, call):
+def add_instances(cloud: Cloud, call: Call) -> Json:
     group, links = cloud.require(call.path), named(cloud, call)
     for link in links:
         if link in group["_members"]:
@@ -59,28 +64,28 @@ def add_instances(cloud, call):
     if cloud.store.users(call.path, "backendServices"):
         check_single_group(cloud, [call.path], [cloud.links.path(link) for link in links])
 
-    def effect():
+    def effect() -> None:
         present = cloud.require(call.path)
         cloud.put(call.path, present | {"_members": [*dict.fromkeys([*present["_members"], *links])]} | network_of(cloud, links))
 
     return cloud.operations.start(call, effect)
 
 
-def network_of(cloud, links):
+def network_of(cloud: Cloud, links: Sequence[str]) -> Json:
     """A group has the network of its instances."""
     ports = [port for link in links for port in cloud.require_link(link)[1].get("networkInterfaces", ())[:1]]
     return {field: ports[0][field] for field in ("network", "subnetwork") if ports and field in ports[0]}
 
 
 @on(ACTIONS, "instanceGroups.removeInstances")
-def remove_instances(cloud, call):
+def remove_instances(cloud: Cloud, call: Call) -> Json:
     group = cloud.require(call.path)
     links = [cloud.links.expand(item.get("instance", "")) for item in call.body.get("instances", ())]
     for link in links:
         if link not in group["_members"]:
             raise invalid("resource.instances", link, f"Resource is not a member of '{group['selfLink']}'.")
 
-    def effect():
+    def effect() -> None:
         present = cloud.require(call.path)
         cloud.put(call.path, present | {"_members": [link for link in present["_members"] if link not in links]})
 
@@ -88,7 +93,7 @@ def remove_instances(cloud, call):
 
 
 @on(ACTIONS, "instanceGroups.listInstances")
-def list_instances(cloud, call):
+def list_instances(cloud: Cloud, call: Call) -> Json:
     group = cloud.require(call.path)
     instances = {cloud.links.path(link): cloud.require_link(link)[1] for link in sorted(group["_members"])}
     if call.body.get("instanceState") == "RUNNING":
@@ -100,7 +105,7 @@ def list_instances(cloud, call):
 
 
 @on(ACTIONS, "instanceGroups.setNamedPorts")
-def set_named_ports(cloud, call):
+def set_named_ports(cloud: Cloud, call: Call) -> Json:
     group = cloud.require(call.path)
     if call.body.get("fingerprint", group["fingerprint"]) != group["fingerprint"]:
         raise stale()

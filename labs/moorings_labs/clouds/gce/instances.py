@@ -25,11 +25,11 @@ MOST_METADATA_VALUE = 256 << 10
 
 
 @on(PREPARE, "instances")
-def prepare_instance(cloud, path, instance):
+def prepare_instance(cloud: Cloud, path: str, instance: Json) -> None:
     for field in ("machineType", "networkInterfaces", "disks"):
         if not instance.get(field):
             raise invalid(f"resource.{field}", "", "It must be specified.")
-    ports = []
+    ports: list[Json] = []
     for port in instance["networkInterfaces"]:
         ports.append(prepare_interface(cloud, path, port, ports))
     instance["networkInterfaces"] = ports
@@ -79,19 +79,19 @@ def insert(cloud: Cloud, call: Call) -> Json:
     return cloud.operations.start(call, effect, target=path, undo=lambda: cloud.remove(path), exclusive=True)
 
 
-def marked(value):
+def marked(value: Json) -> Json:
     """Return tags or metadata with a fingerprint of their own."""
     content = {key: item for key, item in value.items() if key != "fingerprint"}
     return content | {"fingerprint": fingerprint(content)}
 
 
 @on(CHANGED, "instances")
-def instance_changed(cloud, path, before, after):
+def instance_changed(cloud: Cloud, path: str, before: Json, after: Json) -> None:
     only(before, after, {"canIpForward", "deletionProtection", "description", "scheduling"})
 
 
 @on(READY, "instances")
-def instance_ready(cloud, path, instance):
+def instance_ready(cloud: Cloud, path: str, instance: Json) -> None:
     """A stopped instance has lost its ephemeral external address, and gets another one."""
     cloud.faults.check_zone(cloud.project, path)
     ports = copy.deepcopy(instance["networkInterfaces"])
@@ -143,7 +143,7 @@ def guest_attributes(cloud: Cloud, call: Call) -> Json:
 
 
 @on(GONE, "instances")
-def instance_gone(cloud, path, instance):
+def instance_gone(cloud: Cloud, path: str, instance: Json) -> None:
     """Its disks are free or deleted, and the groups are without it."""
     for disk in instance["disks"]:
         detached(cloud, instance, disk)
@@ -159,7 +159,7 @@ def instance_gone(cloud, path, instance):
 
 
 @on(ACTIONS, "instances.delete")
-def delete(cloud, call):
+def delete(cloud: Cloud, call: Call) -> Json:
     instance = cloud.require(call.path)
     cloud.operations.require_free(call.path)
     if instance["deletionProtection"]:
@@ -168,7 +168,7 @@ def delete(cloud, call):
     return cloud.operations.start(call, lambda: cloud.remove(call.path), exclusive=True)
 
 
-def becomes(cloud, call, now, then, **changes):
+def becomes(cloud: Cloud, call: Call, now: str, then: str, **changes: str) -> Json:
     """Start an operation that brings an instance from one state to another."""
     instance = cloud.require(call.path)
     cloud.operations.require_free(call.path)
@@ -177,14 +177,14 @@ def becomes(cloud, call, now, then, **changes):
 
 
 @on(ACTIONS, "instances.stop")
-def stop(cloud, call):
+def stop(cloud: Cloud, call: Call) -> Json:
     cloud.operations.require_free(call.path)
     cloud.put(call.path, cloud.require(call.path) | {"status": "STOPPING"})
     return cloud.operations.start(call, lambda: terminate(cloud, call.path))
 
 
 @on(ACTIONS, "instances.start")
-def start(cloud, call):
+def start(cloud: Cloud, call: Call) -> Json:
     instance = cloud.require(call.path)
     cloud.operations.require_free(call.path)
     if instance["status"] == "RUNNING":
@@ -197,21 +197,21 @@ def start(cloud, call):
 
 
 @on(ACTIONS, "instances.reset")
-def reset(cloud, call):
+def reset(cloud: Cloud, call: Call) -> Json:
     return becomes(cloud, call, "RUNNING", "RUNNING", lastStartTimestamp=timestamp())
 
 
 @on(ACTIONS, "instances.suspend")
-def suspend(cloud, call):
+def suspend(cloud: Cloud, call: Call) -> Json:
     return becomes(cloud, call, "SUSPENDING", "SUSPENDED", lastSuspendedTimestamp=timestamp())
 
 
 @on(ACTIONS, "instances.resume")
-def resume(cloud, call):
+def resume(cloud: Cloud, call: Call) -> Json:
     return becomes(cloud, call, "STAGING", "RUNNING", lastStartTimestamp=timestamp())
 
 
-def set_marked(cloud, call, field):
+def set_marked(cloud: Cloud, call: Call, field: str) -> Json:
     """Replace tags or metadata, whose fingerprint has to be up to date."""
     before = cloud.require(call.path)
     if call.body.get("fingerprint") != before[field]["fingerprint"]:
@@ -221,17 +221,17 @@ def set_marked(cloud, call, field):
 
 
 @on(ACTIONS, "instances.setTags")
-def set_tags(cloud, call):
+def set_tags(cloud: Cloud, call: Call) -> Json:
     return set_marked(cloud, call, "tags")
 
 
 @on(ACTIONS, "instances.setMetadata")
-def set_metadata(cloud, call):
+def set_metadata(cloud: Cloud, call: Call) -> Json:
     return set_marked(cloud, call, "metadata")
 
 
 @on(ACTIONS, "instances.setMachineType")
-def set_machine_type(cloud, call):
+def set_machine_type(cloud: Cloud, call: Call) -> Json:
     if cloud.require(call.path)["status"] != "TERMINATED":
         raise GceError(400, "resourceNotReady", "Instance must be stopped before its machine type can be changed.")
     link = cloud.links.expand(call.body.get("machineType", ""))

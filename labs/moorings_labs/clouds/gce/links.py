@@ -7,6 +7,10 @@ from __future__ import annotations
 
 import ipaddress
 import re
+from collections.abc import Iterator
+from typing import Any
+
+from .documents import Network
 
 LINK = re.compile(
     r"(?:https?://[^/]+/compute/\w+/|/)?(?:projects/(?P<project>[^/]+)/)?"
@@ -22,7 +26,7 @@ ADDRESSES = {"IPAddress": "ip", "networkIP": "ip", "natIP": "ip", "ipv6Address":
 """Fields with IP addresses: a resource uses them, or keeps them for others"""
 
 
-def canonical(text):
+def canonical(text: str) -> str:
     """Return an address in its short form and without a prefix length; what is none, as it is."""
     try:
         return ipaddress.ip_address(text.partition("/")[0]).compressed
@@ -30,26 +34,31 @@ def canonical(text):
         return text
 
 
+def is_within(inner: Network, outer: Network) -> bool:
+    """Whether a range is part of another, which may be of the other family."""
+    return inner.network_address in outer and inner.prefixlen >= outer.prefixlen
+
+
 class Links:
     """base: the URL of the API up to "projects/"."""
 
-    def __init__(self, base, project):
+    def __init__(self, base: str, project: str) -> None:
         self.base, self.project = base, project
 
-    def url(self, path):
+    def url(self, path: str) -> str:
         """Return the full link of a resource."""
         return f"{self.base}projects/{self.project}/{path}"
 
-    def short(self, path):
+    def short(self, path: str) -> str:
         """Return the link as messages have it."""
         return f"projects/{self.project}/{path}"
 
-    def path(self, link):
+    def path(self, link: str) -> str:
         """Return the path of a link, "" for what is no link or leads to another project."""
         found = LINK.fullmatch(link)
         return found["path"] if found and found["project"] in (None, self.project) else ""
 
-    def expand(self, value):
+    def expand(self, value: Any) -> Any:
         """Return a value with all links in full."""
         if isinstance(value, dict):
             return {key: item if key in TEXTS else self.expand(item) for key, item in value.items()}
@@ -58,7 +67,7 @@ class Links:
         found = LINK.fullmatch(value) if isinstance(value, str) else None
         return f"{self.base}projects/{found['project'] or self.project}/{found['path']}" if found else value
 
-    def references(self, value, soft=False):
+    def references(self, value: Any, soft: bool = False) -> Iterator[tuple[str, bool]]:
         """Yield (path, soft) of all that a resource refers to. IP addresses count as "ip:ADDRESS" and "reserved:ADDRESS"."""
         if isinstance(value, dict):
             soft = soft or "_automatic" in value

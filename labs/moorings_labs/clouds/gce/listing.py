@@ -4,21 +4,25 @@ from __future__ import annotations
 
 import base64
 import binascii
+from collections.abc import Mapping, Sequence
 
+from .call import Call
+from .cloud import Cloud
+from .documents import Json
 from .errors import invalid
 from .filters import compile_filter
 
 PAGE = 500
 
 
-def list_(cloud, call):
+def list_(cloud: Cloud, call: Call) -> Json:
     """Return one page of a collection."""
     paths, token = page(cloud, call, cloud.store.collection(call.path))
     items = [cloud.view(path) for path in paths]
     return envelope(cloud, call, call.path, token) | ({"items": items} if items else {})
 
 
-def aggregated(cloud, call):
+def aggregated(cloud: Cloud, call: Call) -> Json:
     """Return one page of a collection in all scopes; a scope without any has a warning in its place."""
     kinds = cloud.api.scopes.get(call.collection, ())
     scopes = ["global"] if "global" in kinds else []
@@ -30,19 +34,19 @@ def aggregated(cloud, call):
     return envelope(cloud, call, f"aggregated/{call.collection}", token) | {"items": items}
 
 
-def nothing(scope):
+def nothing(scope: str) -> Json:
     message = f"There are no results for scope '{scope}' on this page."
     return {"code": "NO_RESULTS_ON_PAGE", "message": message, "data": [{"key": "scope", "value": scope}]}
 
 
-def envelope(cloud, call, path, token):
+def envelope(cloud: Cloud, call: Call, path: str, token: str) -> Json:
     """Return what a list has beside its items."""
     fields = cloud.api.schemas[call.response]["properties"]
     answer = {"kind": fields["kind"]["default"], "id": cloud.links.short(path), "selfLink": cloud.links.url(path), "nextPageToken": token}
     return {name: value for name, value in answer.items() if value and name in fields}
 
 
-def page(cloud, call, resources):
+def page(cloud: Cloud, call: Call, resources: Mapping[str, Json]) -> tuple[list[str], str]:
     """Return the paths on the page that a call asks for, and the token of the next one."""
     text = call.parameters.get("filter", "")
     test = compile_filter(text)
@@ -55,20 +59,20 @@ def page(cloud, call, resources):
     return paths[start:end], token
 
 
-def page_size(wanted):
+def page_size(wanted: str) -> int:
     if not 0 <= int(wanted) <= PAGE:
         raise invalid("maxResults", wanted, f"Must be between 0 and {PAGE}.")
     return int(wanted) or PAGE
 
 
-def ordered(paths, resources, order):
+def ordered(paths: Sequence[str], resources: Mapping[str, Json], order: str) -> list[str]:
     field, _, direction = order.partition(" ")
     if (field, direction) not in (("name", ""), ("name", "asc"), ("creationTimestamp", "desc")):
         raise invalid("orderBy", order, "Only 'name' and 'creationTimestamp desc' are supported.")
     return sorted(paths, key=lambda path: resources[path][field], reverse=direction == "desc")
 
 
-def after(paths, token):
+def after(paths: Sequence[str], token: str) -> int:
     """Return the place after the resource that a page token names, though it may be gone."""
     if not token:
         return 0

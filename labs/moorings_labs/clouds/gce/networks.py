@@ -5,8 +5,12 @@ from __future__ import annotations
 import re
 
 from .addresses import range_of
+from .call import Call
+from .cloud import Cloud
+from .documents import Json
 from .errors import in_use, invalid
 from .ipv6 import give_prefix
+from .links import is_within
 from .registry import ACTIONS, CHANGED, GONE, PREPARE, READY, VIEW, default, on, only
 
 PROTOCOLS = {"tcp", "udp", "icmp", "esp", "ah", "ipip", "sctp", "all"}
@@ -25,14 +29,14 @@ SUBNETWORK_CHANGES = {
 
 
 @on(PREPARE, "networks")
-def prepare_network(cloud, path, network):
+def prepare_network(cloud: Cloud, path: str, network: Json) -> None:
     if "autoCreateSubnetworks" not in network:
         raise invalid("resource.autoCreateSubnetworks", "", "Legacy networks can't be created: it must be set.")
     default(network, routingConfig={"routingMode": "REGIONAL"}, mtu=1460)
 
 
 @on(READY, "networks")
-def network_ready(cloud, path, network):
+def network_ready(cloud: Cloud, path: str, network: Json) -> None:
     """A network in automatic mode has a subnetwork in each region."""
     for index, region in enumerate(cloud.regions if network["autoCreateSubnetworks"] else ()):
         subnetwork = {
@@ -46,24 +50,24 @@ def network_ready(cloud, path, network):
 
 
 @on(GONE, "networks")
-def network_gone(cloud, path, network):
+def network_gone(cloud: Cloud, path: str, network: Json) -> None:
     """Subnetworks of the automatic mode go with their network."""
     for user in cloud.store.users(path, "subnetworks"):
         cloud.remove(user)
 
 
 @on(VIEW, "networks")
-def network_view(cloud, path, network):
+def network_view(cloud: Cloud, path: str, network: Json) -> Json:
     return {"subnetworks": [cloud.links.url(user) for user in cloud.store.users(path, "subnetworks")] or None}
 
 
-def ranges(subnetwork):
+def ranges(subnetwork: Json) -> list[str]:
     """Return the ranges of a subnetwork: the first one, and those for aliases."""
     return [subnetwork["ipCidrRange"], *(item["ipCidrRange"] for item in subnetwork.get("secondaryIpRanges", ()))]
 
 
 @on(PREPARE, "subnetworks")
-def prepare_subnetwork(cloud, path, subnetwork):
+def prepare_subnetwork(cloud: Cloud, path: str, subnetwork: Json) -> None:
     for field in ("network", "ipCidrRange"):
         if not subnetwork.get(field):
             raise invalid(f"resource.{field}", "", "It must be specified.")
@@ -73,7 +77,7 @@ def prepare_subnetwork(cloud, path, subnetwork):
     give_prefix(cloud, subnetwork)
 
 
-def check_ranges(cloud, path, subnetwork):
+def check_ranges(cloud: Cloud, path: str, subnetwork: Json) -> None:
     """No two ranges of a network may overlap."""
     own = [range_of(text, "resource.ipCidrRange") for text in ranges(subnetwork)]
     network = cloud.links.path(subnetwork["network"])
@@ -85,7 +89,7 @@ def check_ranges(cloud, path, subnetwork):
 
 
 @on(CHANGED, "subnetworks")
-def subnetwork_changed(cloud, path, before, after):
+def subnetwork_changed(cloud: Cloud, path: str, before: Json, after: Json) -> None:
     only(before, after, SUBNETWORK_CHANGES)
     check_ranges(cloud, path, after)
     give_prefix(cloud, after)
@@ -97,16 +101,16 @@ def subnetwork_changed(cloud, path, before, after):
 
 
 @on(ACTIONS, "subnetworks.expandIpCidrRange")
-def expand(cloud, call):
+def expand(cloud: Cloud, call: Call) -> Json:
     before, wanted = cloud.require(call.path), call.body.get("ipCidrRange", "")
-    if not range_of(before["ipCidrRange"], "").subnet_of(range_of(wanted, "resource.ipCidrRange")) or wanted == before["ipCidrRange"]:
+    if not is_within(range_of(before["ipCidrRange"], ""), range_of(wanted, "resource.ipCidrRange")) or wanted == before["ipCidrRange"]:
         raise invalid("resource.ipCidrRange", wanted, "The new range must contain the present one.")
     check_ranges(cloud, call.path, before | {"ipCidrRange": wanted})
     return cloud.operations.start(call, lambda: cloud.put(call.path, cloud.require(call.path) | {"ipCidrRange": wanted}))
 
 
 @on(PREPARE, "routes")
-def prepare_route(cloud, path, route):
+def prepare_route(cloud: Cloud, path: str, route: Json) -> None:
     target = range_of(route["destRange"], "resource.destRange")
     hops = [hop for hop in HOPS if route.get(hop)]
     if len(hops) != 1:
@@ -114,12 +118,12 @@ def prepare_route(cloud, path, route):
     for user in cloud.store.users(cloud.links.path(route["network"]), "subnetworks"):
         for text in ranges(cloud.require(user)):
             block = range_of(text, "")
-            if block.version == target.version and target.subnet_of(block):
+            if is_within(target, block):
                 raise invalid("resource.destRange", target, f"The range hides the address space of the network's subnetwork {text}.")
 
 
 @on(VIEW, "routes")
-def route_view(cloud, path, route):
+def route_view(cloud: Cloud, path: str, route: Json) -> Json:
     """A route is accepted whatever its instance can do, and outlives it. Source: the codes of `Route.warnings`."""
     hop = cloud.links.path(route.get("nextHopInstance", ""))
     instance = cloud.store.get(hop)
@@ -133,7 +137,7 @@ def route_view(cloud, path, route):
 
 
 @on(PREPARE, "firewalls")
-def prepare_firewall(cloud, path, rule):
+def prepare_firewall(cloud: Cloud, path: str, rule: Json) -> None:
     if bool(rule.get("allowed")) == bool(rule.get("denied")):
         raise invalid("resource.allowed", rule.get("allowed", ""), "Exactly one of allowed and denied must be specified.")
     default(rule, direction="INGRESS", priority=1000, disabled=False, logConfig={"enable": False})
@@ -148,7 +152,7 @@ def prepare_firewall(cloud, path, rule):
         check_protocol(entry, f"resource.allowed[{index}]")
 
 
-def check_protocol(entry, at):
+def check_protocol(entry: Json, at: str) -> None:
     protocol = entry.get("IPProtocol", "")
     if protocol.lower() not in PROTOCOLS and not (protocol.isdecimal() and int(protocol) < 256):
         raise invalid(f"{at}.IPProtocol", protocol, "Must be a protocol's name or number.")

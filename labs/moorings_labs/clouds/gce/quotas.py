@@ -21,12 +21,12 @@ class Quota(NamedTuple):
     amount: Callable[[Json], int] = lambda resource: 1
 
 
-def gigabytes(*types):
+def gigabytes(*types: str) -> Callable[[Json], int]:
     """Return a function with the size of a disk that is of these types, of any without one."""
     return lambda disk: int(disk["sizeGb"]) if not types or disk["type"].rpartition("/")[2] in types else 0
 
 
-def scheme(*schemes):
+def scheme(*schemes: str) -> Callable[[Json], int]:
     return lambda resource: int(resource.get("loadBalancingScheme") in schemes)
 
 
@@ -67,18 +67,18 @@ class Quotas:
         self._faults = faults
         self._store, self._regions = store, regions
 
-    def region(self, path):
+    def region(self, path: str) -> str:
         """Return the region of a resource, "" for a global one."""
         kind, name, *_ = path.split("/")
         return name if kind == "regions" else self._regions.get(name, "") if kind == "zones" else ""
 
-    def used(self, quota, region):
+    def used(self, quota: Quota, region: str) -> float:
         """Return how much there is, in one region for a regional quota."""
         scopes = self._store.scopes(quota.collection)
         places = [scope for scope in scopes if not quota.regional or self.region(scope) == region]
         return float(sum(quota.amount(item) for place in places for item in self._store.collection(f"{place}/{quota.collection}").values()))
 
-    def check(self, path, resource, before=None):
+    def check(self, path: str, resource: Json, before: Json | None = None) -> None:
         """Raise GceError where a resource, new or grown, is more than a quota leaves."""
         region = self.region(path)
         for name, limit in self.limits.items():
@@ -91,7 +91,7 @@ class Quotas:
                 self._faults.refusals["quota"] += 1
                 raise GceError(403, "quotaExceeded", f"Quota '{name}' exceeded.  Limit: {float(limit)} {where}.")
 
-    def show(self, region=""):
+    def show(self, region: str = "") -> list[Json]:
         """Return the quotas as `regions.get` and, without a region, `projects.get` have them."""
         shown = {name: self.used(quota, region) for name, quota in QUOTAS.items() if quota.regional == bool(region)}
         return [{"metric": name, "limit": float(self.limits.get(name, self.DEFAULT)), "usage": used} for name, used in shown.items()]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from .call import Call
 from .documents import Json
@@ -40,14 +40,14 @@ def on(table: dict[str, F], *names: str) -> Callable[[F], F]:
     return register
 
 
-def only(before, after, fields):
+def only(before: Json, after: Json, fields: set[str]) -> None:
     """Check that nothing but these fields changes. Raises GceError."""
     changed = {key for key in before.keys() | after.keys() if before.get(key) != after.get(key)} - fields
     if changed:
         raise invalid(f"resource.{min(changed)}", after.get(min(changed)), "The field can't be changed.")
 
 
-def default(resource, **values):
+def default(resource: Json, **values: Any) -> None:
     """Fill in what a client left out."""
     for key, value in values.items():
         resource.setdefault(key, value)

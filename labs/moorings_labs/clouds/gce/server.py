@@ -6,6 +6,7 @@ import socket
 import socketserver
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from typing import Any
 from urllib.parse import urlsplit
 
 from .guest import guest_answer
@@ -18,15 +19,15 @@ class Handler(BaseHTTPRequestHandler):
     server_version = "double"
     disable_nagle_algorithm = True
 
-    def setup(self):
+    def setup(self) -> None:
         super().setup()
         self.server.connections.add(self.connection)
 
-    def finish(self):
+    def finish(self) -> None:
         super().finish()
         self.server.connections.discard(self.connection)
 
-    def _serve(self):
+    def _serve(self) -> None:
         content = self.rfile.read(int(self.headers.get("Content-Length") or 0))
         if guest := guest_answer(self.server.service.cloud, urlsplit(self.path).path, content, self.client_address[0]):
             self._send(*guest)
@@ -39,14 +40,14 @@ class Handler(BaseHTTPRequestHandler):
         else:
             self._send(status, body, "application/json; charset=UTF-8")
 
-    def _send(self, status, body, content_type):
+    def _send(self, status: int, body: bytes, content_type: str) -> None:
         """Answer in one piece: two would wait for each other's acknowledgement."""
         head = f"HTTP/1.1 {status} {self.responses.get(status, ('',))[0]}\r\nContent-Type: {content_type}\r\nMetadata-Flavor: Google\r\n"
         self.wfile.write(f"{head}Content-Length: {len(body)}\r\n\r\n".encode() + body)
 
     do_GET = do_POST = do_PUT = do_PATCH = do_DELETE = _serve
 
-    def log_message(self, *arguments):
+    def log_message(self, *arguments: Any) -> None:
         pass
 
 
@@ -67,13 +68,13 @@ class Server(ThreadingHTTPServer):
         """Bind without HTTPServer's reverse lookup of the address, which waits for a resolver that a closed lab does not have."""
         socketserver.TCPServer.server_bind(self)
 
-    def start(self):
+    def start(self) -> None:
         self._thread.start()
 
-    def handle_error(self, request, client_address):
+    def handle_error(self, request: object, client_address: object) -> None:
         """A client that goes away in the middle is nothing to report."""
 
-    def close(self):
+    def close(self) -> None:
         """End the server and its connections."""
         self.shutdown()
         self._thread.join()

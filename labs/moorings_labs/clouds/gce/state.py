@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import re
+from typing import Any
 
 from .catalog import is_given
+from .cloud import Cloud
+from .documents import Json
 
 CHANGING = {
     "id",
@@ -21,7 +24,7 @@ ADDRESS = re.compile(r"\b198\.1[89]\.\d+\.\d+|\b\d{1,3}(?:\.\d{1,3}){3}\b(?!/)")
 """Any address, and in ranges those that the double gives"""
 
 
-def describe(cloud):
+def describe(cloud: Cloud) -> dict[str, Json]:
     """Return {path: resource} without machines, operations and what each project has. Addresses count as "ADDRESS"."""
     paths = [f"{scope}/{collection}" for collection in sorted(cloud.api.kinds) for scope in cloud.store.scopes(collection)]
     found = [path for parent in paths for path in cloud.store.collection(parent) if not is_given(path)]
@@ -33,7 +36,7 @@ def describe(cloud):
     return {path: plain(resource, cloud.links.base) for path, resource in resources.items()}
 
 
-def plain(value, base):
+def plain(value: Any, base: str) -> Any:
     """Return a value without what differs between runs."""
     if isinstance(value, dict):
         return {key: plain(item, base) for key, item in value.items() if key not in CHANGING and not key.endswith("Timestamp")}

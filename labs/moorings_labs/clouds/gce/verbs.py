@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import re
+from typing import Any
 
+from .call import Call
+from .cloud import Cloud
 from .documents import Json
 from .errors import exists, in_use, invalid, stale
 from .registry import CHANGED, PREPARE
@@ -13,18 +16,18 @@ FIXED = {"firewalls": {"network", "direction"}, "backendServices": {"loadBalanci
 """Fields beside the name that can't be changed"""
 
 
-def get(cloud, call):
+def get(cloud: Cloud, call: Call) -> Json:
     return cloud.view(call.path)
 
 
-def insert(cloud, call):
+def insert(cloud: Cloud, call: Call) -> Json:
     path, resource = prepare(cloud, call.path, call.body)
     cloud.make(path, resource)
     undo = lambda: cloud.remove(path)  # noqa: E731
     return cloud.operations.start(call, lambda: cloud.ready(path), target=path, undo=undo, exclusive=True)
 
 
-def prepare(cloud, parent, body):
+def prepare(cloud: Cloud, parent: str, body: Json) -> tuple[str, Json]:
     """Return the path and the content of a resource that can be made. Raises GceError."""
     resource = cloud.links.expand({key: value for key, value in body.items() if value is not None})
     if not resource.get("name"):
@@ -47,13 +50,13 @@ def check_labels(labels: Json) -> None:
             raise invalid("resource.labels", f"{key}={value}", "Labels can only contain lowercase letters, digits, underscores and dashes.")
 
 
-def patch(cloud, call):
+def patch(cloud: Cloud, call: Call) -> Json:
     """Change some fields, by the rules of JSON merge patch."""
     before = cloud.require(call.path)
     return change(cloud, call, before, merge(before, cloud.links.expand(given(cloud, call))))
 
 
-def update(cloud, call):
+def update(cloud: Cloud, call: Call) -> Json:
     """Change all fields: those that are not in the body lose their values."""
     before = cloud.require(call.path)
     kept = {key: value for key, value in before.items() if key.startswith("_") or key in server_fields(cloud, call.collection)}
@@ -61,16 +64,16 @@ def update(cloud, call):
     return change(cloud, call, before, kept | cloud.links.expand(body))
 
 
-def server_fields(cloud, collection):
+def server_fields(cloud: Cloud, collection: str) -> set[str]:
     return cloud.api.output_only(collection) | {"fingerprint", "labelFingerprint", "labels"}
 
 
-def given(cloud, call):
+def given(cloud: Cloud, call: Call) -> Json:
     """Return what a client may change: the fields of the server come back from clients that have read the resource, and are ignored."""
     return {key: value for key, value in call.body.items() if key not in server_fields(cloud, call.collection)}
 
 
-def merge(before, change):
+def merge(before: Any, change: Any) -> Any:
     """Return a JSON merge patch applied (RFC 7396)."""
     if not isinstance(change, dict):
         return change
@@ -83,7 +86,7 @@ def merge(before, change):
     return after
 
 
-def change(cloud, call, before, after):
+def change(cloud: Cloud, call: Call, before: Json, after: Json) -> Json:
     """Check a change and start it."""
     cloud.operations.require_free(call.path)
     check_fingerprint(cloud, call, before)
@@ -100,7 +103,7 @@ def change(cloud, call, before, after):
     return cloud.operations.start(call, lambda: cloud.put(call.path, after))
 
 
-def check_fingerprint(cloud, call, before):
+def check_fingerprint(cloud: Cloud, call: Call, before: Json) -> None:
     """Compare the fingerprint of a change; whether one has to be there is in the document's text."""
     field = cloud.api.properties(call.collection).get("fingerprint", {})
     sent = call.body.get("fingerprint")
@@ -109,7 +112,7 @@ def check_fingerprint(cloud, call, before):
         raise stale()
 
 
-def delete(cloud, call):
+def delete(cloud: Cloud, call: Call) -> Json:
     cloud.require(call.path)
     cloud.operations.require_free(call.path)
     if users := cloud.store.users(call.path, soft=False):
@@ -117,7 +120,7 @@ def delete(cloud, call):
     return cloud.operations.start(call, lambda: cloud.remove(call.path), exclusive=True)
 
 
-def set_labels(cloud, call):
+def set_labels(cloud: Cloud, call: Call) -> Json:
     before = cloud.require(call.path)
     if call.body.get("labelFingerprint") != before["labelFingerprint"]:
         raise stale("labels fingerprint")
