@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import json
 import os
 import subprocess
 import uuid
@@ -128,7 +129,8 @@ def test_machines_in_a_new_network_are_made_once_and_deleted_without_their_data(
     assert state(libvirtd) == empty
 
 
-async def test_an_existing_network_stays_and_a_machine_is_running_once_it_has_an_address(libvirtd):
+async def test_an_existing_network_stays_and_a_machine_is_running_once_it_has_an_address(libvirtd, monkeypatch):
+    monkeypatch.setattr("moorings_cloud.libvirt.provisioning.provisioner.ADDRESS_SECONDS", 30)
     text = "<network><name>lan</name><bridge name='lan0'/><ip address='192.168.78.1' prefix='24'/></network>"
     libvirtd.connection.networkDefineXML(text).create()
     before = state(libvirtd)
@@ -142,7 +144,8 @@ async def test_an_existing_network_stays_and_a_machine_is_running_once_it_has_an
 
         await until(is_starting, "the machine is started")
         (mac,) = parse_domain(libvirtd.connection.lookupByName("shop-main-1").XMLDesc()).macs
-        subprocess.run(["ip", "-n", NAMESPACE, "neigh", "add", "192.168.78.9", "lladdr", mac, "dev", "lan0", "nud", "stale"], check=True)
+        lease = {"ip-address": "192.168.78.9", "mac-address": mac, "expiry-time": 2**33}  # as libvirt's helper for dnsmasq notes it
+        (libvirtd.folder / "_var_lib_libvirt/dnsmasq/lan0.status").write_text(json.dumps([lease]))
         assert [machine.internal_address for machine in created.result().machines()] == ["192.168.78.9"]
     delete(config)
     assert state(libvirtd) == before
