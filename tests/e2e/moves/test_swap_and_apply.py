@@ -112,13 +112,17 @@ def file_cloud(installed_file_disks, tmp_path, monkeypatch):
         assert loop_devices.detach(loop_devices.identity(disk))
 
 
-def test_a_volume_goes_from_a_local_pool_to_attached_disks_and_on_to_another_zone(file_cloud, make_lab, tmp_path):
+@pytest.mark.parametrize("backend", ["files", "central"])
+def test_a_volume_goes_from_a_local_pool_to_attached_disks_and_on_to_another_zone(file_cloud, make_lab, tmp_path, backend):
     lab = make_lab(FIRST)
     for number in (1, 2):  # what a cloud's controller does
         lab.kubectl("patch", "node", f"node-{number}", "-p", f'{{"spec": {{"providerID": "files:///z{number}/node-{number}"}}}}')
     db = Writers(lab, "default").start(node="node-1", size="1Gi")
-    lab.moorings("swap", "storage", "local", "files", "-p", f"root={tmp_path / 'cloud'}", "--keep", "0s")
-    assert (db.backend(), db.has_every_record()) == ("files", True)
+    if backend == "central":
+        refused = lab.moorings("swap", "storage", "local", backend, "-p", "root=/proc/none", check=False)
+        assert refused.returncode and "the server can't control the volumes" in refused.stderr
+    lab.moorings("swap", "storage", "local", backend, "-p", f"root={tmp_path / 'cloud'}", "--keep", "0s")
+    assert (db.backend(), db.has_every_record()) == (backend, True)
     db.moorings("move", "data-db-0", "--zone", "z2")
     assert (db.get("pod", "db-0")["spec"]["nodeName"], db.has_every_record()) == ("node-2", True)
     lab.wait_for("the old disk is detached", lambda: [a["spec"]["nodeName"] for a in lab.get("volumeattachments")["items"]] == ["node-2"])
