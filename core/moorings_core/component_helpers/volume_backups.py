@@ -27,7 +27,7 @@ _ENDPOINT = re.compile(r"https?://([A-Za-z0-9.-]+|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5
 
 
 class BackupEntry(TypedDict):
-    """A backup in a repository. size: of the volume; request: of its claim; source: `snapshot` or `live`."""
+    """A backup in a repository. size: of the volume; request: of its claim; source: `snapshot` or `live`; node: where it was read."""
 
     id: str
     time: str
@@ -39,6 +39,7 @@ class BackupEntry(TypedDict):
     request: str
     source: str
     schedule: str
+    node: str
     dataBytes: int
     addedBytes: int
 

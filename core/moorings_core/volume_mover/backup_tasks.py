@@ -135,6 +135,7 @@ class TaskMover:
             "size": str(capacity),
             "request": str(request),
             "source": "snapshot" if task.side("snapshot").get("volume") else "live",
+            "node": self._node.name,
             "schedule": schedule.get("name", ""),
             "schedule-uid": schedule.get("uid", ""),
         }

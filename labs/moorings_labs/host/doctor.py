@@ -152,6 +152,16 @@ def _faketime() -> str:
     return "" if faketime_library() else f"libfaketime is not installed ({host_packages.hint('libfaketime')})"
 
 
+def _restic() -> str:
+    from moorings_core.volume_copy.backups import restic
+
+    try:
+        restic.find()
+    except MooringsError as error:
+        return str(error)
+    return ""
+
+
 def file_system(name: str) -> str:
     """Check whether the kernel can mount a file system, loading its module as mount would."""
     return "" if filesystems.is_known(name) else f"this kernel has no {name}"
@@ -287,6 +297,7 @@ OPTIONAL = (
     _program_check("bird", "bird2", "BGP for pods and load balancers"),
     _program_check("etcd", "etcd-server", "labs with several servers"),
     Check("ceph", ceph_daemons.missing, "labs with the storage backend ceph or cephfs and no monitors"),
+    Check("restic", _restic, "backups of volumes"),
     Check("link shaping", _shaping, "rate, delay and loss on links", packages=partial(_package_if_missing, "iptables", "iptables")),
     Check("tzdata", partial(_path, "/usr/share/zoneinfo/Etc/UTC"), "time zones of CronJobs", packages=lambda: ["tzdata"]),
     _program_check("strace", "strace", "faults disk-full, io-error and slow-disk"),

@@ -1,5 +1,6 @@
 """Addresses of repositories, the rights for backups, and what `cluster status` says of them."""
 
+import asyncio
 from datetime import UTC, datetime
 
 import pytest
@@ -8,13 +9,19 @@ from moorings_core.api.access.attributes import Decision
 from moorings_core.api.access.volume_backup_guard import VolumeBackupGuard, secrets_of_movers
 from moorings_core.api.apiextensions import volume_backup_crds
 from moorings_core.api.context import User
+from moorings_core.api.local_client import LocalClient
 from moorings_core.client.resources import BACKUP_REPOSITORIES, BACKUP_SCHEDULES, SECRETS, VOLUME_BACKUPS, VOLUME_RESTORES
 from moorings_core.component_helpers.volume_backups import address_problem
 from moorings_core.component_helpers.volume_moves import is_mover
+from moorings_core.controllers.manager import Manager
+from moorings_core.controllers.volumes.backups.controller import BackupTaskController
 from moorings_core.controllers.volumes.mover_objects import mover_pod, own_metadata
 from moorings_core.operations.status.backup_findings import volume_backups
 from moorings_core.operations.volumes.repositories import new_object
 from moorings_core.ports.errors import Forbidden
+from moorings_testing import node, until
+
+from .move_world import csi_node, storage_class
 
 S3 = {"url": "s3://bucket/db", "passwordSecretName": "password", "credentialsSecretName": "keys"}
 BACKUP = {"claimName": "data", "repositoryName": "store"}
@@ -120,3 +127,24 @@ async def test_the_status_shows_an_overdue_schedule_and_the_last_failure_only(ap
     await finish("a", "Completed")
     assert await problems(3) == []
     assert await problems(4) == ["BackupSchedule default/a is overdue: no backup of claim data has succeeded since 2030-01-01T03:05:00Z"]
+
+
+async def test_restores_keep_the_claims_of_a_node_together_and_spread_the_others(api, store):
+    await api.create(storage_class("fast"), *(make(name) for name in ("n1", "n2") for make in (node, csi_node)))
+    manager = Manager(LocalClient(api.core, User("system:kube-controller-manager")), api.core.config, resources=[])
+    manager.controllers = [BackupTaskController()]
+
+    async def restored_on(name, origin):
+        async def chosen():
+            return (await api.client.get(VOLUME_RESTORES, name, "default")).get("status", {}).get("node")
+
+        spec = RESTORE | {"claimName": name, "originNode": origin, "storageClassName": "fast"}
+        await api.client.create(VOLUME_RESTORES, new_object(VOLUME_RESTORES, "default", name, spec=spec))
+        await until(chosen, "a node is chosen")
+        return await chosen()
+
+    async with asyncio.TaskGroup() as tasks:
+        running = tasks.create_task(manager.run())
+        nodes = [await restored_on(*each) for each in (("data-0", "old-a"), ("data-1", "old-b"), ("wal-0", "old-a"))]
+        running.cancel()
+    assert nodes == ["n1", "n2", "n1"]

@@ -63,6 +63,7 @@ def _restores() -> Object:
         "accessModes": about(MODES, "Default: ReadWriteOnce."),
         "nodeName": about(NAME, "The node on which the volume is created."),
         "zone": about(TEXT, "The zone in which the volume is created."),
+        "originNode": about(TEXT, "Where the backup was read. Restores of one origin share a node, and others are spread."),
         "privileged": about(BOOLEAN, "Also restore devices, setuid and setgid bits, and trusted.* and security.* attributes."),
         "allowSectorSizeChange": about(BOOLEAN, "A raw block volume may get another logical sector size."),
     }
@@ -94,7 +95,7 @@ def _schedules() -> Object:
 
 def _task_status() -> Object:
     entry = {
-        **dict.fromkeys(("id", "time", "namespace", "claim", "volumeMode", "size", "request", "source", "schedule"), TEXT),
+        **dict.fromkeys(("id", "time", "namespace", "claim", "volumeMode", "size", "request", "source", "schedule", "node"), TEXT),
         **dict.fromkeys(("dataBytes", "addedBytes"), INTEGER),
         "accessModes": MODES,
     }

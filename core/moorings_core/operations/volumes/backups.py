@@ -96,7 +96,7 @@ async def restore(client: Client, source: Source, prefix: str, namespace: str, s
     """Restore a backup into a new claim. spec: the fields that differ from the backup's claim. Raises BackupError, ApiError."""
     entry, repository = await _find(client, source, prefix)
     modes = [mode for mode in entry["accessModes"] if mode != "ReadOnlyMany"] or ["ReadWriteOnce"]
-    defaults: Object = {"claimName": entry["claim"], "accessModes": modes, "size": _size_for(entry)}
+    defaults: Object = {"claimName": entry["claim"], "accessModes": modes, "size": _size_for(entry), "originNode": entry["node"]}
     spec = defaults | spec
     spec |= {"backupID": entry["id"], "volumeMode": entry["volumeMode"], "repositoryName": repository["metadata"]["name"]}
     if source.namespace != namespace:

@@ -49,6 +49,7 @@ def entry_of(snapshot: Object) -> BackupEntry:
         "request": tags.get("request", "")[:20],
         "source": "snapshot" if tags.get("source") == "snapshot" else "live",
         "schedule": tags.get("schedule", ""),
+        "node": tags.get("node", ""),
         "dataBytes": min(summary.get("total_bytes_processed", 0), 1 << 62),
         "addedBytes": min(summary.get("data_added_packed", 0), 1 << 62),
     }

@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
-from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, STORAGE_CLASSES
+from collections import Counter
+from collections.abc import Callable
+
+from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, STORAGE_CLASSES, VOLUME_RESTORES
 from moorings_core.component_helpers.pod_references import claims
 from moorings_core.component_helpers.storage_class import is_default
-from moorings_core.component_helpers.volume_backups import FAILED, is_directory
+from moorings_core.component_helpers.volume_backups import FAILED
 from moorings_core.component_helpers.volume_moves import HOLD, MOVE, annotation, is_mover
 from moorings_core.controllers import pods, timestamps, writes
 from moorings_core.controllers.framework import Result, View
 from moorings_core.controllers.volumes.mover_objects import create_held_claim
-from moorings_core.controllers.volumes.moves.placement import name_of, node_for_new_volume
+from moorings_core.controllers.volumes.moves.placement import ZONE, name_of, node_for_new_volume
 from moorings_core.controllers.volumes.moves.preflight import Refused, Wanted
 from moorings_core.controllers.volumes.moves.state import patch
 from moorings_core.controllers.volumes.pv_claim_binder import NO_PROVISIONER, SELECTED_NODE
@@ -26,11 +29,9 @@ def begin(state: TaskState) -> Result:
     """Choose the node of the new volume."""
     if obstacle := _obstacle(state):
         return state.fail("ClaimExists", obstacle)
-    repository = state.repository or {}
-    usual = (repository.get("status") or {}).get("node", "") if is_directory(repository["spec"]["url"]) else ""
     try:
         wanted = Wanted(_storage_class(state.spec, state.view), None, state.spec["size"], _access_modes(state.spec))
-        return state.prepare(node_for_new_volume(state.spec, wanted, _waiting_pods(state), usual, state.view))
+        return state.prepare(node_for_new_volume(state.spec, wanted, _waiting_pods(state), _ranking(state), state.view))
     except Refused as refusal:
         return state.fail("NoVolume", str(refusal))
 
@@ -88,6 +89,27 @@ def clean_up(state: TaskState) -> Result | None:
     if _waiting_pods(state) or is_foreign_volume or pods.is_terminating(claim):
         return Result(requeue_after=WAITING_POD_SECONDS)
     return state.do([writes.delete(PERSISTENT_VOLUME_CLAIMS, claim)])
+
+
+def _ranking(state: TaskState) -> Callable[[Object], tuple[int, ...]]:
+    """Return the order of nodes that repeats the original layout: a pod's claims have to stay together, and those of replicas apart."""
+    origin = state.spec.get("originNode")
+    restores = [each for each in state.view.within(VOLUME_RESTORES, state.namespace) if each.get("status", {}).get("phase") != FAILED]
+    placed = {(each["spec"].get("originNode"), node) for each in restores if (node := each.get("status", {}).get("node"))}
+    by_node = Counter(node for _, node in placed)
+    by_zone = Counter(_zone(state.view.get(NODES, node)) for _, node in placed)
+
+    def rank(node: Object) -> tuple[int, ...]:
+        name = name_of(node)
+        is_with_siblings = bool(origin) and (origin, name) in placed
+        is_tainted = bool(node["spec"].get("taints")) and name != origin
+        return not is_with_siblings, is_tainted, by_node[name], name != origin, by_zone[_zone(node)]
+
+    return rank
+
+
+def _zone(node: Object | None) -> str:
+    return str((node["metadata"].get("labels") or {}).get(ZONE, "")) if node else ""
 
 
 def _create_claim(state: TaskState) -> Result:

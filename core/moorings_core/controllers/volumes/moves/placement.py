@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from fractions import Fraction
 from typing import NamedTuple
 
@@ -75,10 +75,9 @@ def reading_nodes(source: Object, users: Sequence[Object], view: View) -> list[s
     return readers
 
 
-def node_for_new_volume(spec: Object, wanted: Wanted, pods: Sequence[Object], preferred: str, view: View) -> str:
-    """Return a node with room for a new volume, which would take the pods that wait for it. Raises Refused."""
-    candidates = _candidates(spec, wanted, pods, (), view)
-    candidates.sort(key=lambda node: (name_of(node) != preferred, bool(node["spec"].get("taints"))))
+def node_for_new_volume(spec: Object, wanted: Wanted, pods: Sequence[Object], rank: Callable[[Object], tuple[int, ...]], view: View) -> str:
+    """Return the node of lowest rank that has room for a new volume and would take the pods that wait for it. Raises Refused."""
+    candidates = sorted(_candidates(spec, wanted, pods, (), view), key=rank)
     return name_of(_with_room(candidates, candidates, wanted, view, {})[0])
 
 
