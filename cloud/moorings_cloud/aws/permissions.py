@@ -70,6 +70,8 @@ _READ_BALANCERS = _elb(
     "DescribeListenerAttributes DescribeListenerCertificates DescribeListeners DescribeLoadBalancerAttributes DescribeLoadBalancers"
     " DescribeTags DescribeTargetGroupAttributes DescribeTargetGroups DescribeTargetHealth"
 )
+_ASKED_BY_BALANCERS = _ec2("DescribeAccountAttributes DescribeAddresses DescribeVpcs GetSecurityGroupsForVpc")
+"""Elastic Load Balancing reads these with its caller's permissions; aws-load-balancer-controller's policy has them, too"""
 _SERVER_CREATES = "CopyVolumes CreateSecurityGroup CreateSnapshot CreateVolume"
 _CHANGE_VOLUMES = _ec2("CreateTags DeleteSnapshot DeleteTags DeleteVolume")
 _CREATOR_CREATES = "AllocateAddress CreateInternetGateway CreateRouteTable CreateSecurityGroup CreateSubnet CreateVpc RunInstances"
@@ -77,7 +79,7 @@ _CREATOR_CREATES = "AllocateAddress CreateInternetGateway CreateRouteTable Creat
 SERVER = (
     _allow(
         "Read",
-        [*_READ_NETWORK, *_ec2("DescribeAccountAttributes DescribeVolumesModifications"), *_READ_BALANCERS, *_elb("DescribeAccountLimits")],
+        [*_READ_NETWORK, *_ASKED_BY_BALANCERS, *_ec2("DescribeVolumesModifications"), *_READ_BALANCERS, *_elb("DescribeAccountLimits")],
     ),
     _allow(
         "CreateWithOwnerTag",

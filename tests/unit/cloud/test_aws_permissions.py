@@ -59,7 +59,7 @@ def test_the_policies_have_the_operations_that_the_source_names_and_few_others()
     granted = actions("creator") | actions("server")
     assert {action.partition(":")[2] for action in called} <= {action.partition(":")[2] for action in granted}
     composed = r"(Create|Delete|Describe)(Vpc|Subnet|RouteTable|InternetGateway)s?|\w+Attributes|(Una|A)ssign\w+"
-    implied = {"iam:CreateServiceLinkedRole", "iam:PassRole", "iam:TagInstanceProfile", "iam:TagRole"}
+    implied = {"ec2:GetSecurityGroupsForVpc", "iam:CreateServiceLinkedRole", "iam:PassRole", "iam:TagInstanceProfile", "iam:TagRole"}
     assert {action for action in granted - called if not re.fullmatch(composed, action.partition(":")[2])} == implied
 
 

@@ -69,7 +69,6 @@ class Account:
         self.page_size = 1000
         self.healthy: Callable[[str, int], bool] = lambda instance, port: True
         self.on_change: Callable[[], object] = lambda: None
-        self.allowed: set[str] = set()  # every action that a policy was needed for
         self.lock = threading.RLock()
         self._clear()
 

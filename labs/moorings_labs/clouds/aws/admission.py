@@ -2,7 +2,8 @@
 
 Sources: "Error codes for the Amazon EC2 API" and "Request throttling" in the EC2 Developer Guide; "Common Errors" in the references of
 Elastic Load Balancing and IAM; the service-linked roles in the user guides of Elastic Load Balancing and Spot Instances. That the first
-load balancer needs two reads of EC2: terraform-aws-modules/terraform-aws-eks#900.
+load balancer needs two reads of EC2: terraform-aws-modules/terraform-aws-eks#900; that any may need GetSecurityGroupsForVpc:
+kubernetes-sigs/aws-load-balancer-controller#3917.
 """
 
 from __future__ import annotations
@@ -47,6 +48,8 @@ def admit(call: Call, key: str) -> None:
         for access in (Access("ec2:DescribeAccountAttributes"), Access("ec2:DescribeInternetGateways"), _linking(BALANCING)):
             _require(double, key, policies, access, "AccessDenied")
         double.linked_services.add(BALANCING)
+    if call.operation == "elbv2.CreateLoadBalancer":
+        _require(double, key, policies, Access("ec2:GetSecurityGroupsForVpc"), "AccessDenied")
     if call.operation == "ec2.RunInstances" and call.get("InstanceMarketOptions") and SPOT not in double.linked_services:
         _require(double, key, policies, _linking(SPOT), "AuthFailure.ServiceLinkedRoleCreationNotPermitted")
         double.linked_services.add(SPOT)
@@ -66,7 +69,6 @@ def _require(double: Account, key: str, policies: Sequence[str], access: Access,
     if any(fnmatchcase(access.action, pattern) for pattern in double.denied):
         double.refuse("denied", code, f"{text} with an explicit deny in a service control policy")
     refuse(not allows(policies, access), code, f"{text} because no identity-based policy allows the {access.action} action")
-    double.allowed.add(access.action)
 
 
 def _linking(service: str) -> Access:
