@@ -28,13 +28,19 @@ async def test_sqlite(tmp_path):
         await SqliteStore.open(tmp_path, {})
 
 
-@pytest.mark.parametrize("name", ["pki", "csi"])
-def test_directories(tmp_path, name):
+@pytest.mark.parametrize(("name", "later"), [("pki", "2\n"), ("csi", "3\n")])
+def test_directories(tmp_path, name, later):
     release.require_directory_format(name, tmp_path)
     assert (tmp_path / "format").read_text() == "1\n"
-    (tmp_path / "format").write_text("2\n")
+    (tmp_path / "format").write_text(later)
     with pytest.raises(release.UnknownFormat, match="install the release that wrote it"):
         release.require_directory_format(name, tmp_path)
+    assert (tmp_path / "format").read_text() == later
+
+
+def test_a_pool_keeps_the_version_that_encryption_gave_it(tmp_path):
+    release.raise_directory_format("csi", tmp_path)
+    release.require_directory_format("csi", tmp_path)
     assert (tmp_path / "format").read_text() == "2\n"
 
 

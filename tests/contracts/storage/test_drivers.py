@@ -48,7 +48,7 @@ class SameForApplications(StorageContract):
             page.write(b"direct")
             file.write(page)
             fcntl.flock(file, fcntl.LOCK_EX)
-            with path.open() as second, pytest.raises(BlockingIOError):
+            with path.open("r+") as second, pytest.raises(BlockingIOError):
                 fcntl.flock(second, fcntl.LOCK_EX | fcntl.LOCK_NB)
         os.link(path, volume.target / "FILE")
         os.setxattr(path, "user.key", b"value")

@@ -26,7 +26,7 @@ async def sanity(driver, access, parameters):
         "mountdir": driver.root / "mount",
         "stagingdir": driver.root / "staging",
     }
-    command = [program(), "-ginkgo.no-color", *(f"-csi.{name}={value}" for name, value in options.items())]
+    command = [program(), "-ginkgo.no-color", "-ginkgo.fail-fast", *(f"-csi.{name}={value}" for name, value in options.items())]
     result = await asyncio.to_thread(subprocess.run, command, capture_output=True, text=True, check=False)
     assert result.returncode == 0, result.stdout[-6000:]
     print("csi-sanity", driver.pool, access, parameters, re.search(r"\d+ Passed.*", result.stdout)[0])

@@ -66,23 +66,19 @@ async def test_refusals_name_their_cause_and_foreign_directories_stay(export, dr
 
 async def test_an_unreachable_server_holds_up_only_its_own_volumes(export, drivers):
     driver = await drivers("nfs")
-    away = {"server": "127.0.0.2", "path": "/"}
-    mounted = shared(driver, "mounted", **away)
-    await mounted.up()
+    mounted = shared(driver, **SERVER)
 
     async def create_in_vain():
         async with refused("UNAVAILABLE", "NFS export 127.0.0.2:/"):
-            await shared(driver, "waiting", **away).create()
+            await shared(driver, "waiting", server="127.0.0.2", path="/").create()
 
-    with nfs_server.unreachable("127.0.0.2"):
+    with nfs_server.unreachable("127.0.0.2"):  # before any mount: the client would know both addresses as one server
         waiting = asyncio.create_task(create_in_vain())
-        healthy = shared(driver, "healthy", **SERVER)
-        (await healthy.up() / "file").write_text("works")
-        await healthy.down()
+        (await mounted.up() / "file").write_text("works")
+        await waiting
+    with nfs_server.unreachable("127.0.0.1"):
         condition = (await mounted.stats()).volume_condition
         assert (condition.abnormal, "no answer" in condition.message) == (True, True)
         await mounted.unpublish()
         await mounted.unstage()
         assert not remote_mounts.below(driver.root)
-        await waiting
-    await mounted.delete()

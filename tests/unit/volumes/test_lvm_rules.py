@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 from moorings_core.kernel import device_mapper
-from moorings_csi import luks
+from moorings_csi import backends, luks
 from moorings_csi.errors import InvalidRequest, OperationPending, StorageError
-from moorings_csi.lvm import backend, thin_pools
+from moorings_csi.lvm import thin_pools
 from moorings_csi.lvm.locations import location_of
 from moorings_csi.lvm.parameters import devices_by_group
 from moorings_csi.lvm.volume_group import LogicalVolume
@@ -58,7 +58,7 @@ def test_devices_belong_to_a_group(devices):
 def test_a_kernel_without_the_device_mapper_is_named(monkeypatch):
     monkeypatch.setattr(device_mapper, "is_available", lambda: False)
     with pytest.raises(StorageError, match="this kernel has no device-mapper"):
-        backend.check({"volumeGroup": "data"})
+        backends.lvm.check({"volumeGroup": "data"})
     assert "this kernel lacks" in luks.problem()
 
 
