@@ -73,8 +73,10 @@ CREATOR: Mapping[str, Group] = {
         "compute.instanceGroups": "delete get list",
         "compute.regionBackendServices": "delete list",
         "compute.regionHealthChecks": "delete list",
+        "compute.regionOperations": "list",
         "compute.routes": "delete list",
         "compute.snapshots": "delete list",
+        "compute.zoneOperations": "list",
     },
 }
 GROUPS: Mapping[Role, Mapping[str, Group]] = {"creator": CREATOR, "server": SERVER}

@@ -49,6 +49,28 @@ async def test_nodes_learn_their_machines_and_services_get_load_balancers(api, d
         await until(lambda: not any(double.list(kind) for kind in kinds), "nothing is left")
 
 
+async def test_an_address_that_was_reserved_a_moment_ago_is_found(api, double):
+    provider = create_provider({"project": PROJECT, "region": REGION, "endpoint": double.url}, cluster="uid-1")
+    async with controlled(api, provider):
+        await api.create(node("n1"), balanced("first"))
+        await given(api, "first")
+        address = double.add(f"regions/{REGION}/addresses", name="web")["address"]
+        service = balanced()
+        service["metadata"]["annotations"] = {"networking.gke.io/load-balancer-ip-addresses": "web"}
+        await api.create(service)
+        assert await given(api) == [address]
+
+
+def test_a_preempted_machine_is_started_with_the_servers_role(double):
+    provider = create_provider({"project": PROJECT, "region": REGION, "endpoint": double.url}, cluster="uid-1")
+    provider_id = f"gce://{PROJECT}/{ZONE}/n1"
+    double.preempt("n1")
+    assert [machine.state for machine in provider.instances_of([provider_id], [])] == ["stopped"]
+    for _ in range(2):
+        provider.start_machine(provider_id)
+        assert [machine.state for machine in provider.instances_of([provider_id], [])] == ["running"]
+
+
 def test_a_machine_is_found_alone_by_its_id_and_by_each_of_its_names(double):
     double.add_instance("n", hostname="db.example.com")
     provider = create_provider({"project": PROJECT, "region": REGION, "endpoint": double.url}, cluster="uid-1")

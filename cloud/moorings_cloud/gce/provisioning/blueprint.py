@@ -108,6 +108,8 @@ def check_blueprint(blueprint: Blueprint) -> None:
         )
     if blueprint.settings.firewalls and not blueprint.allow_from:
         raise InvalidConfiguration("machines.allowFrom needs an IPv4 range from which SSH and the API may be used, such as your address")
+    if blueprint.settings.pod_range and not blueprint.pod_ranges:
+        raise InvalidConfiguration("cloud.parameters.podRange needs an IPv4 range in network.podCIDRs")
     if blueprint.owns_network and blueprint.settings.subnetwork not in ("", blueprint.prefix):
         raise InvalidConfiguration("cloud.parameters.subnetwork names an existing subnetwork: name its network, too")
     if not blueprint.owns_network and "subnetRange" in blueprint.config.machines.parameters:

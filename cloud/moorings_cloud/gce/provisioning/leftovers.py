@@ -5,10 +5,10 @@ from __future__ import annotations
 import asyncio
 import uuid
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import partial
 
-from moorings_cloud.engine.errors import ResourceInUse, ResourceNotFound
+from moorings_cloud.engine.errors import ResourceNotFound
 from moorings_cloud.engine.infrastructure import converge, infrastructure
 from moorings_cloud.engine.stacks import Stacks
 from moorings_cloud.gce.api import Api, Request
@@ -20,7 +20,7 @@ from moorings_cloud.gce.provider import GceProvider
 from moorings_core.ports.provisioning import CloudResource
 
 from .blueprint import Blueprint
-from .project import poll
+from .project import poll, unless_busy
 
 PATIENCE = 120.0
 """Seconds for which a resource that is in use is tried again. Nothing lingers on Compute Engine once its users are deleted"""
@@ -63,20 +63,13 @@ class Leftovers:
     def delete_storage(self) -> None:
         """Delete data disks and snapshots. Raises CloudError, with the reason if one stays in use."""
         for path in self._storage():
-            try:
-                poll(partial(self._try_delete, path), PATIENCE, f"{path} is deleted")
-            except ResourceNotFound:
-                continue
+            poll(partial(self._try_delete, path), PATIENCE, f"{path} is deleted")
 
     def _try_delete(self, path: Path) -> bool | None:
         fields = {**path.place.fields(), path.collection.removesuffix("s"): path.name}
-        try:
+        with unless_busy(), suppress(ResourceNotFound):
             self._api.write(path.service, "delete", Request(str(uuid.uuid4())), **fields)
-        except ResourceInUse as error:
-            if "is not ready" not in str(error):  # attached to somebody else's machine
-                raise
-            return None
-        return True
+        return None if self._api.list_all(path.service, **path.place.fields(), filter=f'name = "{path.name}"') else True
 
     def _storage(self) -> dict[Path, CloudResource]:
         uid, project = self._blueprint.uid, self._api.project

@@ -22,9 +22,9 @@ from moorings_core.ports.provisioning import Machine, ProvisioningContext, ZoneE
 from .blueprint import Blueprint
 from .instance_body import DEFAULT_TYPE, Placement, instance_body, to_machine
 from .network import server_addresses
-from .project import poll
+from .project import poll, unless_busy
 
-LISTED = f"{FIELDS},description,labels"
+LISTED = f"{FIELDS},description,labels,serviceAccounts/email,networkInterfaces/subnetwork"
 
 
 class Machines:
@@ -43,9 +43,9 @@ class Machines:
         """Return the instances in all zones whose names match an expression, by default that of the cluster, whoever owns them."""
         return self._api.machines(LISTED, filter=f'name eq "{names or self._blueprint.names}"')
 
-    def list(self) -> Sequence[Machine]:
+    def own_instances(self) -> Sequence[Json]:
         """Return those of the cluster."""
-        return [to_machine(instance) for instance in self.instances() if self._is_ours(instance)]
+        return [instance for instance in self.instances() if self._is_ours(instance)]
 
     def create(self, name: str, pool: PoolConfig, zone: str) -> Machine:
         """Return a machine once it runs. Raises ZoneExhausted, CloudError."""
@@ -54,7 +54,7 @@ class Machines:
     def _advance(self, name: str, pool: PoolConfig, zone: str) -> Machine | None:
         """Take the next step towards a running machine, and return the machine if it runs."""
         instance = self._own(name)
-        with suppress(ResourceInUse):  # it, or what it needs, has an operation under way
+        with unless_busy():
             if instance is None:
                 self._insert(name, pool, zone)
             elif instance["status"] == "TERMINATED":
@@ -100,7 +100,7 @@ class Machines:
                 self._addresses.create(resource, str(uuid.uuid4()))
             observed = self._addresses.find(resource.name)
         if observed is None or not observed.spec["address"]:
-            raise ResourceInUse(f"{resource.key} is not reserved yet")
+            raise ResourceInUse(f"{resource.key} is not ready")
         return str(own(resource, observed).spec["address"])
 
     def host_keys(self, machine: Machine) -> Sequence[str]:
@@ -114,7 +114,7 @@ class Machines:
         poll(lambda: self._is_deleted(machine) or None, PATIENCE, f"machine {machine.name} is deleted")
         for resource in server_addresses(machine.name, "") if SERVER in machine.roles else ():
             if (observed := self._addresses.find(resource.name)) and observed.owned:
-                with suppress(ResourceNotFound, ResourceInUse):  # an earlier process is deleting it
+                with unless_busy(), suppress(ResourceNotFound):  # an earlier process is deleting it
                     self._addresses.delete(observed, str(uuid.uuid4()))
 
     def _is_deleted(self, machine: Machine) -> bool:
@@ -122,12 +122,10 @@ class Machines:
         if instance is None:
             return True
         self._require_ours(instance)
-        try:
-            with suppress(ResourceNotFound):
-                self._write("delete", zone=machine.zone, instance=machine.name)
-        except ResourceInUse:
-            return False
-        return True
+        with unless_busy(), suppress(ResourceNotFound):
+            self._write("delete", zone=machine.zone, instance=machine.name)
+            return True
+        return False
 
     def _own(self, name: str) -> Json | None:
         """Return the cluster's instance of a name. Nodes are matched by name, so a foreign one in any zone is refused."""

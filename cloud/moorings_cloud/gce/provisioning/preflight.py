@@ -59,3 +59,16 @@ def check_subnetwork(blueprint: Blueprint, subnetwork: Json) -> None:
                 f"cloud.parameters.podRange: subnetwork {subnetwork['name']} needs a secondary range {name} "
                 f"that contains {', '.join(blueprint.pod_ranges)}"
             )
+
+
+def check_machines(blueprint: Blueprint, instances: Sequence[Json], subnetwork: str) -> None:
+    """Raise InvalidConfiguration if the file has changed what existing machines were created with."""
+    for instance in instances:
+        present = path_of(instance["networkInterfaces"][0]["subnetwork"])
+        if present != subnetwork:
+            raise InvalidConfiguration(f"region and network can't be changed: {instance['name']} is in {present}; restore them in the file")
+        for account in instance.get("serviceAccounts", ()):
+            if account["email"] != blueprint.account_email:
+                raise InvalidConfiguration(
+                    f"machines.parameters.serviceAccount can't be changed: {instance['name']} runs as {account['email']}; restore it"
+                )

@@ -6,10 +6,11 @@ Sources: the discovery document serviceusage.v1; "Quota project overview" in Goo
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from typing import Any, TypeVar
 
-from moorings_cloud.engine.errors import AccessDenied, CloudError
+from moorings_cloud.engine.errors import AccessDenied, CloudError, ResourceInUse
 from moorings_cloud.gce.api import Api, load_credentials
 from moorings_cloud.gce.api_errors import ApiDisabled
 from moorings_cloud.gce.paths import Json, last
@@ -33,6 +34,16 @@ def poll(read: Callable[[], T | None], seconds: float, what: str) -> T:
         attempt += 1
         time.sleep(POLL.delay(attempt))
     return value
+
+
+@contextmanager
+def unless_busy() -> Iterator[None]:
+    """End the block early if a resource has an operation under way. One that somebody else uses is an error, which waiting won't mend."""
+    try:
+        yield
+    except ResourceInUse as error:
+        if "is not ready" not in str(error):
+            raise
 
 
 class ProjectApi(Api):

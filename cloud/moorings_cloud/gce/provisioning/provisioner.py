@@ -23,6 +23,7 @@ from moorings_core.ports.provisioning import CloudResource, ClusterSettings, Mac
 
 from . import identity, network, preflight
 from .blueprint import check_blueprint, check_range, read_blueprint
+from .instance_body import to_machine
 from .leftovers import PATIENCE, Leftovers
 from .machines import Machines
 from .project import COMPUTE, IAM, PROPAGATION_SECONDS, RESOURCE_MANAGER, ProjectApi
@@ -136,12 +137,13 @@ class GceProvisioner:
             preflight.check_pools(self._api, blueprint, self.default_zones())
             if not blueprint.owns_network:
                 preflight.check_subnetwork(blueprint, preflight.existing_subnetwork(self._api, blueprint))
+            preflight.check_machines(blueprint, self._machines.own_instances(), self._subnetwork)
 
     def _steps(self, stacks: Stacks) -> list[Step]:
         """Return the plan. Raises CloudError if it would replace the network under the machines, or needs a foreign resource's name."""
         steps = [step for stack, resources in self._desired().items() for step in stacks.plan(stack, resources)]
         for step in steps:
-            if step.verb == "delete" and (step.key.type in ("network", "subnetwork") or "network" in step.fields):
+            if step.verb == "delete" and (step.key.type in ("network", "subnetwork", "router") or "network" in step.fields):
                 raise InvalidConfiguration(f"the network of a cluster can't be changed ({step.key}: {step.reason}): restore it in the file")
             kind = self._compute_types.get(step.key.type) if step.verb == "create" and COMPUTE not in self._disabled else None
             if kind and step.resource and (observed := kind.find(step.key.name)):
@@ -191,7 +193,7 @@ class GceProvisioner:
     @_advised()
     def machines(self) -> Sequence[Machine]:
         """Return the cluster's machines."""
-        return () if COMPUTE in self._disabled else self._machines.list()
+        return () if COMPUTE in self._disabled else [to_machine(instance) for instance in self._machines.own_instances()]
 
     @_advised()
     def create_machine(self, name: str, pool: PoolConfig, zone: str) -> Machine:

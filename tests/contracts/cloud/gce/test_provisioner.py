@@ -4,24 +4,25 @@ from __future__ import annotations
 
 import asyncio
 import json
+import re
+import subprocess
+import textwrap
 import threading
+from pathlib import Path
 
 import pytest
-from tests.unit.cloud.gce_objects import INTERNAL, node, service, view
 
+from moorings_cloud.cli.verbs import sweep_cluster
 from moorings_cloud.engine.errors import AccessDenied, CloudError, ForeignResource, InvalidConfiguration, NoCapacity, QuotaExceeded
-from moorings_cloud.engine.intents import NoIntents
-from moorings_cloud.engine.stacks import Stacks
-from moorings_cloud.gce import create_provider, provisioning
-from moorings_cloud.gce import disks as gce_disks
-from moorings_core.ports.disks import DiskRequest
+from moorings_cloud.gce import provisioning
+from moorings_cloud.gce.provisioning.instance_body import NO_ALIAS_ROUTES
+from moorings_core.config import load_file
 from moorings_core.ports.provisioning import MachineState, ProvisioningContext, ZoneExhausted
-from moorings_labs.clouds.gce import CREATOR, FOREVER, Caller, GceDouble, GceError
+from moorings_labs.clouds.gce import CREATOR, FOREVER, GceDouble, GceError
 
-from .creator import KEY, REGION, ZONE, cluster_file, create, delete, provisioner_of
+from .creator import KEY, NODE, REGION, SERVER, ZONE, cluster_file, create, delete, instance, provisioner_of, run_cluster
 
 pytestmark = pytest.mark.slow
-SERVER, NODE = "shop-main-1", "shop-cheap-1"
 
 
 @pytest.fixture
@@ -35,39 +36,6 @@ def project():
 def used_project():
     with GceDouble(caller=CREATOR, check_answers=True) as double:
         yield double
-
-
-def instance(double, name):
-    return double.get(f"zones/{ZONE}/instances/{name}")
-
-
-def run_cluster(double, config, provisioner):
-    """Do what the server does, as its own service account: two load balancers, routes, a disk on itself, and a snapshot."""
-    uid = provisioning.find_cluster(config)
-    (account,) = instance(double, SERVER)["serviceAccounts"]
-    parameters = {**provisioner.settings().cloud, **config.cloud.parameters}
-    double.caller = Caller(f"serviceAccount:{account['email']}", tuple(account["scopes"]))
-    provider = create_provider(parameters, cluster=uid)
-    stacks = Stacks(provider, NoIntents())
-    cluster = view(node(SERVER, cidr="10.64.0.0/24"), node(NODE, cidr="10.64.1.0/24"), facts=provider.read_facts(), cluster=uid)
-    services = [service(), service(name="inner", uid="inner", annotations=INTERNAL)]
-
-    async def apply():
-        await stacks.start()
-        assert not stacks.inventory.stacks, "`sweep` and `swap cloud` would delete the infrastructure"
-        await stacks.apply("cluster", provider.shared(services, cluster))
-        await stacks.apply("routes", provider.routes(cluster.nodes, cluster))
-        for wanted in services:
-            await stacks.apply(f"default/{wanted['metadata']['name']}", provider.load_balancer(wanted, cluster))
-
-    asyncio.run(apply())
-    stacks.close()
-    disks = gce_disks.create(parameters | {"cluster": uid})
-    assert disks.list("", 0).items == [], "boot disks are no volumes"
-    disk = disks.create(DiskRequest("data", 20 << 30, [ZONE]))
-    disks.attach(disk.id, f"projects/{double.project}/zones/{ZONE}/instances/{SERVER}", read_only=False)
-    disks.snapshot(disk.id, "nightly", {})
-    double.caller = CREATOR
 
 
 def test_from_an_empty_project_to_a_cluster_and_back(project):
@@ -98,6 +66,21 @@ def test_from_an_empty_project_to_a_cluster_and_back(project):
     assert delete(config) == [f"disk data (20 GiB pd-standard, {ZONE})", "snapshot nightly (of a disk of 20 GiB)"]
     assert sorted(project.state()) == ["global/snapshots/nightly", f"zones/{ZONE}/disks/data"]
     assert (project.list("instances"), provisioning.find_cluster(config)) == ([], "")
+
+
+def test_kept_disks_are_deleted_later_as_the_docs_say(used_project, tmp_path):
+    """With the file at the top of the page, which has the endpoint added."""
+    example = re.search(r"    # gce.yaml\n((?:    .*\n)+)", (Path(__file__).parents[4] / "docs/gce.md").read_text())[1]
+    file = tmp_path / "gce.yaml"
+    file.write_text(textwrap.dedent(example).replace("project: my-project", f"project: test-project, endpoint: '{used_project.url}'"))
+    config = load_file(file)
+    create(config)
+    uid = provisioning.find_cluster(config)
+    used_project.add_disk("data", labels={"moorings_cluster": uid})
+    used_project.add("global/snapshots", name="nightly", sourceDisk=f"zones/{ZONE}/disks/data", labels={"moorings_cluster": uid})
+    assert len(delete(config)) == 2
+    asyncio.run(sweep_cluster(file, uid, delete=True, delete_disks=True))
+    assert used_project.state() == {}
 
 
 def test_the_firewall_admits_the_cluster_itself_and_the_named_ranges(used_project):
@@ -178,6 +161,20 @@ def test_a_missing_permission_to_enable_apis_gives_the_command(project):
         create(cluster_file(project.url))
 
 
+def test_without_a_login_the_error_names_the_command(project):
+    with pytest.raises(AccessDenied, match="gcloud auth application-default login"):
+        provisioning.find_cluster(cluster_file(project.url.replace("http:", "https:")))
+
+
+def test_the_startup_script_turns_alias_routes_off_once(tmp_path):
+    settings = tmp_path / "instance_configs.cfg"
+    settings.write_text("[Daemons]\nclock_skew_daemon = true")
+    script = f'systemctl() {{ echo "$@"; }}\n{NO_ALIAS_ROUTES}'.replace("/etc/default", str(tmp_path))
+    outputs = [subprocess.run(["sh", "-c", script], capture_output=True, text=True, check=True).stdout for _ in range(2)]
+    assert outputs == ["try-restart --no-block google-guest-agent.service\n", ""]
+    assert settings.read_text() == "[Daemons]\nclock_skew_daemon = true\n[IpForwarding]\nip_aliases = false\n"
+
+
 def test_faults_leave_nothing_of_a_machine(used_project):
     config = cluster_file(used_project.url)
     provisioner = provisioner_of(config)
@@ -237,8 +234,16 @@ def test_what_others_have_under_a_needed_name_is_refused_and_kept(used_project):
     assert [machine["name"] for machine in used_project.list("instances")] == [NODE]
 
 
-@pytest.mark.parametrize("change", [{"parameters": {"subnetRange": "10.20.0.0/20"}}, {"cloud": {"network": "default"}}])
-def test_the_network_is_not_replaced_under_the_machines(used_project, change):
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"parameters": {"subnetRange": "10.20.0.0/20"}},
+        {"cloud": {"network": "default"}},
+        {"cloud": {"region": "europe-west1"}},
+        {"parameters": {"serviceAccount": "other@test-project.iam.gserviceaccount.com"}},
+    ],
+)
+def test_network_and_identity_are_not_replaced_under_the_machines(used_project, change):
     create(cluster_file(used_project.url))
     used_project.calls.clear()
     with pytest.raises(InvalidConfiguration, match="can't be changed"):

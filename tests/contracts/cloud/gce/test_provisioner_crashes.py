@@ -1,19 +1,21 @@
-"""Creation and deletion of a cluster on Compute Engine, ended before and after every call and run again from the file alone."""
+"""Creation and deletion of a cluster on Compute Engine, ended before and after every write, and run again from the file alone."""
 
 from __future__ import annotations
 
 import asyncio
 import os
+from functools import partial
 
 import pytest
 from tests.cloud_doubles.cloud_calls import is_read
 from tests.cloud_doubles.crash_search import Crash, CrashSearch
+from tests.cloud_doubles.fault_proxy import FaultProxy
 from tests.gates.rotation import every_nth, offset
 
 from moorings_cloud.gce import api
 from moorings_labs.clouds.gce import CREATOR, GceDouble
 
-from .creator import cluster_file, create, delete
+from .creator import cluster_file, create, delete, run_cluster
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(1800)]
 EVERY = int(os.environ.get("MOORINGS_EVERY_CRASH", "23"))
@@ -30,13 +32,15 @@ class Project(GceDouble):
         return super().state() | {machine["name"]: {"status": machine["status"]} for machine in self.list("instances")}
 
 
-class WritesSearch(CrashSearch):
+def crashes_at_writes(life):
     """A crash at a read leaves what a crash after the write before it does."""
+    writes = [call for call in life.log if not is_read(call.operation)]
+    return every_nth([Crash(when, call.operation, call.occurrence) for call in writes for when in ("before", "after")], EVERY, offset())
 
+
+class WritesSearch(CrashSearch):
     def _crashes(self, life):
-        writes = [call for call in life.log if not is_read(call.operation)]
-        crashes = [Crash(when, call.operation, call.occurrence) for call in writes for when in ("before", "after")]
-        return every_nth(crashes, self._every, self._offset)
+        return crashes_at_writes(life)
 
 
 def scenario(command):
@@ -56,7 +60,8 @@ def scenario(command):
     return in_thread
 
 
-async def test_no_crash_leaves_a_duplicate_or_an_orphan(monkeypatch):
+@pytest.fixture(autouse=True)
+def killed_threads(monkeypatch):
     translate = api.translate
 
     def killed_without_answer(error):
@@ -65,9 +70,34 @@ async def test_no_crash_leaves_a_duplicate_or_an_orphan(monkeypatch):
         return translate(error)
 
     monkeypatch.setattr(api, "translate", killed_without_answer)
+
+
+async def test_no_crash_leaves_a_duplicate_or_an_orphan():
     with Project(caller=CREATOR, fresh=True) as project:
-        search = WritesSearch(project, scenario(create), scenario(delete), every=EVERY, offset=offset(), differing=UID, recovery=30)
+        search = WritesSearch(project, scenario(create), scenario(delete), differing=UID, recovery=30)
         report = await search.run()
     print(report)
     assert report.wrong == []
     assert report.crashes >= 58 // EVERY
+
+
+async def test_no_crash_of_a_used_clusters_deletion_leaves_anything():
+    """It has load balancers, routes, a disk and a snapshot. The killed process leaves its operations running."""
+    deletion = scenario(partial(delete, delete_disks=True))
+    with Project(caller=CREATOR) as project:
+        config = cluster_file(project.url)
+        await asyncio.to_thread(lambda: run_cluster(project, config, create(config)))
+        used = project.dump()
+        project.operation_seconds = 0.05
+        with FaultProxy(project.url) as life:
+            await deletion(life.url)
+        assert project.state() == {}
+        crashes = crashes_at_writes(life)
+        for crash in crashes:
+            project.restore(used)
+            with FaultProxy(project.url, [crash.fault]) as proxy:
+                await deletion(proxy.url)
+                assert proxy.dead
+            await deletion(project.url)
+            assert project.state() == {}, crash
+    print(len(crashes), "crashes")
