@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable
 from functools import partial
 from pathlib import Path
 
-from moorings_core.kernel import remote_mounts
+from moorings_core.kernel import mounts, remote_mounts
 from moorings_core.kernel.remote_mounts import RemoteMountError
 from moorings_core.protos import csi_pb2 as csi
 
@@ -114,12 +114,26 @@ async def _publish(request: csi.NodePublishVolumeRequest) -> None:
     read_only = request.readonly or request.volume_capability.access_mode.mode in target_path.READERS or staged.read_only
     bound = await in_thread(partial(remote_mounts.mount_at, target))
     if bound is None:
+        if request.volume_capability.access_mode.mode == capabilities.Mode.SINGLE_NODE_SINGLE_WRITER:
+            await in_thread(partial(_refuse_second, staged))
         target_path.make(Path(target), block=False)
         await remote_mounts.bind(request.staging_target_path, target, read_only=read_only)
-    elif (bound.device, bound.root) != (staged.device, staged.root) or (bound.read_only and not read_only):
+    elif not _is_same_volume(bound, staged) or (bound.read_only and not read_only):
         raise NameTaken(f"{target} is published with another volume or other options")
     elif read_only and not bound.read_only:  # a read-only bind takes two system calls
         await remote_mounts.make_read_only(target)
+
+
+def _is_same_volume(one: mounts.Mount, other: mounts.Mount) -> bool:
+    """The directories of an NFS export share a device, and differ in their source."""
+    return (one.device, one.root, one.source) == (other.device, other.root, other.source)
+
+
+def _refuse_second(staged: mounts.Mount) -> None:
+    """Raise FailedPrecondition if a volume is published. Where the kubelet's directory has two names, so has the staging path."""
+    for mount in mounts.mount_table():
+        if _is_same_volume(mount, staged) and Path(mount.path).parts[-2:] != Path(staged.path).parts[-2:]:
+            raise FailedPrecondition(f"the volume is for one writer and is published at {mount.path} already")
 
 
 async def _unmount(path: str) -> None:

@@ -17,7 +17,9 @@ from .volume_group import WAIT_SECONDS
 
 log = get_logger(__name__)
 COMPONENT = "lvm"
-INTERVAL_SECONDS = 10.0
+INTERVAL_SECONDS, LONGEST_INTERVAL_SECONDS = 10.0, 60.0
+PAUSE_FACTOR = 10
+"""Where LVM scans many devices, watching must not keep its lock from the volumes' calls"""
 FORGET_SECONDS = 300.0
 """The capacity of each class and the condition of each mounted volume are asked for every minute"""
 
@@ -45,9 +47,11 @@ class Monitor:
     async def run(self) -> None:
         """Watch until cancelled."""
         reported = ""
+        duration = 0.0
         try:
             while True:
-                await asyncio.sleep(INTERVAL_SECONDS)
+                await asyncio.sleep(min(max(INTERVAL_SECONDS, PAUSE_FACTOR * duration), LONGEST_INTERVAL_SECONDS))
+                started = time.monotonic()
                 inspection = asyncio.ensure_future(in_thread(self.inspect))
                 try:
                     if not (await asyncio.wait([inspection], timeout=WAIT_SECONDS))[0]:
@@ -55,6 +59,7 @@ class Monitor:
                     message = await inspection
                 finally:
                     inspection.cancel()
+                duration = time.monotonic() - started
                 problems.report(COMPONENT, message)
                 if message and message != reported:
                     log.warning("LVM needs attention", problem=message)

@@ -117,24 +117,28 @@ async def test_a_thin_pool_that_fills_up_warns_and_then_refuses_until_it_is_exte
     first = volume(driver, size=100 * MIB, block=True, **kind)
     device = await first.up()
     assert await capacity(driver, **kind) == 60 * MIB
-    monkeypatch.setattr(monitor, "INTERVAL_SECONDS", 1)
+    monkeypatch.setattr(monitor, "LONGEST_INTERVAL_SECONDS", 1)
     pool = LvmPool(tmp_path, {"volumeGroup": host.group})
     pool.locate(kind, thin=True)
+    write(device, b"x" * 33 * MIB)
     watching = asyncio.create_task(pool.monitor())
     try:
-        write(device, os.urandom(33 * MIB))
         await until(lambda: "over 80 % of its data space" in problems.current().get("lvm", ""), "the warning", timeout=120)
     finally:
         watching.cancel()
         await asyncio.wait([watching])
         pool.close()
     assert "lvm" not in problems.current()
-    write(device, os.urandom(37 * MIB))
+    write(device, b"x" * 37 * MIB)
     assert await capacity(driver, **kind) == 0
     second = volume(driver, "second", **kind)
     async with refused("RESOURCE_EXHAUSTED", f"lvextend --size +SIZE {host.group}/pool"):
         await second.create()
-    assert "takes no new volumes" in (await first.stats()).volume_condition.message
+
+    async def is_abnormal():
+        return "takes no new volumes" in (await first.stats()).volume_condition.message
+
+    await until(is_abnormal, "the volume's condition", timeout=180)
     await volume(driver, "thick", 4 * MIB).create()
     run("lvextend", "--size", "+40m", f"{host.group}/pool")
     await second.create()
