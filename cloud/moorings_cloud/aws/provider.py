@@ -124,6 +124,11 @@ class AwsProvider:
         zones = self.network.zones.get()
         return [instance_of(each, zones) for each in found]
 
+    def instances_at(self, addresses: Sequence[str]) -> Sequence[Instance]:
+        """Return some machines by the filter `private-ip-address`."""
+        zones = self.network.zones.get()
+        return [instance_of(instance, zones) for instance in self.network.instances_with("private-ip-address", addresses)]
+
     def existing(self, provider_ids: Sequence[str]) -> Collection[str]:
         """Return those of these machines that are not terminated, in whichever VPC of the region."""
         by_id = {each.rpartition("/")[2]: each for each in provider_ids}

@@ -8,12 +8,13 @@ from functools import partial
 from itertools import islice
 from typing import NamedTuple
 
-from moorings_cloud.engine.provider import FindsMachines
+from moorings_cloud.engine.provider import FindsAddresses, FindsMachines
 from moorings_core.component_helpers.node_conditions import is_ready
+from moorings_core.ports.cloud import UNINITIALIZED
 from moorings_core.ports.objects import Object
 
 from .context import Cloud
-from .node_plan import Machines, fate
+from .node_plan import Machines, fate, has_taint
 from .nodes import is_of
 
 MOST_NODES, READY_NODES = 48, 2
@@ -58,7 +59,14 @@ class MachineLookup:
     async def _read(self, provider: FindsMachines, asked: Sequence[tuple[str, str]]) -> Machines:
         ids = [provider_id for _, provider_id in asked if provider_id]
         names = [name for name, provider_id in asked if not provider_id]
-        return Machines(await self._cloud.stacks.call(partial(provider.instances_of, ids, names)))
+        instances = await self._cloud.stacks.call(partial(provider.instances_of, ids, names))
+        machines = Machines(instances)
+        unnamed = [node for node in self._nodes(names) if has_taint(node, UNINITIALIZED) and machines.of(node) is None]
+        addresses = [address for node in unnamed for address in _internal_ipv4(node)]
+        if not (addresses and isinstance(provider, FindsAddresses)):
+            return machines
+        at_addresses = await self._cloud.stacks.call(partial(provider.instances_at, addresses))
+        return Machines([*instances, *at_addresses], self._cloud.nodes.items.values())
 
     def _nodes(self, names: Iterable[str]) -> list[Object]:
         return [node for name in sorted(names) if (node := self._cloud.nodes.get(name)) is not None]
@@ -68,6 +76,11 @@ class MachineLookup:
             self._ready[new["metadata"]["name"]] = None
         elif old is not None:
             self._ready.pop(old["metadata"]["name"], None)
+
+
+def _internal_ipv4(node: Object) -> list[str]:
+    addresses = (node.get("status") or {}).get("addresses") or ()
+    return [entry["address"] for entry in addresses if entry["type"] == "InternalIP" and ":" not in entry["address"]]
 
 
 def _identity(node: Object) -> tuple[str, str]:

@@ -157,6 +157,14 @@ class FindsMachines(Protocol):
 
 
 @runtime_checkable
+class FindsAddresses(Protocol):
+    """A provider whose machines are often not named like their nodes. Without it such a node waits for the next list of all machines."""
+
+    def instances_at(self, addresses: Sequence[str]) -> Sequence[Instance]:
+        """Return the machines that have one of these internal addresses. Raises CloudError."""
+
+
+@runtime_checkable
 class StartsMachines(Protocol):
     """A provider whose spot machines are started again after a preemption."""
 
