@@ -8,17 +8,22 @@ from dataclasses import dataclass, field, replace
 from importlib.util import find_spec
 
 from moorings_core import extras, programs
+from moorings_core.client.http import HttpClient
+from moorings_core.client.resources import NODES
 from moorings_core.ports.cluster import ClusterConfig, PublishedPort
 from moorings_core.ports.machines import MachinesConfig
+from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.terminal.progress import step
 from moorings_labs import cloud_process
-from moorings_labs.lab import Lab, LabError, find_lab
+from moorings_labs.lab import Lab, LabError, LabTimeout, find_lab
 from moorings_labs.lifecycle import lab_lifecycle
 from moorings_labs.platform_record import CLIENT, Like, Platform
 
 from . import client, cluster_file, gateway, metal
 
 DEFAULT_HOSTS = 3
+POLL_SECONDS = 0.2
+CLOUD_TAINTS = ("node.cloudprovider.kubernetes.io/uninitialized", "node.kubernetes.io/network-unavailable")
 MODULES = {
     "gce": ("googleapiclient", "google.cloud", "google.cloud.compute_v1"),
     "aws": ("moto", "flask", "flask_cors", "boto3"),
@@ -46,9 +51,13 @@ class Blueprint:
         begun: Callable[[str], None] | None = None,
     ) -> Lab:
         """Create or complete a lab, as `lab_lifecycle.up` does."""
-        return await lab_lifecycle.up(
+        lab = await lab_lifecycle.up(
             name, text, timeout, unnamed=unnamed, publish=publish, begun=begun, platform=self.platform, connected=self._connected
         )
+        if self.platform.is_cloud and lab.servers:
+            with step("nodes known to the cloud"):
+                await _wait_until_initialized(lab, timeout)
+        return lab
 
     async def _connected(self, lab: Lab) -> None:
         await asyncio.to_thread(gateway.connect, lab)
@@ -77,6 +86,23 @@ def plan(like: Like, text: str, config: ClusterConfig, *, empty: bool, hosts: in
         machines = replace(machines, hosts=machines.hosts or metal.default_hosts(hosts or DEFAULT_HOSTS))
         bare = metal.machines(machines.hosts) | bare
     return Blueprint(Platform(like, is_empty, place, bare), text, machines)
+
+
+async def _wait_until_initialized(lab: Lab, timeout: float) -> None:
+    """A Ready node takes no pods until the cloud has found its machine and routes its pods."""
+    api = HttpClient.from_kubeconfig(lab.layout.kubeconfig)
+    waiting = ["the API has not answered"]
+    try:
+        async with asyncio.timeout(timeout):
+            while waiting:
+                nodes = (await api.list(NODES, labels=REAL_NODES)).items
+                taints = ((node["metadata"]["name"], taint["key"]) for node in nodes for taint in node["spec"].get("taints") or ())
+                waiting = [f"{name} has the taint {key}" for name, key in taints if key in CLOUD_TAINTS]
+                await asyncio.sleep(POLL_SECONDS if waiting else 0)
+    except TimeoutError:
+        raise LabTimeout(f"after {timeout:g}s {waiting[0]}. Next: moorings logs {lab.state.name}/{lab.server}") from None
+    finally:
+        await api.close()
 
 
 def _check(like: Like, config: ClusterConfig) -> None:
