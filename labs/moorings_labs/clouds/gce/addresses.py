@@ -5,12 +5,12 @@ from __future__ import annotations
 import ipaddress
 import itertools
 
-from .cloud import Cloud
+from .cloud import READY, VIEW, Cloud
 from .documents import Json, Network
 from .errors import GceError, invalid
 from .ipv6 import LOAD_BALANCERS, free_range, given_range
 from .links import canonical
-from .registry import PREPARE, READY, VIEW, default, on
+from .registry import PREPARE, default, on
 
 
 def range_of(text: str, field: str) -> Network:

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from .call import Call
-from .cloud import Cloud
+from .cloud import VIEW, Cloud
 from .documents import Json
 from .operations import timestamp
-from .registry import ACTIONS, VIEW, on
+from .registry import ACTIONS, on
 
 MACHINES = {
     "e2-micro": (2, 1024, 16), "e2-medium": (2, 4096, 16), "e2-standard-2": (2, 8192, 128), "e2-standard-4": (4, 16384, 128),

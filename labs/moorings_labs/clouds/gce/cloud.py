@@ -20,7 +20,6 @@ from .identity import ACT_AS, Caller, Iam, matches
 from .links import LINK, Links, canonical
 from .operations import Operations, number, timestamp
 from .quotas import Quotas
-from .registry import GONE, READY, VIEW
 from .store import Store
 
 KEPT = {
@@ -31,6 +30,14 @@ KEPT = {
 
 MARKED = {"instanceGroups": ["namedPorts"]}
 """Fields that a fingerprint covers, where it is not all of them"""
+
+Behaviour = Callable[["Cloud", str, Json], None]
+READY: dict[str, Behaviour] = {}
+"""(cloud, path, resource): what happens when a resource has been made"""
+VIEW: dict[str, Callable[[Cloud, str, Json], Json]] = {}
+"""(cloud, path, resource) -> fields that are computed when it is read"""
+GONE: dict[str, Behaviour] = {}
+"""(cloud, path, resource): what goes with a deleted resource"""
 
 
 class Hooks(Protocol):

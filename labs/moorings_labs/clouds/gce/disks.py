@@ -5,11 +5,11 @@ from __future__ import annotations
 import re
 
 from .call import Call
-from .cloud import Cloud
+from .cloud import READY, VIEW, Cloud
 from .disk_rules import check_iops, default_iops
 from .documents import Json
 from .errors import in_use, invalid
-from .registry import ACTIONS, PREPARE, READY, VIEW, default, on
+from .registry import ACTIONS, PREPARE, default, on
 
 SOURCES = {"sourceSnapshot": "diskSizeGb", "sourceDisk": "sizeGb", "sourceImage": "diskSizeGb"}
 """What a disk can be made from, and the field with its size"""

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from . import listing
 from .call import Call
-from .cloud import Cloud
+from .cloud import VIEW, Cloud
 from .documents import Json
 from .errors import GceError, invalid
-from .registry import ACTIONS, PREPARE, VIEW, on
+from .registry import ACTIONS, PREPARE, on
 
 
 @on(PREPARE, "networkEndpointGroups")

@@ -6,10 +6,10 @@ from collections.abc import Sequence
 
 from . import listing
 from .call import Call
-from .cloud import Cloud
+from .cloud import VIEW, Cloud
 from .documents import Json
 from .errors import GceError, invalid, stale
-from .registry import ACTIONS, PREPARE, VIEW, on
+from .registry import ACTIONS, PREPARE, on
 
 MOST = 2000
 """Instances in a group"""

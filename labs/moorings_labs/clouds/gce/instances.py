@@ -13,13 +13,13 @@ from . import verbs
 from .addresses import external_address
 from .attachments import attached, detached
 from .call import Call
-from .cloud import Cloud, fingerprint
+from .cloud import GONE, READY, Cloud, fingerprint
 from .disk_rules import check_compatible
 from .documents import Json
 from .errors import GceError, invalid, not_ready, stale
 from .interfaces import prepare_interface
 from .operations import timestamp
-from .registry import ACTIONS, CHANGED, GONE, PREPARE, READY, default, on, only
+from .registry import ACTIONS, CHANGED, PREPARE, default, on, only
 
 MOST_METADATA_VALUE = 256 << 10
 

@@ -6,12 +6,12 @@ import re
 
 from .addresses import range_of
 from .call import Call
-from .cloud import Cloud
+from .cloud import GONE, READY, VIEW, Cloud
 from .documents import Json
 from .errors import in_use, invalid
 from .ipv6 import give_prefix
 from .links import is_within
-from .registry import ACTIONS, CHANGED, GONE, PREPARE, READY, VIEW, default, on, only
+from .registry import ACTIONS, CHANGED, PREPARE, default, on, only
 
 PROTOCOLS = {"tcp", "udp", "icmp", "esp", "ah", "ipip", "sctp", "all"}
 PORTS = re.compile(r"(\d{1,5})(?:-(\d{1,5}))?")

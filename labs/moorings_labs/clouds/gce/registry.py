@@ -1,31 +1,22 @@
-"""What the collections do beyond being kept: modules of this package register it here, by collection, or by "collection.verb"."""
+"""What the collections do beyond being kept. Modules register it by collection, or by "collection.verb", here and in `cloud`'s tables."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import Any, TypeVar
 
 from .call import Call
+from .cloud import Behaviour, Cloud
 from .documents import Json
 from .errors import invalid
 
-if TYPE_CHECKING:
-    from .cloud import Cloud
-
 F = TypeVar("F")
-Action = Callable[["Cloud", Call], Json]
-Behaviour = Callable[["Cloud", str, Json], None]
+Action = Callable[[Cloud, Call], Json]
 
 PREPARE: dict[str, Behaviour] = {}
 """(cloud, path, resource): checks a resource that is to be made, and fills in what the API does"""
-READY: dict[str, Behaviour] = {}
-"""(cloud, path, resource): what happens when a resource has been made"""
 CHANGED: dict[str, Callable[[Cloud, str, Json, Json], None]] = {}
 """(cloud, path, before, after): checks a change"""
-VIEW: dict[str, Callable[[Cloud, str, Json], Json]] = {}
-"""(cloud, path, resource) -> fields that are computed when it is read"""
-GONE: dict[str, Behaviour] = {}
-"""(cloud, path, resource): what goes with a deleted resource"""
 ACTIONS: dict[str, Action] = {}
 """(cloud, call) -> answer: methods that are no insert, get, list, patch, update or delete"""
 
