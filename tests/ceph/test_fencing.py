@@ -9,9 +9,6 @@ import pytest
 
 from moorings_core.kubelet.csi.client import CsiError
 from moorings_core.protos import csi_pb2 as csi
-from moorings_csi.ceph import mappings
-from moorings_csi.ceph.credentials import Credentials
-from moorings_csi.ceph.volumes import parse_id
 from moorings_testing.contracts.csi_volume import MOUNT
 from moorings_testing.waiting import until
 from tests.e2e.storage.driver_process import Mode
@@ -39,7 +36,7 @@ async def pair(nodes, request):
     return a, b, on_a, on_b
 
 
-async def test_a_node_that_has_lost_the_image_cannot_write_and_recovers(ceph, pair, monkeypatch):
+async def test_a_node_that_has_lost_the_image_cannot_write_and_recovers(ceph, pair):
     a, b, on_a, on_b = pair
     (client,) = clients(ceph, on_a)
     with pytest.raises(CsiError, match="is attached to a"):
@@ -55,7 +52,6 @@ async def test_a_node_that_has_lost_the_image_cannot_write_and_recovers(ceph, pa
     assert not (on_b.target / "late").exists()
     write(on_b.target / "file", "second")
     await on_b.unpublish()
-    assert set(ceph.blocklist()) & set(clients(ceph, on_a)) == set()
 
     with pytest.raises(CsiError, match="when its present pods are gone"):
         await on_a.publish()
@@ -64,11 +60,10 @@ async def test_a_node_that_has_lost_the_image_cannot_write_and_recovers(ceph, pa
     await on_a.unpublish()
     assert a.leftovers() == b.leftovers() == []
 
-    notes = mappings.Mappings(a.root / "pool", "a", "auto")
-    assert notes.ended_clients() == [], "its last writes may still be retransmitted"
-    monkeypatch.setattr(mappings, "LINGER_SECONDS", 0)
-    assert notes.ended_clients() == [(parse_id(on_a.id), client)]
-    notes.lift_fence(Credentials([ceph.daemons.monitor], "", None).of(a.secrets), parse_id(on_a.id), client)
+    assert client in ceph.blocklist(), "its last writes may still be retransmitted"
+    (note,) = a.root.glob("pool/*.ended")
+    os.utime(note, (0, 0))
+    await until(lambda: not note.exists(), "the node lifts the fence", timeout=180)
     assert client not in ceph.blocklist()
 
 

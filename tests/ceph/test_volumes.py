@@ -92,6 +92,23 @@ async def test_a_killed_driver_finishes_its_call_when_it_is_repeated(ceph, nodes
     assert ceph.images() == before
 
 
+async def test_two_nodes_read_an_existing_image(nodes):
+    a, b = await nodes(name="a"), await nodes(name="b")
+    volume = await a.volume("read by many")
+    write(await volume.publish() / "file", "published")
+    await volume.unpublish()
+    readers = csi.VolumeCapability(mount={}, access_mode={"mode": "MULTI_NODE_READER_ONLY"})
+    for node in (a, b):
+        await node.call("ControllerPublishVolume", volume_id=volume.id, node_id=node.driver.node, volume_capability=readers)
+        await node.call("NodeStageVolume", volume_id=volume.id, staging_target_path=str(node.root / "read"), volume_capability=readers)
+        assert (node.root / "read/file").read_text() == "published"
+        with pytest.raises(OSError, match="Read-only"):
+            write(node.root / "read/file", "changed")
+    for node in (a, b):
+        await node.client.call("NodeUnstageVolume", volume_id=volume.id, staging_target_path=str(node.root / "read"))
+        assert node.leftovers() == []
+
+
 async def test_two_nodes_share_files_and_locks_within_a_quota(nodes):
     a, b = await nodes("cephfs", "a"), await nodes("cephfs", "b")
     on_a, on_b = await a.volume("shared", 16 * MIB), await b.volume("shared", 16 * MIB)
