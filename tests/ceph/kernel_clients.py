@@ -151,10 +151,8 @@ async def inside():
     subprocess.run(["sh", "-ec", network], check=True)
     monitor, secrets, image, shared = _ask("facts")
     credentials = Credentials([monitor], "", None)
-    try:
-        await _cephfs(credentials, secrets["cephfs"], shared)
-    finally:
-        await _rbd(credentials, secrets["ceph"], image)
+    await _cephfs(credentials, secrets["cephfs"], shared)
+    await _rbd(credentials, secrets["ceph"], image)
 
 
 if __name__ == "__main__":

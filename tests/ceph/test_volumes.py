@@ -128,6 +128,7 @@ async def test_two_nodes_share_files_and_locks_within_a_quota(nodes):
             return error.errno == errno.EDQUOT
 
     await until(is_refused, "the quota holds", timeout=120)
+    assert await on_a.grow(1024 * MIB)
     (on_b.target / ".snap" / "by a pod").mkdir()
     for volume in (on_a, on_b):
         await volume.unpublish()

@@ -14,6 +14,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from moorings_core import programs
 from moorings_core.kernel import filesystems, mounts, remote_mounts
 from moorings_csi.errors import FailedPrecondition, NoSuchVolume, PoolFull, Unavailable
 
@@ -22,6 +23,8 @@ from .parameters import MONITOR
 from .volumes import Id
 
 PROGRAM = "ceph-fuse"
+SILENT = (errno.EHOSTUNREACH, errno.ETIMEDOUT, errno.EIO)
+"""How the kernel's mount ends when it gets no answer, and also with a wrong key"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,7 +92,11 @@ class Filesystem:
             if error.errno in (errno.EPERM, errno.EACCES):
                 raise FailedPrecondition(f"Ceph does not accept the key of client.{ceph.user}, or its caps, for {path}") from None
             problem = f"mounting {path} from the monitors {', '.join(ceph.monitors)} failed: {os.strerror(error.errno)}"
-            raise Refused(f"{problem}{' (no MDS is up)' if error.errno == errno.EHOSTUNREACH else ''}", error.errno) from None
+            if error.errno not in SILENT:
+                raise Refused(problem, error.errno) from None
+            if programs.find("ceph"):
+                raise ceph.why_silent() from error
+            raise Unavailable(f"{problem}: the key of client.{ceph.user} is wrong, or no monitor or MDS answers") from None
 
 
 def _addresses(monitors: Sequence[str]) -> list[str]:

@@ -82,7 +82,7 @@ class Ceph:
             if refusal.errno in accept:
                 return None
             if refusal.errno == errno.ETIMEDOUT and program != "ceph":
-                raise self._why_silent() from refusal
+                raise self.why_silent() from refusal
             raise
 
     def query(self, program: str, *arguments: str, accept: Sequence[int] = ()) -> Any:
@@ -96,7 +96,7 @@ class Ceph:
             self._execute(command, COMMAND_SECONDS, 0)
         except Refused as refusal:
             if refusal.errno == errno.ETIMEDOUT:
-                raise self._why_silent() from refusal
+                raise self.why_silent() from refusal
             raise
 
     def _execute(self, command: Callable[[str], Sequence[str]], seconds: float | None, answer: int) -> str:
@@ -137,8 +137,11 @@ class Ceph:
             return FailedPrecondition(f"Ceph has no such pool: {words}")
         return Refused(words or f"{program} ended with exit code {code}", number)
 
-    def _why_silent(self) -> StorageError:
-        """Return why a request got no answer. Ceph holds back writes to a full pool instead of refusing them."""
+    def why_silent(self) -> StorageError:
+        """Return why a request got no answer. Ceph holds back writes to a full pool instead of refusing them.
+
+        Raises StorageError if the monitors don't answer either, or refuse the key.
+        """
         full = [pool["pool_name"] for pool in self.query("ceph", "osd", "pool", "ls", "detail") if "full" in pool["flags_names"].split(",")]
         if full:
             return PoolFull(f"Ceph takes no writes, because these pools are full: {', '.join(full)}")

@@ -1,6 +1,7 @@
 """Volumes and snapshots as directories of CephFS. Ceph's own subvolumes would need a manager, and a key that may delete all of them.
 
     DIRECTORY/VOLUME                  has the record and the quota, out of the reach of pods
+    DIRECTORY/VOLUME/size             the quota again: the kernel's client does not show that of a snapshot
     DIRECTORY/VOLUME/data             what pods mount; it gets this name when it is complete
     DIRECTORY/VOLUME/.snap/SNAPSHOT   keeps VOLUME in place after its data was deleted
     DIRECTORY/SNAPSHOT                a symbolic link to VOLUME
@@ -19,6 +20,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 
+from moorings_core import atomic_files
 from moorings_core.kernel.parent_death_signal import tied
 from moorings_csi.errors import NameTaken, NoSuchVolume, StorageError
 from moorings_csi.failpoints import failpoint
@@ -27,7 +29,7 @@ from .cephfs_mounts import Filesystem
 from .connection import Ceph
 from .volumes import Id, NewVolume, Record, new_id
 
-DATA, UNFINISHED = "data", "unfinished"
+DATA, UNFINISHED, SIZE = "data", "unfinished", "size"
 QUOTA, RECORD, SNAPSHOT_TIME = "ceph.quota.max_bytes", "user.moorings", "ceph.snap.btime"
 
 
@@ -56,7 +58,7 @@ class Directories:
             failpoint("create.recorded")
             if not (home / DATA).exists():
                 _fill(root, volume, wanted.source)
-                os.setxattr(home, QUOTA, b"%d" % record.size)  # only now: a source may be above its quota
+                _set_size(home, record.size)  # only now: a source may be above its quota
                 (home / UNFINISHED).rename(home / DATA)
             if wanted.source and not wanted.source.is_own("snapshot"):
                 _remove_snapshot(root / wanted.source.name, volume.name)
@@ -71,14 +73,14 @@ class Directories:
         """Raise the quota."""
         with self._filesystem.mounted(ceph, volume) as root:
             size = max(size, _size(root, volume))
-            os.setxattr(root / volume.name, QUOTA, b"%d" % size)
+            _set_size(root / volume.name, size)
         return size
 
     def delete(self, ceph: Ceph, volume: Id) -> None:
         """Delete the data, and the directory unless it has snapshots."""
         with self._filesystem.mounted(ceph, volume) as root:
             home = root / volume.name
-            for name in (DATA, UNFINISHED):
+            for name in sorted(os.listdir(home)) if home.exists() else ():  # the size outlasts the data
                 _remove_tree(home / name)
             failpoint("delete.removed")
             with suppress(OSError):
@@ -116,7 +118,16 @@ def _size(root: Path, subject: Id) -> int:
     home = _home(root, subject)
     if not (home / DATA).is_dir():
         raise NoSuchVolume(f"CephFS has no {subject}")
-    return int(os.getxattr(home, QUOTA))
+    return int((home / SIZE).read_text())
+
+
+def _set_size(home: Path, size: int) -> None:
+    """The file is written without a quota, since the volume may be above it."""
+    os.setxattr(home, QUOTA, b"0")
+    try:
+        atomic_files.write(home / SIZE, b"%d" % size)
+    finally:
+        os.setxattr(home, QUOTA, b"%d" % size)
 
 
 def _record(home: Path, volume: Id) -> Record | None:
