@@ -39,6 +39,6 @@ def exec_(node_name: str, command: tuple[str, ...], name: str | None) -> None:
     if plan.platform:
         from moorings_labs.like import client
 
-        words = client.prepare_command(plan, words)
+        words = tuple(client.prepare_command(plan, words))
     node_settings.adopt_proxy(lab)
     become_inside(node_namespaces.enter(lab.layout, node), [*clocks.command_prefix(lab, node), *words])

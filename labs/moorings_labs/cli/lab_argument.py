@@ -108,8 +108,10 @@ def site(lab: str | None, text: str, source: str) -> Site:
     """Return the lab that a cluster file is meant for, for `moorings apply` and `diff`. Raises ConfigError, LabError, BadName."""
     from moorings_labs.lifecycle import lab_lifecycle, whole_lab_site
 
+    from . import like_options
+
     name, _ = for_up(lab, lab_lifecycle.check(text, source).name)
-    return whole_lab_site.site_of(name, text, source)
+    return whole_lab_site.site_of(name, like_options.completed(name, text), source)
 
 
 def topologies() -> dict[str, Path]:

@@ -39,6 +39,18 @@ def blueprint(name: str, text: str, config: ClusterConfig | None, like: Like | N
     return creation.for_existing(name, wanted, is_specified=bool(config or hosts)) if platform else wanted
 
 
+def completed(name: str, text: str) -> str:
+    """Return a cluster file as `up` would give it to a lab, so that `apply` does not undo a platform's defaults."""
+    from moorings_labs import layout, platform_record
+
+    platform = platform_record.load(layout.find(name)) if layout.load(name) else None
+    if platform is None or platform.is_empty:
+        return text
+    from moorings_labs.like import cluster_file
+
+    return cluster_file.completed(platform.like, text, platform.parameters)
+
+
 def say_how_to_use(lab: Lab, file: Path | None) -> None:
     """Print the next command."""
     from moorings_core.terminal.progress import say

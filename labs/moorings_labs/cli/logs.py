@@ -15,7 +15,7 @@ from .lab_argument import OPTION
 @click.option("-f", "--follow", is_flag=True)
 @click.option("--tail", default=200, show_default=True)
 def logs(what: str, name: str | None, follow: bool, tail: int) -> None:
-    """Show the logs of a node (all its programs) or of a component (server, agent, containerd, etcd, init, egress).
+    """Show the logs of a node (all its programs) or of a component (server, agent, containerd, etcd, init, egress, cloud).
 
     Example: moorings logs node-1
     """

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+
 import yaml
 
 from moorings_core.ports.cluster import ClusterConfig
@@ -31,7 +33,7 @@ def parameters(like: Like, config: ClusterConfig, *, is_empty: bool) -> dict[str
     return place | ({"zones": " ".join(zones)} if zones else {})
 
 
-def completed(like: Like, text: str, place: dict[str, str]) -> str:
+def completed(like: Like, text: str, place: Mapping[str, str]) -> str:
     """Return the text with the sections cloud, network and storage."""
     given = yaml.safe_load(text) or {}
     cloud = given.get("cloud") or {"backend": like}

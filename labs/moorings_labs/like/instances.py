@@ -43,7 +43,12 @@ class Instances:
         self._layout = layout
         self._cloud = cloud
         self._file = layout.node_root(DAEMON) / "machines.json"
-        record = json.loads(self._file.read_bytes()) if self._file.exists() else {"format": FORMAT, "machines": {}}
+        self._known: dict[str, Known] = {}
+        if self._file.exists():
+            self._load()
+
+    def _load(self) -> None:
+        record = json.loads(self._file.read_bytes())
         if record["format"] != FORMAT:
             raise BrokenState(f"{self._file} has format {record['format']}: use the release of moorings that created the lab")
         self._known = {name: Known(*fields) for name, fields in record["machines"].items()}

@@ -68,7 +68,7 @@ def _root(layout: Layout, name: str, platform: Platform, hosts: Mapping[str, str
     root = layout.node_root(name)
     (root / "containerd").mkdir(exist_ok=True)
     files = {"/etc/hostname": f"{platform.machines[name].hostname}\n", root_plan.RESOLV_CONF: f"nameserver {layout.address(1)}\n"}
-    absent = [*plan["absent"], *map(os.path.realpath, (*OF_THE_MACHINE, layouts.root()))]
+    absent = [*plan["absent"], *map(os.path.realpath, (*OF_THE_MACHINE, str(layouts.root())))]
     kept = [mount for mount in plan["binds"] if mount["target"].startswith(("/proc/", "/sys/", "/dev/", platform_environment.SHARED))]
     binds = [
         *(mount for mount in kept if mount["target"] != str(cgroups.ROOT)),

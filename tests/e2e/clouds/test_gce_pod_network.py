@@ -1,6 +1,7 @@
 """The VPC's own pod network in a lab like GCE: firewall, IP forwarding, and the guest agent's routes for alias ranges."""
 
 import pytest
+import yaml
 
 from .platforms import TWO_NODES, google
 
@@ -22,10 +23,12 @@ def conditions(lab):
     return {condition["type"]: condition for condition in lab.get("node", "node-1")["status"]["conditions"]}
 
 
-def test_pods_pass_the_firewall_and_a_machine_that_does_not_forward_is_reported(make_lab):
+def test_pods_pass_the_firewall_and_a_machine_that_does_not_forward_is_reported(make_lab, tmp_path):
     lab = make_lab({"storage": [], "lab": TWO_NODES}, like="gce")
     reaches = two_pods(lab)
     lab.wait_for("an answer across nodes", reaches)
+    (tmp_path / "same.yaml").write_text(yaml.safe_dump({"storage": [], "lab": TWO_NODES}))
+    lab.moorings("diff", "-f", str(tmp_path / "same.yaml"))  # exit code 0: the platform's defaults stay
     google(lab, ("PUT", INSTANCE, google(lab, ("GET", INSTANCE)) | {"canIpForward": False}))
     lab.wait_for("the source check", lambda: not reaches())
     lab.moorings("fault", "kill", "server", "--program", "server")  # it would look again within five minutes
