@@ -39,7 +39,8 @@ def _zone(call: Call) -> str:
     """A launch that names a subnet is idempotent only within that subnet's zone."""
     if call.operation != "ec2.RunInstances":
         return ""
-    subnet = call.double.resource(call.get("SubnetId") or next(iter(call.get("NetworkInterfaces", [])), {}).get("SubnetId", ""))
+    interfaces = call.get("NetworkInterfaces") or [call.parameters]
+    subnet = call.double.resource(interfaces[0].get("SubnetId", ""))
     return str(subnet.availability_zone) if subnet else ""
 
 

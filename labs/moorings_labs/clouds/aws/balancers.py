@@ -14,6 +14,7 @@ from unittest import mock
 from moto.core.responses import ActionResult
 from moto.elbv2 import models
 from moto.elbv2.models import FakeHealthStatus, FakeLoadBalancer, FakeTargetGroup, elbv2_backends
+from moto.elbv2.utils import make_arn_for_load_balancer
 
 from .rules import Call, patch, refuse, rule
 
@@ -21,7 +22,6 @@ NAME = re.compile(r"(?!internal-)[A-Za-z0-9]([A-Za-z0-9-]{0,30}[A-Za-z0-9])?")
 SERVED = {"TCP": ("TCP", "TCP_UDP"), "UDP": ("UDP", "TCP_UDP"), "TCP_UDP": ("TCP_UDP",), "TLS": ("TCP", "TLS")}
 """The protocols of target groups that a listener may forward to. Source: the user guide of Network Load Balancers"""
 MOST_AT_ONCE = 20
-_make_arn = models.make_arn_for_load_balancer
 
 
 @patch(FakeLoadBalancer, "activate")
@@ -80,14 +80,17 @@ def create_load_balancer(call: Call) -> ActionResult:
     check_groups(double, call.get("SecurityGroups", []))
     network = call.get("Type", "application") == "network"
     check_subnets(double, subnets_of(call), 1 if network else 2)
-    short = (lambda **facts: _make_arn(**facts).replace(":loadbalancer/app/", ":loadbalancer/net/")) if network else _make_arn
-    with mock.patch.object(models, "make_arn_for_load_balancer", short):
+    with mock.patch.object(models, "make_arn_for_load_balancer", _network_arn if network else make_arn_for_load_balancer):
         answer = call.proceed()
     found: Any = answer.result
     balancer = found["LoadBalancers"][0]
     balancer.asked, balancer.scheme, balancer.mappings = asked, call.get("Scheme", "internet-facing"), mappings_of(call)
     double.later(double.settle, partial(setattr, balancer, "state", "active"))
     return answer
+
+
+def _network_arn(**facts: str) -> str:
+    return make_arn_for_load_balancer(**facts).replace(":loadbalancer/app/", ":loadbalancer/net/")
 
 
 @rule("elbv2.DeleteLoadBalancer")

@@ -13,7 +13,7 @@ from moto.core.responses import ActionResult
 from moto.ec2.models.elastic_block_store import Snapshot, Volume, VolumeModification
 from moto.ec2.responses import EC2Response
 
-from .rules import Call, patch, refuse, rule
+from .rules import Call, patch, patch_property, refuse, rule
 
 SIZES = {
     "gp2": (1, 16384), "gp3": (1, 65536), "io1": (4, 16384), "io2": (4, 65536), "st1": (125, 16384), "sc1": (125, 16384),
@@ -26,15 +26,13 @@ _status = Volume.status.fget  # type: ignore[attr-defined]
 _filter_value = Volume.get_filter_value
 
 
-@patch(Volume, "status")
-@property
+@patch_property(Volume, "status")
 def status(volume: Any) -> str:
     """What moto says, but for a new volume."""
     return getattr(volume, "phase", "") or _status(volume)
 
 
-@patch(Volume, "attachments")
-@property
+@patch_property(Volume, "attachments")
 def attachments(volume: Any) -> list[Any]:
     """All attachments: moto knows one."""
     return ([volume.attachment] if volume.attachment else []) + getattr(volume, "others", [])
@@ -48,15 +46,13 @@ def get_filter_value(volume: Any, name: str, method: str | None = None) -> Any:
     return _filter_value(volume, name, method)
 
 
-@patch(VolumeModification, "modification_state")
-@property
+@patch_property(VolumeModification, "modification_state")
 def modification_state(modification: Any) -> str:
     """modifying, optimizing, completed."""
     return getattr(modification, "phase", "completed")
 
 
-@patch(Snapshot, "volume_size")
-@property
+@patch_property(Snapshot, "volume_size")
 def volume_size(snapshot: Any) -> int:
     """The volume's size when the snapshot was made."""
     return getattr(snapshot, "size", 0) or snapshot.volume.size
@@ -105,8 +101,9 @@ def copy_volumes(response: Any) -> ActionResult:
 @rule("ec2.CopyVolumes")
 def copy(call: Call) -> ActionResult:
     """A copy is creating at first."""
-    answer: Any = call.proceed()
-    volume = answer.result["Volumes"][0]
+    answer = call.proceed()
+    copies: Any = answer.result
+    volume = copies["Volumes"][0]
     volume.phase = "creating"
     call.double.later(call.double.settle, partial(setattr, volume, "phase", ""))
     return answer

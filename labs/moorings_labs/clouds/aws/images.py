@@ -11,7 +11,7 @@ from typing import Any
 from moto.ec2.models.amis import Ami
 
 from .account import Account
-from .rules import patch
+from .rules import patch_property
 
 DEBIAN = "136693071363"
 DEBIAN_12 = "ami-0deb12000000a0002"
@@ -24,8 +24,7 @@ IMAGES = (
 )
 
 
-@patch(Ami, "block_device_mappings")
-@property
+@patch_property(Ami, "block_device_mappings")
 def block_device_mappings(image: Any) -> list[dict[str, object]]:
     """The root volume, with the size of its snapshot: moto's is always 15 GiB."""
     return [{"DeviceName": image.root_device_name, "Ebs": {"SnapshotId": image.ebs_snapshot.id, "VolumeSize": image.ebs_snapshot.size}}]

@@ -17,7 +17,7 @@ from moto.ec2.models.route_tables import Route
 from moto.ec2.models.security_groups import SecurityGroupBackend
 from moto.ec2.responses import EC2Response
 
-from .rules import Call, patch, refuse, rule
+from .rules import Call, patch, patch_property, refuse, rule
 
 SOURCES = ("IpRanges", "Ipv6Ranges", "UserIdGroupPairs", "PrefixListIds")
 patch(SecurityGroupBackend, "_verify_group_will_respect_rule_count_limit")(lambda *_, **__: None)  # moto's limit can't be changed
@@ -29,8 +29,7 @@ def describe_instance_topology(response: Any) -> ActionResult:
     return ActionResult({"Instances": []})
 
 
-@patch(Route, "state")
-@property
+@patch_property(Route, "state")
 def state(route: Any) -> str:
     """A route to a machine that is gone leads nowhere."""
     machine = route.instance or (route.interface and route.interface.instance)

@@ -33,7 +33,7 @@ def assign(call: Call) -> ActionResult:
     free = (str(each) for network in ranges for each in network.subnets(new_prefix=LENGTH[family]) if str(each) not in taken)
     wanted = wanted or [next(free) for _ in range(count)]
     for each in map(ipaddress.ip_network, wanted):
-        fits = each.prefixlen == LENGTH[family] and any(each.subnet_of(network) for network in ranges)  # type: ignore[arg-type]
+        fits = each.prefixlen == LENGTH[family] and any(each.subnet_of(network) for network in ranges)
         refuse(not fits, "InvalidParameterValue", f"{each} is no /{LENGTH[family]} of subnet {interface.subnet.id}")
         refuse(str(each) in taken, "InvalidParameterValue", f"{each} is in use")
     mine = [*prefixes(interface, family), *wanted]

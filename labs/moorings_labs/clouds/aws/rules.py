@@ -73,6 +73,11 @@ def patch(owner: object, name: str) -> Callable[[T], T]:
     return note
 
 
+def patch_property(owner: type, name: str) -> Callable[[Callable[[Any], object]], property]:
+    """Make a function a property of a class of moto."""
+    return lambda getter: patch(owner, name)(property(getter))
+
+
 def refuse(condition: object, code: str, message: str) -> None:
     """Answer with an error if a condition is true."""
     if condition:
