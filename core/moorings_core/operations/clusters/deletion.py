@@ -46,7 +46,7 @@ async def _delete_in_cloud(
     session: Session, cloud: CloudMachines, show: Say, proceed: Callable[[Sequence[str]], bool], *, delete_disks: bool
 ) -> None:
     if not cloud.exists:
-        show(f"the cloud has nothing of a cluster {session.config.name}")
+        show(f"the cloud has no cluster {session.config.name}; data disks that an earlier deletion has kept may remain")
         return
     machines = sorted(cloud.machines.values(), key=lambda machine: machine.name)
     resources = await in_thread(cloud.provisioner.resources)

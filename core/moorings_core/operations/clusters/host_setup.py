@@ -55,7 +55,7 @@ async def uninstall(host: Host, *, delete_data: bool) -> None:
     """Remove moorings from a member of the cluster. Raises ScriptFailed."""
     assert host.facts.membership
     await host.connection.change(f"""\
-test -e {RECORD} || exit 0
+test -e {RECORD} || {{ rm -f {LOCK}; exit 0; }}
 {_require_member(host.facts.membership.uid)}
 if test -e {CURRENT}/complete; then {CURRENT}/bin/moorings uninstall --yes{" --delete-data" if delete_data else ""} >&2; fi
 for unit in {" ".join(str(installation.unit_file(role)) for role in ("server", "agent", "etcd"))}; do
