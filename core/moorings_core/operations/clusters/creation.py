@@ -76,12 +76,13 @@ async def apply(file: ClusterFile, options: Options, settings: execution.ApplyOp
         if options.dry_run:
             return
         api, client = await growth.run()
-        await _store_machines(client, file.text)
+        text = await growth.text()
+        await _store_machines(client, text)
         if shrinking is None:
             shrinking = Shrinking(session, growth, client)
             await shrinking.inspect()
         await shrinking.run()
-        await execution.apply(Site(api.kubeconfig, await growth.text()), settings, show_settings)
+        await execution.apply(Site(api.kubeconfig, text), settings, show_settings)
 
 
 def _require_replaceable(kubeconfig: Path, cluster: str) -> None:

@@ -45,6 +45,9 @@ async def upgrade(file: ClusterFile, options: Options, show: Say) -> None:
         show(listing("upgrades, one at a time", lines))
         if options.dry_run:
             return
+        if session.cloud:
+            with step("network, firewall and identity"):  # the new servers may need more permissions
+                await session.cloud.ensure_infrastructure()
         await for_all("copying the release", by_name(pending), partial(_stage, session, bundles))
         await _Rollout(session, bundles, hosts).run(pending)
 
