@@ -1,6 +1,7 @@
 """The names and addresses in a server's certificate. They follow --advertise and the extra names at every start.
 
-The first one is the advertised address, in the certificates of every release: that tells which address the server had before.
+The first address of its family is the advertised one, in the certificates of every release: that tells which address the server had
+before. An address of the other family may precede it, as in a lab.
 """
 
 from __future__ import annotations
@@ -34,8 +35,7 @@ def follow_names(pki: Path, wanted: Sequence[str]) -> None:
     try:
         file_set.finish(pki)
         present = ordered_hosts((pki / "server.crt").read_bytes())
-        has_moved = bool(present) and _is_address(present[0]) and present[0] != wanted[0]
-        if has_moved or not set(wanted) <= set(present):
+        if _former_address(present, wanted[0]) not in ("", wanted[0]) or not set(wanted) <= set(present):
             _issue(pki, present, wanted)
     except (OSError, ValueError) as error:
         log.warning("the server's certificate keeps its names", error=str(error))
@@ -48,7 +48,7 @@ def _issue(pki: Path, present: Sequence[str], wanted: Sequence[str]) -> None:
     authority = rotation.serving[0].authority() if rotation else Authority.load_or_create(pki, "")
     if not rotation and not renewal.is_issued_by(authority.cert_pem, (pki / "server.crt").read_bytes()):
         raise ValueError("it is not from the cluster's authority: replace it, or delete it to have a new one issued")
-    former = present[0] if present and _is_address(present[0]) else ""
+    former = _former_address(present, wanted[0])
     hosts = list(dict.fromkeys([*wanted, *(host for host in present if host != former)]))
     certificate = authority.issue("kube-apiserver", hosts=hosts)
     files = {"server.crt": certificate.cert_pem, "server.key": certificate.key_pem}
@@ -58,8 +58,16 @@ def _issue(pki: Path, present: Sequence[str], wanted: Sequence[str]) -> None:
     log.info("certificate issued for new names", names=",".join(hosts))
 
 
-def _is_address(host: str) -> bool:
+def _former_address(present: Sequence[str], advertise: str) -> str:
+    """Return the address that a certificate was issued for, or "" if that was a name. Loopback is in every certificate."""
+    if not present or not _family(present[0]):
+        return ""
+    candidates = (present[0], *(host for host in present if host != "127.0.0.1"))
+    return next((host for host in candidates if _family(host) == _family(advertise) != 0), present[0])
+
+
+def _family(host: str) -> int:
+    """Return the IP version, or 0 for a name."""
     with suppress(ValueError):
-        ipaddress.ip_address(host)
-        return True
-    return False
+        return ipaddress.ip_address(host).version
+    return 0

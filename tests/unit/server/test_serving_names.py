@@ -45,6 +45,14 @@ def test_a_new_address_replaces_the_old_one_also_in_the_kubeconfig(pki):
     assert load(pki / "admin.kubeconfig").server == "https://192.0.2.2:6443"
 
 
+def test_a_server_on_ipv6_keeps_the_ipv4_address_that_precedes_its_own(pki):
+    Authority.load_or_create(pki, "").issue("kube-apiserver", hosts=["192.0.2.1", "2001:db8::1"]).write(pki, "server")
+    prepare_pki(pki, load_text(""), "2001:db8::1")
+    assert {"192.0.2.1", "2001:db8::1"} <= names(pki)
+    prepare_pki(pki, load_text(""), "2001:db8::2")
+    assert "2001:db8::1" not in names(pki) and {"192.0.2.1", "2001:db8::2"} <= names(pki)
+
+
 def test_a_kubeconfig_that_names_a_load_balancer_keeps_it(pki):
     file = pki / "admin.kubeconfig"
     file.write_text(file.read_text().replace("192.0.2.1", "api.example.com"))
