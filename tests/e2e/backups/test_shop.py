@@ -16,6 +16,12 @@ pytestmark = [pytest.mark.lab, pytest.mark.full_setup, pytest.mark.timeout(900)]
 PODS = ("orders-0", "orders-1")
 
 
+def reachable(s3, lab):
+    """Return a relay to the S3 double at the address of the lab's switch."""
+    names = layout.find(lab.name)
+    return call_in(str(NETNS / names.switch), lambda: Endpoint(s3, api_address(names)))
+
+
 def open_shop(lab):
     lab.kubectl("apply", "-f", str(SHOP))
     lab.kubectl("rollout", "status", "statefulset/orders", "--timeout=150s", timeout=160)
@@ -26,7 +32,7 @@ def orders(lab):
 
 
 def test_the_shop_moves_from_metal_to_gce_with_only_an_address_and_a_password(s3, make_lab, tmp_path):
-    with platform_lab("metal", tmp_path, lab=TWO_NODES) as metal, Endpoint(s3, layout.find(metal.name).address(254)) as endpoint:
+    with platform_lab("metal", tmp_path, lab=TWO_NODES) as metal, reachable(s3, metal) as endpoint:
         open_shop(metal)
         for pod in PODS:
             metal.exec(pod, "wget", "-qO-", f"http://127.0.0.1:8080/cgi-bin/keep?apples-of-{pod}")
@@ -37,8 +43,7 @@ def test_the_shop_moves_from_metal_to_gce_with_only_an_address_and_a_password(s3
     password = saved.rename(tmp_path / "password")
 
     gce = make_lab("lab: {nodes: [{count: 2}]}", like="gce")
-    names = layout.find(gce.name)
-    with call_in(str(NETNS / names.namespace(layout.SWITCH)), lambda: Endpoint(s3, api_address(names))) as endpoint:
+    with reachable(s3, gce) as endpoint:
         source = ("--from", "s3://bucket/shop", "--endpoint", endpoint.url, "--password-file", str(password))
         for backup in json.loads(gce.moorings("volume", "backups", *source, "-o", "json").stdout)["backups"]:
             gce.moorings("volume", "restore", backup["id"][:8], timeout=200)
