@@ -110,7 +110,7 @@ def test_one_command_creates_a_cluster_that_grows_heals_and_is_deleted(rehearse,
         assert not lab.cloud()["instances"][machine]["devices"]
     lab.wait_for("the node to be back", lambda: cluster.ready_nodes() == {main: True, spot: True}, timeout=400)
 
-    volume = json.loads(cluster.kubectl("get", "pv", "-o", "json"))["items"][0]["spec"]["csi"]["volumeHandle"].rpartition("/")[2]
+    volume = json.loads(cluster.kubectl("get", "pv", "-o", "json"))["items"][0]["metadata"]["name"]
     done = cluster.moorings("cluster", "delete", "--yes")
     (left,) = set(lab.cloud()["resources"]) - set(empty)
     assert volume in left and volume in done.stdout + done.stderr
