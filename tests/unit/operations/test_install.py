@@ -11,8 +11,11 @@ from moorings_core.cli import install
 from moorings_core.config import installation
 from moorings_core.config.installation import Flags
 from moorings_core.operations.install import systemd_units
+from moorings_core.operations.install.agent import flags_without_effect
 from moorings_core.operations.install.install_wait import node_problem
+from moorings_core.operations.nodes import credentials
 from moorings_core.pki.authority import Authority
+from moorings_core.pki.join_token import JoinToken
 from moorings_core.pki.node_credentials import NodeCredentials
 from moorings_core.ports.errors import MooringsError
 from moorings_testing import node
@@ -133,3 +136,20 @@ async def test_only_what_the_new_agent_wrote_counts(api, renewed, reported, is_r
     lease = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": {"name": "n", "namespace": "kube-node-lease"}}
     await api.create(node("n") | {"status": status}, lease | {"spec": {"renewTime": f"{at(renewed):%FT%T.%fZ}"}})
     assert (await node_problem("n", systemd_units.Restart(at(0), at(2)), api.client) == "") is is_ready
+
+
+def test_flags_that_an_existing_node_has_not_taken_are_named():
+    existing = node("n", taints=[{"key": "a", "effect": "NoSchedule"}], providerID="gce://p/z/n")
+    assert not list(flags_without_effect(Flags.parse(["--taint=a:NoSchedule", "--provider-id=gce://p/z/n"]), existing))
+    taint, machine = flags_without_effect(Flags.parse(["--taint=a=b:NoSchedule", "--provider-id=gce://p/z/m"]), existing)
+    assert "kubectl taint node n a=b:NoSchedule" in taint and "keeps the providerID gce://p/z/n" in machine
+
+
+def test_a_host_name_that_is_too_long_for_a_certificate_is_refused_with_the_flag_to_use(host):
+    installation.unit_file("agent").unlink()
+    token = ".".join(JoinToken.create((host / "node/ca.crt").read_bytes()))
+    with pytest.raises(MooringsError, match="shorter one with --node-name"):
+        planned(f"agent --credentials new --join 127.0.0.1 --token {token} --node-name {'n' * 54}")
+    with pytest.raises(MooringsError, match="more than 52 characters"):
+        (host / "data/pki/ca.key").touch()
+        credentials.issue("n" * 54, [], "127.0.0.1", host / "new", data=host / "data", config_file=None, force=False, dry_run=False)

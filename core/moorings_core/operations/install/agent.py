@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -16,7 +16,9 @@ from moorings_core.operations.admin_client import with_client
 from moorings_core.operations.errors import BadArgument
 from moorings_core.pki.join_token import JoinToken
 from moorings_core.pki.node_credentials import NodeCredentials
+from moorings_core.ports.objects import Object
 from moorings_core.terminal.progress import say
+from moorings_core.values.taints import parse_taint
 
 from . import host_addresses, install_checks, install_wait, join, process, systemd_units
 
@@ -89,8 +91,20 @@ def install(agent: AgentPlan, wait: float, *, foreground: bool) -> None:
         _join(agent.url, agent.token, agent.files, agent.node, agent.addresses)
     restart = process.start("agent", agent.flags, foreground=foreground)
     if process.await_ready("agent", agent.files.kubeconfig, partial(install_wait.node_problem, agent.node, restart), wait):
-        for problem in node_problems(with_client(agent.files.kubeconfig, lambda client: client.get(NODES, agent.node))):
+        node = with_client(agent.files.kubeconfig, lambda client: client.get(NODES, agent.node))
+        for problem in (*node_problems(node), *flags_without_effect(agent.flags, node)):
             say(f"warning: {problem}")
+
+
+def flags_without_effect(flags: Flags, node: Object) -> Iterator[str]:
+    """Yield what a Node that existed already has not taken from the flags. Pure."""
+    name, spec = node["metadata"]["name"], node.get("spec") or {}
+    present = [(taint["key"], taint.get("value", ""), taint["effect"]) for taint in spec.get("taints") or ()]
+    for text in flags.values.get("--taint", ()):
+        if tuple(parse_taint(text).values()) not in present:
+            yield f"--taint applies only to a new Node: run `kubectl taint node {name} {text}`"
+    if flags.get("--provider-id") not in ("", spec.get("providerID")):
+        yield f"the Node keeps the providerID {spec.get('providerID')}: to change it, delete the Node and restart the agent"
 
 
 def _token(text: str) -> JoinToken:
