@@ -53,7 +53,8 @@ def removals(context: CleanupContext) -> list[Removal]:
     conf_dir, bin_dir = context.cni
     if (called := install.installed_socket(bin_dir)) and called.parent.resolve() != context.run:
         return []  # the plugin of `moorings cni serve`
-    return [*(Removal(f"delete link {name}", partial(_remove_link, name)) for name in veth.orphans(known=())), *plan(conf_dir, bin_dir)]
+    links = [Removal(f"delete link {name}", partial(_remove_link, name)) for name in veth.orphans(known=())]
+    return [*plan(conf_dir, bin_dir), *links]
 
 
 def _remove_link(name: str) -> None:

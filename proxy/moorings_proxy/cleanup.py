@@ -19,9 +19,10 @@ T = TypeVar("T")
 def removals(context: CleanupContext) -> list[Removal]:
     """A `ports.cleanup.Cleanup`. The agent leaves a marker for each backend; agents of earlier releases left none."""
     markers = context.root / "proxies"
-    steps = []
-    for name in sorted(backends.installed("proxy")):
-        backend = backends.load("proxy", name) if (markers / name).exists() or name == "nftables" else None
+    names = [name for name in sorted(backends.installed("proxy")) if name == "nftables" or (markers / name).exists()]
+    steps: list[Removal] = []
+    for name in names:
+        backend: object = backends.load("proxy", name)
         if isinstance(backend, StandaloneProxy) and (parts := _use(backend, context, _parts)):
             removal = partial(_use, backend, context, partial(clean_up, backend=name))
             steps.append(Removal(f"remove the proxy {name}: {', '.join(parts)}", removal))

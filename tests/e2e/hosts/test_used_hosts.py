@@ -18,7 +18,7 @@ ip route add {client} via $(ip route show default | cut -d' ' -f3)
 ip route replace default via 192.0.2.1
 iptables-nft -P FORWARD DROP; iptables-nft -A FORWARD -s 172.17.0.0/16 -j ACCEPT
 nft add table inet own
-mkdir -p /usr/lib/cni /etc/cni/net.d /var/log/pods/other /var/lib/moorings/server
+mkdir -p /usr/lib/cni /etc/cni/net.d /etc/containerd/certs.d /var/log/pods/other /var/lib/moorings/server
 echo old > /var/log/pods/other/0.log; echo old > /usr/lib/cni/bridge; echo saved > /var/lib/moorings/server/my.backup
 ln -s {haproxy} /usr/local/sbin/haproxy
 ctr -n k8s.io run -d --runc-binary {runtime} --cgroup /other moorings.dev/busybox:1 other sleep 7200
@@ -126,9 +126,10 @@ def see_other_programs_reported(hosts):
     status_says(hosts, "10-flannel.conflist")
     hosts.on("host-2", "rm /etc/cni/net.d/10-flannel.conflist")
     hosts.on("host-2", "nft 'add chain inet own forward { type filter hook forward priority 0; policy drop; }'")
-    hosts.kubectl("exec db -- sh -c 'for n in $(seq 30); do wget -qO- -T 1 web; done >/dev/null 2>&1 &'")
+    assert hosts.kubectl("exec db -- sh -c 'timeout 8 wget -qO- web || true'") == ""
     status_says(hosts, "inet own forward")
     hosts.on("host-2", "nft delete chain inet own forward")
+    assert hosts.kubectl("exec db -- wget -qO- web") == "web\n"
     status_says(hosts, "firewall", wanted=False)
 
 

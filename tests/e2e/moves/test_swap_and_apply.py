@@ -3,6 +3,7 @@
 import base64
 
 import pytest
+import yaml
 
 from moorings_core.kernel import loop_devices
 
@@ -114,7 +115,10 @@ def file_cloud(installed_file_disks, tmp_path, monkeypatch):
 
 @pytest.mark.parametrize("backend", ["files", "central"])
 def test_a_volume_goes_from_a_local_pool_to_attached_disks_and_on_to_another_zone(file_cloud, make_lab, tmp_path, backend):
-    lab = make_lab(FIRST)
+    (tmp_path / "cloud").mkdir()
+    cluster = yaml.safe_load(FIRST)
+    cluster["lab"]["mounts"] = [str(tmp_path / "cloud")]
+    lab = make_lab(cluster)
     for number in (1, 2):  # what a cloud's controller does
         lab.kubectl("patch", "node", f"node-{number}", "-p", f'{{"spec": {{"providerID": "files:///z{number}/node-{number}"}}}}')
     db = Writers(lab, "default").start(node="node-1", size="1Gi")

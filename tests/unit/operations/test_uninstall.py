@@ -73,3 +73,18 @@ def test_a_step_without_effect_is_an_error_and_the_unit_stays_for_the_next_run(h
             uninstall(host)
     uninstall(host, delete_data=True)
     assert left(host) == ["data/old.backup"]
+
+
+@pytest.mark.parametrize("content", ["meta/volumes/record", "volumes/image", "directories/empty/", "lost+found/file", "notes", ""])
+def test_only_a_pool_without_data_or_records_goes_unasked(host, content):
+    pool = host / "agent/volumes/image"
+    write(pool, "meta/format", "lock.node", *([content] if content and not content.endswith("/") else []))
+    for directory in (
+        pool / "volumes",
+        pool / "meta/volumes",
+        host / "agent/log-links",
+        *([pool / content] if content.endswith("/") else []),
+    ):
+        directory.mkdir(parents=True, exist_ok=True)
+    steps = files.delete_agent(installed.read(Flags.parse(["--root", str(host / "agent"), "--run", str(host / "run")])), delete_data=False)
+    assert (f"delete {pool}" in [step.description for step in steps]) is (not content)

@@ -11,7 +11,7 @@ from pathlib import Path
 from moorings_core import release
 from moorings_core.config import installation
 from moorings_core.kernel import mounts
-from moorings_core.kubelet import deep_directories
+from moorings_core.kubelet import deep_directories, sandbox_seccomp
 from moorings_core.operations.install import join, systemd_units
 from moorings_core.pki import file_set
 from moorings_core.pki.node_credentials import NodeCredentials
@@ -28,6 +28,7 @@ OF_ROOT = (
     "plugins_registry",
     "image-pulls",
     "servers.json",
+    sandbox_seccomp.NAME,
     "cni",
     "proxies",
     "gateway",
@@ -39,6 +40,8 @@ OF_ROOT = (
 OF_DATA = ("store", "store-[0-9]*", "csi", applied_settings.FILE, store_choice.UNFINISHED, "pki", active_store.FILE)
 ETCD = (Path("/etc/moorings/etcd"), Path("/var/lib/moorings-etcd"))
 """Of the member that `moorings cluster create` sets up"""
+CNI_CACHE = (Path("/var/lib/cni/results"), Path("/var/lib/cni"))
+"""The runtime makes these for the first pod, and again whenever it needs them. Source: libcni, cacheAdd"""
 
 
 class StillMounted(MooringsError):
@@ -49,6 +52,7 @@ def delete_agent(installed: Installed, *, delete_data: bool) -> list[Removal]:
     """Return the deletions of the agent's state and credentials, and of its volumes on request."""
     paths = _credentials(installed.credentials)
     if installed.has_agent:
+        paths += [] if delete_data else filter(_is_unused_pool, volumes(installed))
         paths += [*_entries(installed.run, OF_RUN), *_entries(installed.root, (*OF_ROOT, AGENT_MARK))]
     return _deletions([*(volumes(installed) if delete_data else ()), *paths])
 
@@ -64,9 +68,29 @@ def _is_pool(path: Path) -> bool:
     return (path / "meta").is_dir() or (mount_point.is_dir() and mount_point.with_name(f"{mount_point.name}.img").is_file())
 
 
+def _is_unused_pool(pool: Path) -> bool:
+    """Whether a pool has neither data nor a record of any: only its locks, its format and empty directories."""
+    if not (pool / "meta").is_dir() or pool.is_symlink():
+        return False
+    entries = [path for path in (*pool.iterdir(), *(pool / "meta").iterdir()) if path != pool / "meta"]
+    return all((path.name.startswith(("lock.", release.FORMAT_FILE)) and path.is_file()) or _is_empty_directory(path) for path in entries)
+
+
+def _is_empty_directory(path: Path) -> bool:
+    return path.is_dir() and not path.is_symlink() and not any(path.iterdir())
+
+
+def _has_audit_log(data: Path) -> bool:
+    """Once the server has gone, its audit log is known by its content."""
+    with suppress(OSError), (data / "audit/audit.log").open("rb") as log:
+        return b"audit.k8s.io" in log.readline(1 << 16)
+    return False
+
+
 def delete_server(installed: Installed, *, delete_data: bool) -> list[Removal]:
     """Return the deletions of the server's store and keys, and of its audit log on request."""
-    paths = _entries(installed.data, (*(["audit"] if delete_data else []), *OF_DATA)) if installed.has_server else []
+    paths = [installed.data / "audit"] if delete_data and (installed.has_server or _has_audit_log(installed.data)) else []
+    paths += _entries(installed.data, OF_DATA) if installed.has_server else []
     paths += [installation.CLUSTER_FILE] if "server" in installed.units else []
     return _deletions([*paths, *(ETCD if "etcd" in installed.units else ())])
 
@@ -77,11 +101,16 @@ def delete_units(installed: Installed) -> list[Removal]:
     return _deletions([*drop_ins, *map(installation.unit_file, installed.units)])
 
 
-def remove_empty_directories(installed: Installed) -> None:
+def remove_empty_directories(installed: Installed, *, had_agent: bool) -> None:
     """Remove the directories of the installation that hold nothing any more."""
     own = (installed.root / "volumes", installed.root, installed.data, installed.run, installed.credentials)
     defaults = (installation.SERVER_DATA.parent, installation.CLUSTER_FILE.parent)
-    for directory in (*own, *defaults, *(installation.UNITS / scopes for scopes in systemd_units.SCOPES)):
+    for directory in (
+        *own,
+        *defaults,
+        *(CNI_CACHE if had_agent else ()),
+        *(installation.UNITS / scopes for scopes in systemd_units.SCOPES),
+    ):
         with suppress(OSError):
             directory.rmdir()
 
@@ -105,7 +134,7 @@ def _deletions(paths: Iterable[Path]) -> list[Removal]:
 
 
 def _is_empty_mount(path: Path) -> bool:
-    return path.is_dir() and not path.is_symlink() and mounts.is_mount_point(path) and not any(path.iterdir())
+    return _is_empty_directory(path) and mounts.is_mount_point(path)
 
 
 def _delete(path: Path) -> None:

@@ -42,7 +42,7 @@ class Uninstallation:
 
     def preview(self) -> list[str]:
         """Return what would be done, as far as the host shows it now."""
-        stages = (partial(processes.stop_units, self.installed), *self._stages())
+        stages: list[Stage] = [partial(processes.stop_units, self.installed), *self._stages()]
         return [removal.description for stage in stages for removal in stage()]
 
     def run(self) -> Iterator[str]:
@@ -53,13 +53,14 @@ class Uninstallation:
         processes.require_stopped(self.installed, ROLES)
         if self.features is not None:
             pods.remove_mirrors(self.installed)
+        had_agent = self.installed.has_agent
         for stage in self._stages():
             for removal in stage():
                 removal.apply()
                 yield removal.description
             if left := stage():
                 raise NotRemoved(f"this step had no effect: {left[0].description}. Stop what uses it, then run the command again")
-        files.remove_empty_directories(self.installed)
+        files.remove_empty_directories(self.installed, had_agent=had_agent)
         if self.installed.units:
             systemd_units.systemctl("daemon-reload")
 
