@@ -65,7 +65,7 @@ def main(socket, root):
     keys = "--cacert ca.crt --cert member.crt --key member.key"
     health = f"cd /etc/moorings/etcd; curl -fsS --retry 100 --retry-delay 1 --retry-all-errors {keys} https://{ADDRESS}:2379/health"
     seen = {
-        "checks": [name for name in ("pods", "service", "dns") if f"  {name}: ok" in progress],
+        "checks": [name for name in ("nodes", "service", "dns") if f"  {name}: ok" in progress],
         "etcd": json.loads(run(["sh", "-ec", health], timeout=SECONDS).stdout)["health"],
         "enabled": run(["systemctl", "is-enabled", *UNITS]).stdout.split(),
         "active": run(["systemctl", "is-active", *UNITS]).stdout.split(),

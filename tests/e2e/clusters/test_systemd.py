@@ -18,4 +18,4 @@ def test_a_cluster_is_created_and_deleted_under_systemd(tmp_path):
         seen = host.run("tests.e2e.clusters.on_systemd", str(host.socket), str(tmp_path), seconds=2700)
     finally:
         host.close()
-    assert seen == {"checks": ["pods", "service", "dns"], "etcd": "true", "enabled": ["enabled"] * 3, "active": ["active"] * 3, "left": ""}
+    assert seen == {"checks": ["nodes", "service", "dns"], "etcd": "true", "enabled": ["enabled"] * 3, "active": ["active"] * 3, "left": ""}
