@@ -249,3 +249,13 @@ def asked(lab, namespace: str, name: str) -> bool:
 
 def made(lab, namespace: str, name: str) -> bool:
     return bool(lab.get("pvc", name, "-n", namespace)["spec"].get("volumeName"))
+
+
+@pytest.mark.slow
+def test_a_raw_device_grows_under_its_pod(lab, namespace):
+    user = pod("raw", "raw").replace("volumeMounts", "volumeDevices").replace("mountPath: /raw", "devicePath: /dev/raw")
+    lab.apply(claim("raw", "8Mi", "volumeMode: Block") + user, namespace)
+    lab.wait_ready("raw", namespace=namespace)
+    lab.kubectl("patch", "pvc", "raw", "-n", namespace, "-p", '{"spec": {"resources": {"requests": {"storage": "16Mi"}}}}')
+    lab.wait_for("the claim has grown", lambda: lab.get("pvc", "raw", "-n", namespace)["status"]["capacity"]["storage"] == "16Mi")
+    assert int(lab.exec("raw", "wc", "-c", "/dev/raw", namespace=namespace).stdout.split()[0]) == 16 * MEBIBYTE
