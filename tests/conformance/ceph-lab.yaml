@@ -1,6 +1,6 @@
 # The lab on which upstream's specs for CSI drivers run with the backend ceph. It starts a Ceph of its own.
 storage:
-- {name: ceph, backend: ceph, default: true, parameters: {fsType: xfs}}
+- {name: ceph, backend: ceph, default: true}
 lab:
   profile: fast
   nodes:

@@ -1,6 +1,6 @@
 # What upstream's suite is told of the backend ceph (k8s.io/kubernetes/test/e2e/storage/external). ext4 does not grow in use where
 # CAP_SYS_RESOURCE is missing: volumes that are to grow have the class' own file system, xfs.
-StorageClass: {FromExistingClassName: ceph}
+StorageClass: {FromFile: ceph-class.yaml}
 SnapshotClass: {FromName: true}
 DriverInfo:
   Name: ceph.csi.moorings.dev

@@ -3,7 +3,7 @@ storage:
 - name: image
   backend: image
   default: true
-  parameters: {fsType: xfs, poolFsType: xfs, poolSize: 24Gi, allowVolumeExpansion: true}
+  parameters: {class: {csi.storage.k8s.io/fstype: xfs}, fsType: xfs, poolFsType: xfs, poolSize: 24Gi, allowVolumeExpansion: true}
 lab:
   profile: fast
   nodes:
