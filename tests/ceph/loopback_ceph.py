@@ -107,8 +107,8 @@ def remove_mounts(root: Path):
     """Remove what a failed test has left in the kernel."""
     below = [mount.path for mount in mounts.mount_table() if mount.path.startswith(f"{root}/")]
     for path in below:
-        for device in loop_devices.named(os.path.basename(path)):
-            loop_devices.detach_device(device)
+        if path.endswith(loop_devices.SERVED):
+            loop_devices.detach_named(os.path.basename(path))
     for path in reversed(below):
         with contextlib.suppress(OSError):
             mounts.unmount(path, detach=True)

@@ -10,9 +10,10 @@ import fcntl
 import os
 import struct
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
+from functools import partial
 from itertools import islice
 from pathlib import Path
 
@@ -160,7 +161,7 @@ def detach(backing: tuple[int, int], name: str = "") -> bool:
     known = find(backing, name)
     if known is None:
         return True
-    detach_device(known.path)
+    _detach_if(known.path, lambda: _status(known.path) == known)
     _last.pop(backing, None)
     end = time.monotonic() + LOOK_SECONDS
     while (held := _look(known.path, name) == known) and time.monotonic() < end and not _is_mounted(known.path):
@@ -170,9 +171,21 @@ def detach(backing: tuple[int, int], name: str = "") -> bool:
 
 def detach_device(path: str) -> None:
     """Detach a device now, or with its last user."""
+    _detach_if(path, lambda: True)
+
+
+def detach_named(name: str) -> None:
+    """Detach the devices of files that have a name, now or with their last user."""
+    for path in named(name):
+        _detach_if(path, partial(_may_have, path, name))
+
+
+def _detach_if(path: str, is_meant: Callable[[], bool]) -> None:
+    """A device that clears itself can go to another file at any moment, except while it is open."""
     try:
         with _opened(path) as device:
-            fcntl.ioctl(device, LOOP_CLR_FD, 0)
+            if is_meant():
+                fcntl.ioctl(device, LOOP_CLR_FD, 0)
     except OSError as error:
         if error.errno not in (errno.ENXIO, errno.EBUSY):
             raise

@@ -70,7 +70,7 @@ class DaemonMapping:
     def stop(self) -> bool:
         """Detach the device and end the daemon."""
         if device := self.device():
-            loop_devices.detach_device(str(device))
+            loop_devices.detach_named(self.file.name)
             if not _until(lambda: self.device() is None):
                 raise FailedPrecondition(f"{device} of {self.image} is still in use")
         is_clean = self._end(signal.SIGTERM)

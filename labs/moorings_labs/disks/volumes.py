@@ -77,7 +77,10 @@ def has_failed(disk: Disk, mount: Mount) -> bool:
 
 def _is_on(disk: Disk, disk_number: int, path: str) -> bool:
     """A file in a pool is known by its path: btrfs reports no real device, and a failed XFS answers no stat(2)."""
-    if Path(loop_devices.backing_path(path)).is_relative_to(disk.mount_point.resolve()):
+    file = loop_devices.backing_path(path)
+    if file.endswith(loop_devices.SERVED):  # its data is elsewhere, and its process may be frozen
+        return False
+    if Path(file).is_relative_to(disk.mount_point.resolve()):
         return True
     loop = loop_devices.of_number(os.stat(path).st_rdev) if os.path.exists(path) else None
     while loop is not None and loop.backing[0] != disk_number:

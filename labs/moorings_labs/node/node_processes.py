@@ -128,7 +128,7 @@ async def power_off(layout: Layout, node: str) -> None:
 
 async def kill(layout: Layout, node: str, together: int = 1) -> None:
     """Kill the processes of a node, and wait until they are gone. together: how many nodes share the kernel's time to end."""
-    async with served_files.released_after(first_process(layout, node)):
+    async with served_files.released_after(first_process(layout, node), layout.node_root(node)):
         await _kill(layout, node, together)
 
 
