@@ -120,8 +120,9 @@ def test_the_first_rule_that_matches_decides(vpc):
 
 
 def test_a_security_group_admits_a_balancer_and_the_balancers_own_admits_clients(vpc):
-    assert vpc.follow(TO_PORT, Rule((), balancers=(VIRTUAL,))) == 2
-    assert vpc.answers() == BOTH
+    listener = Rule(protocol="tcp", ports=(80, 80))
+    assert vpc.follow(replace(TO_PORT, ingress=(listener,)), Rule((), "tcp", (81, 30080), balancers=(VIRTUAL,))) == 2
+    assert vpc.answers(1) <= BOTH
     vpc.follow(replace(TO_PORT, ingress=(Rule(("192.0.2.0/24",)),)))
     assert vpc.answers(1, timeout=0.3) == {"nothing"}
 

@@ -17,6 +17,8 @@ from .cloud_state import ALL_PORTS, CloudState, Frontend, Instance, Probe, Rule
 
 TABLE = "platform"
 WITH_PORTS = ("tcp", "udp", "sctp")
+LISTENER_PORT = "ct original proto-dst"
+"""A balancer's own firewall sees the port from before the translation"""
 ESTABLISHED = "ct state established,related accept"
 
 
@@ -41,7 +43,9 @@ def text(layout: Layout, client: str, state: CloudState, healthy: Collection[Pro
     to_instances = [f"rt ip nexthop {instance.nic.ip} goto in-{instance.nic.ip}" for instance in state.instances]
     chains = {f"in-{instance.nic.ip}": _firewall(instance.ingress, "saddr", "accept") for instance in state.instances}
     chains |= {f"out-{instance.nic.ip}": _firewall(instance.egress, "daddr", "return") for instance in state.instances}
-    chains |= {f"balancer-{index}": _firewall(frontend.ingress, "saddr", "return") for index, frontend in enumerate(state.frontends)}
+    chains |= {
+        f"balancer-{index}": _firewall(frontend.ingress, "saddr", "return", LISTENER_PORT) for index, frontend in enumerate(state.frontends)
+    }
     chains |= {
         "frontends": [*(f"{_original(frontend)} goto balancer-{index}" for index, frontend in enumerate(state.frontends)), "drop"],
         "sources": ["type filter hook prerouting priority raw;", *_source_checks(layout, state)],
@@ -124,16 +128,16 @@ def _source_nat(client: str, state: CloudState) -> Iterator[str]:
 
 
 def _original(frontend: Frontend) -> str:
-    ports = f" ct original proto-dst {_span(frontend.ports)}" if frontend.protocol in WITH_PORTS else ""
+    ports = f" {LISTENER_PORT} {_span(frontend.ports)}" if frontend.protocol in WITH_PORTS else ""
     return f"ct original ip daddr {frontend.address}" + (f" meta l4proto {frontend.protocol}{ports}" if frontend.protocol else "")
 
 
-def _firewall(rules: Sequence[Rule], peer: str, allowed: str) -> list[str]:
+def _firewall(rules: Sequence[Rule], peer: str, allowed: str, port: str = "th dport") -> list[str]:
     lines = []
     for rule in rules:
         conditions = [f"meta l4proto {rule.protocol}"] if rule.protocol else []
         if rule.protocol in WITH_PORTS and rule.ports != ALL_PORTS:
-            conditions.append(f"th dport {_span(rule.ports)}")
+            conditions.append(f"{port} {_span(rule.ports)}")
         if rule.destinations:
             conditions.append(f"ip daddr {{ {', '.join(rule.destinations)} }}")
         verdict = " ".join([*conditions, allowed if rule.allows else "drop"])
