@@ -59,7 +59,7 @@ def test_work_goes_on_after_copier_agent_and_server_are_killed(tenant, tmp_path)
     lab.wait_for("files are written", lambda: task(tenant, "volumerestores").get("mover", {}).get("begun"), timeout=120)
     _, copiers = stop_copiers(tenant, "volumerestores", 1)
     assert "incomplete" in tenant.kubectl("annotate", "pvc", "copy", "storage.moorings.dev/hold-", check=False).stderr
-    lab.wait_for("the pod is refused the claim", lambda: any("copy" in message for message in tenant.events("FailedMount")))
+    lab.wait_for("the pod is refused the claim", lambda: any("copy" in message for message in tenant.events("VolumeHeld")))
     assert tenant.get("pod", "copy")["status"]["phase"] == "Pending"
     for pid in copiers:
         os.kill(pid, signal.SIGKILL)
