@@ -68,7 +68,7 @@ SUITES = (
     Suite("e2e", "others", "e2e", parts=3),
     Suite("upgrades", "lab", command="python -m tests.upgrades", setup="quick"),
     Suite("faults", "matrix", command="python -m tests.faults --part {part}/{parts}", parts=10),
-    Suite("clouds", "labs", "e2e/clouds", parts=2, setup="quick"),
+    Suite("clouds", "labs", "e2e/clouds", parts=5, setup="quick"),
     _upstream("aws", "clouds/test_aws.py", "aws-cloud-controller-manager aws-ebs-csi-driver", "clouds", ON_LOOPBACK),
     _upstream("gce", "clouds", "gce-controller-manager gce-pd-csi-driver", "clouds", ON_LOOPBACK),
     Suite("crashes", "moves", "e2e/moves/test_kills.py", EVERY_CRASH, parts=4, setup="quick"),
