@@ -1,13 +1,14 @@
 """The servers' service account, its custom role and the bindings between them, as resource types of the engine.
 
 Sources: the discovery documents iam.v1 and cloudresourcemanager.v1; "Create and manage custom roles" and "Understanding allow policies".
+IAM is eventually consistent: for a while a new account is missing from lists, and calls about it get 403 or 404.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-from moorings_cloud.engine.errors import CloudError, InvalidConfiguration, ResourceExists, ResourceInUse, ResourceNotFound
+from moorings_cloud.engine.errors import AccessDenied, CloudError, InvalidConfiguration, ResourceExists, ResourceInUse, ResourceNotFound
 from moorings_cloud.engine.model import Observed, Reference, Resource
 from moorings_cloud.gce.api import Api
 from moorings_cloud.gce.paths import Json, Mark, last, mark_of
@@ -77,7 +78,10 @@ class ServiceAccounts(_Type):
         """Create the account. It has no keys: machines get its tokens from the metadata server."""
         fields = {"displayName": f"moorings servers of {self._blueprint.config.name}", "description": self._mark.description}
         body = {"accountId": resource.name, "serviceAccount": fields}
-        return self._observed(self._api.rest(IAM, "POST", f"{self._project}/serviceAccounts", body=body))
+        try:
+            return self._observed(self._api.rest(IAM, "POST", f"{self._project}/serviceAccounts", body=body))
+        except ResourceExists:
+            return self._observed({"email": self._blueprint.account_email})
 
     def update(self, resource: Resource, observed: Observed, fields: Sequence[str], token: str) -> Observed:
         """Return the account, which has no managed fields."""
@@ -145,7 +149,7 @@ class Bindings(_Type):
         return [
             Observed("role binding", name, STACK, {"member": member, "role": binding["role"]}, {"id": name})
             for name, prefix in ((IN_PROJECT, role_prefix), (ON_ITSELF, ACCOUNT_USER))
-            for binding in (self._read(name) or {}).get("bindings", ())
+            for binding in self._bindings(name)
             for member in binding["members"]
             if binding["role"].startswith(prefix) and self._is_ours(member)
         ]
@@ -190,25 +194,32 @@ class Bindings(_Type):
             return RESOURCE_MANAGER, self._project
         return IAM, f"{self._project}/serviceAccounts/{self._blueprint.account_email}"
 
-    def _read(self, name: str) -> Json | None:
+    def _bindings(self, name: str) -> Sequence[Json]:
+        try:
+            return list(self._read(name).get("bindings", ()))
+        except (AccessDenied, ResourceNotFound):
+            if name == IN_PROJECT:
+                raise
+            return ()  # there is no such account. A permission that is really missing is reported by `create`
+
+    def _read(self, name: str) -> Json:
         """Return a policy in version 3: writing back an older one would drop the conditions of other bindings."""
         api, path = self._target(name)
-        try:
-            if name == IN_PROJECT:
-                return self._api.rest(api, "POST", f"{path}:getIamPolicy", body={"options": {"requestedPolicyVersion": 3}})
-            return self._api.rest(api, "POST", f"{path}:getIamPolicy", {"options.requestedPolicyVersion": "3"})
-        except ResourceNotFound:
-            return None
+        if name == IN_PROJECT:
+            return self._api.rest(api, "POST", f"{path}:getIamPolicy", body={"options": {"requestedPolicyVersion": 3}})
+        return self._api.rest(api, "POST", f"{path}:getIamPolicy", {"options.requestedPolicyVersion": "3"})
 
     def _change(self, name: str, edit: Callable[[Sequence[Json]], Sequence[Json]]) -> None:
         """Write a policy back with its etag. Raises errors that pass as those that the engine tries again."""
         api, path = self._target(name)
-        policy = self._read(name)
-        if policy is None:
-            raise ResourceNotFound(f"{path} does not exist")
-        changed = {"version": 3, "etag": policy["etag"], "bindings": edit(policy.get("bindings", ()))}
         try:
+            policy = self._read(name)
+            changed = {"version": 3, "etag": policy["etag"], "bindings": edit(policy.get("bindings", ()))}
             self._api.rest(api, "POST", f"{path}:setIamPolicy", body={"policy": changed})
+        except AccessDenied as error:
+            if name == IN_PROJECT:
+                raise
+            raise ResourceInUse(str(error)) from error  # IAM answers so for a new account, too
         except ResourceExists as error:  # 409: somebody has changed the policy meanwhile
             raise ResourceInUse(str(error)) from error
         except InvalidConfiguration as error:

@@ -23,6 +23,8 @@ ROLE_ID = re.compile(r"[a-zA-Z0-9_.]{3,64}")
 MOST_DESCRIPTION = 256
 PAGE = 20
 """The default size of a page of service accounts"""
+HIDDEN = "Permission 'iam.serviceAccounts.getIamPolicy' denied on resource (or it may not exist)."
+"""IAM answers 403 for an account that it does not know, or not yet. Source: terraform-provider-google#15042 and #19624"""
 
 
 def _refused(message: str) -> GceError:
@@ -57,6 +59,10 @@ def _create_account(cloud: Cloud, call: Call) -> Json:
     account = add_account(cloud, call.body.get("accountId", ""), call.body.get("serviceAccount", {}))
     cloud.faults.created(account["email"])
     return account
+
+
+def _list_accounts(cloud: Cloud, call: Call) -> Json:
+    return _page(call, "accounts", [account for email, account in cloud.iam.accounts.items() if not cloud.faults.is_unknown_yet(email)])
 
 
 def _account(cloud: Cloud, call: Call) -> Json:
@@ -112,14 +118,14 @@ def _list_roles(cloud: Cloud, call: Call) -> Json:
 
 def _policy(cloud: Cloud, call: Call) -> Json:
     if call.path:
-        _check_known(cloud, call.path, 404)
+        _check_known(cloud, call.path, GceError(403, "forbidden", HIDDEN))
     policy = cloud.iam.policies.get(call.path, {})
     return {"version": 1} | policy | {"etag": fingerprint(policy)}
 
 
-def _check_known(cloud: Cloud, email: str, status: int) -> None:
+def _check_known(cloud: Cloud, email: str, error: GceError) -> None:
     if email not in cloud.iam.accounts or cloud.faults.is_unknown_yet(email):
-        raise GceError(status, "notFound" if status == 404 else "badRequest", f"Service account {email} does not exist.")
+        raise error
 
 
 def _get_policy(cloud: Cloud, call: Call) -> Json:
@@ -156,7 +162,8 @@ def _check_binding(cloud: Cloud, binding: Json) -> None:
         raise _refused(f"Role ({binding['role']}) does not exist in the resource's hierarchy.")
     for member in binding["members"]:
         if member.startswith("serviceAccount:"):
-            _check_known(cloud, member.removeprefix("serviceAccount:"), 400)
+            email = member.removeprefix("serviceAccount:")
+            _check_known(cloud, email, _refused(f"Service account {email} does not exist."))
 
 
 def _service(cloud: Cloud, call: Call) -> Json:
@@ -185,8 +192,7 @@ PROJECT = r"projects/(?P<project>[^/:]+)"
 ACCOUNT, ROLE, SERVICE = (rf"{PROJECT}/{collection}/(?P<name>[^/:]+)" for collection in ("serviceAccounts", "roles", "services"))
 ROUTES = (
     Route(IAM, "projects.serviceAccounts.create", "POST", f"{PROJECT}/serviceAccounts", "iam.serviceAccounts.create", _create_account),
-    Route(IAM, "projects.serviceAccounts.list", "GET", f"{PROJECT}/serviceAccounts", "iam.serviceAccounts.list",
-          lambda cloud, call: _page(call, "accounts", list(cloud.iam.accounts.values()))),
+    Route(IAM, "projects.serviceAccounts.list", "GET", f"{PROJECT}/serviceAccounts", "iam.serviceAccounts.list", _list_accounts),
     Route(IAM, "projects.serviceAccounts.get", "GET", ACCOUNT, "iam.serviceAccounts.get", _account),
     Route(IAM, "projects.serviceAccounts.delete", "DELETE", ACCOUNT, "iam.serviceAccounts.delete", _delete_account),
     Route(IAM, "projects.serviceAccounts.getIamPolicy", "POST", f"{ACCOUNT}:getIamPolicy", "iam.serviceAccounts.getIamPolicy", _get_policy),
