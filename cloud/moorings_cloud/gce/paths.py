@@ -90,3 +90,8 @@ def mark_of(resource: Mapping[str, Any]) -> Mark:
     if not isinstance(values, dict):
         return Mark("", "")
     return Mark(*(str(values.get(name) or "") for name in (CLUSTER, STACK, RESOURCE)))
+
+
+def usual_zones(region: str) -> list[str]:
+    """Return three zones that a region has. Source: "Regions and zones" in Compute Engine's docs."""
+    return [f"{region}-{letter}" for letter in ("bcd" if region in ("us-east1", "europe-west1") else "abc")]

@@ -19,7 +19,7 @@ PARAMETERS: dict[Like, dict[str, str]] = {
 def parameters(like: Like, config: ClusterConfig, *, is_empty: bool) -> dict[str, str]:
     """Return where the cloud's double is: in the file's project, region and network, or in those of PARAMETERS.
 
-    zones: those that pools name, separated by spaces. podRange and podCIDR: a secondary range that the lab's network needs.
+    zones and images: those that pools name, separated by spaces. podRange and podCIDR: a secondary range that the lab's network needs.
     """
     given = config.cloud.parameters if config.cloud.backend == like else {}
     place = {name: str(given.get(name) or default) for name, default in PARAMETERS[like].items()}
@@ -29,6 +29,8 @@ def parameters(like: Like, config: ClusterConfig, *, is_empty: bool) -> dict[str
         place |= {"podRange": str(given["podRange"]), "podCIDR": config.network.pod_cidrs[0]}
     elif like == "aws":
         place["clusterName"] = str(given.get("clusterName") or config.name)
+    if like == "gce" and (images := sorted({pool.image for pool in config.machines.pools if pool.image})):
+        place["images"] = " ".join(images)
     zones = sorted({zone for pool in config.machines.pools for zone in pool.zones if zone.startswith(place.get("region", ""))})
     return place | ({"zones": " ".join(zones)} if zones else {})
 

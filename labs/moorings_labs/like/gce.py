@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Mapping, Sequence
 
+from moorings_cloud.gce.paths import usual_zones
 from moorings_cloud.gce.permissions import permissions
 from moorings_labs.clouds.gce import GceDouble
 from moorings_labs.clouds.gce.catalog import is_given
@@ -27,10 +28,11 @@ class Gce:
         self._region = parameters["region"]
         self._network = parameters.get("network", "")
         self._pod_ranges = [{"rangeName": parameters["podRange"], "ipCidrRange": parameters["podCIDR"]}] if "podRange" in parameters else []
-        usual = REGIONS.get(self._region) or [f"{self._region}-{letter}" for letter in "abc"]
+        usual = REGIONS.get(self._region) or usual_zones(self._region)
         self.zones: Sequence[str] = sorted({*usual, *parameters.get("zones", "").split()})
         self.quotas: Sequence[str] = sorted(QUOTAS)
         self.double = GceDouble(parameters["project"], {self._region: self.zones}, caller=None, fresh=is_empty, listen=listen)
+        self.double.cloud.images = tuple(parameters.get("images", "").split())
 
     def serve(self, on_change: Callable[[], object]) -> None:
         """Start to answer."""

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from .call import Call
-from .catalog import PUBLIC_IMAGES
 from .cloud import Cloud
 from .disk_rules import check_compatible, default_type
 from .documents import Json
 from .errors import GceError, in_use, invalid, not_found
+from .machine_types import PUBLIC_IMAGE
 from .operations import timestamp
 from .registry import ACTIONS, on
 
@@ -32,8 +32,8 @@ def make_disk(cloud: Cloud, path: str, instance: Json, parameters: Json) -> str:
     zone = "/".join(path.split("/")[:2])
     body = {"name": instance["name"], "type": f"{zone}/diskTypes/{default_type(instance['machineType'])}"}
     body |= {names.get(key, key): value for key, value in parameters.items()}
-    if (image := body.get("sourceImage", "")) and not cloud.links.path(image):
-        if image.removeprefix(cloud.links.base) not in PUBLIC_IMAGES:
+    if (image := body.get("sourceImage", "")) and not cloud.links.path(image) and not image.endswith(cloud.images):
+        if not PUBLIC_IMAGE.fullmatch(image.removeprefix(cloud.links.base)):
             raise not_found(image.removeprefix(cloud.links.base))
         if int(body.setdefault("sizeGb", "10")) < 10:
             raise invalid("resource.disks[0].initializeParams.diskSizeGb", body["sizeGb"], "It cannot be smaller than the image (10 GB).")

@@ -5,6 +5,7 @@ from __future__ import annotations
 from .call import Call
 from .cloud import VIEW, Cloud
 from .documents import Json
+from .machine_types import provide
 from .operations import timestamp
 from .registry import ACTIONS, on
 
@@ -21,10 +22,6 @@ DISKS = {
 }  # fmt: skip
 """{name: (default size in GB, sizes that it can have)}"""
 DEBIAN = "projects/debian-cloud/global/images/family/debian-12"
-PUBLIC_IMAGES = {
-    DEBIAN, "projects/debian-cloud/global/images/family/debian-13", "projects/ubuntu-os-cloud/global/images/family/ubuntu-2404-lts-amd64",
-}  # fmt: skip
-"""Images that everybody may use, each of 10 GB. Source: "Operating system details" in Compute Engine's docs"""
 
 
 def fill(cloud: Cloud) -> None:
@@ -71,6 +68,13 @@ def region_view(cloud: Cloud, path: str, region: Json) -> Json:
 @on(VIEW, "zones")
 def zone_view(cloud: Cloud, path: str, zone: Json) -> Json:
     return {"status": "DOWN"} if zone["name"] in cloud.faults.zones_down else {}
+
+
+@on(ACTIONS, "machineTypes.get")
+def machine_type(cloud: Cloud, call: Call) -> Json:
+    provide(cloud, call.path)
+    cloud.require(call.path)
+    return cloud.view(call.path)
 
 
 @on(ACTIONS, "projects.get")

@@ -67,6 +67,7 @@ class Cloud:
         self.tokens: dict[str, Caller] = {}
         self.neighbours: dict[str, Cloud] = {}
         self.disabled: set[str] = set()
+        self.images: tuple[str, ...] = ()  # paths of images that count as existing, in whichever project
         self.issued = Counter[str]()
         self.changed = False
 
@@ -194,7 +195,7 @@ class Cloud:
         """Check that what a resource newly refers to exists. Raises GceError."""
         known = dict(self.links.references(before or {}))
         for path, _ in self.links.references(resource):
-            if path in known or ":" in path or path.split("/")[-2] not in KEPT:
+            if path in known or ":" in path or path.split("/")[-2] not in KEPT or self.links.url(path).endswith(self.images):
                 continue
             if path.split("/")[-2] == "networks" and self.store.get(path) is None:
                 raise invalid("resource.network", self.links.url(path), "The referenced network resource cannot be found.")

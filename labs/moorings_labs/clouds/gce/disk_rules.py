@@ -11,7 +11,13 @@ from .errors import GceError
 
 PERSISTENT = ("pd-standard", "pd-balanced", "pd-ssd", "pd-extreme")
 HYPERDISKS = ("hyperdisk-balanced", "hyperdisk-throughput", "hyperdisk-extreme")
-SUPPORTED = {"e2": PERSISTENT, "n2": PERSISTENT + HYPERDISKS, "c3": PERSISTENT[1:] + HYPERDISKS, "c4": HYPERDISKS, "n4": HYPERDISKS[:2]}
+SUPPORTED = {
+    **dict.fromkeys(("a2", "c2", "c2d", "e2", "g2", "n1", "n2d", "t2a", "t2d"), PERSISTENT),
+    "n2": PERSISTENT + HYPERDISKS,
+    **dict.fromkeys(("a3", "c3", "c3d", "h3", "z3"), PERSISTENT[1:] + HYPERDISKS),
+    **dict.fromkeys(("c4", "c4a", "c4d"), HYPERDISKS),
+    **dict.fromkeys(("n4", "n4a", "n4d"), HYPERDISKS[:2]),
+}
 """Disk types by machine series, the default of boot disks first"""
 MOST_IOPS = 160_000
 

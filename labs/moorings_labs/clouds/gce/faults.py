@@ -16,12 +16,14 @@ class Faults:
     """zones_down: zones in which no instance starts and no disk is created or attached.
 
     denied: permissions that nobody has, e.g. "compute.disks.*"; throttled: the share of calls that are refused for their rate, 0 to 1.
+    constraints: organization policies that are enforced, e.g. "compute.requireShieldedVm".
     propagation_calls: how many calls fail before a new service account or a newly enabled API is known everywhere.
     refusals: how often each of "zone", "quota", "denied" and "throttled" has refused a call.
     """
 
     zones_down: set[str] = field(default_factory=set)
     denied: set[str] = field(default_factory=set)
+    constraints: set[str] = field(default_factory=set)
     throttled: float = 0.0
     propagation_calls: int = 0
     refusals: Counter[str] = field(default_factory=Counter)

@@ -14,10 +14,12 @@ from .addresses import external_address
 from .attachments import attached, detached
 from .call import Call
 from .cloud import GONE, READY, Cloud, fingerprint
+from .constraints import check_constraints
 from .disk_rules import check_compatible
 from .documents import Json
 from .errors import GceError, invalid, not_ready, stale
 from .interfaces import prepare_interface
+from .machine_types import check_instance, provide
 from .operations import timestamp
 from .registry import ACTIONS, CHANGED, PREPARE, default, on, only
 
@@ -38,7 +40,11 @@ def prepare_instance(cloud: Cloud, path: str, instance: Json) -> None:
     default(instance, canIpForward=False, deletionProtection=False, cpuPlatform="Intel Cascade Lake", labels={})
     check_fields(instance)
     instance["scheduling"] = scheduling(instance.get("scheduling", {}))
-    instance.update(status="PROVISIONING", _cpus=cloud.require_link(instance["machineType"])[1]["guestCpus"])
+    provide(cloud, cloud.links.path(instance["machineType"]))
+    machine_type = cloud.require_link(instance["machineType"])[1]
+    check_instance(machine_type, instance)
+    check_constraints(cloud.faults.constraints, cloud.project, instance)
+    instance.update(status="PROVISIONING", _cpus=machine_type["guestCpus"])
     cloud.quotas.check(path, instance)  # before its boot disk exists
     disks, instance["disks"] = instance["disks"], []
     for disk in disks:
