@@ -313,8 +313,8 @@ class CniComponent:
         return zones_of(cidrs, self._context.config.network.pod_cidrs, inside, sources, barred=barred)
 
     def _prepare_node(self, network: PodNetwork, zones: Zones) -> PodMtu:
-        guest_agent_routes.check(zones.own if any(_is_in_effect(config, "outside") for config in self._configs) else ())
         """Enable forwarding and write the rules; return the MTU for pods. Raises NetworkError, OSError."""
+        guest_agent_routes.check(zones.own if any(_is_in_effect(config, "outside") for config in self._configs) else ())
         uplink.enable_forwarding({ip_network(cidr).version for cidr in zones.own})
         tunnels = tunnel_device.to_guard(config.parameters for config in self._configs if config.backend == "vxlan")
         self._masquerade.ensure(replace(zones, tunnels=tunnels, relays=self._relays()), network.ipam.attachments.values())

@@ -16,7 +16,10 @@ from moorings_core.kernel.rtnetlink import connect
 PROTOCOL = 66
 LOCAL_TABLE = 255
 TOPIC = "alias range"
-ADVICE = "set `ip_aliases = false` under [IpForwarding] in /etc/default/instance_configs.cfg, and restart google-guest-agent"
+ADVICE = (
+    "set `ip_aliases = false` under [IpForwarding] in /etc/default/instance_configs.cfg, and run `ggactl_plugin coreplugin restart` "
+    "(with an older guest agent, `systemctl restart google-guest-agent`)"
+)
 
 
 def check(own: Sequence[str]) -> None:
