@@ -208,6 +208,14 @@ GCE_MACHINES = Declaration(
             "true",
             parameter_types.flag,
         ),
+        Parameter("secureBoot", parameter_types.TRUE_OR_FALSE, "whether new machines use Secure Boot", "false", parameter_types.flag),
+        Parameter(
+            "ipForwarding",
+            parameter_types.TRUE_OR_FALSE,
+            "whether new machines may forward packets, which routes to pods need",
+            "true",
+            parameter_types.flag,
+        ),
         Parameter(
             "serviceAccount",
             "email address",

@@ -81,6 +81,12 @@ STATUSES: Mapping[int, type[CloudError]] = {
 ADVICE = {
     "insufficient authentication scopes": "The server's machine needs the access scope of Compute Engine: --scopes compute-rw",
     "features are not compatible": "Each machine series takes certain disk types; the newest only hyperdisks such as hyperdisk-balanced",
+    "compute.requireShieldedVm": "Set machines.parameters.secureBoot to true",
+    "compute.vmCanIpForward": "Set machines.parameters.ipForwarding to false",
+    "compute.vmExternalIpAccess": "Set machines.parameters.externalAddresses to false, and reach the machines through a VPN",
+    "compute.requireOsLogin": "moorings logs in with a key in the instance's metadata, so the project needs an exception from this policy",
+    "compute.disableGuestAttributesAccess": "moorings reads host keys from guest attributes, so the project needs an exception",
+    "iam.disableServiceAccountCreation": "Name an existing account in machines.parameters.serviceAccount",
 }
 """What to do, by a part of Google's message"""
 LONGEST = 500
@@ -94,6 +100,8 @@ def error_of(status: int, reason: str, message: str) -> CloudError:
         kind = QueueFull
     elif "before or it is disabled" in message:  # APIs other than Compute Engine's give no reason in `errors`
         kind = ApiDisabled
+    elif "constraints/" in message:  # an organization's policy, with the status and reason of a stale fingerprint
+        kind = InvalidConfiguration
     text = re.sub(r"^[A-Z]+ https?://\S+: ", "", message)
     text = " ".join(re.sub(r"<[^<>]*>", " ", text).split()) if text.startswith("<") else text
     advice = "".join(f" {advice}" for cause, advice in ADVICE.items() if cause in text)

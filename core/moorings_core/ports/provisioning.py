@@ -89,11 +89,13 @@ class ClusterSettings:
 
     cloud: defaults of `cloud.parameters`; storage: defaults of `parameters` in the entries of `storage` whose backend is this cloud.
     cloud_section: replaces the section `cloud`, for a cluster that is not to call the cloud that has created its machines.
+    creator_only: names in `cloud.parameters` that servers don't get, such as the path of a key file on the user's machine.
     """
 
     cloud: Mapping[str, object] = field(default_factory=dict)
     storage: Mapping[str, object] = field(default_factory=dict)
     cloud_section: Mapping[str, object] | None = None
+    creator_only: tuple[str, ...] = ()
 
 
 class Provisioner(Protocol):

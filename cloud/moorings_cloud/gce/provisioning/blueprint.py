@@ -6,6 +6,7 @@ import re
 from dataclasses import dataclass
 from ipaddress import ip_network
 
+from moorings_cloud.controller.backend import needs_routes
 from moorings_cloud.engine.errors import InvalidConfiguration
 from moorings_cloud.engine.names import name_of
 from moorings_cloud.gce.settings import Settings, read_settings
@@ -32,6 +33,8 @@ class Blueprint:
     settings: Settings
     subnet_range: str
     external_addresses: bool
+    secure_boot: bool
+    ip_forwarding: bool
     service_account: str
 
     @property
@@ -95,6 +98,8 @@ def read_blueprint(context: ProvisioningContext) -> Blueprint:
         settings=read_settings({"network": _prefix(config), **config.cloud.parameters}),
         subnet_range=str(parameters.get("subnetRange") or GCE_SUBNET_RANGE),
         external_addresses=bool(parameters.get("externalAddresses", True)),
+        secure_boot=bool(parameters.get("secureBoot", False)),
+        ip_forwarding=bool(parameters.get("ipForwarding", True)),
         service_account=str(parameters.get("serviceAccount") or ""),
     )
 
@@ -110,6 +115,9 @@ def check_blueprint(blueprint: Blueprint) -> None:
         raise InvalidConfiguration("machines.allowFrom needs an IPv4 range from which SSH and the API may be used, such as your address")
     if blueprint.settings.pod_range and not blueprint.pod_ranges:
         raise InvalidConfiguration("cloud.parameters.podRange needs an IPv4 range in network.podCIDRs")
+    has_routes = needs_routes(blueprint.config, blueprint.config.cloud.parameters) and not blueprint.settings.pod_range
+    if has_routes and not blueprint.ip_forwarding:
+        raise InvalidConfiguration("machines.parameters.ipForwarding: routes to pods need it; set cloud.parameters.podRange, or use vxlan")
     if blueprint.owns_network and blueprint.settings.subnetwork not in ("", blueprint.prefix):
         raise InvalidConfiguration("cloud.parameters.subnetwork names an existing subnetwork: name its network, too")
     if not blueprint.owns_network and "subnetRange" in blueprint.config.machines.parameters:

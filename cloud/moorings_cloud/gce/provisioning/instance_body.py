@@ -1,6 +1,7 @@
 """A machine of a pool as the API's Instance, and back. Pure.
 
-Sources: the schema Instance; "Add SSH keys to VMs", "Store host keys by enabling guest attributes" and "Spot VMs" in Compute Engine's docs.
+Sources: the schema Instance; "Add SSH keys to VMs", "Store host keys by enabling guest attributes" and "Spot VMs" in Compute Engine's docs;
+"Configure the guest agent" for how it is restarted; "Live migration process" for the types that can't be migrated.
 """
 
 from __future__ import annotations
@@ -35,16 +36,17 @@ NO_ALIAS_ROUTES = """#!/bin/sh
 file=/etc/default/instance_configs.cfg
 grep -qs '^ip_aliases *= *false' $file && exit 0
 printf '\\n[IpForwarding]\\nip_aliases = false\\n' >> $file
+if command -v ggactl_plugin > /dev/null; then ggactl_plugin coreplugin restart; fi
 systemctl try-restart --no-block google-guest-agent.service || true
 """
 
 
 class Placement(NamedTuple):
-    """Where a machine goes. Addresses are "" unless they are reserved. architecture: as machine types have it."""
+    """Where a machine goes. Addresses are "" unless they are reserved. machine_type: as the API describes it."""
 
     zone: str
     subnetwork: str
-    architecture: str
+    machine_type: Json
     internal_address: str = ""
     external_address: str = ""
 
@@ -60,14 +62,30 @@ def instance_body(blueprint: Blueprint, context: ProvisioningContext, name: str,
         "machineType": f"zones/{placement.zone}/machineTypes/{pool.type or DEFAULT_TYPE}",
         "labels": labels | {POOL_LABEL: pool.name, ROLES_LABEL: "_".join(pool.roles)},
         "tags": {"items": sorted(tags)},
-        "canIpForward": True,  # the pod network may be swapped to one with routes
+        "canIpForward": blueprint.ip_forwarding,  # on by default, because the pod network may be swapped to one with routes
         "networkInterfaces": [_interface(blueprint, placement)],
         "disks": [_boot_disk(pool, placement, labels)],
         "metadata": {"items": [{"key": key, "value": value} for key, value in _metadata(blueprint, context).items()]},
     }
     if is_server:
         body["serviceAccounts"] = [{"email": blueprint.account_email, "scopes": list(SCOPES)}]
-    return body | ({"scheduling": SPOT} if pool.spot else {})
+    if blueprint.secure_boot:
+        body["shieldedInstanceConfig"] = {"enableSecureBoot": True, "enableVtpm": True, "enableIntegrityMonitoring": True}
+    if pool.spot:
+        body["scheduling"] = SPOT
+    elif not _can_migrate(placement.machine_type):
+        body["scheduling"] = {"onHostMaintenance": "TERMINATE", "automaticRestart": True}
+    return body
+
+
+def boot_disk_gib(pool: PoolConfig) -> int:
+    """Return the size of a pool's boot disks."""
+    return to_gib(pool.disk_size) or DEFAULT_DISK_GIB
+
+
+def _can_migrate(machine_type: Json) -> bool:
+    """Google refuses its own default, live migration, for types with GPUs and for bare metal."""
+    return not machine_type.get("accelerators") and not machine_type["name"].endswith("-metal")
 
 
 def _interface(blueprint: Blueprint, placement: Placement) -> Json:
@@ -82,8 +100,8 @@ def _interface(blueprint: Blueprint, placement: Placement) -> Json:
 
 def _boot_disk(pool: PoolConfig, placement: Placement, labels: Mapping[str, str]) -> Json:
     parameters = {
-        "sourceImage": pool.image or DEFAULT_IMAGE + ("-arm64" if placement.architecture == "ARM64" else ""),
-        "diskSizeGb": str(to_gib(pool.disk_size) or DEFAULT_DISK_GIB),
+        "sourceImage": pool.image or DEFAULT_IMAGE + ("-arm64" if placement.machine_type.get("architecture") == "ARM64" else ""),
+        "diskSizeGb": str(boot_disk_gib(pool)),
         "diskType": f"zones/{placement.zone}/diskTypes/{boot_disk_type(pool.type or DEFAULT_TYPE)}",
         "labels": dict(labels),
     }
@@ -98,6 +116,7 @@ def _metadata(blueprint: Blueprint, context: ProvisioningContext) -> dict[str, s
     metadata = {
         "ssh-keys": f"{context.ssh_user}:{key} {context.ssh_user}",
         "enable-oslogin": "FALSE",  # where the project enables it, keys in metadata are ignored
+        "block-project-ssh-keys": "TRUE",  # without OS Login, the project's old keys would give root
         "enable-guest-attributes": "TRUE",
     }
     return metadata | ({"startup-script": NO_ALIAS_ROUTES} if blueprint.settings.pod_range else {})

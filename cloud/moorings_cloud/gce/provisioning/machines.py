@@ -70,10 +70,12 @@ class Machines:
         machine_type = self._api.get("machine_types", zone=zone, machine_type=pool.type or DEFAULT_TYPE)
         if machine_type is None:
             raise ZoneExhausted(f"{zone} has no machines of type {pool.type or DEFAULT_TYPE}")
-        placement = Placement(zone, self._subnetwork(), machine_type.get("architecture", ""))
+        placement = Placement(zone, self._subnetwork(), machine_type)
         instance_body(self._blueprint, self._context, name, pool, placement)  # refuses a bad key before an address is reserved
         if SERVER in pool.roles:
             internal, external = server_addresses(name, placement.subnetwork)
+            if not self._blueprint.external_addresses:
+                self._release(external)  # an attempt with external addresses may have reserved it
             external_address = self._reserve(external) if self._blueprint.external_addresses else ""
             placement = placement._replace(internal_address=self._reserve(internal), external_address=external_address)
         try:
@@ -113,9 +115,12 @@ class Machines:
         """Delete a machine, then the addresses that were reserved for it. Raises CloudError."""
         poll(lambda: self._is_deleted(machine) or None, PATIENCE, f"machine {machine.name} is deleted")
         for resource in server_addresses(machine.name, "") if SERVER in machine.roles else ():
-            if (observed := self._addresses.find(resource.name)) and observed.owned:
-                with unless_busy(), suppress(ResourceNotFound):  # an earlier process is deleting it
-                    self._addresses.delete(observed, str(uuid.uuid4()))
+            self._release(resource)
+
+    def _release(self, address: Resource) -> None:
+        if (observed := self._addresses.find(address.name)) and observed.owned:
+            with unless_busy(), suppress(ResourceNotFound):  # an earlier process is deleting it
+                self._addresses.delete(observed, str(uuid.uuid4()))
 
     def _is_deleted(self, machine: Machine) -> bool:
         instance = self._api.get("instances", zone=machine.zone, instance=machine.name)

@@ -72,7 +72,7 @@ def _firewalls(blueprint: Blueprint, network: Reference | str) -> list[Resource]
 
     return [
         rule("internal", "ALL:all", blueprint.prefix, blueprint.pod_ranges, [blueprint.prefix]),
-        rule("ssh", f"TCP:{SSH_PORT}", blueprint.prefix, blueprint.allow_from, []),
+        rule("ssh", f"TCP:{blueprint.config.machines.ssh.port or SSH_PORT}", blueprint.prefix, blueprint.allow_from, []),
         rule("api", f"TCP:{blueprint.config.server.port}", blueprint.server_tag, blueprint.allow_from, []),
     ]
 

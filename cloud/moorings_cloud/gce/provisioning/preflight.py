@@ -8,7 +8,7 @@ from ipaddress import IPv4Network
 from moorings_cloud.engine.errors import InvalidConfiguration
 from moorings_cloud.gce.api import Api
 from moorings_cloud.gce.facts import read_facts
-from moorings_cloud.gce.paths import Json, last, path_of
+from moorings_cloud.gce.paths import Json, last, mark_of, path_of
 
 from .blueprint import Blueprint, check_range
 from .instance_body import DEFAULT_TYPE
@@ -61,12 +61,24 @@ def check_subnetwork(blueprint: Blueprint, subnetwork: Json) -> None:
             )
 
 
+def check_region(blueprint: Blueprint, instances: Sequence[Json]) -> None:
+    """Raise InvalidConfiguration if a cluster of this name runs in another region: the file may be meant for a second cluster."""
+    name = blueprint.config.name
+    for instance in instances:
+        region = last(instance["zone"]).rpartition("-")[0]
+        if mark_of(instance).cluster.startswith(f"{name}/") and region != blueprint.settings.region:
+            raise InvalidConfiguration(
+                f"the project has a cluster {name} in {region}, and its region can't be changed: "
+                "restore cloud.parameters.region, or give a second cluster another name"
+            )
+
+
 def check_machines(blueprint: Blueprint, instances: Sequence[Json], subnetwork: str) -> None:
     """Raise InvalidConfiguration if the file has changed what existing machines were created with."""
     for instance in instances:
         present = path_of(instance["networkInterfaces"][0]["subnetwork"])
         if present != subnetwork:
-            raise InvalidConfiguration(f"region and network can't be changed: {instance['name']} is in {present}; restore them in the file")
+            raise InvalidConfiguration(f"the network can't be changed: {instance['name']} is in {present}; restore it in the file")
         for account in instance.get("serviceAccounts", ()):
             if account["email"] != blueprint.account_email:
                 raise InvalidConfiguration(

@@ -16,7 +16,7 @@ from moorings_cloud.engine.plan import Step
 from moorings_cloud.engine.provider import ResourceType
 from moorings_cloud.engine.stacks import StackError, Stacks
 from moorings_cloud.gce.kinds import FIREWALL
-from moorings_cloud.gce.paths import last, mark_of, path_of
+from moorings_cloud.gce.paths import last, mark_of, path_of, usual_zones
 from moorings_cloud.gce.resources import JsonResources
 from moorings_core.ports.machines import PoolConfig
 from moorings_core.ports.provisioning import CloudResource, ClusterSettings, Machine, ProvisioningContext
@@ -27,6 +27,7 @@ from .instance_body import to_machine
 from .leftovers import PATIENCE, Leftovers
 from .machines import Machines
 from .project import COMPUTE, IAM, PROPAGATION_SECONDS, RESOURCE_MANAGER, ProjectApi
+from .quotas import check_quotas
 
 KINDS = {"firewall": "firewall rule", "router": "router with Cloud NAT", "address": "reserved address", "role": "custom role"}
 ADVICE = {
@@ -107,7 +108,9 @@ class GceProvisioner:
         """Return the UID that resources with the cluster's name carry, "" if there are none."""
         if COMPUTE in self._disabled:
             return ""
-        documents = [*self._machines.instances(), *(document for kind in self._compute_types.values() for document in kind.documents())]
+        instances = self._machines.instances()
+        preflight.check_region(self._blueprint, instances)
+        documents = [*instances, *(document for kind in self._compute_types.values() for document in kind.documents())]
         if not self._blueprint.service_account and IAM not in self._disabled:
             documents += identity.list_iam(self._api, "serviceAccounts") + identity.list_iam(self._api, "roles")
         owners = {mark_of(document).cluster.partition("/") for document in documents}
@@ -137,7 +140,9 @@ class GceProvisioner:
             preflight.check_pools(self._api, blueprint, self.default_zones())
             if not blueprint.owns_network:
                 preflight.check_subnetwork(blueprint, preflight.existing_subnetwork(self._api, blueprint))
-            preflight.check_machines(blueprint, self._machines.own_instances(), self._subnetwork)
+            instances = self._machines.own_instances()
+            preflight.check_machines(blueprint, instances, self._subnetwork)
+            check_quotas(self._api, blueprint, [to_machine(instance) for instance in instances])
 
     def _steps(self, stacks: Stacks) -> list[Step]:
         """Return the plan. Raises CloudError if it would replace the network under the machines, or needs a foreign resource's name."""
@@ -177,18 +182,18 @@ class GceProvisioner:
 
     @_advised()
     def settings(self) -> ClusterSettings:
-        """Return the network, and the tag that load balancers' firewall rules are limited to."""
+        """Return the network, and the tag that load balancers' firewall rules are limited to. Servers use their own account."""
         blueprint = self._blueprint
         cloud: dict[str, object] = {"subnetwork": last(self._subnetwork), "nodeTags": [blueprint.prefix]}
-        return ClusterSettings(cloud | ({"network": blueprint.prefix} if blueprint.owns_network else {}))
+        if blueprint.owns_network:
+            cloud["network"] = blueprint.prefix
+        return ClusterSettings(cloud, creator_only=("credentialsFile",))
 
     @_advised()
     def default_zones(self) -> Sequence[str]:
-        """Return the zones of the region. Before the API is enabled they can't be read, and are those of "Regions and zones"."""
+        """Return the zones of the region. Before the API is enabled they can't be read, and are the usual ones."""
         region = self._blueprint.settings.region
-        if COMPUTE in self._disabled:
-            return [f"{region}-{letter}" for letter in ("bcd" if region in ("us-east1", "europe-west1") else "abc")]
-        return preflight.region_zones(self._api, region)
+        return usual_zones(region) if COMPUTE in self._disabled else preflight.region_zones(self._api, region)
 
     @_advised()
     def machines(self) -> Sequence[Machine]:

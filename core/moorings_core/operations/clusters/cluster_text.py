@@ -65,6 +65,8 @@ def completed(file: ClusterFile, servers: Collection[str], settings: ClusterSett
     if settings.cloud_section is not None:
         del tree["machines"]  # its pools are valid only with a cloud that creates machines
         return yaml.safe_dump(tree | {"cloud": dict(settings.cloud_section)}, sort_keys=False)
+    for name in settings.creator_only:
+        (tree["cloud"].get("parameters") or {}).pop(name, None)
     disks = [entry for entry in tree.get("storage") or () if entry.get("backend") == file.config.cloud.backend]
     for section, defaults in ((tree["cloud"], settings.cloud), *((entry, settings.storage) for entry in disks)):
         if defaults:

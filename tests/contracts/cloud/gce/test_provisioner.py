@@ -166,12 +166,15 @@ def test_without_a_login_the_error_names_the_command(project):
         provisioning.find_cluster(cluster_file(project.url.replace("http:", "https:")))
 
 
-def test_the_startup_script_turns_alias_routes_off_once(tmp_path):
+@pytest.mark.parametrize("has_plugins", [False, True])
+def test_the_startup_script_turns_alias_routes_off_once(tmp_path, has_plugins):
+    """Since its release 20250901.00 the guest agent runs as a plugin, and the unit google-guest-agent is disabled."""
     settings = tmp_path / "instance_configs.cfg"
     settings.write_text("[Daemons]\nclock_skew_daemon = true")
-    script = f'systemctl() {{ echo "$@"; }}\n{NO_ALIAS_ROUTES}'.replace("/etc/default", str(tmp_path))
+    programs = "".join(f'{name}() {{ echo "$@"; }}\n' for name in ("systemctl", "ggactl_plugin")[: 1 + has_plugins])
+    script = (programs + NO_ALIAS_ROUTES).replace("/etc/default", str(tmp_path))
     outputs = [subprocess.run(["sh", "-c", script], capture_output=True, text=True, check=True).stdout for _ in range(2)]
-    assert outputs == ["try-restart --no-block google-guest-agent.service\n", ""]
+    assert outputs == ["coreplugin restart\n" * has_plugins + "try-restart --no-block google-guest-agent.service\n", ""]
     assert settings.read_text() == "[Daemons]\nclock_skew_daemon = true\n[IpForwarding]\nip_aliases = false\n"
 
 
