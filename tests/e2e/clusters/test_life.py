@@ -76,11 +76,9 @@ def test_apply_adds_a_host_and_follows_its_labels_and_taints(hosts):
     assert not node["spec"].get("taints")
 
 
-def test_an_upgrade_stops_at_the_first_failed_check_and_can_go_back_or_on(hosts, tmp_path):
+def test_an_upgrade_stops_at_the_first_failed_check_and_can_go_back(hosts, tmp_path):
     grow(hosts)
     first = current(hosts, "host-1")
-    hosts.kubectl(f'run steady --image={DEMO} --overrides=\'{{"spec": {{"nodeName": "worker"}}}}\' -- sleep 3600')
-    hosts.kubectl("wait pod/steady --for=condition=Ready --timeout=120s")
     untouched = hosts.main_pid("host-2", "agent")
     breaking = f"sys.orig_argv[3:4] == ['agent'] and os.system(\"nft '{DROP}'\")"
     hosts.moorings(f"cluster bundle /root/bad --add {wheel_with_startup_code(tmp_path, 'bad', breaking)}")
@@ -92,6 +90,12 @@ def test_an_upgrade_stops_at_the_first_failed_check_and_can_go_back_or_on(hosts,
     output = hosts.moorings("cluster upgrade")
     assert "host-1: restarting the agent" in output and "worker: restarting" not in output
 
+
+def test_an_upgrade_reaches_every_host_and_pods_keep_running(hosts, tmp_path):
+    grow(hosts)
+    first = current(hosts, "host-1")
+    hosts.kubectl(f'run steady --image={DEMO} --overrides=\'{{"spec": {{"nodeName": "worker"}}}}\' -- sleep 3600')
+    hosts.kubectl("wait pod/steady --for=condition=Ready --timeout=120s")
     hosts.moorings(f"cluster bundle /root/good --add {wheel_with_startup_code(tmp_path, 'good', 'pass')}")
     hosts.moorings("cluster upgrade --bundle /root/good")
     second = current(hosts, "host-1")
