@@ -25,7 +25,12 @@ def wait_for(paths: Callable[[], Sequence[str]], volume: str) -> Path:
         found = next(filter(block_devices.is_present, paths()), None)
         return Path(os.path.realpath(found)) if found else None
 
-    return _until(look, lambda: f"{volume} is attached, but has no device here: looked for {', '.join(paths())}")
+    def reason() -> str:
+        places = ", ".join(paths())
+        detail = f"looked for {places}" if places else "its link leads to another disk"
+        return f"{volume} is attached, but has no device here: {detail}"
+
+    return _until(look, reason)
 
 
 def wait_for_size(device: Path, size: int, volume: str) -> int:
