@@ -36,6 +36,8 @@ async def test_a_call_ends_with_an_error_when_its_connection_is_closed():
         await client.close()
         with pytest.raises(CsiError, match="the driver has gone"):
             await asking
+        with pytest.raises(CsiError, match="the driver has gone"):
+            await client.call("GetCapacity")
         asking = asyncio.create_task(CsiClient(socket).call("GetCapacity"))
         await asyncio.sleep(0)
         asking.cancel()

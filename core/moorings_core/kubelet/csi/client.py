@@ -54,6 +54,8 @@ class CsiClient:
 
     async def call(self, rpc: str, /, timeout: float = CALL_TIMEOUT, **fields: Any) -> Any:
         """Return the response message. Raises CsiError, also when `timeout` seconds pass."""
+        if self._closed:
+            raise CsiError(rpc, "UNAVAILABLE", "the driver has gone")
         service, method = _METHODS[rpc]
         stub = self._channel.unary_unary(f"/{service}/{rpc}", _serialize, method.response.FromString)
         try:
