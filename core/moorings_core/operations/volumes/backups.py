@@ -28,6 +28,8 @@ from .repositories import Address, BackupError, connect, discard_generated_passw
 
 COLUMNS = ("id", "time", "claim", "size", "added", "source", "schedule", "repository")
 ADVICE = {"WrongPassword": "; give the right one with --password-file"}
+WRONG_SETTINGS = ("RepositoryUnreachable", "RepositoryNotFound", "AccessDenied", "WrongPassword", "SecretInvalid")
+"""The reasons for which a new repository's address, keys or password may be to blame"""
 
 
 class TaskFailed(BackupError):
@@ -75,6 +77,8 @@ async def back_up(client: Client, claim: Key, address: Address, spec: Object, *,
     except TaskFailed as error:
         if error.reason == "WrongPassword":
             discard_generated_password(repository, start)
+        if error.reason in WRONG_SETTINGS:
+            raise BackupError(f"{error}{await _after_refusal(client, repository, address)}") from error
         raise
     say(f"{amount(entry['dataBytes'])} of data, {amount(entry['addedBytes'])} added to {repository['spec']['url']}")
     print(entry["id"][:8])
@@ -146,6 +150,22 @@ async def follow(client: Client, task: Object) -> Object:
     return dict(status["mover"])
 
 
+async def _after_refusal(client: Client, repository: Object, address: Address) -> str:
+    """Disconnect a repository that could never be opened, so that a misspelt address doesn't linger. Return advice."""
+    name, namespace = repository["metadata"]["name"], repository["metadata"]["namespace"]
+    if (repository.get("status") or {}).get("id") or address.is_name:
+        secret = repository["spec"].get("credentialsSecretName")
+        return f"\n  its keys and certificate authority are those in Secret {namespace}/{secret}, not the environment's" if secret else ""
+    schedules = (await client.list(BACKUP_SCHEDULES, namespace)).items
+    if users := [each["metadata"]["name"] for each in schedules if each["spec"]["repositoryName"] == name]:
+        removal = (
+            f"`kubectl -n {namespace} delete backupschedule {' '.join(users)}` and `kubectl -n {namespace} delete backuprepository {name}`"
+        )
+        return f"\n  the schedule stays; if the address is wrong, run {removal}"
+    await disconnect_unopened(client, repository)
+    return ""
+
+
 def _line(task: Object) -> str:
     status = task.get("status") or {}
     if not status or (is_finished(task) and status["phase"] != COMPLETED):
@@ -181,8 +201,9 @@ async def _running_restore(client: Client, claim: Key, backup: str) -> Object | 
     """Return the restore that an interrupted command has left running. Raises BackupError if the claim exists otherwise."""
     try:
         existing = await client.get(PERSISTENT_VOLUME_CLAIMS, claim.name, claim.namespace)
-    except NotFound:
-        return None
+    except NotFound:  # one that is queued has no claim yet
+        tasks = [each for each in (await client.list(VOLUME_RESTORES, claim.namespace)).items if not is_finished(each)]
+        return next((each for each in tasks if (each["spec"]["claimName"], each["spec"]["backupID"]) == (claim.name, backup)), None)
     owner = task_owner(existing)
     if owner is None or owner["kind"] != VOLUME_RESTORES.kind:
         raise BackupError(f"claim {'/'.join(claim)} exists, and is never overwritten: delete it, or choose another name with --as")

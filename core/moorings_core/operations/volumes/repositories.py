@@ -7,6 +7,7 @@ import hashlib
 import os
 import re
 import secrets
+import ssl
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -21,6 +22,8 @@ from moorings_core.ports.objects import Object, Resource
 from moorings_core.terminal.progress import say
 
 MAX_FILE_BYTES = 64 * 1024
+CREATED_FOR = f"{backups.GROUP}/repository"
+"""Annotation of a Secret: the UID of the BackupRepository with which it was created"""
 
 
 class BackupError(MooringsError):
@@ -60,7 +63,7 @@ async def connect(client: Client, namespace: str, address: Address, *, may_creat
     known = await repositories_of(client, namespace)
     if address.is_name:
         return _named(known, namespace, address.location)
-    if problem := backups.address_problem(address.url, address.endpoint):
+    if problem := backups.address_problem(address.url, address.endpoint) or _options_problem(address):
         raise BackupError(problem)
     same = [each for each in known if each["spec"]["url"] == address.url and address.endpoint in ("", each["spec"].get("endpoint"))]
     if len(same) > 1:
@@ -68,19 +71,26 @@ async def connect(client: Client, namespace: str, address: Address, *, may_creat
     if same and ((same[0].get("status") or {}).get("id") or not _is_correction(address, same[0])):
         await _check_password(client, same[0], address)
         await _renew_credentials(client, same[0], address)
+        await _check_options(client, same[0], address)
         return same[0]
     return await _create(client, namespace, address, same[0] if same else None, may_create=may_create)
 
 
 async def disconnect_unopened(client: Client, repository: Object) -> None:
-    """Remove a BackupRepository of `connect` that no node has ever opened, with its Secrets. Raises ApiError."""
+    """Remove a BackupRepository of `connect` that no node has ever opened, with the Secrets created for it. Raises ApiError.
+
+    An older Secret stays: it may be the last copy of the password, left by an earlier BackupRepository of this address.
+    """
     name, namespace = repository["metadata"]["name"], repository["metadata"]["namespace"]
     with suppress(NotFound):
         current = await client.get(BACKUP_REPOSITORIES, name, namespace)
         if not (current.get("status") or {}).get("id") and name == _name(current["spec"]["url"], current["spec"].get("endpoint", "")):
             await client.delete(BACKUP_REPOSITORIES, name, namespace, version=current["metadata"]["resourceVersion"])
-            for secret in {f"{name}-password", f"{name}-credentials"} & set(backups.secret_names(current)):
-                await client.delete(SECRETS, secret, namespace)
+            for secret in backups.secret_names(current):
+                with suppress(NotFound):
+                    metadata = (await client.get(SECRETS, secret, namespace))["metadata"]
+                    if (metadata.get("annotations") or {}).get(CREATED_FOR) == current["metadata"]["uid"]:
+                        await client.delete(SECRETS, secret, namespace, uid=metadata["uid"])
 
 
 def saved_password_file(name: str) -> Path:
@@ -113,6 +123,25 @@ def _name(url: str, endpoint: str) -> str:
     return f"{words or 'backups'}-{hashlib.sha256(f'{endpoint} {url}'.encode()).hexdigest()[:8]}"
 
 
+def _options_problem(address: Address) -> str:
+    if backups.is_directory(address.url) and (address.region or address.credentials_secret or address.ca_file):
+        return "--region, --credentials-secret and --ca-file apply only to S3"
+    if address.credentials_secret and address.ca_file:
+        return f"put the certificate into the key {backups.AUTHORITY} of Secret {address.credentials_secret}, and leave --ca-file out"
+    return ""
+
+
+async def _check_options(client: Client, repository: Object, address: Address) -> None:
+    """Refuse options that a connected repository would not use."""
+    name, namespace, spec = repository["metadata"]["name"], repository["metadata"]["namespace"], repository["spec"]
+    secret = spec.get("credentialsSecretName", "")
+    if address.region not in ("", spec.get("region")) or address.credentials_secret not in ("", secret):
+        advice = f"leave it out, or `kubectl -n {namespace} delete backuprepository {name}` first, which deletes no backup"
+        raise BackupError(f"--region or --credentials-secret differs from that of BackupRepository {name}: {advice}")
+    if address.ca_file and _authority(address.ca_file).split() != (await _stored(client, namespace, secret, backups.AUTHORITY)).split():
+        raise BackupError(f"{address.ca_file} differs from the key {backups.AUTHORITY} of Secret {secret}: edit that Secret to replace it")
+
+
 def _is_correction(address: Address, repository: Object) -> bool:
     """Whether the command gives new settings for a repository that an earlier command has named, and that could not be opened."""
     is_generated = repository["metadata"]["name"] == _name(repository["spec"]["url"], repository["spec"].get("endpoint", ""))
@@ -138,9 +167,9 @@ async def _create(client: Client, namespace: str, address: Address, replaced: Ob
         await disconnect_unopened(client, replaced)
     repository = await client.create(BACKUP_REPOSITORIES, new_object(BACKUP_REPOSITORIES, namespace, name, spec=spec))
     try:
-        await _store_password(client, namespace, name, password or _generate_password(name, address))
+        await _store_password(client, repository, password or _generate_password(name, address))
         if credentials:
-            await _store(client, namespace, f"{name}-credentials", credentials)
+            await _store(client, repository, f"{name}-credentials", credentials)
     except (ApiError, BackupError):
         await client.delete(BACKUP_REPOSITORIES, name, namespace, uid=repository["metadata"]["uid"])
         raise
@@ -160,7 +189,18 @@ def _environment_endpoint() -> str:
 def _credentials(address: Address) -> dict[str, str]:
     values = {name: os.environ.get(name, "") for name in (backups.ACCESS_KEY, backups.SECRET_KEY)}
     values = values | {backups.SESSION_TOKEN: os.environ.get(backups.SESSION_TOKEN, "")} if all(values.values()) else {}
-    return values | ({backups.AUTHORITY: _read(address.ca_file, MAX_FILE_BYTES)} if address.ca_file else {})
+    return values | ({backups.AUTHORITY: _authority(address.ca_file)} if address.ca_file else {})
+
+
+def _authority(path: Path) -> str:
+    """Return the certificates of a file, without the text or the private key that it may have beside them."""
+    blocks = re.findall("-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----", _read(path, MAX_FILE_BYTES))
+    certificates = "\n".join(blocks)
+    try:
+        ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_verify_locations(cadata=certificates or "none")
+    except (ssl.SSLError, TypeError) as error:
+        raise BackupError(f"{path} has no valid certificate in PEM format, which starts with -----BEGIN CERTIFICATE-----") from error
+    return certificates
 
 
 async def _renew_credentials(client: Client, repository: Object, address: Address) -> None:
@@ -168,7 +208,7 @@ async def _renew_credentials(client: Client, repository: Object, address: Addres
     name = f"{repository['metadata']['name']}-credentials"
     is_unopened = not (repository.get("status") or {}).get("id")
     if is_unopened and repository["spec"].get("credentialsSecretName") == name and (credentials := _credentials(address)):
-        await _store(client, repository["metadata"]["namespace"], name, credentials)
+        await _store(client, repository, name, credentials)
 
 
 def _given_password(address: Address) -> str:
@@ -179,16 +219,16 @@ def _given_password(address: Address) -> str:
     return password
 
 
-async def _stored_password(client: Client, namespace: str, secret: str) -> str:
+async def _stored(client: Client, namespace: str, secret: str, key: str = backups.PASSWORD) -> str:
     with suppress(NotFound):
         data = (await client.get(SECRETS, secret, namespace)).get("data") or {}
-        return base64.b64decode(data.get(backups.PASSWORD, "")).decode("utf-8-sig", "replace").strip()
+        return base64.b64decode(data.get(key, "")).decode("utf-8-sig", "replace").strip()
     return ""
 
 
 async def _earlier_password(client: Client, namespace: str, name: str) -> str:
     saved = saved_password_file(name)
-    stored = await _stored_password(client, namespace, f"{name}-password")
+    stored = await _stored(client, namespace, f"{name}-password")
     return stored or (_read(saved, MAX_BACKUP_PASSWORD_BYTES) if saved.exists() else "")
 
 
@@ -196,12 +236,12 @@ async def _check_password(client: Client, repository: Object, address: Address) 
     """Refuse another password than the stored one, and store it where an interrupted command has not."""
     name, namespace = repository["metadata"]["name"], repository["metadata"]["namespace"]
     secret = repository["spec"]["passwordSecretName"]
-    stored, given = await _stored_password(client, namespace, secret), _given_password(address)
+    stored, given = await _stored(client, namespace, secret), _given_password(address)
     if stored and given and stored != given:
         raise BackupError(f"{address.password_file} differs from the repository's password in Secret {secret}: leave --password-file out")
     if not stored and secret == f"{name}-password":
         password = given or await _earlier_password(client, namespace, name) or _generate_password(name, address)
-        await _store_password(client, namespace, name, password)
+        await _store_password(client, repository, password)
 
 
 def _generate_password(name: str, address: Address) -> str:
@@ -216,18 +256,23 @@ def _generate_password(name: str, address: Address) -> str:
     return password
 
 
-async def _store_password(client: Client, namespace: str, name: str, password: str) -> None:
-    secret = f"{name}-password"
-    stored = await _stored_password(client, namespace, secret)
+async def _store_password(client: Client, repository: Object, password: str) -> None:
+    secret = repository["spec"]["passwordSecretName"]
+    stored = await _stored(client, repository["metadata"]["namespace"], secret)
     if stored and stored != password:
         raise BackupError(f"Secret {secret} has another password for this address: leave --password-file out, or delete the Secret")
-    await _store(client, namespace, secret, {backups.PASSWORD: password})
+    await _store(client, repository, secret, {backups.PASSWORD: password})
 
 
-async def _store(client: Client, namespace: str, name: str, values: dict[str, str]) -> None:
+async def _store(client: Client, repository: Object, name: str, values: dict[str, str]) -> None:
+    if values.get(backups.SESSION_TOKEN):
+        say(f"warning: keys with {backups.SESSION_TOKEN} expire, and backups then fail: put permanent ones into Secret {name}")
+    namespace = repository["metadata"]["namespace"]
     data = {key: base64.b64encode(value.encode()).decode() for key, value in values.items()}
+    secret = new_object(SECRETS, namespace, name, data=data)
+    secret["metadata"]["annotations"] = {CREATED_FOR: repository["metadata"]["uid"]}
     try:
-        await client.create(SECRETS, new_object(SECRETS, namespace, name, data=data))
+        await client.create(SECRETS, secret)
     except AlreadyExists:
         await client.patch(SECRETS, name, namespace, {"data": data})
 

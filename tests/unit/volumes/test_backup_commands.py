@@ -1,0 +1,126 @@
+"""The backup verbs when they are repeated or corrected. The tests stand in for the controller."""
+
+import asyncio
+from datetime import UTC, datetime
+
+import pytest
+
+from moorings_core.api.apiextensions import volume_backup_crds
+from moorings_core.client.resources import BACKUP_REPOSITORIES, PERSISTENT_VOLUME_CLAIMS, SECRETS, VOLUME_BACKUPS, VOLUME_RESTORES
+from moorings_core.operations.status.backup_findings import volume_backups
+from moorings_core.operations.volumes import backups
+from moorings_core.operations.volumes.repositories import Address, BackupError, connect, new_object
+from moorings_core.pki.authority import Authority
+from moorings_core.ports.objects import Key
+from moorings_testing import until
+
+URL = "s3://bucket/db"
+ENTRY = {"id": "0" * 64, "claim": "copy", "node": "n1", "volumeMode": "Filesystem", "accessModes": [], "request": "1", "size": "1"}
+ENTRY |= {"dataBytes": 1, "addedBytes": 1}
+
+
+@pytest.fixture
+async def client(api, monkeypatch, tmp_path):
+    for name in ("AWS_SESSION_TOKEN", "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3", "AWS_REGION", "AWS_DEFAULT_REGION"):
+        monkeypatch.delenv(name, raising=False)
+    for name, value in {"AWS_ACCESS_KEY_ID": "id", "AWS_SECRET_ACCESS_KEY": "key", "XDG_CONFIG_HOME": str(tmp_path)}.items():
+        monkeypatch.setenv(name, value)
+    await api.create(*(made for _, made in volume_backup_crds.objects()))
+    spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    await api.create(new_object(PERSISTENT_VOLUME_CLAIMS, "default", "data", spec=spec))
+    return api.client
+
+
+async def opened(client, address):
+    name = (await connect(client, "default", address, may_create=True))["metadata"]["name"]
+    return await client.patch(BACKUP_REPOSITORIES, name, "default", {"status": {"id": "1"}}, subresource="status")
+
+
+async def back_up(client, address, status, spec=None):
+    """Run the verb, and end its VolumeBackup with a status."""
+
+    async def unfinished():
+        return [each for each in (await client.list(VOLUME_BACKUPS, "default")).items if "status" not in each]
+
+    command = asyncio.create_task(backups.back_up(client, Key("default", "data"), address, spec or {}, wait=True))
+    await until(unfinished, "the VolumeBackup")
+    (backup,) = await unfinished()
+    status = {"message": "text", "completionTime": "2030-01-01T00:00:00Z"} | status
+    await client.patch(VOLUME_BACKUPS, backup["metadata"]["name"], "default", {"status": status}, subresource="status")
+    await command
+
+
+async def problems(client):
+    return [each for each in await volume_backups(client, datetime.now(UTC)) if each.advice]
+
+
+async def test_a_misspelt_address_leaves_no_repository_and_no_finding_after_its_correction(client):
+    with pytest.raises(BackupError):
+        await back_up(client, Address(URL, "http://127.0.0.1:1"), {"phase": "Failed", "reason": "RepositoryUnreachable"})
+    assert [(await client.list(kind, "default")).items for kind in (BACKUP_REPOSITORIES, SECRETS)] == [[], []]
+    (problem,) = await problems(client)
+    assert "--to ADDRESS" in problem.advice
+
+    await back_up(client, Address(URL, "http://127.0.0.1:2"), {"phase": "Completed", "mover": {"backups": [ENTRY]}})
+    assert await problems(client) == []
+
+
+async def test_a_schedule_keeps_its_repository_and_the_error_says_so(client):
+    with pytest.raises(BackupError, match="delete backupschedule data-"):
+        await back_up(client, Address(URL), {"phase": "Failed", "reason": "AccessDenied"}, {"schedule": "@daily"})
+    assert len((await client.list(BACKUP_REPOSITORIES, "default")).items) == 1
+
+
+async def test_refused_keys_name_the_secret_that_has_them(client):
+    secret = (await opened(client, Address(URL)))["spec"]["credentialsSecretName"]
+    with pytest.raises(BackupError, match=f"Secret default/{secret}"):
+        await back_up(client, Address(), {"phase": "Failed", "reason": "AccessDenied"})
+
+
+async def test_no_option_of_a_repository_is_silently_ignored(client, tmp_path):
+    first, second = tmp_path / "first", tmp_path / "second"
+    for file in (first, second):
+        file.write_bytes(Authority.create("ca").cert_pem)
+    with pytest.raises(BackupError, match=r"key ca\.crt"):
+        await connect(client, "default", Address(URL, credentials_secret="own", ca_file=first), may_create=True)
+    with pytest.raises(BackupError, match="only to S3"):
+        await connect(client, "default", Address("/backups", ca_file=first), may_create=True)
+
+    repository = await opened(client, Address(URL, region="a", ca_file=first))
+    assert await connect(client, "default", Address(URL, region="a", ca_file=first), may_create=True) == repository
+    for address in (Address(URL, region="b"), Address(URL, credentials_secret="own"), Address(URL, ca_file=second)):
+        with pytest.raises(BackupError, match="differs"):
+            await connect(client, "default", address, may_create=True)
+
+
+async def test_a_file_without_a_certificate_is_refused(client, tmp_path):
+    (tmp_path / "ca").write_bytes(Authority.create("ca").certificate.key_pem)
+    with pytest.raises(BackupError, match="PEM"):
+        await connect(client, "default", Address(URL, ca_file=tmp_path / "ca"), may_create=True)
+
+
+async def test_temporary_keys_get_a_warning(client, monkeypatch, capsys):
+    monkeypatch.setenv("AWS_SESSION_TOKEN", "token")
+    await opened(client, Address(URL))
+    assert "expire" in capsys.readouterr().err
+
+
+async def test_a_repeated_restore_follows_the_one_that_has_no_claim_yet(client, monkeypatch):
+    listed = backups.Listed(ENTRY, await opened(client, Address(URL)))
+    monkeypatch.setattr(backups, "_find", lambda *_: asyncio.sleep(0, listed))
+    for _ in range(2):
+        await backups.restore(client, backups.Source("default", Address()), "0000", "default", {}, wait=False)
+    assert len((await client.list(VOLUME_RESTORES, "default")).items) == 1
+
+
+async def test_a_failed_reconnection_keeps_the_password_that_was_there_before(client, monkeypatch):
+    async def unreachable(*_):
+        raise BackupError("unreachable")
+
+    repository = await opened(client, Address(URL))
+    await client.delete(BACKUP_REPOSITORIES, repository["metadata"]["name"], "default")
+    monkeypatch.setattr(backups, "_request", unreachable)
+    with pytest.raises(BackupError, match="unreachable"):
+        await backups.show(client, backups.Source("default", Address(URL)), "", "json")
+    assert (await client.list(BACKUP_REPOSITORIES, "default")).items == []
+    await client.get(SECRETS, repository["spec"]["passwordSecretName"], "default")
