@@ -2,6 +2,7 @@
 
 import asyncio
 from datetime import UTC, datetime
+from types import SimpleNamespace
 
 import pytest
 
@@ -14,7 +15,9 @@ from moorings_core.client.resources import BACKUP_REPOSITORIES, BACKUP_SCHEDULES
 from moorings_core.component_helpers.volume_backups import address_problem
 from moorings_core.component_helpers.volume_moves import is_mover
 from moorings_core.controllers.manager import Manager
+from moorings_core.controllers.volumes.backups import backup as steps
 from moorings_core.controllers.volumes.backups.controller import BackupTaskController
+from moorings_core.controllers.volumes.backups.state import TaskState
 from moorings_core.controllers.volumes.mover_objects import mover_pod, own_metadata
 from moorings_core.operations.status.backup_findings import volume_backups
 from moorings_core.operations.volumes.repositories import new_object
@@ -148,3 +151,15 @@ async def test_restores_keep_the_claims_of_a_node_together_and_spread_the_others
         nodes = [await restored_on(*each) for each in (("data-0", "old-a"), ("data-1", "old-b"), ("wal-0", "old-a"))]
         running.cancel()
     assert nodes == ["n1", "n2", "n1"]
+
+
+def test_the_default_snapshot_class_is_used_even_if_it_retains():
+    default = {"name": "default", "annotations": {steps.DEFAULT_SNAPSHOT_CLASS: "true"}}
+    classes = [
+        {"metadata": {"name": "other"}, "driver": "a", "deletionPolicy": "Delete"},
+        {"metadata": default, "driver": "a", "deletionPolicy": "Retain"},
+    ]
+    task = new_object(VOLUME_BACKUPS, "default", "a", spec=BACKUP)
+    task["metadata"]["uid"] = "1"
+    (creation,) = steps._take_snapshot(TaskState(task, SimpleNamespace(errors=()), datetime.now(UTC)), classes, "a").intents
+    assert creation.write.object["spec"]["volumeSnapshotClassName"] == "default"

@@ -131,7 +131,7 @@ def _take_snapshot(state: TaskState, snapshot_classes: Iterable[Object], driver:
     usable = [each for each in snapshot_classes if each["driver"] == driver]
     if not usable:
         return state.run(snapshot={"unused": f"the driver {driver} has no VolumeSnapshotClass"})
-    chosen = min(usable, key=lambda each: (each["deletionPolicy"] != "Delete", annotation(each, DEFAULT_SNAPSHOT_CLASS) != "true"))
+    chosen = min(usable, key=lambda each: (annotation(each, DEFAULT_SNAPSHOT_CLASS) != "true", each["deletionPolicy"] != "Delete"))
     spec = {"volumeSnapshotClassName": name_of(chosen), "source": {"persistentVolumeClaimName": state.spec["claimName"]}}
     metadata = state.metadata(state.name_of(SNAPSHOT))
     snapshot = {"apiVersion": VOLUME_SNAPSHOTS.api_version, "kind": VOLUME_SNAPSHOTS.kind, "metadata": metadata, "spec": spec}
