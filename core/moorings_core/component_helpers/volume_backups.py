@@ -20,6 +20,13 @@ ACCESS_KEY, SECRET_KEY, SESSION_TOKEN, AUTHORITY = "AWS_ACCESS_KEY_ID", "AWS_SEC
 AWS_ENDPOINT = "https://s3.amazonaws.com"
 PUBLIC_ENDPOINTS = (AWS_ENDPOINT, "https://storage.googleapis.com")
 """Endpoints that every user may name. Any other one could be a service that only nodes can reach"""
+COPIED_RESTIC = "/opt/moorings/restic"
+"""Where `cluster create` and `apply` put the file of machines.restic"""
+RECENT_RESTIC = r"^restic (0\.(1[89]|[2-9][0-9])|[1-9])"
+"""The output of `restic version` from 0.18 on, for `re` and `grep -E`.
+
+0.17 restores non-UTF-8 link targets and has exit codes for causes; 0.18 selects extended attributes and reports errors as JSON.
+"""
 _SEGMENTS = r"(/(?!\.\.?(/|$))[^/\x00-\x1f\x7f]+)"
 _BUCKET = re.compile(r"s3://[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](/(?!\.\.?(/|$))[A-Za-z0-9._=+@-]+)*")
 _DIRECTORY = re.compile(f"{_SEGMENTS}+")

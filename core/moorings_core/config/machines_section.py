@@ -80,6 +80,10 @@ def _node_ip(cursor: Cursor) -> tuple[str, ...]:
     return tuple(sorted(addresses, key=lambda value: ":" in value))
 
 
+def _files(cursor: Cursor) -> tuple[str, ...]:
+    return list_of(text)(cursor) if isinstance(cursor.value(), list) else (text(cursor),)
+
+
 def _disk_size(cursor: Cursor) -> int:
     size = simulation_section.amount(cursor)
     if size < SMALLEST_DISK:
@@ -137,5 +141,6 @@ machines = record(
         "pools": ("pools", list_of(_POOL)),
         "allowFrom": ("allow_from", list_of(network)),
         "parameters": ("parameters", free_form),
+        "restic": ("restic", with_schema(_files, {"anyOf": [schema_of(text), schema_of(list_of(text))]})),
     },
 )

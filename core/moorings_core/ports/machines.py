@@ -59,10 +59,14 @@ class PoolConfig:
 
 @dataclass(frozen=True, slots=True)
 class MachinesConfig:
-    """Either hosts or pools. allow_from: the ranges that a cloud's firewall admits to SSH and the API; parameters: the provisioner's."""
+    """Either hosts or pools. allow_from: the ranges that a cloud's firewall admits to SSH and the API; parameters: the provisioner's.
+
+    restic: files of the user's machine that nodes get for backups of volumes, one for each architecture.
+    """
 
     ssh: SshConfig = field(default_factory=SshConfig)
     hosts: tuple[HostConfig, ...] = ()
     pools: tuple[PoolConfig, ...] = ()
     allow_from: tuple[str, ...] = ()
     parameters: Mapping[str, object] = field(default_factory=dict)
+    restic: tuple[str, ...] = ()

@@ -46,6 +46,11 @@ class ClusterFile:
             say(f"warning: {warning}")
         return cls(path, _without_lab(text), config, _resolved(config.machines.ssh, path))
 
+    @property
+    def restic_files(self) -> list[Path]:
+        """Those of machines.restic. Relative paths start at the cluster file's directory."""
+        return [self.path.parent / os.path.expanduser(path) for path in self.config.machines.restic]
+
 
 def has_own_etcd(config: ClusterConfig) -> bool:
     """Whether the servers get an etcd of their own: there are several, and the file names no other."""

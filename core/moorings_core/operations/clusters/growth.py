@@ -23,6 +23,7 @@ from .nodes import NodeInstaller, entry_of, read_nodes, require_free_names
 from .pools import PoolPlan
 from .preflight import FIXED_SERVERS
 from .releases import Bundles
+from .restic_files import ResticFiles
 from .servers import install_servers
 from .session import Session
 
@@ -36,6 +37,7 @@ class Growth:
     def __init__(self, session: Session) -> None:
         self._session = session
         self._bundles = Bundles(session.config, session.options.bundles, session.directory)
+        self._restic = ResticFiles(session.file.restic_files, session.directory)
         self.pools = PoolPlan()
         self.hosts: list[Host] = []
         self.absent: set[str] = set()
@@ -82,6 +84,8 @@ class Growth:
                 yield f"install and start on {host.name} ({', '.join(host.addresses)}): {', '.join(missing)}"
             elif host.is_node and self.inventory.get(host.name) != entry_of(host.target):
                 yield f"update the labels, taints or address of {host.name}"
+        for host in self._restic.lacking(self.hosts):
+            yield f"copy restic to {host.name}"
 
     async def text(self) -> str:
         """Return the cluster file as the running cluster should have it. Raises MooringsError."""
@@ -95,6 +99,7 @@ class Growth:
         settings = await self._create_machines()
         servers = servers_of(self.hosts)
         await host_setup.prepare(session.config, self.hosts, session.uid, self._bundles)
+        await self._restic.copy(self.hosts)
         await install_servers(session.config, self._completed(settings), servers, session.uid, session.options.timeout)
         if self.api is None or self.client is None:
             self.api, self.client = await session.open_api(servers[0])

@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from ipaddress import IPv4Interface, IPv4Network, IPv6Interface, IPv6Network, ip_interface, ip_network
 
+from moorings_core.component_helpers.volume_backups import COPIED_RESTIC
 from moorings_core.config import installation
 from moorings_core.operations.bundles.platforms import PYTHONS, Platform
 from moorings_core.store import active_store
@@ -65,6 +66,7 @@ section store; cat {installation.SERVER_DATA}/{active_store.FILE} | grep -o '"cl
 section membership; cat {RECORD}
 section releases; cd {RELEASES} && ls -d */complete
 section current; readlink {CURRENT}
+section restic; sha256sum {COPIED_RESTIC}
 section finished; cd {FINISHED} && grep -H . *
 true
 """
@@ -107,6 +109,8 @@ class HostFacts:
     releases: frozenset[str] = frozenset()
     current: str = ""
     finished: Mapping[str, str] = field(default_factory=dict)
+    restic: str = ""
+    """The SHA-256 of its copy of machines.restic"""
 
     @property
     def platform(self) -> Platform | None:
@@ -156,6 +160,7 @@ def parse(output: str, before: float, after: float) -> HostFacts:
         releases=frozenset(line.removesuffix("/complete") for line in lines["releases"]),
         current=text["current"].rpartition("/")[2],
         finished=dict(line.split(":", 1) for line in lines["finished"]),
+        restic=text["restic"].partition(" ")[0],
     )
 
 

@@ -6,6 +6,7 @@ import shlex
 from collections.abc import Sequence
 from dataclasses import replace
 
+from moorings_core.component_helpers.volume_backups import COPIED_RESTIC
 from moorings_core.config import installation
 from moorings_core.ports.cluster import ClusterConfig
 
@@ -63,7 +64,7 @@ for unit in {" ".join(str(installation.unit_file(role)) for role in ("server", "
 done
 test "$(readlink {COMMAND})" != {CURRENT}/bin/moorings || rm {COMMAND}
 rm -f {CURRENT} {CURRENT}.new {RELEASES}/*/complete
-rm -rf {RELEASES} {FINISHED}
+rm -rf {RELEASES} {FINISHED} {COPIED_RESTIC} {COPIED_RESTIC}.new
 rm -f {RECORD} {RECORD}.new {LOCK}
 rmdir --ignore-fail-on-non-empty {ROOT}
 """)
