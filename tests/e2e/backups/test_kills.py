@@ -49,6 +49,10 @@ def test_work_goes_on_after_copier_agent_and_server_are_killed(tenant, tmp_path)
     (backup,) = tenant.backups()
     assert not list((tmp_path / "repository/locks").iterdir())
 
+    # restic waits at a pipe in place of a pack, so no restore ends before it is interrupted.
+    pack = max((tmp_path / "repository/data").glob("*/*"), key=os.path.getsize)
+    real_pack = pack.rename(tmp_path / "pack")
+    os.mkfifo(pack)
     tenant.volume("restore", backup["id"], "--as", "cancelled", "--no-wait")
     stop_copiers(tenant, "volumerestores", 1)
     tenant.kubectl("delete", "volumerestores", "--all")
@@ -61,8 +65,10 @@ def test_work_goes_on_after_copier_agent_and_server_are_killed(tenant, tmp_path)
     assert "incomplete" in tenant.kubectl("annotate", "pvc", "copy", "storage.moorings.dev/hold-", check=False).stderr
     lab.wait_for("the pod is refused the claim", lambda: any("copy" in message for message in tenant.events("VolumeHeld")))
     assert tenant.get("pod", "copy")["status"]["phase"] == "Pending"
+    real_pack.replace(pack)
     for pid in copiers:
         os.kill(pid, signal.SIGKILL)
     tenant.volume("restore", backup["id"], "--as", "copy")
+    assert task(tenant, "volumerestores")["mover"]["attempt"] == 2
     lab.wait_ready("copy", namespace=tenant.namespace, timeout=90)
     assert tenant.shell("copy", CONTENT) == tenant.shell("data", CONTENT)
