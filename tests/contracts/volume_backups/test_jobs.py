@@ -222,3 +222,27 @@ def test_a_restore_starts_again_if_a_prune_has_moved_its_data(jobs, source, targ
     assert "pruned during the restore" in message["error"]
     assert jobs.restore(first, target, is_retry=True)["reason"] == "BackupNotFound"
     assert jobs.restore(second, target, is_retry=True).get("done")
+
+
+def test_short_holes_come_back_and_cost_no_capability(jobs, source, target):
+    for name, hole in (("short", MIB // 4), ("long", 4 * MIB)):
+        with (source / name).open("wb") as sparse:
+            for island in range(8):
+                sparse.seek(island * hole)
+                sparse.write(random.Random(island).randbytes(4096))
+        os.setxattr(source / name, "security.capability", NET_RAW)
+    (source / "short").write_bytes((source / "short").read_bytes() + random.Random(9).randbytes(9 * MIB))
+    os.setxattr(source / "short", "security.capability", NET_RAW)
+
+    assert jobs.restore(jobs.back_up(source), target, privileged=True).get("done")
+
+    assert ((target / "short").stat().st_blocks * 512 < 10 * MIB, describe(target)) == (True, describe(source))
+
+
+def test_a_device_that_was_not_read_to_its_end_leaves_no_backup(jobs, tmp_path):
+    with loop_device(tmp_path / "disk", 1 << 20) as device, jobs.start("backup", device, jobs.backup_options(device)) as process:
+        for message in jobs.messages(process):
+            if "totalBytes" in message.get("progress", {}):
+                os.truncate(tmp_path / "disk", MIB)
+                subprocess.run(["losetup", "--set-capacity", device], check=True)
+    assert (message["result"].get("reason"), jobs.ids()) == ("VolumeUnreadable", [])

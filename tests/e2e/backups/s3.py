@@ -1,19 +1,26 @@
-"""moto's S3 in a process of its own, on loopback."""
+"""moto's S3 in a process of its own, on loopback. Like AWS, and unlike moto, it refuses unknown keys."""
 
-import re
 import subprocess
 import sys
-import urllib.request
 from contextlib import contextmanager
 
 SERVER = """
-import logging, sys
+import logging, sys, threading
 from moto.moto_server.werkzeug_app import create_backend_app
 from werkzeug.serving import make_server
-logging.disable(logging.INFO)
-server = make_server("127.0.0.1", 0, create_backend_app("s3"), threaded=True)
+logging.disable(logging.ERROR)
+s3 = create_backend_app("s3")
+s3.test_client().put("/bucket")
+REFUSAL = b"<Error><Code>InvalidAccessKeyId</Code><Message>The key does not exist in our records.</Message></Error>"
+
+def checked(request, respond):
+    if "Credential=testing/" in request.get("HTTP_AUTHORIZATION", ""):
+        return s3(request, respond)
+    respond("403 Forbidden", [("Content-Type", "application/xml")])
+    return [] if request["REQUEST_METHOD"] == "HEAD" else [REFUSAL]
+
+server = make_server("127.0.0.1", 0, checked, threaded=True, ssl_context=tuple(sys.argv[1:]) or None)
 print(server.server_port, flush=True)
-import threading
 threading.Thread(target=server.serve_forever, daemon=True).start()
 sys.stdin.read()
 """
@@ -21,14 +28,8 @@ KEYS = {"AWS_ACCESS_KEY_ID": "testing", "AWS_SECRET_ACCESS_KEY": "testing"}
 
 
 @contextmanager
-def s3_double():
+def s3_double(*certificate_and_key):
     """Yield the URL of a service with the bucket `bucket`."""
-    with subprocess.Popen([sys.executable, "-c", SERVER], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
-        url = f"http://127.0.0.1:{int(process.stdout.readline())}"
-        urllib.request.urlopen(urllib.request.Request(f"{url}/bucket", method="PUT"), timeout=60).close()
-        yield url
-
-
-def stored_bytes(url, prefix):
-    with urllib.request.urlopen(f"{url}/bucket?prefix={prefix}", timeout=60) as answer:
-        return sum(map(int, re.findall(r"<Size>(\d+)</Size>", answer.read().decode())))
+    command = [sys.executable, "-c", SERVER, *certificate_and_key]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
+        yield f"{'https' if certificate_and_key else 'http'}://127.0.0.1:{int(process.stdout.readline())}"

@@ -48,12 +48,14 @@ def back_up(session: Session, tags: dict[str, str], keep: dict[str, int], *, tru
     snapshots = session.snapshots(own)
     if not snapshots:
         raise JobFailed("ResticFailed", "restic has reported success, but the repository does not list the backup")
+    if tags["mode"] == "Block":
+        _require_whole_device(session, snapshots[-1])
     result: Object = {"backups": [catalog.entry_of(snapshots[-1])]}
     if keep and tags.get("schedule-uid"):
         selector = catalog.selector({name: tags[name] for name in ("schedule-uid", "namespace", "claim")})
         policy = [f"--keep-{period}={keep[period]}" for period in PERIODS if period in keep]
-        try:
-            session.run_locked(Call(["forget", "--tag", selector, "--group-by=", "--prune", *policy]), PRUNE_LOCK_SECONDS)
+        try:  # claims with the same schedule would otherwise find the largest one's lock every night, and never lose a backup
+            session.run_locked(Call(["forget", "--tag", selector, "--group-by=", "--prune", *policy]), BACKUP_LOCK_SECONDS)
         except JobFailed as error:
             result["warning"] = f"old backups were not deleted: {error}"
     return result
@@ -117,7 +119,15 @@ def _back_up_device(session: Session, tags: dict[str, str]) -> None:
         geometry = {"bytes": str(size), "sector": str(block_devices.sector_size(descriptor))}
         arguments = [*_backup_arguments(tags | geometry), "--stdin", "--stdin-filename", catalog.DEVICE_FILE]
         call = Call(arguments, stdin=descriptor, on_message=lambda message: _show(session, message | {"total_bytes": size}))
-        session.run_locked(call, BACKUP_LOCK_SECONDS)
+        session.run_locked(call, BACKUP_LOCK_SECONDS, [INCOMPLETE])
+
+
+def _require_whole_device(session: Session, snapshot: Object) -> None:
+    """restic also saves a snapshot after a read error or an early end of its input. Retention would keep it in place of a good one."""
+    stored, size = catalog.entry_of(snapshot)["dataBytes"], catalog.tags_of(snapshot).get("bytes")
+    if str(stored) != size:
+        session.run_locked(Call(["forget", snapshot["id"]]), BACKUP_LOCK_SECONDS)
+        raise JobFailed("VolumeUnreadable", f"{stored} bytes were read from a volume of {size}: it has failed, or was resized meanwhile")
 
 
 def _backup_arguments(tags: dict[str, str]) -> list[str]:

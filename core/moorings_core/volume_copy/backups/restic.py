@@ -17,7 +17,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
 from moorings_core import programs
-from moorings_core.component_helpers.volume_backups import AWS_ENDPOINT, is_directory
+from moorings_core.component_helpers.volume_backups import AWS_ENDPOINT, COPIED_RESTIC, RECENT_RESTIC, is_directory
 from moorings_core.limits import MAX_RESTIC_LINE_BYTES
 from moorings_core.ports.objects import Object
 from moorings_core.volume_copy.errors import CopyInterrupted
@@ -25,14 +25,26 @@ from moorings_core.volume_copy.errors import CopyInterrupted
 from . import sandbox
 from .job import JobFailed, Repository
 
-LEAST_VERSION = (0, 18, 0)
-"""0.17 restores non-UTF-8 link targets and has exit codes for causes; 0.18 selects extended attributes and reports errors as JSON"""
-INSTALL = "install restic 0.18 or later on every node (Debian 13's package, restic's own release, or `scripts/setup.sh backups`)"
+INSTALL = (
+    "nodes need restic 0.18 or later, from https://github.com/restic/restic/releases. Name the file as machines.restic in the cluster "
+    "file and run `moorings apply -f FILE`; on other hosts unpack it to /usr/local/bin/restic; for labs run `scripts/setup.sh backups`"
+)
 PROXY_VARIABLES = ("HTTPS_PROXY", "HTTP_PROXY", "NO_PROXY", "https_proxy", "http_proxy", "no_proxy")
 EXIT_REASONS = {10: "RepositoryNotFound", 11: "RepositoryLocked", 12: "WrongPassword"}
 FULL = re.compile(r"no space left|quota exceeded|QuotaExceeded|storage backend has reached|insufficient storage", re.IGNORECASE)
-DENIED = re.compile(r"access ?denied|forbidden|access key|signature|permission denied|read-only file system|token", re.IGNORECASE)
+DENIED = re.compile(
+    r"access ?denied|forbidden|access key|signature we|signaturedoesnot|permission denied|read-only file system|token", re.IGNORECASE
+)
 UNREACHABLE = re.compile(r"dial tcp|connection re|no such host|timeout|unreachable|no route|x509|tls:|EOF|HTTP response", re.IGNORECASE)
+CAUSES = (
+    ("SecretInvalid", re.compile("cannot parse root certificate")),
+    ("RepositoryNotFound", re.compile("bucket does not exist")),
+    ("RepositoryFull", FULL),
+    ("AccessDenied", DENIED),
+    ("RepositoryUnreachable", UNREACHABLE),
+)
+QUOTED_URL = re.compile(r'"https?://[^"]*"')
+"""It has the user's names of host, bucket and prefix, which may contain any of the words above"""
 RETRY, RECOVERED = "returned error, retrying after", "operation successful after"
 OUTAGE_SECONDS = 180.0
 
@@ -60,13 +72,13 @@ class Call:
 
 def find() -> str:
     """Return the path of a restic that is recent enough. Raises JobFailed."""
-    candidates = (shutil.which("restic", path=directory) for directory in programs.SEARCH.split(os.pathsep))
+    candidates = (shutil.which(COPIED_RESTIC), *(shutil.which("restic", path=directory) for directory in programs.SEARCH.split(os.pathsep)))
     problem = "restic is not installed"
     for path in dict.fromkeys(filter(None, candidates)):  # the distribution's old one may come first
         output = subprocess.run([path, "version"], capture_output=True, text=True, errors="replace", check=False).stdout
-        match = re.match(r"restic (\d+)\.(\d+)\.(\d+)", output)
-        if match and tuple(map(int, match.groups())) >= LEAST_VERSION:
+        if re.match(RECENT_RESTIC, output):
             return path
+        match = re.match(r"restic [0-9.]+", output)
         problem = f"{path} is {match[0] if match else 'of an unknown version'}"
     raise JobFailed("ProgramMissing", f"{problem}: {INSTALL}")
 
@@ -108,9 +120,11 @@ class Restic:
 
     def failure(self, text: str, code: int = 1) -> JobFailed:
         """Return the failure for what restic has said."""
-        patterns = (("RepositoryFull", FULL), ("AccessDenied", DENIED), ("RepositoryUnreachable", UNREACHABLE))
-        reason = EXIT_REASONS.get(code) or next((name for name, pattern in patterns if pattern.search(text)), "ResticFailed")
+        words = QUOTED_URL.sub("", text)
+        reason = EXIT_REASONS.get(code) or next((name for name, pattern in CAUSES if pattern.search(words)), "ResticFailed")
+        advice = "; give its certificate authority with --ca-file, or as ca.crt in its Secret" if "unknown authority" in words else ""
         causes = {
+            "SecretInvalid": "has a Secret whose ca.crt is no certificate in PEM format",
             "RepositoryNotFound": "does not exist",
             "RepositoryLocked": "is locked",
             "WrongPassword": "has another password",
@@ -118,7 +132,7 @@ class Restic:
             "AccessDenied": "refuses access",
             "RepositoryUnreachable": "is unreachable",
         }
-        return JobFailed(reason, f"the repository {self._url} {causes.get(reason, 'could not be used')}: {printable(text)}")
+        return JobFailed(reason, f"the repository {self._url} {causes.get(reason, 'could not be used')}: {printable(text)}{advice}")
 
     def _follow(self, process: subprocess.Popen[bytes], call: Call) -> None:
         assert process.stdout is not None

@@ -14,6 +14,7 @@ from .job import JobFailed
 
 PIECE = 64 * 1024
 ZEROS = bytes(PIECE)
+CAPABILITY = "security.capability"
 OF_FILE_SYSTEM = "lost+found"
 
 
@@ -61,10 +62,10 @@ def clear(directory: str) -> None:
 
 
 def finish_files(directory: str, *, is_privileged: bool) -> int:
-    """Complete the holes of sparse files, and return how many files have lost a setuid or setgid bit. Raises OSError."""
+    """Turn long runs of zeros into holes, and return how many files have lost a setuid or setgid bit. Raises OSError."""
     cleared = 0
     for path, status in _regular_files(directory):
-        if status.st_size > PIECE and status.st_blocks * 512 < status.st_size:
+        if status.st_size > PIECE:
             _punch_zeros(path, status)
         if not is_privileged and status.st_mode & (stat.S_ISUID | stat.S_ISGID):
             os.chmod(path, stat.S_IMODE(status.st_mode) & ~(stat.S_ISUID | stat.S_ISGID))
@@ -85,16 +86,31 @@ def _regular_files(directory: str) -> Iterator[tuple[str, os.stat_result]]:
 
 
 def _punch_zeros(path: str, status: os.stat_result) -> None:
-    """restic skips only the zeros at the start of a chunk, so it fills up to 8 MiB of the hole after each stretch of data."""
+    """restic fills holes of less than 1 MiB, and up to 8 MiB of a longer one. Like a write, punching removes a file's capabilities."""
     descriptor = os.open(path, os.O_RDWR | os.O_NOFOLLOW)
     try:
+        capability = os.getxattr(descriptor, CAPABILITY) if CAPABILITY in _attributes(descriptor) else None
+        is_changed = False
         for start, end in list(extents.data_ranges(descriptor, status.st_size)):
             for position in range(start + -start % PIECE, end - PIECE + 1, PIECE):
                 if os.pread(descriptor, PIECE, position) == ZEROS:
                     extents.punch_hole(descriptor, position, position + PIECE)
-        os.utime(descriptor, ns=(status.st_atime_ns, status.st_mtime_ns))
+                    is_changed = True
+        if is_changed:
+            os.utime(descriptor, ns=(status.st_atime_ns, status.st_mtime_ns))
+            if capability is not None:
+                os.setxattr(descriptor, CAPABILITY, capability)
     except OSError as error:
         if error.errno != errno.EOPNOTSUPP:
             raise
     finally:
         os.close(descriptor)
+
+
+def _attributes(descriptor: int) -> list[str]:
+    try:
+        return os.listxattr(descriptor)
+    except OSError as error:
+        if error.errno != errno.EOPNOTSUPP:
+            raise
+        return []
