@@ -17,7 +17,7 @@ def run(*command: str | Path, **options) -> str:
 
 
 def install(tree: str) -> None:
-    """Copy a folder of build/ over the root file system, once."""
+    """Copy a folder of build/ over the root file system, once, without its services."""
     assert machine.is_inside(), "this would change the real machine"
     source, mark = machine.ROOT / "build" / tree, Path(f"/run/installed-{tree}")
     assert source.exists(), f"scripts/setup.sh vm brings {source}"
@@ -26,7 +26,8 @@ def install(tree: str) -> None:
             name for name in ("bin", "sbin", "lib", "usr", "etc") if (source / name).is_dir() and not (source / name).is_symlink()
         ]
         extract = "tar -x -C / --keep-directory-symlink --skip-old-files"
-        run("sh", "-c", f'tar -c -C "$0" --exclude=usr/share "$@" | {extract}', source, *directories)
+        excluded = [f"--exclude={name}" for name in ("usr/share", "lib/systemd/system", "lib/systemd/system-generators")]
+        run("sh", "-c", f'tar -c -C "$0" "$@" | {extract}', source, *excluded, *directories)
         mark.touch()
 
 
