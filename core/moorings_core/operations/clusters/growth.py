@@ -16,6 +16,7 @@ from .api_access import ApiAccess
 from .cloud_machines import in_thread
 from .cluster_text import completed, has_own_etcd
 from .errors import Refused
+from .etcd import lost_members
 from .host_checks import packages_for
 from .hosts import Host, Target, servers_of
 from .inventory import Entry, read_inventory
@@ -77,6 +78,8 @@ class Growth:
             details = ", ".join(filter(None, (launch.pool.type, launch.zones[0], "spot" * launch.pool.spot)))
             verb = "start" if launch.existing else "create"
             yield f"{verb} the machine {launch.name} ({details}) as {' and '.join(launch.pool.roles)}"
+        for host in lost_members(servers_of(self.hosts)) if has_own_etcd(config) else ():
+            yield f"replace the member of etcd on {host.name}, which has no data"
         for host in self.hosts:
             if packages := packages_for(config, host):
                 yield f"install on {host.name}: {', '.join(packages)}"

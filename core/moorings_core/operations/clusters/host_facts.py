@@ -20,6 +20,7 @@ from .ssh import Connection, ScriptFailed
 
 ETCD_DATA = "/var/lib/moorings-etcd"
 TCP_LISTEN = "0A"
+DNS_PORT = 53
 SCRIPT = f"""\
 set +e; exec 2>/dev/null
 section() {{ printf '\\n@@ %s\\n' "$1"; }}
@@ -40,7 +41,7 @@ for name in python3 {" ".join(f"python{version}" for version in PYTHONS)}; do
 for m in "ensurepip", "libvirt": u.find_spec(m) and print("%s-%d.%d" % (m, *sys.version_info[:2]))'
 done
 test -d /usr/share/zoneinfo && echo zoneinfo
-test -d /etc/ssl/certs && echo certificates
+test -n "$(ls /etc/ssl/certs)" && echo certificates
 test -d /run/systemd/system && echo systemd
 section addresses; ip -j address show up
 section routes; ip -j route
@@ -60,7 +61,7 @@ section units; cd {installation.UNITS} && grep -H '^ExecStart=' moorings-server.
 section active; for role in server agent etcd; do systemctl is-active --quiet moorings-$role.service && echo $role; done
 section data
 test -e {installation.SERVER_DATA}/pki/ca.crt && echo server
-test -e {ETCD_DATA}/member && echo etcd
+test -e {ETCD_DATA}/member/wal && echo etcd
 test -e /etc/moorings/kubeconfig && echo agent
 section store; cat {installation.SERVER_DATA}/{active_store.FILE} | grep -o '"cluster": *"[^"]*"'
 section membership; cat {RECORD}
@@ -135,6 +136,8 @@ def parse(output: str, before: float, after: float) -> HostFacts:
     text = {name: content.strip() for name, content in zip(parts[1::2], parts[2::2], strict=True)}
     lines = {name: content.splitlines() for name, content in text.items()}
     clock = int(text["clock"])
+    units = dict(re.findall(rf"^moorings-(\w+)\.service:ExecStart=(?:{RELEASES}/([^/]+))?", text["units"], re.MULTILINE))
+    finished = dict(line.split(":", 1) for line in lines["finished"])
     return HostFacts(
         hostname=text["hostname"],
         architecture=text["architecture"],
@@ -152,15 +155,15 @@ def parse(output: str, before: float, after: float) -> HostFacts:
         cni_files=tuple(lines["cni"]),
         is_cri_disabled=bool(text["cri"]),
         firewalls=tuple(lines["firewalls"]),
-        units=dict(re.findall(rf"^moorings-(\w+)\.service:ExecStart=(?:{RELEASES}/([^/]+))?", text["units"], re.MULTILINE)),
+        units=units,
         active=frozenset(lines["active"]),
         data=frozenset(lines["data"]),
         stored_cluster=text["store"].rstrip('"').rpartition('"')[2],
         membership=Membership.loads(text["membership"]) if text["membership"] else None,
         releases=frozenset(line.removesuffix("/complete") for line in lines["releases"]),
         current=text["current"].rpartition("/")[2],
-        finished=dict(line.split(":", 1) for line in lines["finished"]),
         restic=text["restic"].partition(" ")[0],
+        finished={role: digest for role, digest in finished.items() if role in units},  # `moorings uninstall` leaves these notes
     )
 
 
@@ -187,7 +190,12 @@ def _routes(*listings: str) -> dict[str, list[IPv4Network | IPv6Network]]:
 
 
 def _ports(protocol: str, rows: list[str]) -> Iterator[str]:
-    """Source: the kernel's Documentation/networking/proc_net_tcp.rst."""
+    """DNS counts only on all addresses: systemd-resolved and libvirt have theirs on ones of their own.
+
+    Source: the kernel's Documentation/networking/proc_net_tcp.rst.
+    """
     for row in rows:
-        if local := re.match(r"\s*\d+: [0-9A-F]+:([0-9A-F]{4}) ", row):
-            yield f"{protocol} {int(local[1], 16)}"
+        if local := re.match(r"\s*\d+: ([0-9A-F]+):([0-9A-F]{4}) ", row):
+            address, port = (int(number, 16) for number in local.groups())
+            if port != DNS_PORT or not address:
+                yield f"{protocol} {port}"

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from moorings_core.config.machines_checks import server_count
 from moorings_core.ports.cluster import ClusterConfig
 
 from .cluster_text import has_own_etcd
+from .etcd import lost_members
 from .host_checks import Finding, check_host
-from .hosts import Host, servers_of
+from .hosts import Host, by_name, servers_of
 from .membership import ROOT
 from .node_addresses import NoAddress, choose_addresses
 
@@ -92,9 +93,19 @@ def _servers(config: ClusterConfig, hosts: Sequence[Host]) -> Iterator[Finding]:
         yield Finding(f"the cluster was created with the servers {', '.join(recorded)}, and {FIXED_SERVERS}")
     elif len(servers) < len(recorded):
         return  # the others are machines that have yet to be started
-    elif has_own_etcd(config) and {host.name: host.server_address(config) for host in servers if host.facts.membership} != recorded:
-        members = ", ".join(f"{name} at {address}" for name, address in recorded.items())
-        yield Finding(f"the members of the cluster's etcd are {members}, with their data, and {FIXED_SERVERS}")
+    elif has_own_etcd(config) and (problem := _members_problem(config, servers, recorded)):
+        yield Finding(problem)
     elif any("agent" in host.facts.data for host in hosts) and not any("server" in host.facts.data for host in servers):
         advice = "restore a backup there (see docs/clusters.md), or delete the cluster and create it again"
         yield Finding(f"nodes have joined, but {servers[0].name} does not have the cluster's data: {advice}")
+
+
+def _members_problem(config: ClusterConfig, servers: Sequence[Host], recorded: Mapping[str, str]) -> str:
+    """A member without data is replaced, which takes a majority that has its data."""
+    lost = by_name(lost_members(servers))
+    if {host.name: host.server_address(config) for host in servers if host.facts.membership or host.name in lost} != recorded:
+        members = ", ".join(f"{name} at {address}" for name, address in recorded.items())
+        return f"the members of the cluster's etcd are {members}, and {FIXED_SERVERS}: give a new host the name and address of the lost one"
+    if 2 * len(lost) > len(servers):
+        return f"{', '.join(lost)} have lost the data of etcd, which leaves no majority: restore a backup (see docs/clusters.md)"
+    return ""

@@ -1,0 +1,123 @@
+"""The scripts that start and replace members, with a real etcd. A host is a directory and an address on loopback."""
+
+import asyncio
+import os
+import re
+import shutil
+import ssl
+import subprocess
+from http.client import HTTPSConnection
+
+import pytest
+
+from moorings_core import programs
+from moorings_core.config import load_text
+from moorings_core.operations.clusters import etcd
+from moorings_core.operations.clusters.errors import StepFailed
+from moorings_core.operations.clusters.host_facts import read_facts
+from moorings_core.operations.clusters.hosts import Host, Target
+from moorings_core.operations.clusters.ssh import PREAMBLE, ScriptFailed
+
+pytestmark = [pytest.mark.long, pytest.mark.timeout(600)]
+CONFIG = load_text("")
+PLACES = re.compile(r"/etc/moorings|/etc/systemd/system|/var/lib/moorings|/opt/moorings")
+
+
+class LocalHost:
+    """Stands in for the connection, and for systemd."""
+
+    def __init__(self, root, number):
+        self.root = root / str(number)
+        self.name = f"host-{number}"
+        self.address = f"127.{1 + os.getpid() // 256 % 250}.{os.getpid() % 256}.{number}"
+        self.process = None
+        self.is_broken = False
+
+    def moved(self, text):
+        return PLACES.sub(lambda place: f"{self.root}{place[0]}", text)
+
+    async def read(self, script):
+        systemctl = f'systemctl() {{ test "$1" != is-active || test "$3" = {"moorings-etcd.service" if self.process else "-"}; }}\n'
+        shell = ["sh", "-c", PREAMBLE + systemctl + self.moved(script)]
+        done = await asyncio.to_thread(subprocess.run, shell, capture_output=True, text=True, check=False)
+        if done.returncode:
+            raise ScriptFailed(done.stderr)
+        return done.stdout.split("\n", 2)[2]
+
+    async def change(self, script):
+        is_restart = "systemctl restart" in script
+        if is_restart and self.is_broken:
+            raise ScriptFailed("the SSH connection was lost")
+        if is_restart or "systemctl stop" in script:
+            self.stop()
+        output = await self.read(script)
+        if is_restart:
+            unit = (self.root / "etc/systemd/system/moorings-etcd.service").read_text()
+            flags = self.moved(re.search(r"^ExecStart=/usr/bin/env etcd (.*)", unit, re.MULTILINE)[1]).split()
+            with (self.root / "etcd.log").open("a") as log:
+                self.process = subprocess.Popen([programs.find("etcd"), *flags], stderr=log)
+        return output
+
+    def stop(self):
+        if self.process:
+            self.process.kill()
+            self.process.wait()
+            self.process = None
+
+    def lose(self):
+        self.stop()
+        shutil.rmtree(self.root)
+
+    async def call(self, verb, request):
+        """Return the first successful answer: a member serves nothing until it has a leader."""
+        keys = self.root / "etc/moorings/etcd"
+        context = ssl.create_default_context(cafile=keys / "ca.crt")
+        context.load_cert_chain(keys / "member.crt", keys / "member.key")
+        async with asyncio.timeout(120):
+            while True:
+                assert self.process.poll() is None, (self.root / "etcd.log").read_text()
+                connection = HTTPSConnection(self.address, 2379, context=context, timeout=5)
+                try:
+                    connection.request("POST", f"/v3/kv/{verb}", request)
+                    if (response := connection.getresponse()).status == 200:
+                        return response.read().decode()
+                except OSError:
+                    pass
+                finally:
+                    connection.close()
+                await asyncio.sleep(0.2)
+
+
+async def install(machines):
+    hosts = [Host(Target(machine.name, machine.name), machine, await read_facts(machine), (machine.address,)) for machine in machines]
+    await etcd.install_etcd(CONFIG, hosts, "uid")
+
+
+@pytest.mark.parametrize(("count", "lost"), [(3, 1), (5, 2)])
+async def test_lost_members_return_with_the_data_even_if_the_first_attempt_is_interrupted(tmp_path, count, lost):
+    machines = [LocalHost(tmp_path, number) for number in range(1, count + 1)]
+    try:
+        await install(machines)
+        for machine in machines:
+            await machine.call("put", '{"key": "YQ==", "value": "a2VwdA=="}')
+            await machine.read("mkdir -p /var/lib/moorings/server/pki; touch /var/lib/moorings/server/pki/ca.crt")
+        for machine in machines[:lost]:
+            machine.lose()
+
+        machines[0].is_broken = True
+        with pytest.raises(StepFailed, match="connection was lost"):
+            await install(machines)
+        machines[0].is_broken = False
+        await install(machines)
+        for machine in machines:
+            assert "a2VwdA==" in await machine.call("range", '{"key": "YQ=="}')
+        processes = [machine.process for machine in machines]
+        await install(machines)
+        assert [machine.process for machine in machines] == processes
+
+        for machine in machines[-lost:]:
+            machine.stop()
+        assert "revision" in await machines[0].call("put", '{"key": "Yg=="}')
+    finally:
+        for machine in machines:
+            machine.stop()
