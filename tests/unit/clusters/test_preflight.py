@@ -1,3 +1,4 @@
+import subprocess
 from ipaddress import ip_network
 
 import pytest
@@ -10,6 +11,7 @@ from moorings_core.operations.clusters.hosts import Target
 from moorings_core.operations.clusters.inventory import Entry
 from moorings_core.operations.clusters.membership import Membership
 from moorings_core.operations.clusters.nodes import node_patch
+from moorings_core.operations.clusters.packages import install_script
 from moorings_core.operations.clusters.preflight import cluster_uid, preflight
 
 from .hosts import CLEAN, host, links
@@ -84,16 +86,68 @@ def test_a_server_that_has_lost_its_data_is_not_started_empty_but_a_restored_one
     assert "did not make" in findings(host(7, SERVER, data={"server"}, stored_cluster="another"), node)
 
 
-def test_a_wiped_member_of_etcd_is_not_started_empty():
-    members = [host(number, SERVER, membership=member(number, (1, 2, 3)), data={"etcd"}) for number in (1, 2, 3)]
+def test_a_lost_member_of_etcd_is_replaced_only_in_its_place_and_beside_a_majority():
+    members = [host(number, SERVER, membership=member(number, (1, 2, 3)), data={"etcd", "server"}) for number in (1, 2, 3)]
     assert findings(*members) == ""
-    assert "the members of the cluster's etcd are" in findings(*members[:2], host(3, SERVER))
+    assert findings(host(1, SERVER), *members[1:]) == ""
+    assert "give a new host the name and address of the lost one" in findings(*members[:2], host(4, SERVER))
+    assert "give a new host the name and address" in findings(*members[:2], host(3, SERVER, addresses=links(eth0="192.0.2.9/24")))
+    assert "host-2, host-3 have lost the data of etcd, which leaves no majority" in findings(members[0], host(2, SERVER), host(3, SERVER))
+
+
+def output_of(**texts):
+    sections = [line.split()[1].rstrip(";") for line in host_facts.SCRIPT.splitlines() if line.startswith("section ")]
+    return "".join(f"@@ {name}\n{({'clock': 1000} | texts).get(name, '')}\n" for name in sections)
 
 
 def test_a_slow_connection_is_not_taken_for_a_wrong_clock():
-    sections = [line.split()[1].rstrip(";") for line in host_facts.SCRIPT.splitlines() if line.startswith("section ")]
-    output = "".join(f"@@ {name}\n{'1000' * (name == 'clock')}\n" for name in sections)
-    assert [host_facts.parse(output, *times).clock_offset for times in ((970, 1030), (900, 910), (1101, 1110))] == [0, 90, -100]
+    assert [host_facts.parse(output_of(), *times).clock_offset for times in ((970, 1030), (900, 910), (1101, 1110))] == [0, 90, -100]
+
+
+def test_a_role_that_was_uninstalled_by_hand_does_not_count_as_installed():
+    output = output_of(finished="server:1\nagent:2", units="moorings-agent.service:ExecStart=/opt/moorings/releases/r/bin/python")
+    assert host_facts.parse(output, 1000, 1000).finished == {"agent": "2"}
+
+
+def test_a_dns_server_on_all_addresses_is_in_the_way_but_the_stub_of_systemd_is_not():
+    def findings_with(address):
+        ports = host_facts.parse(output_of(udp=f"  12: {address}:0035 00000000:0000 07"), 1000, 1000).ports
+        return findings(host(1, SERVER), host(2, ports=ports))
+
+    assert findings_with("3500007F") == ""
+    assert "host-2: ports that moorings needs are in use (UDP 53)" in findings_with("00000000")
+
+
+@pytest.mark.parametrize(
+    ("storage", "expected"),
+    [
+        ({"backend": "lvm"}, ["lvm2"]),
+        ({"backend": "lvm", "parameters": {"thin": True, "encrypted": "true"}}, ["cryptsetup-bin", "lvm2", "thin-provisioning-tools"]),
+        ({"backend": "image", "parameters": {"class": {"encrypted": "true", "fsType": "xfs"}}}, ["cryptsetup-bin", "xfsprogs"]),
+        ({"backend": "aws", "parameters": {"encrypted": True}}, []),
+        ({"backend": "aws", "parameters": {"luks": True}}, ["cryptsetup-bin"]),
+        ({"backend": "nfs"}, ["nfs-common"]),
+    ],
+)
+def test_nodes_get_the_programs_of_their_storage(storage, expected):
+    absent = {"lvm", "thin_check", "cryptsetup", "mount.nfs", "mkfs.xfs"}
+    node = host(2, programs=CLEAN.programs - absent)
+    assert packages_for(config_of([node], storage=[storage]), node) == expected
+
+
+@pytest.mark.parametrize("is_available", [True, False])
+def test_a_broken_package_source_matters_only_if_the_packages_are_missing(tmp_path, is_available):
+    apt = tmp_path / "apt-get"
+    apt.write_text(f"""#!/bin/sh
+case "$*" in *update*) echo "E: The repository 'cdrom://Debian' does not have a Release file." >&2; exit 100 ;; esac
+case "$*" in *force-confold*) ;; *) echo 'end of file on stdin at conffile prompt' >&2; exit 100 ;; esac
+exit {0 if is_available else 100}
+""")
+    apt.chmod(0o755)
+    shell = ["sh", "-euc", install_script(["containerd"])]
+    done = subprocess.run(shell, env={"PATH": f"{tmp_path}:/usr/bin"}, capture_output=True, text=True, check=False)
+    assert (done.returncode == 0) == is_available
+    assert is_available or "cdrom" in done.stderr
 
 
 def test_labels_and_taints_of_others_stay():

@@ -15,6 +15,7 @@ from moorings_core.ports.proxy import HEALTH_PORT
 from moorings_core.values import names
 
 from .cluster_text import ETCD_CLIENT_PORT, ETCD_PEER_PORT
+from .host_facts import DNS_PORT
 from .hosts import Host
 from .packages import missing_packages
 
@@ -48,7 +49,7 @@ def check_host(config: ClusterConfig, host: Host) -> Iterator[Finding]:
         yield from _ranges(config, host)
     if host.facts.firewalls and not host.is_installed:
         ports = ", ".join(port for role in host.units(config) for port in _ports_of(config, role))
-        advice = f"admit {ports} from the other hosts, and forwarding for the pod ranges (see docs/clusters.md)"
+        advice = f"admit {ports} from the other hosts and the pods, and forwarding for the pod ranges (see docs/clusters.md)"
         yield Finding(f"it has a firewall ({host.facts.firewalls[0]}): {advice}", is_error=False)
 
 
@@ -97,7 +98,8 @@ def _ports_of(config: ClusterConfig, role: str) -> list[str]:
     if role == "etcd":
         return [f"TCP {ETCD_CLIENT_PORT}", f"TCP {ETCD_PEER_PORT}"]
     proxy = [] if config.services.backend in EXTERNAL_NAMES else [f"TCP {HEALTH_PORT}"]
-    return [f"TCP {AGENT_PORT}", *proxy, *([f"UDP {VXLAN_PORT}"] if config.network.backend == "vxlan" else [])]
+    dns = [] if config.services.dns.backend in EXTERNAL_NAMES else [f"TCP {DNS_PORT}", f"UDP {DNS_PORT}"]
+    return [f"TCP {AGENT_PORT}", *proxy, *dns, *([f"UDP {VXLAN_PORT}"] if config.network.backend == "vxlan" else [])]
 
 
 def _ports(config: ClusterConfig, host: Host) -> Iterator[Finding]:
