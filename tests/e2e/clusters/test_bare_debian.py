@@ -40,6 +40,7 @@ async def test_packages_and_a_bundle_for_another_python_are_installed(tmp_path):
         await host_setup.install_packages(CONFIG, host)
         assert host.facts.platform.python == "3.13"
         assert (root.path / "etc/systemd/system/etcd.service").readlink().name == "null"
+        assert "certs.d" in (root.path / "etc/containerd/config.toml").read_text()
 
         bundles = Bundles(CONFIG, (), tmp_path)
         bundle = bundles.of(host)

@@ -5,7 +5,8 @@ import pytest
 import yaml
 
 from moorings_core.config import load_text
-from moorings_core.operations.clusters import host_facts
+from moorings_core.cri import containerd_settings
+from moorings_core.operations.clusters import containerd_config, host_facts
 from moorings_core.operations.clusters.host_checks import packages_for
 from moorings_core.operations.clusters.hosts import Target
 from moorings_core.operations.clusters.inventory import Entry
@@ -144,10 +145,20 @@ case "$*" in *force-confold*) ;; *) echo 'end of file on stdin at conffile promp
 exit {0 if is_available else 100}
 """)
     apt.chmod(0o755)
-    shell = ["sh", "-euc", install_script(["containerd"])]
+    shell = ["sh", "-euc", install_script(["runc"])]
     done = subprocess.run(shell, env={"PATH": f"{tmp_path}:/usr/bin"}, capture_output=True, text=True, check=False)
     assert (done.returncode == 0) == is_available
     assert is_available or "cdrom" in done.stderr
+
+
+def test_a_new_containerd_can_use_mirrors_and_a_configuration_of_the_user_stays(tmp_path):
+    script = containerd_config.SCRIPT.replace("/etc/containerd/config", f"{tmp_path}/containerd/config")
+    file = tmp_path / "containerd/config.toml"
+    subprocess.run(["sh", "-euc", script], check=True)
+    assert containerd_settings.of_file(file.read_text()).registry_directory == "/etc/containerd/certs.d"
+    file.write_text("own")
+    subprocess.run(["sh", "-euc", script], check=True)
+    assert file.read_text() == "own"
 
 
 def test_labels_and_taints_of_others_stay():

@@ -10,7 +10,7 @@ from moorings_core.component_helpers.volume_backups import COPIED_RESTIC
 from moorings_core.config import installation
 from moorings_core.ports.cluster import ClusterConfig
 
-from . import packages, scripts
+from . import containerd_config, packages, scripts
 from .host_checks import packages_for
 from .host_facts import read_facts
 from .hosts import Host, by_name, servers_of
@@ -46,7 +46,8 @@ async def prepare(config: ClusterConfig, hosts: Sequence[Host], uid: str, bundle
 async def install_packages(config: ClusterConfig, host: Host) -> None:
     """Install what the host lacks. Raises ScriptFailed."""
     if missing := packages_for(config, host):
-        await host.connection.change(packages.install_script(missing))
+        configuration = containerd_config.SCRIPT if "containerd" in missing else ""
+        await host.connection.change(configuration + packages.install_script(missing))
         host.facts = await read_facts(host.connection)
         if remaining := packages_for(config, host):
             raise ScriptFailed(f"apt-get has installed {', '.join(remaining)}, but their programs are not found: check root's PATH")
