@@ -22,6 +22,7 @@ class Aws:
 
     def __init__(self, parameters: Mapping[str, str], listen: tuple[str, int]) -> None:
         self._cluster_name = parameters.get("clusterName", "")
+        self._pod_ranges = [{"CidrIp": parameters["podCIDR"]}] if "podCIDR" in parameters else []
         self.double = AwsDouble(parameters["region"], listen=listen)
         self.double.lock.acquire()  # the double listens from the start, but must not answer before it has its state
         self.double.__enter__()
@@ -64,7 +65,9 @@ class Aws:
             subnet.cidr = IPv4Network(cidr)
             subnet.add_tags(tags)
         group = ec2.get_default_security_group(vpc.id)
-        ec2.authorize_security_group_ingress(group.id, "-1", None, None, [], source_groups=[{"GroupId": group.id}], vpc_id=vpc.id)
+        ec2.authorize_security_group_ingress(
+            group.id, "-1", None, None, self._pod_ranges, source_groups=[{"GroupId": group.id}], vpc_id=vpc.id
+        )
 
     def add_node(self, name: str, address: str, zone: str, *, is_server: bool) -> None:
         """Only servers have a role."""

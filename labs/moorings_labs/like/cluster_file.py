@@ -29,6 +29,7 @@ def parameters(like: Like, config: ClusterConfig, *, is_empty: bool) -> dict[str
         place |= {"podRange": str(given["podRange"]), "podCIDR": config.network.pod_cidrs[0]}
     elif like == "aws":
         place["clusterName"] = str(given.get("clusterName") or config.name)
+        place["podCIDR"] = config.network.pod_cidrs[0]  # on AWS the security group's rule for pods is the user's job
     if like == "gce" and (images := sorted({pool.image for pool in config.machines.pools if pool.image})):
         place["images"] = " ".join(images)
     zones = sorted({zone for pool in config.machines.pools for zone in pool.zones if zone.startswith(place.get("region", ""))})
