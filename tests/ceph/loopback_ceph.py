@@ -104,7 +104,7 @@ class Node:
 
 
 def remove_mounts(root: Path):
-    """Remove what a failed test has left in the kernel."""
+    """Remove what a test has left below a directory: mounts, devices, and clients, which would wait for a Ceph that is gone."""
     below = [mount.path for mount in mounts.mount_table() if mount.path.startswith(f"{root}/")]
     for path in below:
         if path.endswith(loop_devices.SERVED):
@@ -112,10 +112,12 @@ def remove_mounts(root: Path):
     for path in reversed(below):
         with contextlib.suppress(OSError):
             mounts.unmount(path, detach=True)
-    for file in root.rglob("*.pid"):
+    for entry in Path("/proc").glob("[0-9]*"):
         with contextlib.suppress(OSError):
-            if str(file) in Path(f"/proc/{int(file.read_text())}/cmdline").read_text():
-                os.kill(int(file.read_text()), signal.SIGKILL)
+            program, *arguments = os.fsdecode((entry / "cmdline").read_bytes()).split("\0")
+            is_client = os.path.basename(program) in ("qemu-storage-daemon", "ceph-fuse")
+            if is_client and any(argument.startswith(f"{root}/") for argument in arguments):
+                os.kill(int(entry.name), signal.SIGKILL)
 
 
 def write(file, text):
