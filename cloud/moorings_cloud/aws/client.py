@@ -13,6 +13,7 @@ from functools import partial
 from typing import Any, cast
 
 import boto3
+from botocore import exceptions
 from botocore.config import Config
 from botocore.exceptions import BotoCoreError, ClientError, NoCredentialsError, NoRegionError, ParamValidationError, PartialCredentialsError
 from botocore.parsers import ResponseParserError
@@ -20,6 +21,7 @@ from botocore.parsers import ResponseParserError
 from moorings_cloud.engine.errors import AccessDenied, CloudError, InvalidConfiguration, OutcomeUnknown
 from moorings_cloud.engine.metadata_service import spare_foreign_metadata_services
 from moorings_cloud.engine.rate_limit import RateLimiter
+from moorings_core import extras
 
 from .errors import first_line, translate
 
@@ -34,6 +36,8 @@ RATES = {
 TOKENS = {"ec2": ("NextToken", "NextToken"), "elbv2": ("NextMarker", "Marker")}
 """Where an answer has the token of the next page, and where a request takes it"""
 
+SESSION_ERRORS = (exceptions.SSOError, exceptions.TokenRetrievalError, exceptions.LoginError, exceptions.CredentialRetrievalError)
+"""Raised before a request is sent, so nothing has happened"""
 
 READS = ("describe", "get")
 HARMLESS = (
@@ -124,6 +128,10 @@ def make_client(service: str, region: str, endpoint: str) -> Any:
         return boto3.session.Session().client(service, region_name=region or None, endpoint_url=endpoint or None, config=config)
     except NoRegionError:
         raise InvalidConfiguration("no region: write cloud.parameters.region, or set AWS_REGION") from None
+    except SESSION_ERRORS as error:
+        raise _session_ended(error) from None
+    except exceptions.MissingDependencyException:
+        raise InvalidConfiguration(f"these credentials need AWS' common runtime: {extras.install_command('aws')}") from None
     except (BotoCoreError, ValueError) as error:
         raise InvalidConfiguration(f"no client for AWS: {error}") from None
 
@@ -145,8 +153,14 @@ def _error(operation: str, error: Exception) -> CloudError | None:
         return translate(str(body.get("Code") or "Unknown"), str(body.get("Message") or ""), int(status or 500))
     if isinstance(error, (NoCredentialsError, PartialCredentialsError)):
         return AccessDenied(f"{error}: see docs/aws.md for where credentials are looked for")
+    if isinstance(error, SESSION_ERRORS):
+        return _session_ended(error)
     if isinstance(error, ParamValidationError):
         return InvalidConfiguration(f"{operation}: {error}")
     if not isinstance(error, (BotoCoreError, ResponseParserError)):
         return None
     return OutcomeUnknown(f"{operation}: {type(error).__name__}: {first_line(str(error))}")
+
+
+def _session_ended(error: Exception) -> AccessDenied:
+    return AccessDenied(f"{first_line(str(error))}: log in again, as with `aws login` or `aws sso login`, then repeat this command")
