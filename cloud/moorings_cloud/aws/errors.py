@@ -32,7 +32,7 @@ _CODES: dict[type[CloudError], str] = {
         " InvalidPermission.NotFound InvalidNetworkInterfaceID.NotFound InvalidVolume.NotFound InvalidSnapshot.NotFound"
         " InvalidAttachment.NotFound InvalidInstanceID.Malformed InvalidVolumeID.Malformed InvalidSnapshotID.Malformed"
         " InvalidVpcID.NotFound InvalidSubnetID.NotFound InvalidInternetGatewayID.NotFound InvalidAllocationID.NotFound"
-        " InvalidAssociationID.NotFound Gateway.NotAttached NoSuchEntity"
+        " InvalidAssociationID.NotFound InvalidGatewayID.NotFound Gateway.NotAttached NoSuchEntity"
     ),
     ResourceExists: (
         "DuplicateLoadBalancerName DuplicateTargetGroupName DuplicateListener InvalidGroup.Duplicate InvalidPermission.Duplicate"

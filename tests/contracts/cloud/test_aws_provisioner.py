@@ -4,16 +4,22 @@ from __future__ import annotations
 
 import base64
 from dataclasses import replace
+from functools import partial
+from types import SimpleNamespace
 
 import pytest
 import yaml
+from moto.core.exceptions import ServiceException
 from tests.unit.cloud.aws_objects import port, service
 
 from moorings_cloud.aws import create_provider, provisioning
+from moorings_cloud.aws.provisioning import calls
+from moorings_cloud.engine import infrastructure
 from moorings_cloud.engine.errors import AccessDenied, CloudError, InvalidConfiguration, NoCapacity, QuotaExceeded
 from moorings_core.ports.provisioning import MachineState, ZoneExhausted
 from moorings_labs.clouds.aws import CREATOR_KEY, SERVER_KEY, AwsDouble
 from moorings_labs.clouds.aws.images import DEBIAN_12
+from moorings_labs.clouds.aws.rules import RULES
 
 from .aws_creator import KEY, POOLS, REGION, ZONE, Server, clients_of, cluster_file, create, delete, provisioner_of, use_clients
 
@@ -107,14 +113,17 @@ def test_an_existing_vpc_and_another_cluster_in_it_stay_as_they_are(aws, running
 
 
 def test_private_machines_with_the_users_own_profile(aws):
-    aws.client("iam").create_instance_profile(InstanceProfileName="mine")
+    iam = aws.client("iam")
+    iam.create_role(RoleName="moorings-mine", AssumeRolePolicyDocument="{}")
+    iam.create_instance_profile(InstanceProfileName="mine")
+    iam.add_role_to_instance_profile(InstanceProfileName="mine", RoleName="moorings-mine")
     aws.denied.add("iam:[!PC]*")
     subnet = aws.ec2.get_default_subnets()[ZONE].id
     parameters = {"instanceProfile": "mine", "externalAddresses": False, "subnets": [subnet]}
     config = cluster_file(cloud={"vpc": aws.ec2.default_vpc.id}, parameters=parameters)
     assert {(machine.state, machine.external_address) for machine in create(config).machines()} == {("running", "")}
     assert delete(config) == []
-    assert [*aws.state()] == ["instance profile mine"]
+    assert sorted(aws.state()) == ["instance profile mine", "role moorings-mine"]
 
 
 def test_changes_of_the_file_are_applied_and_rules_of_others_stay(aws, owner):
@@ -250,5 +259,101 @@ def test_an_instance_that_a_spot_request_launched_by_itself_is_named(aws, owner)
     with pytest.raises(CloudError, match=f"terminate-instances --instance-ids {stray}"):
         delete(config)
     owner.terminate_instances(InstanceIds=[stray])
+    assert delete(config) == []
+    assert aws.state() == {}
+
+
+@pytest.fixture
+def clock(aws, monkeypatch):
+    """The provisioner's pauses pass on the double's clock."""
+    monkeypatch.setattr(calls, "time", SimpleNamespace(monotonic=lambda: aws.now, sleep=aws.pass_time))
+
+
+def refuse_for(seconds, aws, monkeypatch, operation, code, text):
+    """Refuse an operation for some time from its first call."""
+    rule = RULES.get(operation, lambda call: call.proceed())
+    times = []
+
+    def refusing(call):
+        times.append(aws.now)
+        if aws.now < times[0] + seconds:
+            raise ServiceException(code, text)
+        return rule(call)
+
+    monkeypatch.setitem(RULES, operation, refusing)
+    return times
+
+
+@pytest.mark.parametrize(
+    ("operation", "code", "text"),
+    [
+        ("ec2.RunInstances", "InvalidParameterValue", "Invalid IAM Instance Profile name"),
+        ("ec2.RunInstances", "InvalidParameterValue", 'IAM Instance Profile "arn" has no associated IAM Roles'),
+        ("ec2.AssociateAddress", "InvalidInstanceID", "The pending instance 'i-1' is not in a valid state for this operation."),
+        ("ec2.AssociateAddress", "IncorrectInstanceState", "The pending-instance-creation instance to which 'eni-1' is attached"),
+        ("ec2.CreateRoute", "InvalidGatewayID.NotFound", "The gateway ID 'igw-1' does not exist"),
+    ],
+)
+def test_news_may_take_two_minutes_to_spread(aws, clock, monkeypatch, operation, code, text):
+    times = refuse_for(120, aws, monkeypatch, operation, code, text)
+    (server,) = create(cluster_file(pools=POOLS[:1])).machines()
+    assert server.state == MachineState.RUNNING
+    assert times[-1] - times[0] >= 120
+
+
+def test_an_instance_whose_console_is_not_known_yet_has_no_keys_yet(aws):
+    provisioner = create(cluster_file(pools=POOLS[:1]))
+    aws.spreading.add(instances(aws)["shop-main-1"].id)
+    assert provisioner.host_keys(provisioner.machines()[0]) == []
+
+
+def test_an_account_on_the_free_plan_is_told_what_to_write(aws, monkeypatch):
+    text = "The specified instance type is not eligible for Free Tier."
+    refuse_for(999, aws, monkeypatch, "ec2.RunInstances", "InvalidParameterCombination", text)
+    with pytest.raises(InvalidConfiguration, match=r"`type`.*m7i-flex.large"):
+        create(cluster_file())
+
+
+def test_a_server_that_got_no_elastic_address_is_completed_later(aws, monkeypatch):
+    config = cluster_file(pools=POOLS[:1])
+    monkeypatch.setitem(aws.limits, "elastic-addresses", 0)
+    with pytest.raises(QuotaExceeded, match="AddressLimitExceeded"):
+        create(config)
+    aws.limits["elastic-addresses"] = 1
+    assert [bool(machine.external_address) for machine in create(config).machines()] == [True]
+    assert len(aws.instances()) == 1
+
+
+def test_the_request_of_a_spot_instance_that_ec2_has_forgotten_is_cancelled(aws, owner):
+    config = cluster_file()
+    create(config)
+    first = instances(aws)["shop-cheap-1"]
+    owner.terminate_instances(InstanceIds=[first.id])
+    first.ec2_backend.delete_tags([first.id], dict.fromkeys(tags(first)))  # no list finds it, as after an hour
+    create(config)
+    assert [request.state for request in aws.spot_requests.values()] == ["cancelled", "active"]
+
+
+def test_what_keeps_the_vpc_from_being_deleted_is_named(aws, owner, monkeypatch):
+    monkeypatch.setattr("moorings_cloud.aws.provisioning.provisioner.converge", partial(infrastructure.converge, patience=0))
+    config = cluster_file(pools=POOLS[:1])
+    vpc = create(config).settings().cloud["vpc"]
+    group = owner.create_security_group(GroupName="GuardDutyManaged", Description="theirs", VpcId=vpc)["GroupId"]
+    with pytest.raises(CloudError, match=rf"(?s){group} \(GuardDutyManaged\).*describe-network-interfaces .*{vpc}"):
+        delete(config)
+    owner.delete_security_group(GroupId=group)
+    assert delete(config) == []
+
+
+@pytest.mark.timeout(100)
+def test_a_role_with_a_policy_of_the_user_is_explained(aws, clock):
+    config = cluster_file(pools=POOLS[:1])
+    create(config)
+    policy = {"RoleName": aws.role_of(instances(aws)["shop-main-1"].id), "PolicyName": "backups"}
+    document = '{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "s3:*", "Resource": "*"}]}'
+    aws.client("iam").put_role_policy(**policy, PolicyDocument=document)
+    with pytest.raises(CloudError, match="remove the policies that were added to it"):
+        delete(config)
+    aws.client("iam").delete_role_policy(**policy)
     assert delete(config) == []
     assert aws.state() == {}

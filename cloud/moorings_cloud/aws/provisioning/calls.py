@@ -11,10 +11,13 @@ from typing import TypeVar
 from moorings_cloud.aws.client import Api
 from moorings_cloud.engine.errors import AccessDenied, CloudError, ResourceNotFound
 from moorings_cloud.engine.infrastructure import RETRY
-from moorings_cloud.engine.inventory import GRACE
 from moorings_core.ports.cluster import ClusterConfig
 
 T = TypeVar("T")
+SPREAD_SECONDS = 180.0
+"""Changes in IAM, and the start of a Spot instance, have taken two minutes: hashicorp/terraform-provider-aws#838 and #3072"""
+TOO_EARLY = ("Invalid IAM Instance Profile", "has no associated IAM Roles", "The pending")
+"""Parts of messages whose error codes also stand for mistakes"""
 
 
 def api_of(config: ClusterConfig) -> Api:
@@ -29,12 +32,12 @@ def has_code(error: CloudError, *codes: str) -> bool:
 
 def is_unknown_yet(error: CloudError) -> bool:
     """Whether a call has named something that may be too new to be known everywhere."""
-    return isinstance(error, ResourceNotFound) or "Invalid IAM Instance Profile" in str(error)
+    return isinstance(error, ResourceNotFound) or any(text in str(error) for text in TOO_EARLY)
 
 
 def patiently(call: Callable[[], T], passes: Callable[[CloudError], bool] = is_unknown_yet) -> T:
-    """Make a call, and again for up to GRACE seconds while its error is one that passes. Raises CloudError."""
-    deadline = time.monotonic() + GRACE
+    """Make a call, and again for up to SPREAD_SECONDS while its error is one that passes. Raises CloudError."""
+    deadline = time.monotonic() + SPREAD_SECONDS
     for attempt in itertools.count(1):
         try:
             return call()

@@ -11,7 +11,7 @@ from typing import Any
 from moorings_cloud.aws.client import Api, Item
 from moorings_cloud.aws.errors import completing
 from moorings_cloud.aws.permissions import ROLE_PREFIX
-from moorings_cloud.engine.errors import ResourceNotFound
+from moorings_cloud.engine.errors import CloudError, ResourceInUse, ResourceNotFound
 from moorings_cloud.engine.model import Observed, Resource
 from moorings_cloud.engine.names import name_of
 
@@ -79,10 +79,13 @@ class Roles(_Named):
         return replace(observed, spec=resource.spec)
 
     def delete(self, observed: Observed, token: str) -> None:
-        """Delete a role. Raises ResourceInUse if somebody has given it other policies."""
+        """Delete a role. Raises CloudError if somebody has given it other policies."""
         with suppress(ResourceNotFound):
             self._api.call("iam", "delete_role_policy", RoleName=observed.name, PolicyName=POLICY)
-        self._api.call("iam", "delete_role", RoleName=observed.name)
+        try:
+            patiently(lambda: self._api.call("iam", "delete_role", RoleName=observed.name), lambda error: isinstance(error, ResourceInUse))
+        except ResourceInUse as error:
+            raise CloudError(f"{error}: remove the policies that were added to it, then repeat this command") from None
 
 
 class Profiles(_Named):

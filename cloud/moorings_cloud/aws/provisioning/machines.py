@@ -53,7 +53,7 @@ class Machines:
         known = self._describe(self._mark.filters(name))
         instance = next((instance for instance in known if _state(instance) not in GONE), None)
         if instance is None:
-            if known:
+            if known or self.spot_requests.strays(name):  # EC2 lists a terminated instance for only an hour
                 self.spot_requests.cancel(name)
             instance = self._launch(name, arguments(), max(known, key=_launch_order)["InstanceId"] if known else "")
         instance_id = instance["InstanceId"]
@@ -71,6 +71,8 @@ class Machines:
         """Return the keys on its console. Instances that are not on Nitro have only a copy that EC2 makes some minutes after a start."""
         try:
             answer = self._api.call("ec2", "get_console_output", InstanceId=_id(machine), Latest=True)
+        except ResourceNotFound:  # too new
+            return []
         except InvalidConfiguration:
             answer = self._api.call("ec2", "get_console_output", InstanceId=_id(machine))
         return cloud_init.host_keys(answer.get("Output") or "")
@@ -103,6 +105,9 @@ class Machines:
         except CloudError as error:
             if has_code(error, "Unsupported"):  # the zone does not have this type
                 raise NoCapacity(str(error)) from None
+            if "not eligible for Free Tier" in str(error):
+                advice = "give the pool a `type` that AWS' free plan allows, such as m7i-flex.large, or change to the paid plan"
+                raise InvalidConfiguration(f"this account can't launch {arguments['InstanceType']}: {advice}") from None
             if not has_code(error, "IdempotentParameterMismatch", "IdempotentInstanceTerminated"):
                 raise
         return self._describe(self._mark.filters(more={"client-token": [token]}))

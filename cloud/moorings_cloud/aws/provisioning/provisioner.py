@@ -8,7 +8,7 @@ from contextlib import contextmanager
 
 from moorings_cloud.aws.tags import RESOURCE
 from moorings_cloud.disks.waiting import until
-from moorings_cloud.engine.errors import InvalidConfiguration, NoCapacity, ResourceInUse
+from moorings_cloud.engine.errors import CloudError, InvalidConfiguration, NoCapacity, ResourceInUse
 from moorings_cloud.engine.infrastructure import converge, infrastructure
 from moorings_cloud.engine.inventory import GRACE
 from moorings_cloud.engine.model import Observed, Resource
@@ -114,8 +114,13 @@ class AwsProvisioner:
             if vpc := self._site.vpc(_all(stacks)):
                 asyncio.run(self._leftovers.delete_in_network(vpc))
             (self._leftovers.delete_disks if delete_disks else self._leftovers.keep_disks)()
-            for stack in (NETWORK, IDENTITY):
-                asyncio.run(converge(stacks, stack, ()))
+            try:
+                asyncio.run(converge(stacks, NETWORK, ()))
+            except CloudError as error:
+                if not vpc or "DependencyViolation" not in str(error):
+                    raise
+                raise ResourceInUse(f"{error}. {self._site.obstacles(vpc)}") from None
+            asyncio.run(converge(stacks, IDENTITY, ()))
         until(lambda: None if self._existing(again=True) else True, GRACE, "AWS no longer lists what was deleted")
 
     @advising()

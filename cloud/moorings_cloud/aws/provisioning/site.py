@@ -32,6 +32,7 @@ class Site:
     def __init__(self, api: Api, mark: Mark, blueprint: Blueprint) -> None:
         self._api = api
         self._blueprint = blueprint
+        self._mark = mark
         self._name = mark.name
         inner: dict[str, ResourceType] = {
             "internet-gateway": Gateways(api, mark),
@@ -77,6 +78,17 @@ class Site:
         if zone not in subnets or not groups.keys() >= set(names):
             raise InvalidConfiguration(f"the cluster has no subnet in {zone} or no security groups: run `moorings cluster create` again")
         return Placement(subnets[zone], [groups[name] for name in names], self._profile if is_server else "")
+
+    def obstacles(self, vpc: str) -> str:
+        """Return advice for a network that others still use. GuardDuty and Firewall Manager add groups: kubernetes/kops#9624."""
+        groups = self._api.items("ec2", "describe_security_groups", "SecurityGroups", Filters=matching({"vpc-id": [vpc]}))
+        foreign = [group for group in groups if group["GroupName"] != "default" and not self._mark.owns(group)]
+        names = ", ".join(f"{group['GroupId']} ({group['GroupName']})" for group in foreign) or "none"
+        interfaces = f"aws ec2 describe-network-interfaces --region {self._api.resolved_region} --filters Name=vpc-id,Values={vpc}"
+        return (
+            f"Something that moorings did not create still uses it. Other security groups in the VPC: {names}."
+            f" `{interfaces}` shows endpoints and machines. Remove what is in the way, then repeat this command"
+        )
 
     def _is_own(self, existing: Sequence[Observed]) -> bool:
         """The file that a cluster stores names its own VPC, too."""

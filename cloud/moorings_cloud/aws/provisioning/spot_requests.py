@@ -25,9 +25,9 @@ class SpotRequests:
         if live := [request["SpotInstanceRequestId"] for request in self._listed(machine) if request["State"] in LIVE]:
             self._api.call("ec2", "cancel_spot_instance_requests", SpotInstanceRequestIds=live)
 
-    def strays(self) -> list[str]:
+    def strays(self, machine: str = "") -> list[str]:
         """Return the ids of instances that a request has launched because somebody terminated its first."""
-        ids = [request["InstanceId"] for request in self._listed("") if request.get("InstanceId")]
+        ids = [request["InstanceId"] for request in self._listed(machine) if request.get("InstanceId")]
         if not ids:
             return []
         reservations = self._api.items("ec2", "describe_instances", "Reservations", Filters=matching({"instance-state-name": ALIVE}))

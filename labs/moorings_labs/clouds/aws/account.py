@@ -9,6 +9,7 @@ import threading
 import time
 from collections import Counter
 from collections.abc import Callable
+from functools import partial
 from typing import Any, NoReturn
 
 from moto.backends import get_backend
@@ -154,6 +155,11 @@ class Account:
         self._number += 1
         heapq.heappush(self._changes, (self.now + seconds, self._number, change))
 
+    def spread(self, news: str) -> None:
+        """Keep something in `spreading` for as long as changes take."""
+        self.spreading.add(news)
+        self.later(self.settle, partial(self.spreading.discard, news))
+
     def _clear(self) -> None:
         self.zones_down: set[str] = set()
         self.denied: set[str] = set()
@@ -162,7 +168,7 @@ class Account:
         self.users = {SERVER_KEY: [policy("server")], CREATOR_KEY: [policy("creator")], ADMINISTRATOR_KEY: [ADMINISTRATOR]}
         self.sessions: dict[str, str] = {}  # roles by access key
         self.linked_services: set[str] = set()  # those that have their service-linked role
-        self.spreading: set[str] = set()  # instance profiles that EC2 does not know yet
+        self.spreading: set[str] = set()  # new resources and changes that not all of EC2 knows of yet
         self.lingering: list[Any] = []  # deleted load balancers whose network interfaces are still there
         self.answers: dict[tuple[str, ...], tuple[object, ActionResult]] = {}  # by client token
         self.spot_requests: dict[str, Any] = {}

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import base64
 from datetime import UTC, datetime
-from functools import partial
 from typing import Any
 
 from moto.core.responses import ActionResult
@@ -50,6 +49,7 @@ def run_instances(call: Call) -> ActionResult:
     tags = call.tags
     for instance in reservation.instances:
         instance.launched = True
+        double.spread(instance.id)
         instance.security_groups = groups or instance.security_groups
         port = instance.nics[0]
         port.add_tags(tags.get("network-interface", {}))
@@ -88,6 +88,9 @@ def _check_launch(call: Call) -> None:
         unknown = name not in call.double.iam.instance_profiles or name in call.double.spreading
         text = f"Value ({name}) for parameter iamInstanceProfile.name is invalid. Invalid IAM Instance Profile name"
         refuse(unknown, "InvalidParameterValue", text)
+        profile = call.double.iam.instance_profiles[name]
+        empty = not profile.roles or f"role of {name}" in call.double.spreading
+        refuse(empty, "InvalidParameterValue", f'IAM Instance Profile "{profile.arn}" has no associated IAM Roles')
 
 
 def _check_room(double: Account, zone: str, kind: str, count: int) -> None:
@@ -108,8 +111,15 @@ def _vcpus(kind: str) -> int:
 def create_instance_profile(call: Call) -> ActionResult:
     """EC2 learns of a new profile only after a while."""
     answer = call.proceed()
-    call.double.spreading.add(call.get("InstanceProfileName"))
-    call.double.later(call.double.settle, partial(call.double.spreading.discard, call.get("InstanceProfileName")))
+    call.double.spread(call.get("InstanceProfileName"))
+    return answer
+
+
+@rule("iam.AddRoleToInstanceProfile")
+def add_role_to_instance_profile(call: Call) -> ActionResult:
+    """EC2 may know a profile before it knows its role: hashicorp/terraform#2660."""
+    answer = call.proceed()
+    call.double.spread(f"role of {call.get('InstanceProfileName')}")
     return answer
 
 
@@ -149,6 +159,7 @@ def terminate_instances(call: Call) -> ActionResult:
 def get_console_output(call: Call) -> ActionResult:
     """Return the end of what the guest has written since it started. Only instances on Nitro have the latest output."""
     instance = call.double.ec2.get_instance(call.get("InstanceId"))
+    refuse(instance.id in call.double.spreading, "InvalidInstanceID.NotFound", f"The instance ID '{instance.id}' does not exist")
     on_xen = INSTANCE_TYPES[instance.instance_type].get("Hypervisor") == "xen"
     refuse(call.get("Latest") and on_xen, "UnsupportedOperation", f"{instance.instance_type} does not support the latest console output")
     output = Base64EncodedString.from_raw_string(instance.console[-CONSOLE_BYTES:]) if instance.console else None

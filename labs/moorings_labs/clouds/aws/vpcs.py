@@ -89,11 +89,13 @@ def allocate_address(call: Call) -> ActionResult:
 
 @rule("ec2.AssociateAddress")
 def associate_address(call: Call) -> ActionResult:
-    """The instance must have finished starting, in a VPC with a gateway."""
+    """The instance must be known to have started, in a VPC with a gateway. Source: hashicorp/terraform-provider-aws#3072."""
     ec2 = call.double.ec2
     if call.get("InstanceId"):
         instance = ec2.get_instance(call.get("InstanceId"))
-        refuse(instance.state not in ("running", "stopped"), "InvalidInstanceID", f"The instance '{instance.id}' is not in a valid state")
+        state = "pending" if instance.id in call.double.spreading else instance.state
+        text = f"The {state} instance '{instance.id}' is not in a valid state for this operation."
+        refuse(state not in ("running", "stopped"), "InvalidInstanceID", text)
         attached = any(gateway.vpc and gateway.vpc.id == instance.vpc_id for gateway in ec2.internet_gateways.values())
         refuse(not attached, "Gateway.NotAttached", f"Network {instance.vpc_id} is not attached to any internet gateway")
     return call.proceed()
