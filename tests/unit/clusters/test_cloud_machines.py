@@ -1,6 +1,7 @@
 """The cloud-neutral steps, on a provisioner that keeps the port's promises in memory. Each cloud tests its own against its double."""
 
 import itertools
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -154,3 +155,25 @@ async def test_a_lost_key_is_not_replaced_while_machines_need_it(use):
     with pytest.raises(Refused, match="its SSH key"):
         await create()
     assert [key.split()[0] for key in cloud.keys] == ["ssh-ed25519"]
+
+
+async def test_a_spot_node_that_waits_for_capacity_does_not_stop_the_others(use, capsys):
+    cloud = use(Cloud())
+    await create()
+    cloud.instances[-1] = replace(cloud.instances[-1], zone="full", state=MachineState.STOPPED)
+    machines = CloudMachines(ClusterFile.load(FILE.path, FILE.text.replace("count: 2", "count: 3, spot: true")))
+    plan = machines.plan()
+    stopped = cloud.instances[-1].name
+    assert [target.name for target in await machines.launch(plan, joined=[stopped])] == ["shop-web-3"]
+    assert f"warning: {stopped} stays stopped" in capsys.readouterr().err
+    with pytest.raises(StepFailed, match=stopped):  # it would come back without moorings
+        await machines.launch(machines.plan())
+
+
+async def test_a_cluster_that_is_not_found_but_was_created_here_is_pointed_out(use):
+    use(Cloud())
+    files = (await create()).files
+    use(Cloud())  # another region or account
+    assert f"but {files.directory} is of a cluster with that name" in await delete()
+    files.remove()
+    assert "but" not in await delete()

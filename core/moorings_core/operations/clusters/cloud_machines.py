@@ -6,7 +6,7 @@ import asyncio
 import threading
 import time
 import uuid
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from concurrent.futures import Future
 from functools import partial
 from pathlib import Path
@@ -14,7 +14,7 @@ from typing import TypeVar
 
 from moorings_core import atomic_files
 from moorings_core.config import backends
-from moorings_core.ports.machines import POOL_LABEL, SPOT_LABEL
+from moorings_core.ports.machines import POOL_LABEL, SERVER, SPOT_LABEL
 from moorings_core.ports.provisioning import (
     DEFAULT_USER,
     ClusterSettings,
@@ -24,6 +24,7 @@ from moorings_core.ports.provisioning import (
     ProvisioningContext,
     ZoneExhausted,
 )
+from moorings_core.terminal.progress import say
 
 from .cluster_text import ClusterFile
 from .errors import Refused, StepFailed
@@ -91,11 +92,14 @@ class CloudMachines:
         self.provisioner = await in_thread(partial(self._backend.create, context))
         return await in_thread(self.provisioner.ensure_infrastructure)
 
-    async def launch(self, plan: PoolPlan) -> list[Target]:
-        """Create and start the plan's machines, and return them. Raises StepFailed."""
+    async def launch(self, plan: PoolPlan, joined: Collection[str] = ()) -> list[Target]:
+        """Create and start the plan's machines, and return those that run. Raises StepFailed.
+
+        joined: the cluster's nodes. A spot machine among them may stay stopped, because it comes back by itself.
+        """
         await self.delete("waiting for machines that are being deleted", plan.dying)
-        await for_all("creating machines", {launch.name: launch for launch in plan.launches}, self._launch)
-        return [self.target(self.machines[launch.name]) for launch in plan.launches]
+        await for_all("creating machines", {launch.name: launch for launch in plan.launches}, partial(self._launch, joined))
+        return [self.target(self.machines[launch.name]) for launch in plan.launches if launch.name in self._launched]
 
     async def delete(self, title: str, machines: Sequence[Machine]) -> None:
         """Delete machines. Raises StepFailed."""
@@ -142,7 +146,7 @@ class CloudMachines:
         atomic_files.write(remembered, lines)
         return connection
 
-    async def _launch(self, launch: Launch) -> None:
+    async def _launch(self, joined: Collection[str], launch: Launch) -> None:
         if launch.existing is None:
             self.files.known_hosts(launch.name).unlink(missing_ok=True)
         reasons = []
@@ -156,5 +160,8 @@ class CloudMachines:
                 raise StepFailed(f"it is {machine.state} right after its start, or has no address")
             self.machines[launch.name] = machine
             self._launched.add(launch.name)
+            return
+        if launch.existing and launch.name in joined and launch.pool.spot and SERVER not in launch.pool.roles:
+            say(f"warning: {launch.name} stays stopped until its zone has spot capacity ({reasons[0]})")
             return
         raise StepFailed(f"no zone can provide it ({'; '.join(reasons)}): try later, or give the pool other zones or another type")

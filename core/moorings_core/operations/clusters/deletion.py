@@ -16,6 +16,7 @@ from .cluster_text import ClusterFile
 from .errors import Refused, StepFailed, listing
 from .hosts import Host, Target, by_name, servers_of
 from .inventory import read_inventory
+from .local_files import directories_of
 from .parallel import for_all
 from .preflight import foreign_reason
 from .session import Options, Session, Survey, open_session
@@ -47,6 +48,8 @@ async def _delete_in_cloud(
 ) -> None:
     if not cloud.exists:
         show(f"the cloud has no cluster {session.config.name}; data disks that an earlier deletion has kept may remain")
+        for directory in directories_of(session.config.name):
+            show(f"but {directory} is of a cluster with that name: if it still runs, check the region, the project and your credentials")
         return
     machines = sorted(cloud.machines.values(), key=lambda machine: machine.name)
     resources = await in_thread(cloud.provisioner.resources)

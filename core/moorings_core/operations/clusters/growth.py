@@ -120,7 +120,7 @@ class Growth:
             settings = await session.cloud.ensure_infrastructure()
         self.pools = await in_thread(session.cloud.plan)  # a new project tells its zones only now
         try:
-            survey = await session.survey(await session.cloud.launch(self.pools))
+            survey = await session.survey(await session.cloud.launch(self.pools, self.inventory))
             self.hosts += survey.hosts
             session.require_fit(self.hosts, survey.unreachable)
         except BaseException:

@@ -44,6 +44,11 @@ class LocalFiles:
             shutil.rmtree(self.directory)
 
 
+def directories_of(cluster: str) -> list[Path]:
+    """Return the directories of all clusters with a name."""
+    return sorted(_root().glob(f"{cluster}-{'[0-9a-f]' * 8}"))
+
+
 def public_key(identity: Path) -> str:
     """Return the line of authorized_keys for a private key, without its comment. Raises Refused."""
     beside = identity if identity.suffix == ".pub" else identity.with_name(f"{identity.name}.pub")
