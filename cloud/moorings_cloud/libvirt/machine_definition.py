@@ -64,14 +64,17 @@ def define(wanted: Definition, template: str) -> str:
 
 
 def default_template(*, kvm: bool) -> str:
-    """Return the template of machines without one. kvm: the hypervisor's processor runs them itself."""
+    """Return the template of machines without one. kvm: the hypervisor's processor runs them itself.
+
+    Nobody looks at its graphics card, but GRUB in some cloud images does not boot without one (archlinux/arch-boxes#67).
+    """
     ports = "".join(f"<controller type='pci' model='pcie-root-port' index='{n}'/>" for n in range(1, SPARE_PORTS + 8))
     return (
         f"<domain type='{'kvm' if kvm else 'qemu'}'><memory unit='b'>{MEMORY}</memory><vcpu>{CPUS}</vcpu>"
         "<os><type machine='q35'>hvm</type></os><features><acpi/><apic/></features>"
         f"<cpu mode='{'host-passthrough' if kvm else 'maximum'}'/><devices><controller type='pci' model='pcie-root' index='0'/>{ports}"
         f"<console type='pty'/><channel type='unix'><target type='virtio' name='{AGENT}'/></channel>"
-        "<rng model='virtio'><backend model='random'>/dev/urandom</backend></rng>"
+        "<video><model type='vga'/></video><rng model='virtio'><backend model='random'>/dev/urandom</backend></rng>"
         "<interface type='network'><source network='default'/><model type='virtio'/></interface></devices></domain>"
     )
 

@@ -182,3 +182,10 @@ def test_a_machine_without_a_template_has_room_for_volumes():
     found = parse_domain(define(Definition("n", "c", "/d", "/s", memory=3 << 30), default_template(kvm=True)))
     assert found.type == "2cpu-3Gi"
     assert found.free_slots >= SPARE_PORTS
+
+
+def test_a_machine_without_a_template_has_the_devices_that_boot_loaders_of_cloud_images_write_to():
+    devices = ElementTree.fromstring(define(Definition("n", "c", "/d", "/s"), default_template(kvm=True))).find("devices")
+    assert devices.find("console") is not None
+    assert devices.find("video/model[@type='vga']") is not None
+    assert devices.find("graphics") is None
