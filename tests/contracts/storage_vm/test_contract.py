@@ -13,7 +13,8 @@ class TestLvm(SameForApplications):
 
     @pytest.fixture
     def parameters(self, host):
-        return {"volumeGroup": host.group, "devices": [str(host.disk())]}
+        host.make_group()
+        return {"volumeGroup": host.group}
 
 
 class TestThinEncryptedLvm(TestLvm):
