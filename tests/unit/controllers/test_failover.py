@@ -1,13 +1,17 @@
 """The failover controller, together with attach/detach."""
 
+from datetime import timedelta
+
 import pytest
 
-from moorings_core.client.resources import CSI_DRIVERS, PERSISTENT_VOLUMES, PODS, VOLUME_ATTACHMENTS
+from moorings_core.client.resources import CSI_DRIVERS, LEASES, NODES, PERSISTENT_VOLUMES, PODS, VOLUME_ATTACHMENTS
 from moorings_core.component_helpers.fencing import FENCES, UNREACHABLE
+from moorings_core.controllers.nodelifecycle import LEASE_NAMESPACE
 from moorings_core.controllers.volumes.attachdetach import AttachDetachController
 from moorings_core.controllers.volumes.failover import FailoverController
 from moorings_core.ports.client import Patch
 from moorings_core.ports.cluster import Timing
+from moorings_core.ports.simulation import SIMULATED
 from moorings_testing import pod
 
 from .simulator import World, stamp
@@ -73,4 +77,43 @@ async def test_a_silent_node_without_the_taint_keeps_its_volume():
     await lose(cluster, taints=())
     assert not is_leaving(cluster, VOLUME_ATTACHMENTS, MADE[0])
     await lose(cluster)
+    assert is_leaving(cluster, VOLUME_ATTACHMENTS, MADE[0])
+
+
+def add_node(cluster, name, ready, *, since=3600, renewed=0, labels=None):
+    """since, renewed: seconds ago."""
+    changed, heartbeat = (stamp(cluster.api.now - timedelta(seconds=seconds)) for seconds in (since, renewed))
+    status = {"conditions": [{"type": "Ready", "status": ready, "lastTransitionTime": changed}]}
+    cluster.api.create(NODES, {"metadata": {"name": name, "labels": labels or {}}, "spec": {}, "status": status})
+    cluster.api.create(LEASES, {"metadata": {"name": name, "namespace": LEASE_NAMESPACE}, "spec": {"renewTime": heartbeat}})
+
+
+@pytest.mark.parametrize(
+    ("third_node", "leaves"),
+    [
+        ({"ready": "Unknown", "since": 5, "renewed": 55}, False),
+        ({"ready": "True", "renewed": 41}, False),
+        ({"ready": "True", "since": 1}, False),
+        ({"ready": "True", "renewed": 9}, True),
+        ({"ready": "Unknown", "renewed": 3650}, True),
+        ({"ready": "Unknown", "since": 5, "renewed": 55, "labels": {SIMULATED: "true"}}, True),
+    ],
+    ids=["lost too", "about to be lost", "just back", "healthy", "lost long ago", "simulated"],
+)
+async def test_a_server_that_hears_only_the_node_on_its_own_machine_fences_nobody(third_node, leaves):
+    cluster = await running()
+    add_node(cluster, "c", **third_node)
+    await lose(cluster)
+    assert is_leaving(cluster, PODS, "db", "d") == leaves
+    assert is_leaving(cluster, VOLUME_ATTACHMENTS, MADE[0]) == leaves
+    assert any(reason == "FailoverPostponed" for _, reason, _ in cluster.world.recorder.told) != leaves
+
+
+async def test_a_node_that_stays_silent_after_the_others_have_returned_is_fenced():
+    cluster = await running()
+    add_node(cluster, "c", "True", since=1)
+    await lose(cluster)
+    await cluster.world.pass_time(50)
+    cluster.api.write(Patch(LEASES, LEASE_NAMESPACE, "c", {"spec": {"renewTime": stamp(cluster.api.now)}}))
+    await cluster.world.pass_time(10)
     assert is_leaving(cluster, VOLUME_ATTACHMENTS, MADE[0])

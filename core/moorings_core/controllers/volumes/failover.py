@@ -9,7 +9,15 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 
-from moorings_core.client.resources import CSI_DRIVERS, NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, VOLUME_ATTACHMENTS
+from moorings_core.client.resources import (
+    CSI_DRIVERS,
+    LEASES,
+    NODES,
+    PERSISTENT_VOLUME_CLAIMS,
+    PERSISTENT_VOLUMES,
+    PODS,
+    VOLUME_ATTACHMENTS,
+)
 from moorings_core.component_helpers.csi_names import attachment_name
 from moorings_core.component_helpers.fencing import UNREACHABLE, fences, is_lost
 from moorings_core.component_helpers.tolerations import Tolerations
@@ -21,8 +29,10 @@ from moorings_core.ports.cluster import Timing
 from moorings_core.ports.objects import Object, key_of
 
 from .attachdetach import ALL_AT_ONCE, claim_keys
+from .silent_majority import MACHINES, is_among_silent_majority, machines
 
 REASON = "VolumeFailover"
+LOOKED_UP = (PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, CSI_DRIVERS, LEASES)
 
 
 class FailoverController:
@@ -31,15 +41,15 @@ class FailoverController:
     name = "volume-failover-controller"
 
     def __init__(self, timing: Timing) -> None:
-        self._default_toleration = timing.eviction_toleration
+        self._timing = timing
 
     def watches(self) -> Sequence[Watch]:
-        """Reads nodes, pods, and what leads from a pod to its attachments."""
+        """Reads nodes and their leases, pods, and what leads from a pod to its attachments."""
         return (
-            Watch(NODES, _of_node),
+            Watch(NODES, _of_node, {MACHINES: machines}),
             Watch(PODS, _of_pod, {"node": by_node}),
             Watch(VOLUME_ATTACHMENTS, _of_attachment),
-            *(Watch(resource, lambda view, old, new: ()) for resource in (PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, CSI_DRIVERS)),
+            *(Watch(resource, lambda view, old, new: ()) for resource in LOOKED_UP),
         )
 
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
@@ -52,7 +62,7 @@ class FailoverController:
         if not volumes:
             return Result()
         if not pods.is_terminating(pod):
-            return _evict(pod, now) if self._leaves_at_once(pod) else Result()
+            return self._evict_unless_cut_off(pod, view, now) if self._leaves_at_once(pod) else Result()
         names = (attachment_name(source["driver"], source["volumeHandle"], node) for source in volumes)
         if attachments := [attachment for name in names if (attachment := view.get(VOLUME_ATTACHMENTS, name))]:
             errors = filter(None, ((attachment.get("status") or {}).get("detachError") for attachment in attachments))
@@ -65,11 +75,18 @@ class FailoverController:
         note = PendingEvent(pod, "Normal", "Fenced", f"{node} can no longer write to the volumes of this pod")
         return Result([writes.delete(PODS, pod, grace=0, done=note)])
 
+    def _evict_unless_cut_off(self, pod: Object, view: View, now: datetime) -> Result:
+        node = view.get(NODES, pods.node_of(pod))
+        if node is None or not is_among_silent_majority(node, view, now, self._timing.node_grace):
+            return _evict(pod, now)
+        text = "Most nodes fell silent together, so the server may be the one that is cut off: the pod stays until its toleration ends"
+        return Result(events=[PendingEvent(pod, "Warning", "FailoverPostponed", text)], requeue_after=self._timing.lease_renew / 2)
+
     def _leaves_at_once(self, pod: Object) -> bool:
         """Whether something replaces the pod, and its author has not chosen how long it waits for its node."""
         is_replaced = any(owner.get("controller") for owner in pod["metadata"].get("ownerReferences") or ())
         seconds = Tolerations(pod["spec"].get("tolerations") or ()).seconds(UNREACHABLE)
-        return is_replaced and pods.is_active(pod) and seconds == self._default_toleration
+        return is_replaced and pods.is_active(pod) and seconds == self._timing.eviction_toleration
 
 
 def _evict(pod: Object, now: datetime) -> Result:
