@@ -14,8 +14,8 @@ from moorings_csi.errors import InvalidRequest
 from .connection import Ceph
 from .parameters import KEY, NAME, USER
 
-KEY_TEXT = re.compile(r"(?:^|key\s*=\s*)([A-Za-z0-9+/]{38}==)$", re.MULTILINE)
-"""A key alone, or in a keyring as `ceph auth get-or-create` prints it"""
+KEY_TEXT = re.compile(r"(?:^|key\s*=\s*)([A-Za-z0-9+/]{38}==|[A-Za-z0-9+/]{59}=)$", re.MULTILINE)
+"""A key alone, or in a keyring as `ceph auth get-or-create` prints it: a header of 12 bytes, and a secret of 16 (aes) or 32 (aes256k)"""
 
 
 class Credentials:

@@ -1,5 +1,7 @@
 """What is decided about Ceph without one: a lab's defaults, parameters, keys as people save them, and the documented caps."""
 
+import base64
+import struct
 from pathlib import Path
 
 import pytest
@@ -52,7 +54,13 @@ def test_a_key_is_read_as_it_was_saved(text):
     assert KEY not in repr(ceph)
 
 
-@pytest.mark.parametrize("text", ["", KEY[1:], f"{KEY}\n{KEY}"])
+@pytest.mark.parametrize("text", ["{}", "[client.moorings]\n\tkey = {}\n"])
+def test_an_aes256k_key_is_read(text):
+    key = base64.b64encode(struct.pack("<HIIH", 2, 1_790_000_000, 0, 32) + bytes(range(32))).decode()
+    assert Credentials(["a"], "", None).of({"userID": "moorings", "userKey": text.format(key)}).key == key
+
+
+@pytest.mark.parametrize("text", ["", KEY[1:], KEY[:32], base64.b64encode(KEY.encode()).decode(), f"{KEY}\n{KEY}"])
 def test_anything_else_is_refused_without_being_quoted(text):
     with pytest.raises(InvalidRequest, match="userKey") as refusal:
         Credentials(["a"], "", None).of({"userID": "moorings", "userKey": text})
