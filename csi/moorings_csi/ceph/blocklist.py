@@ -7,6 +7,7 @@ Source: OSDMonitor.cc, "osd blocklist"; OSDMap::apply_incremental, which keeps t
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection
 from datetime import UTC, datetime, timedelta
 
@@ -16,6 +17,8 @@ from .connection import Ceph
 
 LIFETIME = timedelta(days=3650)
 """Entries expire after an hour by default, and a frozen node may return at any time"""
+ENTRY = re.compile(r"^(\S+) (\d{4}-\d\d-\d\d)", re.MULTILINE)
+"""A line of the list. Its JSON form differs between releases, and is invalid in some"""
 
 
 def add(ceph: Ceph, clients: Collection[str]) -> None:
@@ -44,7 +47,7 @@ def _add(ceph: Ceph, client: str) -> None:
 def _unconfirmed(ceph: Ceph, clients: Collection[str]) -> list[str]:
     if not clients:
         return []
-    rows = [line.split() for line in (ceph.run("ceph", "osd", "blocklist", "ls") or "").splitlines()]
+    entries = ENTRY.findall(ceph.run("ceph", "osd", "blocklist", "ls") or "")
     soonest = (datetime.now(UTC) + LIFETIME / 2).date().isoformat()
-    lasting = {row[0] for row in rows if len(row) > 1 and row[1] > soonest}
+    lasting = {client for client, expiry in entries if expiry > soonest}
     return [client for client in clients if client not in lasting]

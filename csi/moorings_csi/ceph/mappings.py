@@ -98,10 +98,12 @@ class Mappings:
     def map(self, ceph: Ceph, image: Id, *, read_only: bool) -> None:
         """Map an image that is attached to this node, and not mapped."""
         note = Note(self._client == "kernel" or (self._client == "auto" and krbd.is_available()))
+        mapping = self._mapping(image, note)
+        if note.in_kernel and (device := mapping.device()):  # the kernel's list has only names, so two mappings can't be told apart
+            raise FailedPrecondition(f"{image} is mapped on this machine, but not by this node: run `rbd device unmap {device}` if unused")
         file = self._file(image, ".json")
         self._directory.mkdir(parents=True, exist_ok=True, mode=0o700)
         self._write(file, image, note)
-        mapping = self._mapping(image, note)
         try:
             note = replace(note, client=mapping.start(ceph, read_only=read_only))
             self._write(file, image, note)
