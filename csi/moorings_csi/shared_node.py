@@ -11,7 +11,7 @@ from functools import partial
 from pathlib import Path
 
 from moorings_core.kernel import mounts, remote_mounts
-from moorings_core.kernel.remote_mounts import RemoteMountError
+from moorings_core.kernel.remote_mounts import ClientEnded, RemoteMountError
 from moorings_core.protos import csi_pb2 as csi
 
 from . import capabilities, target_path
@@ -47,7 +47,7 @@ class SharedNode:
         return csi.NodeGetCapabilitiesResponse(capabilities=[csi.NodeServiceCapability(rpc=Rpc(type=kind)) for kind in OFFERED])
 
     async def NodeStageVolume(self, request: csi.NodeStageVolumeRequest) -> csi.NodeStageVolumeResponse:
-        """Mount the volume at the staging path; if it is mounted, check that its server answers."""
+        """Mount the volume at the staging path; if it is mounted, check that its server answers and its client runs."""
         require(request, "volume_id", "staging_target_path")
         _check(request.volume_capability)
         await self._run(partial(self._stage, request), request.volume_id)
@@ -88,8 +88,11 @@ class SharedNode:
     async def _stage(self, request: csi.NodeStageVolumeRequest) -> None:
         staging = request.staging_target_path
         if await in_thread(partial(remote_mounts.is_mounted, staging)):
-            await remote_mounts.require_answer(staging)
-            return
+            try:
+                await remote_mounts.require_answer(staging)
+                return
+            except ClientEnded:  # the kubelet never unstages while a new pod waits for the volume
+                await _unmount(staging)
         target_path.make(Path(staging), block=False)
         await self._mount(request)
 

@@ -22,6 +22,8 @@ HELPERS = "/sbin:/usr/sbin:/usr/local/sbin"
 """Where mount(8) looks for the programs that mount a type of file system"""
 KINDS = ("nfs", "nfs4")
 ANSWER_SECONDS = 10.0
+DISCONNECTED = "Transport endpoint is not connected"
+"""ENOTCONN, as stat(1) prints it"""
 
 
 class RemoteMountError(Exception):
@@ -30,6 +32,10 @@ class RemoteMountError(Exception):
 
 class NoAnswer(RemoteMountError):
     """Its server has not answered in time."""
+
+
+class ClientEnded(RemoteMountError):
+    """The process that served a FUSE mount is gone, and the mount will never work again."""
 
 
 async def mount(source: str, target: Path, fs_type: str, options: Sequence[str], seconds: float) -> None:
@@ -52,8 +58,13 @@ async def unmount(target: str, seconds: float) -> None:
 
 
 async def require_answer(path: str) -> None:
-    """Return once the server of a mounted file system has answered. Raises NoAnswer, RemoteMountError."""
-    await _run(ANSWER_SECONDS, "stat", "--file-system", "--", path)
+    """Return once the server of a mounted file system has answered. Raises NoAnswer, ClientEnded, RemoteMountError."""
+    try:
+        await _run(ANSWER_SECONDS, "stat", "--file-system", "--", path)
+    except RemoteMountError as error:
+        if str(error).endswith(DISCONNECTED):
+            raise ClientEnded(str(error)) from error
+        raise
 
 
 async def statvfs(path: str) -> os.statvfs_result:

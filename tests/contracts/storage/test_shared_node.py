@@ -34,3 +34,20 @@ async def test_a_read_only_bind_is_finished_by_the_next_call_and_keeps_its_optio
         await node.NodeUnpublishVolume(csi.NodeUnpublishVolumeRequest(volume_id="v", target_path=target))
         await node.NodeUnstageVolume(csi.NodeUnstageVolumeRequest(volume_id="v", staging_target_path=staging))
     assert os.listdir(tmp_path) == []
+
+
+@pytest.mark.skipif(not os.path.exists("/dev/fuse"), reason="needs FUSE")
+async def test_a_mount_whose_client_has_ended_is_replaced_for_the_next_pod(tmp_path):
+    async def mount(request):
+        mounts.mount("tmpfs", request.staging_target_path, "tmpfs", ["size=1m"])
+
+    node, staging = SharedNode("n", mount), tmp_path / "staging"
+    volume = {"volume_id": "v", "staging_target_path": str(staging)}
+    staging.mkdir()
+    with open("/dev/fuse", "r+b", buffering=0) as client:
+        mounts.mount("ended", staging, "fuse", [f"fd={client.fileno()}", "rootmode=40000", "user_id=0", "group_id=0"])
+    try:
+        await node.NodeStageVolume(csi.NodeStageVolumeRequest(volume_capability=mount_capability(), **volume))
+        assert [mount.fs_type for mount in mounts.mount_table() if mount.path == str(staging)] == ["tmpfs"]
+    finally:
+        await node.NodeUnstageVolume(csi.NodeUnstageVolumeRequest(**volume))
