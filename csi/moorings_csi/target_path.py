@@ -77,6 +77,10 @@ def mount_device(device: Path, target: Path, fs_type: str, options: Sequence[str
     try:
         mounts.mount(device, target, fs_type, options)
     except OSError as error:
+        if error.errno == errno.EROFS and "ro" in options:  # to skip the journal (noload, norecovery) would hide synced writes
+            reason = f"{volume} was copied or detached while mounted, and its journal can't be replayed on a read-only device"
+            advice = "mount it, or a copy, once through a ReadWriteOnce claim, and give readers that volume or a clone of it"
+            raise FailedPrecondition(f"{reason}: {advice}") from error
         if error.errno in UNREADABLE:
             reason = f"{volume} does not mount as {fs_type} with {','.join(options) or 'defaults'} ({os.strerror(error.errno)})"
             raise FailedPrecondition(f"{reason}; it was not touched: check it with the file system's own tool") from error

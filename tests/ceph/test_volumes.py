@@ -3,6 +3,7 @@
 import errno
 import fcntl
 import os
+import signal
 from pathlib import Path
 
 import pytest
@@ -109,6 +110,19 @@ async def test_two_nodes_read_an_existing_image(nodes):
         assert node.leftovers() == []
 
 
+async def test_readers_of_a_copy_of_a_mounted_image_are_told_about_its_journal(nodes):
+    node = await nodes()
+    volume = await node.volume("in use")
+    write(await volume.publish() / "file", "only in the journal")
+    clone = await node.volume("copy for readers", source=clone_of(volume))
+    await volume.unpublish()
+    readers = {"volume_id": clone.id, "volume_capability": {"mount": {}, "access_mode": {"mode": "MULTI_NODE_READER_ONLY"}}}
+    await node.call("ControllerPublishVolume", node_id=node.driver.node, **readers)
+    with pytest.raises(CsiError, match=r"journal.*ReadWriteOnce"):
+        await node.call("NodeStageVolume", staging_target_path=str(node.root / "read"), **readers)
+    assert node.leftovers() == []
+
+
 async def test_two_nodes_share_files_and_locks_within_a_quota(nodes):
     a, b = await nodes("cephfs", "a"), await nodes("cephfs", "b")
     on_a, on_b = await a.volume("shared", 16 * MIB), await b.volume("shared", 16 * MIB)
@@ -133,6 +147,20 @@ async def test_two_nodes_share_files_and_locks_within_a_quota(nodes):
     for volume in (on_a, on_b):
         await volume.unpublish()
     await on_a.delete()
+
+
+async def test_a_new_pod_gets_a_new_mount_after_ceph_fuse_was_killed(nodes):
+    node = await nodes("cephfs", client="userspace")
+    volume = await node.volume("killed client")
+    write(await volume.publish() / "file", "kept")
+    (client,) = (entry for entry in Path("/proc").glob("[0-9]*") if os.fsencode(volume.staging) in _read(entry / "cmdline"))
+    os.kill(int(client.name), signal.SIGKILL)
+    await until(lambda: not _read(client / "cmdline"), "ceph-fuse has ended")
+    of_old_pod, volume.target = volume.target, node.root / "of the new pod"
+    assert (await volume.publish() / "file").read_text() == "kept"
+    await node.client.call("NodeUnpublishVolume", volume_id=volume.id, target_path=str(of_old_pod))
+    await volume.unpublish()
+    assert node.leftovers() == []
 
 
 @BOTH
