@@ -50,6 +50,7 @@ def main() -> None:
     if words == ["disks"]:
         command = [*WITH_CGROUP_V2, *PYTEST, "tests/e2e/netlab/test_disks_on_the_machine.py"]
     memory = 1024
+    seconds = SECONDS
     if words == ["eviction"]:
         command = [*WITH_CGROUP_V2, *PYTEST, *EVICTION]
         memory = 4096
@@ -60,14 +61,15 @@ def main() -> None:
         command = [
             *WITH_CGROUP_V2,
             *PYTEST,
-            "--timeout=1200",
+            "--timeout=3600",
             "-rP",
             "--show-capture=stdout",
             f"tests/contracts/storage_vm/test_{words[1]}.py",
         ]
+        seconds = 4 * SECONDS  # csi-sanity runs hundreds of LVM commands, each about a second under emulation
         memory = 4096
     try:
-        sys.exit(machine.run(command, seconds=SECONDS, memory=memory))
+        sys.exit(machine.run(command, seconds=seconds, memory=memory))
     except machine.MachineError as error:
         sys.exit(f"tests.vm: {error}")
 
