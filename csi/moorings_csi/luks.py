@@ -101,7 +101,7 @@ def close(mapping: str) -> None:
 
 
 def _name(mapping: str) -> str:
-    return f"moorings-luks-{hashlib.sha256(mapping.encode()).hexdigest()[:32]}"
+    return f"{device_mapper.LUKS_PREFIX}{hashlib.sha256(mapping.encode()).hexdigest()[:32]}"
 
 
 def _is_formatted(device: Path) -> bool:

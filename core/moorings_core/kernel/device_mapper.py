@@ -17,6 +17,8 @@ from pathlib import Path
 from . import block_devices, filesystems
 
 NODES = Path("/dev/mapper")
+LUKS_PREFIX = "moorings-luks-"
+"""Begins the names of the open encrypted volumes"""
 CONTROL_NUMBER = os.makedev(10, 236)
 DEV_REMOVE, DEV_STATUS = 0xC138FD04, 0xC138FD07
 DEFERRED_REMOVE = 1 << 17
@@ -101,9 +103,20 @@ def _remove_holders(directory: Path) -> None:
     for holder in [path.resolve() for path in directory.glob("holders/dm-*")]:
         with suppress(FileNotFoundError):  # it was on top of another holder, too
             _remove_holders(holder)
-            name = _name(holder)
-            _call(DEV_REMOVE, name, DEFERRED_REMOVE)
-            (NODES / name).unlink(missing_ok=True)
+            remove_when_released(_name(holder))
+
+
+def remove_when_released(name: str) -> None:
+    """Remove a device now, or with its last user."""
+    _call(DEV_REMOVE, name, DEFERRED_REMOVE)
+    (NODES / name).unlink(missing_ok=True)
+
+
+def name_of(number: int) -> str:
+    """Return the name of the device with a number, or "" if that is not one of the device-mapper."""
+    with suppress(FileNotFoundError):
+        return _name(Path(f"/sys/dev/block/{os.major(number)}:{os.minor(number)}"))
+    return ""
 
 
 def _call(request: int, name: str, flags: int = 0) -> int:

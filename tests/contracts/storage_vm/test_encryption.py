@@ -2,11 +2,14 @@
 
 import os
 import shutil
+import time
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
-from moorings_core.kernel import block_devices, device_mapper
+from moorings_core.kernel import block_devices, device_mapper, mounts
+from moorings_core.operations.uninstall import devices
 from moorings_csi import luks
 from moorings_csi.errors import FailedPrecondition
 from moorings_csi.failpoints import LUKS_POINTS
@@ -148,3 +151,25 @@ def test_a_device_with_data_and_no_header_is_not_formatted(host, offset):
     with pytest.raises(FailedPrecondition, match="refusing to overwrite"), luks.unlocked(device, "x", SECRETS, "minimal", discard=False):
         pass
     assert content_of(device) == before
+
+
+@pytest.mark.parametrize("is_block", [False, True])
+def test_uninstall_closes_volumes_on_disks_that_are_not_the_agents(host, tmp_path, is_block):
+    staged, published = tmp_path / "plugins/staged", tmp_path / "pods/published"
+    staged.mkdir(parents=True)
+    published.parent.mkdir()
+    with luks.unlocked(host.disk(64 * MIB), "node/disk", SECRETS, "minimal", discard=False) as plaintext:
+        if is_block:
+            published.touch()
+        else:
+            published.mkdir()
+            run("mkfs.ext4", "-q", plaintext)
+            run("mount", plaintext, staged)
+        mounts.bind(plaintext if is_block else staged, published)
+    for removal in devices.unmount_volumes(SimpleNamespace(root=tmp_path, kubelet=tmp_path)):
+        removal.apply()
+    run("udevadm", "settle")
+    deadline = time.monotonic() + 30
+    while not is_closed():  # the kernel removes it in a worker
+        assert time.monotonic() < deadline, mappings()
+        time.sleep(0.1)

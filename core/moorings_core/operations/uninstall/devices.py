@@ -1,4 +1,4 @@
-"""The agent's mounts and loop devices. A disk that the administrator has mounted on the agent's root, or on a pool, stays mounted."""
+"""The agent's mounts, loop devices and LUKS mappings. A disk that the administrator has mounted on the root, or on a pool, stays."""
 
 from __future__ import annotations
 
@@ -42,7 +42,20 @@ def _unmount_volume(path: Path) -> None:
     """A pool may lie outside the root. Its devices are known only by these mounts, so they are set to go with their last user first."""
     for loop in _pool_loops(path):
         loop_devices.detach_device(loop.path)
+    if (mapping := _mapping_at(path)).startswith(device_mapper.LUKS_PREFIX):
+        device_mapper.remove_when_released(mapping)  # it keeps the volume's key in the kernel, and the disk below it busy
     mounts.unmount_all(path)
+
+
+def _mapping_at(path: Path) -> str:
+    """Return the name of the device-mapper's device that is mounted or bound there, or "". Remote file systems are not touched."""
+    mount = mounts.mount_at(path)
+    with suppress(FileNotFoundError):
+        if mount and mount.root.startswith("/dm-") and path.is_block_device():
+            return device_mapper.name_of(path.stat().st_rdev)
+        if mount and mount.source.startswith(("/dev/dm-", "/dev/mapper/")):
+            return device_mapper.name_of(Path(mount.source).stat().st_rdev)
+    return ""
 
 
 def _pool_loops(path: Path) -> Iterator[Loop]:
