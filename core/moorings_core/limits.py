@@ -192,7 +192,7 @@ MAX_BACKUP_PASSWORD_BYTES = 1024
 """The password of a backup repository"""
 
 MAX_RESTIC_FILE_BYTES = 256 * 1024 * 1024
-"""A file of machines.restic, unpacked; restic 0.18 has about 30 MiB"""
+"""A file of machines.restic, unpacked; a build of restic 0.18 has 30 to 60 MiB"""
 
 MAX_RESTIC_LINE_BYTES = 64 * 1024 * 1024
 """One line of restic's output: the longest is the list of a repository's backups, with about 1 KiB for each"""

@@ -15,6 +15,7 @@ import pytest
 
 from moorings_core.kernel import mounts
 from moorings_core.volume_copy.backups import restic
+from moorings_core.volume_copy.backups.jobs import PRUNE_LOCK_SECONDS
 from tests.loop_filesystems import loop_device
 
 pytestmark = [pytest.mark.full_setup, pytest.mark.timeout(300), pytest.mark.skipif(os.geteuid() != 0, reason="needs root")]
@@ -246,3 +247,19 @@ def test_a_device_that_was_not_read_to_its_end_leaves_no_backup(jobs, tmp_path):
                 os.truncate(tmp_path / "disk", MIB)
                 subprocess.run(["losetup", "--set-capacity", device], check=True)
     assert (message["result"].get("reason"), jobs.ids()) == ("VolumeUnreadable", [])
+
+
+@pytest.mark.long
+def test_retention_waits_for_the_longer_backup_of_another_claim(jobs, source):
+    own = {"keep": {"last": 1}, "schedule-uid": "a"}
+    jobs.back_up(source, **own)
+    command = [restic.find(), "--no-cache", "--repo", jobs.repository["url"], "backup", "--stdin"]
+    end = time.monotonic() + PRUNE_LOCK_SECONDS + 60
+    with (
+        subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, env={"RESTIC_PASSWORD": "secret"}) as other,
+        jobs.start("backup", source, jobs.backup_options(source, **own)) as process,
+    ):
+        for message in jobs.messages(process):
+            if "progress" in message and time.monotonic() > end and other.poll() is None:
+                other.communicate(b"data")
+    assert (time.monotonic() > end, message["result"].get("warning"), len(jobs.ids())) == (True, None, 1)

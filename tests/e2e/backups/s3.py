@@ -11,7 +11,8 @@ from werkzeug.serving import make_server
 logging.disable(logging.ERROR)
 s3 = create_backend_app("s3")
 s3.test_client().put("/bucket")
-REFUSAL = b"<Error><Code>InvalidAccessKeyId</Code><Message>The key does not exist in our records.</Message></Error>"
+MESSAGE = b"The AWS Access Key Id you provided does not exist in our records."
+REFUSAL = b"<Error><Code>InvalidAccessKeyId</Code><Message>%s</Message></Error>" % MESSAGE
 
 def checked(request, respond):
     if "Credential=testing/" in request.get("HTTP_AUTHORIZATION", ""):

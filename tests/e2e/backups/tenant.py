@@ -83,5 +83,10 @@ class Tenant:
         """Whether no temporary pod, claim or snapshot is left."""
         return not [name for kind in ("pods", "pvc", "volumesnapshots") for name in self.names(kind) if name.startswith("backup-")]
 
+    def claims_of_volumes(self):
+        """The claims of this namespace that PersistentVolumes name. Those of earlier tests may still be going."""
+        references = (volume["spec"].get("claimRef") or {} for volume in self.lab.get("pv")["items"])
+        return [claim["name"] for claim in references if claim.get("namespace") == self.namespace]
+
     def events(self, reason):
         return [each["message"] for each in self.get("events")["items"] if each["reason"] == reason]

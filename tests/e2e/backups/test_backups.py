@@ -26,7 +26,6 @@ def status(lab):
 def test_a_snapshot_goes_to_s3_and_comes_back_in_another_class(tenant, endpoint, tmp_path):
     tenant.start(storage_class="retained")
     tenant.shell("data", FILL)
-    volumes = len(tenant.lab.get("pv")["items"])
     first = tenant.admin("backup", "data", "--to", "s3://bucket/db", "--endpoint", endpoint)
     (password,) = (tmp_path / "config/moorings/backup-passwords").iterdir()
     assert (str(password) in first.stderr, password.stat().st_mode & 0o777) == (True, 0o600)
@@ -38,7 +37,7 @@ def test_a_snapshot_goes_to_s3_and_comes_back_in_another_class(tenant, endpoint,
     assert [each["id"][:8] for each in listed] == [first.stdout.strip(), second.stdout.strip()]
     assert listed[1]["addedBytes"] < 10_000 < 3_000_000 < listed[0]["addedBytes"]
     tenant.lab.wait_for("no temporary object", tenant.is_tidy)
-    tenant.lab.wait_for("no temporary volume", lambda: len(tenant.lab.get("pv")["items"]) == volumes)
+    tenant.lab.wait_for("no temporary volume", lambda: tenant.claims_of_volumes() == ["data"])
     tenant.lab.wait_for("no temporary snapshot", lambda: not tenant.lab.get("volumesnapshotcontents")["items"])
 
     assert "never overwritten" in tenant.volume("restore", second.stdout.strip(), check=False).stderr

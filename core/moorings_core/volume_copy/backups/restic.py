@@ -32,13 +32,12 @@ INSTALL = (
 PROXY_VARIABLES = ("HTTPS_PROXY", "HTTP_PROXY", "NO_PROXY", "https_proxy", "http_proxy", "no_proxy")
 EXIT_REASONS = {10: "RepositoryNotFound", 11: "RepositoryLocked", 12: "WrongPassword"}
 FULL = re.compile(r"no space left|quota exceeded|QuotaExceeded|storage backend has reached|insufficient storage", re.IGNORECASE)
-DENIED = re.compile(
-    r"access ?denied|forbidden|access key|signature we|signaturedoesnot|permission denied|read-only file system|token", re.IGNORECASE
-)
-UNREACHABLE = re.compile(r"dial tcp|connection re|no such host|timeout|unreachable|no route|x509|tls:|EOF|HTTP response", re.IGNORECASE)
+DENIED = re.compile(r"access ?denied|forbidden|access key|signature|permission denied|read-only file system|token", re.IGNORECASE)
+UNREACHABLE = re.compile(r"dial tcp|connection re|no such host|timeout|unreachable|no route|tls:|EOF|HTTP response", re.IGNORECASE)
 CAUSES = (
     ("SecretInvalid", re.compile("cannot parse root certificate")),
     ("RepositoryNotFound", re.compile("bucket does not exist")),
+    ("RepositoryUnreachable", re.compile("x509")),  # its text may speak of a signature
     ("RepositoryFull", FULL),
     ("AccessDenied", DENIED),
     ("RepositoryUnreachable", UNREACHABLE),
