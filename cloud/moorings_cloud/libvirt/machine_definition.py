@@ -10,6 +10,8 @@ from .domains import AGENT, GIB, OWNER
 
 SPARE_PORTS = 24
 """Of PCI Express: each volume that is attached while the machine runs takes one"""
+OWN_PORTS = 8
+"""For three disks, the interface, the random source, and libvirt's USB controller, serial controller and balloon"""
 REPORT_SERIAL = "moorings-report"
 CPUS, MEMORY = 2, 2 * GIB
 ElementTree.register_namespace("moorings", OWNER)
@@ -68,7 +70,7 @@ def default_template(*, kvm: bool) -> str:
 
     Nobody looks at its graphics card, but GRUB in some cloud images does not boot without one (archlinux/arch-boxes#67).
     """
-    ports = "".join(f"<controller type='pci' model='pcie-root-port' index='{n}'/>" for n in range(1, SPARE_PORTS + 8))
+    ports = "".join(f"<controller type='pci' model='pcie-root-port' index='{n}'/>" for n in range(1, OWN_PORTS + SPARE_PORTS + 1))
     return (
         f"<domain type='{'kvm' if kvm else 'qemu'}'><memory unit='b'>{MEMORY}</memory><vcpu>{CPUS}</vcpu>"
         "<os><type machine='q35'>hvm</type></os><features><acpi/><apic/></features>"

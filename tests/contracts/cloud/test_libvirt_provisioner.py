@@ -20,6 +20,7 @@ from moorings_cloud.libvirt import provisioning
 from moorings_cloud.libvirt.connection import Hypervisors
 from moorings_cloud.libvirt.disks import LibvirtDisks
 from moorings_cloud.libvirt.domains import parse_domain
+from moorings_cloud.libvirt.machine_definition import SPARE_PORTS
 from moorings_cloud.libvirt.provisioning.provisioner import LibvirtProvisioner
 from moorings_core.config.cluster_file import load_text
 from moorings_core.operations.clusters.cluster_text import ClusterFile, completed
@@ -248,3 +249,12 @@ def test_a_command_that_is_killed_after_any_change_leaves_no_duplicate_and_no_or
         if not was_killed:
             break
     assert number > 8
+
+
+def test_a_machine_without_a_template_starts_and_has_room_for_volumes(libvirtd):
+    config = load_text(file_text(libvirtd, machines={"template": None}).replace("      template: null\n", ""))
+    create(config)
+    domain = libvirtd.connection.lookupByName("shop-main-1")
+    assert domain.isActive()
+    assert parse_domain(domain.XMLDesc()).free_slots >= SPARE_PORTS
+    assert delete(config) == []
