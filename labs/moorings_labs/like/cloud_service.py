@@ -92,6 +92,10 @@ class CloudService:
             raise LabError(f"{name} is not a running instance")
         self._cloud.preempt(instances[0])
 
+    def balancers(self) -> dict[str, str]:
+        """Return the addresses of load balancers that have names."""
+        return {frontend.hostname: frontend.address for frontend in self._state.frontends if frontend.hostname}
+
     def report(self) -> Report:
         """Return what commands and tests may ask."""
         state = self._state
@@ -103,7 +107,7 @@ class CloudService:
                 for vm in state.instances
             },
             routes=dict(state.routes),
-            balancers={frontend.hostname: frontend.address for frontend in state.frontends if frontend.hostname},
+            balancers=self.balancers(),
             healthy=sorted(f"{probe.machine}:{probe.port}" for probe in self._checks.healthy),
             resources=self._cloud.resources(),
             zones=list(self._cloud.zones),

@@ -22,7 +22,7 @@ from moorings_labs.networking.network import NETNS
 from moorings_labs.node import platform_environment
 from moorings_labs.platform_record import Platform
 
-from . import tls_relay
+from . import resolver, tls_relay
 from .cloud_service import CloudService
 from .cloud_state import Cloud
 
@@ -109,6 +109,9 @@ def main(name: str) -> None:
     service = call_in(str(NETNS / lab.layout.switch), start)
     if platform.like == "gce":
         _start_relay(lab)
+    else:
+        dns = call_in(str(NETNS / lab.layout.switch), lambda: resolver.listen(platform_environment.api_address(lab.layout)))
+        threading.Thread(target=resolver.serve, args=(dns, service.balancers), daemon=True).start()
     service.adopt_nodes()
     service.follow_network()
     rounds = {

@@ -122,6 +122,7 @@ def _source_nat(client: str, state: CloudState) -> Iterator[str]:
         if frontend.port and not frontend.keeps_client:
             yield f"{_original(frontend)} snat to {frontend.address}"
     outside = [client, *(instance.external for instance in state.instances if instance.external)]
+    outside += [frontend.address for frontend in state.frontends if frontend.port and not frontend.is_internal]
     for instance in state.instances:
         if instance.external:
             yield from _match(f"ip saddr {instance.nic.ip} ct original ip daddr", outside, f"snat to {instance.external}")

@@ -1,12 +1,13 @@
 """The pure parts of `moorings up --like`: which lab a file gives, Google's firewall rules, and the units of bare machines."""
 
+import dns.message
 import pytest
 
 from moorings_core.config import load_text
 from moorings_core.operations.install import systemd_units
 from moorings_labs.bundled.cluster_files import by_name
 from moorings_labs.lab import LabError
-from moorings_labs.like import creation
+from moorings_labs.like import creation, resolver
 from moorings_labs.like.cloud_state import Rule
 from moorings_labs.node import platform_environment
 from moorings_labs.node.guest import unit_files
@@ -98,3 +99,14 @@ def test_the_stand_in_for_systemd_reads_the_command_that_install_writes():
     settings = unit_files.parse(systemd_units.unit("agent", command))
     assert unit_files.command(settings["ExecStart"][0], {"HOME": "/root"}) == command
     assert unit_files.command(settings["ExecStop"][0], {})[2].startswith('if [ -n "$MAINPID" ]')
+
+
+@pytest.mark.parametrize(
+    ("name", "kind", "rcode", "addresses"),
+    [("WEB-1.elb.test", "A", "NOERROR", ["198.19.0.1"]), ("web-1.elb.test", "AAAA", "NOERROR", []), ("other.test", "A", "NXDOMAIN", [])],
+)
+def test_machines_resolve_the_names_of_load_balancers(name, kind, rcode, addresses):
+    query = dns.message.make_query(name, kind)
+    reply = dns.message.from_wire(resolver.answer(query.to_wire(), {"Web-1.elb.test": "198.19.0.1"}))
+    assert query.is_response(reply)
+    assert (reply.rcode().name, [record.address for records in reply.answer for record in records]) == (rcode, addresses)
