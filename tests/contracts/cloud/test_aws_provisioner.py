@@ -149,6 +149,8 @@ def test_changes_of_the_file_are_applied_and_rules_of_others_stay(aws, owner):
         ({"pools": [{**POOLS[0], "diskSize": "4Gi"}]}, "needs at least 8Gi"),
         ({"parameters": {"vpcRange": "10.96.0.0/20"}}, "Service range 10.96.0.0/16 overlaps"),
         ({"parameters": {"externalAddresses": False}}, "NAT gateway"),
+        ({"allow_from": []}, "allowFrom needs an IPv4 range"),
+        ({"allow_from": ["2001:db8::/64"]}, "allowFrom needs an IPv4 range"),
         ({"cloud": {"vpc": "vpc-0123"}}, "has no vpc-0123"),
     ],
 )

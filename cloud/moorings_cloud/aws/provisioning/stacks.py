@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from ipaddress import ip_network
 
 from moorings_cloud.aws.permissions import policy
+from moorings_cloud.engine.errors import InvalidConfiguration
 from moorings_cloud.engine.model import Reference, Resource
 
 from .blueprint import Blueprint
@@ -39,13 +40,15 @@ def new_vpc(blueprint: Blueprint, zones: Iterable[str]) -> list[Resource]:
 
 
 def groups(blueprint: Blueprint, vpc: str | Reference) -> list[Resource]:
-    """Return the group of all machines, and that of servers.
+    """Return the group of all machines, and that of servers. Raises InvalidConfiguration.
 
     Packets that the VPC routes for pods come from no member's address, so the pod ranges are admitted by themselves. That is done for
     every pod network, because it may be swapped later.
     """
     config = blueprint.config
     users = [ip_network(cidr, strict=False) for cidr in config.machines.allow_from]
+    if not any(cidr.version == 4 for cidr in users):
+        raise InvalidConfiguration("machines.allowFrom needs an IPv4 range from which SSH and the API may be used, such as your address")
     machines = {MEMBERS, *(f"all from {cidr}" for cidr in config.network.pod_cidrs)}
     machines |= {f"tcp {config.machines.ssh.port or SSH_PORT} from {cidr}" for cidr in users}
     servers = {f"tcp {config.server.port} from {cidr}" for cidr in users}
