@@ -87,7 +87,12 @@ async def test_a_killed_driver_finishes_its_call_when_it_is_repeated(ceph, nodes
         await life()
     assert node.process.exit_code == -9
     await node.start()
-    await life()
+    try:
+        await life()
+    except CsiError as error:  # the MDS gives a killed client 60 s to return its capabilities, and a call has as long
+        if (backend, error.code) != ("cephfs", "DEADLINE_EXCEEDED"):
+            raise
+        await life()
     await node.call("DeleteVolume", volume_id=original.id)
     assert node.leftovers() == []
     assert ceph.images() == before

@@ -347,7 +347,11 @@ def controller_manager(server: ApiServer, config: ClusterConfig, pki: Path, cert
 
     client, authority = server.client("system:kube-controller-manager"), certificates.authority
     certify = partial(sign, authority) if authority else None
-    extra = [*volume_controllers(), FailoverController(config.timing), *((NodeCertificateRenewal(authority), NodeJoin(certify, config)) if authority and certify else ())]
+    extra = [
+        *volume_controllers(),
+        FailoverController(config.timing),
+        *((NodeCertificateRenewal(authority), NodeJoin(certify, config)) if authority and certify else ()),
+    ]
     return Manager(client, config, ca=(pki / "ca.crt").read_text(), sign=signer.sign, certify=certify, extra=extra).run
 
 

@@ -3,12 +3,12 @@
 import os
 
 import pytest
+from tests.e2e.storage.driver_process import mount_capability
 
 from moorings_core.kernel import mounts
 from moorings_core.protos import csi_pb2 as csi
 from moorings_csi.errors import NameTaken
 from moorings_csi.shared_node import SharedNode
-from tests.e2e.storage.driver_process import mount_capability
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root: it mounts")
 
@@ -44,8 +44,11 @@ async def test_a_mount_whose_client_has_ended_is_replaced_for_the_next_pod(tmp_p
     node, staging = SharedNode("n", mount), tmp_path / "staging"
     volume = {"volume_id": "v", "staging_target_path": str(staging)}
     staging.mkdir()
-    with open("/dev/fuse", "r+b", buffering=0) as client:
-        mounts.mount("ended", staging, "fuse", [f"fd={client.fileno()}", "rootmode=40000", "user_id=0", "group_id=0"])
+    client = os.open("/dev/fuse", os.O_RDWR)
+    try:
+        mounts.mount("ended", staging, "fuse", [f"fd={client}", "rootmode=40000", "user_id=0", "group_id=0"])
+    finally:
+        os.close(client)
     try:
         await node.NodeStageVolume(csi.NodeStageVolumeRequest(volume_capability=mount_capability(), **volume))
         assert [mount.fs_type for mount in mounts.mount_table() if mount.path == str(staging)] == ["tmpfs"]
