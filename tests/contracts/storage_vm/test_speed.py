@@ -11,7 +11,10 @@ from tests.vm.packages import run
 from .host import ENCRYPTED, MIB, PASSPHRASE, THIN, volume
 
 ROUNDS = 15
-JOBS = {"synced 4 KiB writes": ("--rw=randwrite", "--bs=4k", "--fdatasync=1"), "direct 64 KiB reads": ("--rw=randread", "--bs=64k", "--direct=1")}
+JOBS = {
+    "synced 4 KiB writes": ("--rw=randwrite", "--bs=4k", "--fdatasync=1"),
+    "direct 64 KiB reads": ("--rw=randread", "--bs=64k", "--direct=1"),
+}
 
 
 def compare(name, ours, by_hand):
@@ -25,7 +28,9 @@ def compare(name, ours, by_hand):
                 sections += [f"--name={place}", f"--filename={place}/fio", "--stonewall"]
         common = ("--output-format=json", "--thread", "--size=8m", "--overwrite=1", "--time_based", "--runtime=500ms", *options)
         results = json.loads(run("fio", *common, *sections))["jobs"]
-        rates = [[job["read"]["iops"] + job["write"]["iops"] for job in results if job["jobname"] == str(place)] for place in (ours, by_hand)]
+        rates = [
+            [job["read"]["iops"] + job["write"]["iops"] for job in results if job["jobname"] == str(place)] for place in (ours, by_hand)
+        ]
         ratios = [one / other for one, other in zip(*rates, strict=True)]
         low, median, high = statistics.quantiles(ratios)
         print(f"fio {name}, {job}: {median:.2f} of by hand (quartiles {low:.2f}, {high:.2f}; {statistics.median(rates[0]):.0f} IOPS)")
