@@ -54,15 +54,13 @@ class CsiClient:
 
     async def call(self, rpc: str, /, timeout: float = CALL_TIMEOUT, **fields: Any) -> Any:
         """Return the response message. Raises CsiError, also when `timeout` seconds pass."""
-        if self._closed:
-            raise CsiError(rpc, "UNAVAILABLE", "the driver has gone")
         service, method = _METHODS[rpc]
-        stub = self._channel.unary_unary(f"/{service}/{rpc}", _serialize, method.response.FromString)
         try:
+            stub = self._channel.unary_unary(f"/{service}/{rpc}", _serialize, method.response.FromString)
             return await stub(method.request(**fields), timeout=timeout)
         except grpc.aio.AioRpcError as error:
             raise CsiError(rpc, error.code().name, error.details() or "") from error
-        except asyncio.CancelledError as error:
+        except (asyncio.CancelledError, grpc.aio.UsageError) as error:
             # To close a channel cancels its calls, but not who waits for them: a worker would end without a word.
             task = asyncio.current_task()
             if not self._closed or (task is not None and task.cancelling()):
