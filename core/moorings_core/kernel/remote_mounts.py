@@ -22,8 +22,8 @@ HELPERS = "/sbin:/usr/sbin:/usr/local/sbin"
 """Where mount(8) looks for the programs that mount a type of file system"""
 KINDS = ("nfs", "nfs4")
 ANSWER_SECONDS = 10.0
-DISCONNECTED = "Transport endpoint is not connected"
-"""ENOTCONN, as stat(1) prints it"""
+DISCONNECTED = ("Transport endpoint is not connected", "Stale file handle")
+"""ENOTCONN and ESTALE, as stat(1) prints it"""
 
 
 class RemoteMountError(Exception):
@@ -35,7 +35,7 @@ class NoAnswer(RemoteMountError):
 
 
 class ClientEnded(RemoteMountError):
-    """The process that served a FUSE mount is gone, and the mount will never work again."""
+    """Only a new mount can work: the process that served a FUSE mount is gone, or an NFS server no longer knows the directory."""
 
 
 async def mount(source: str, target: Path, fs_type: str, options: Sequence[str], seconds: float) -> None:
@@ -48,13 +48,21 @@ async def mount(source: str, target: Path, fs_type: str, options: Sequence[str],
 
 
 async def unmount(target: str, seconds: float) -> None:
-    """Unmount what is at a path, by force where its server does not answer: what waits for it fails then. Raises RemoteMountError."""
+    """Unmount what is at a path, also where its server does not answer. Raises RemoteMountError.
+
+    Force fails the waiting calls of every mount of the file system, other pods' writes too, so only the last mount is forced.
+    """
     plain = ["umount", "--no-canonicalize", "--internal-only"]
     try:
         await _run(seconds, *plain, "--", target)
     except NoAnswer:
-        if await asyncio.to_thread(is_mounted, target):
-            await _run(seconds, *plain, "--force", "--lazy", "--", target)
+        if stuck := await asyncio.to_thread(mount_at, target):
+            is_shared = await asyncio.to_thread(_is_mounted_elsewhere, stuck)
+            await _run(seconds, *plain, *(() if is_shared else ("--force",)), "--lazy", "--", target)
+
+
+def _is_mounted_elsewhere(mount: mounts.Mount) -> bool:
+    return any(other.device == mount.device and other.path != mount.path for other in mounts.mount_table())
 
 
 async def require_answer(path: str) -> None:
