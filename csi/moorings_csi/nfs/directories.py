@@ -1,9 +1,10 @@
 """The directory of a volume on a mounted export. No symbolic link is followed. Runs in the process of `worker`.
 
+    .moorings               an empty file: without it, a missing volume may only be on a disk that the server has not mounted
     DIRECTORY/volume.json   shows that the driver made it: {"format": 1, "directory": DIRECTORY, "size": BYTES}
     DIRECTORY/data/         what pods mount, so they can't reach the file
 
-The file is written first and removed last, so an interrupted call can be repeated.
+volume.json is written first and removed last, so an interrupted call can be repeated.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ from contextlib import contextmanager, suppress
 from .tree_removal import remove_tree
 
 RECORD, DRAFT, DATA = "volume.json", "volume.json.tmp", "data"
+MARK = ".moorings"
 FORMAT = 1
 MAX_RECORD = 4096
 
@@ -26,6 +28,7 @@ class NotOurs(Exception):
 
 def create(export: int, name: str, size: int) -> int:
     """Make a volume's directory unless it exists, and return the size that it was made with. Raises NotOurs, OSError."""
+    _mark(export)
     with suppress(FileExistsError):
         os.mkdir(name, dir_fd=export)
     with _opened(export, name) as directory:
@@ -49,8 +52,14 @@ def size_of(export: int, name: str) -> int | None:
 
 def delete(export: int, name: str) -> None:
     """Remove a volume's directory with its data. Raises NotOurs, OSError."""
-    if name not in os.listdir(export):
-        return
+    entries = os.listdir(export)
+    if name not in entries:
+        if MARK in entries:
+            return
+        raise NotOurs(
+            f"neither {name} nor the file {MARK} is there. Check that the server's disk is mounted, "
+            f"or create an empty {MARK} if the volumes are gone for good"
+        )
     with _opened(export, name) as directory:
         _recorded_size(directory, name)
         if others := set(os.listdir(directory)) - {RECORD, DRAFT, DATA}:
@@ -60,6 +69,12 @@ def delete(export: int, name: str) -> None:
             with suppress(FileNotFoundError):
                 os.unlink(file, dir_fd=directory)
     os.rmdir(name, dir_fd=export)
+    _mark(export)  # for a repeated call, if the volumes were copied here without it
+
+
+def _mark(export: int) -> None:
+    with suppress(FileExistsError):
+        os.close(os.open(MARK, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o644, dir_fd=export))
 
 
 @contextmanager

@@ -41,6 +41,6 @@ async def test_lvm(host, drivers, access, kind):
 
 
 async def test_nfs(export, drivers):
-    before = os.listdir(export)
+    before = {*os.listdir(export), ".moorings"}
     await sanity(await drivers("nfs"), "mount", {"server": "127.0.0.1", "path": "/"})
-    assert os.listdir(export) == before
+    assert set(os.listdir(export)) == before

@@ -43,7 +43,7 @@ async def test_nodes_share_a_volume_under_root_squash_and_deletion_removes_all_o
     await other.unpublish()
     await other.unstage()
     await one.down()
-    assert (os.listdir(nfs_server.SQUASHED), (outside / "file").read_text()) == (["outside"], "kept")
+    assert (sorted(os.listdir(nfs_server.SQUASHED)), (outside / "file").read_text()) == ([".moorings", "outside"], "kept")
     (outside / "file").unlink()
     outside.rmdir()
 

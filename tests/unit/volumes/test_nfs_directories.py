@@ -52,6 +52,14 @@ def test_an_interrupted_call_is_finished(tmp_path, export, left):
     assert sorted(os.listdir(tmp_path / NAME)) == ["data", "volume.json"]
 
 
+def test_a_volume_is_not_reported_as_deleted_while_the_servers_disk_is_not_mounted(tmp_path, export):
+    (tmp_path / "lost+found").mkdir()
+    with pytest.raises(directories.NotOurs, match="disk is mounted"):
+        directories.delete(export, NAME)
+    (tmp_path / ".moorings").touch()
+    directories.delete(export, NAME)
+
+
 def test_a_tree_deeper_than_any_path_is_deleted_and_links_are_not_followed(tmp_path, export):
     (tmp_path / "outside").mkdir()
     (tmp_path / "outside/file").touch()
@@ -65,7 +73,7 @@ def test_a_tree_deeper_than_any_path_is_deleted_and_links_are_not_followed(tmp_p
     os.close(current)
     for _ in range(2):
         directories.delete(export, NAME)
-    assert [path.name for path in tmp_path.rglob("*")] == ["outside", "file"]
+    assert {path.name for path in tmp_path.rglob("*")} == {".moorings", "outside", "file"}
 
 
 @pytest.mark.parametrize("damage", ["renamed", "linked", "no record", "later format", "more files"])
