@@ -53,7 +53,7 @@ class Volumes:
         if record.state != "ready":
             log.info("volume recovered", volume=record.id, state=record.state)
             self._remove(record)
-        elif record.target:
+        elif record.target and (record.thin or self._ledger.manager is None):  # zeroing extents can take hours: the resizer asks again
             self._grow_or_leave(record)
 
     @exclusive

@@ -100,6 +100,9 @@ def problems(use: Use) -> Iterator[Problem]:
         needed = parameter.required and (use.is_first or not parameter.shared)
         if needed and parameter.name not in use.parameters:
             yield Problem(f"{use.path}.{parameter.name}", f"is missing, and {use.backend} needs it: {parameter.meaning}")
+        switch = parameter.secret.only_if if parameter.secret else ""
+        if switch and parameter.name in use.parameters and not _is_given(switch, use.parameters):
+            yield Problem(f"{use.path}.{parameter.name}", f"has no effect alone: add {switch}: true, or remove it")
 
 
 def ignored(config: ClusterConfig) -> Iterator[Problem]:
@@ -113,6 +116,12 @@ def ignored(config: ClusterConfig) -> Iterator[Problem]:
             if parameter.shared and name in given and given[name] != config.storage[chief].parameters.get(name):
                 text = f"all classes of {storage.backend} share it: write it in storage[{chief}], or choose another backend"
                 yield Problem(f"storage[{i}].parameters.{name}", text)
+
+
+def _is_given(name: str, parameters: Mapping[str, Any]) -> bool:
+    """Whether an entry of `storage` has a parameter, itself or in its StorageClass."""
+    of_class = parameters.get("class")
+    return name in parameters or (isinstance(of_class, Mapping) and name in of_class)
 
 
 def _known(use: Use, own: Declaration) -> Mapping[str, Parameter]:

@@ -4,9 +4,11 @@ import asyncio
 import threading
 from dataclasses import replace
 from pathlib import Path
+from unittest.mock import MagicMock
 
 import pytest
 
+from moorings_core.config import parameters
 from moorings_core.kernel import device_mapper
 from moorings_csi import backends, luks
 from moorings_csi.errors import InvalidRequest, OperationPending, StorageError
@@ -14,7 +16,10 @@ from moorings_csi.lvm import thin_pools
 from moorings_csi.lvm.locations import location_of
 from moorings_csi.lvm.parameters import devices_by_group
 from moorings_csi.lvm.volume_group import LogicalVolume
+from moorings_csi.pool import Features
+from moorings_csi.records import VolumeRecord
 from moorings_csi.volume_locks import VolumeLocks
+from moorings_csi.volumes import Volumes
 
 POOL = LogicalVolume("pool", 100, "twi-aotz--", data_percent=79.9, metadata_percent=10)
 
@@ -73,3 +78,20 @@ async def test_a_volume_stays_locked_while_the_call_of_a_caller_that_gave_up_goe
     finish.set()
     await locks.drain()
     assert await locks.run(int, "volume") == 0
+
+
+@pytest.mark.parametrize(
+    ("more", "is_refused"),
+    [({}, True), ({"encrypted": True}, False), ({"encrypted": False}, False), ({"class": {"encrypted": "true"}}, False)],
+)
+def test_a_class_with_a_passphrase_is_not_left_unencrypted_by_omission(more, is_refused):
+    use = parameters.Use("storage", "lvm", "storage[0].parameters", {"encryptionSecret": "shop/key", **more})
+    assert ["add encrypted: true" in problem.text for problem in parameters.problems(use)] == [True] * is_refused
+
+
+@pytest.mark.parametrize(("thin", "is_resumed"), [(False, False), (True, True)])
+def test_a_driver_that_starts_does_not_keep_all_volumes_waiting_while_it_zeroes_an_interrupted_growth(thin, is_resumed):
+    ledger = MagicMock()
+    ledger.volumes.__iter__.return_value = [VolumeRecord("vol", "name", 1, "ext4", thin, "", "data", state="ready", target=1 << 40)]
+    Volumes(ledger, Features((), block=True, direct_io=True)).recover()
+    assert ledger.pool.resize.called == is_resumed
