@@ -22,7 +22,7 @@ from moorings_core.kernel import block_devices, device_mapper
 from moorings_core.kernel.parent_death_signal import tied
 from moorings_core.log import get_logger
 
-from . import direct_io, encryption, mkfs
+from . import direct_io, encryption, mkfs, udev_rule
 from .direct_io import BLOCK
 from .encryption import HEADER
 from .errors import FailedPrecondition, StorageError, Unavailable
@@ -140,6 +140,7 @@ def _open(device: Path, mapping: str, passphrase: str, *, discard: bool) -> Path
     options = ["--type", "luks", "--disable-keyring"]  # with the key in the keyring, `resize` would ask for the passphrase
     options += ["--allow-discards"] if discard else []
     options += ["--readonly"] if block_devices.is_read_only(device) else []
+    udev_rule.install()
     _cryptsetup("open", *options, str(device), _name(mapping), passphrase=passphrase)
     failpoint("luks.opened")
     return require_open(mapping)
