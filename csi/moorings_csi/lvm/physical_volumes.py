@@ -24,6 +24,9 @@ UUID_PREFIX = "moorings"
 EDGE = 4 << 20
 SAMPLES = 64
 PROBE_SECONDS = 60
+STABLE_NAMES = ("/dev/disk/", "/dev/mapper/")
+BACKUPS = Path("/etc/lvm/backup")
+"""LVM keeps a file here for each group, until vgremove. Source: vgcfgbackup(8)"""
 
 
 def add(group: VolumeGroup, devices: Sequence[Path]) -> list[str]:
@@ -32,34 +35,64 @@ def add(group: VolumeGroup, devices: Sequence[Path]) -> list[str]:
     with group.locked():
         for device in devices:
             try:
-                _add(group, device)
+                _add(group, device, devices)
             except (StorageError, OSError, subprocess.TimeoutExpired) as error:
                 refusals.append(f"{device} was not added to volume group {group.name}: {error}")
     return refusals
 
 
-def _add(group: VolumeGroup, device: Path) -> None:
+def _add(group: VolumeGroup, device: Path, listed: Sequence[Path]) -> None:
     if not block_devices.is_present(device):
         raise FailedPrecondition("this node has no such block device")
-    known = _physical_volume(group, device)
+    rows = group.report("pvs", "pv_name,vg_name,pv_uuid")
+    known = next((row for row in rows if _is_same_device(row["pv_name"], device)), None)
     if known is not None and known["vg_name"] == group.name:
         return
+    members = [row for row in rows if row["vg_name"] == group.name]
+    _refuse_renamed(device, listed, members)
     if known is not None and known["vg_name"]:
         raise FailedPrecondition(f"it belongs to volume group {known['vg_name']}")
-    if known is None or not known["pv_uuid"].replace("-", "").startswith(UUID_PREFIX):
+    if not members and not group.only_device:
+        _refuse_second_group(group)
+    if known is None or not _is_ours(known):
         _require_blank(device)
         log.info("initializing a blank device", device=str(device), group=group.name)
         group.run("pvcreate", "--norestorefile", "--uuid", UUID_PREFIX + secrets.token_hex(12), str(device))
         failpoint("lvm.initialized")
-    if group.space() is not None:
+    if members:
         group.run("vgextend", group.name, str(device))
     else:  # the machine of a lab must not activate its nodes' volumes
         group.run("vgcreate", *(("--setautoactivation", "n") if group.only_device else ()), group.name, str(device))
 
 
-def _physical_volume(group: VolumeGroup, device: Path) -> Mapping[str, str] | None:
-    rows = (row for row in group.report("pvs", "pv_name,vg_name,pv_uuid") if block_devices.is_present(row["pv_name"]))
-    return next((row for row in rows if os.stat(row["pv_name"]).st_rdev == device.stat().st_rdev), None)
+def _refuse_renamed(device: Path, listed: Sequence[Path], members: Sequence[Mapping[str, str]]) -> None:
+    """After a reboot, a name such as /dev/sdb may be that of a disk that nobody has offered."""
+    if str(device).startswith(STABLE_NAMES):
+        return
+    for member in filter(_is_ours, members):
+        if not any(_is_same_device(member["pv_name"], path) for path in listed):
+            raise FailedPrecondition(
+                f"the group has {member['pv_name']}, which is not listed in `devices`, so the disks' names may have changed. "
+                "List them by their names in /dev/disk/by-path"
+            )
+
+
+def _refuse_second_group(group: VolumeGroup) -> None:
+    """LVM can use neither of two groups with one name, and the first one's volumes would seem deleted until it is back."""
+    backup = BACKUPS / group.name
+    if backup.exists():
+        raise FailedPrecondition(
+            "this node has had that group, and its disks are missing or hidden from LVM (see `pvs` and `lvmdevices`). "
+            f"If they are lost for good, remove {backup}"
+        )
+
+
+def _is_ours(row: Mapping[str, str]) -> bool:
+    return row["pv_uuid"].replace("-", "").startswith(UUID_PREFIX)
+
+
+def _is_same_device(name: str, device: Path) -> bool:
+    return block_devices.is_present(name) and block_devices.is_present(device) and os.stat(name).st_rdev == device.stat().st_rdev
 
 
 def _require_blank(device: Path) -> None:
@@ -70,6 +103,8 @@ def _require_blank(device: Path) -> None:
         if error.errno == errno.EBUSY:
             raise FailedPrecondition("it is in use") from error
         raise
+    if "LVM2_member" in content:
+        raise FailedPrecondition(f"it holds {content}: see `pvs`. If that does not list it, check `lvmdevices` and the filters in lvm.conf")
     if content:
         raise FailedPrecondition(f"it holds {content}. If that is not needed, add the device yourself with vgcreate or vgextend")
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import subprocess
 import threading
 from collections.abc import Iterator, Mapping, Sequence
@@ -12,7 +13,7 @@ from pathlib import Path
 from typing import IO
 
 from moorings_core import programs
-from moorings_core.kernel import device_mapper
+from moorings_core.kernel import block_devices, device_mapper
 from moorings_core.kernel.open_file_limit import with_initial_limit
 from moorings_csi.errors import PoolFull, Unavailable
 
@@ -20,6 +21,9 @@ WAIT_SECONDS = 45
 """Less than callers wait, so that they are told why"""
 PRIVATE_CONFIG = "backup{backup=0 archive=0} activation{monitoring=0}"
 """A lab's group leaves no files in /etc/lvm, and starts no dmeventd"""
+AMBIGUOUS = "Multiple VGs found with the same name"
+NO_SPACE = ("insufficient", "reached threshold")
+"""In LVM's errors; the second is about thin_pool_autoextend_threshold"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,16 +79,27 @@ class VolumeGroup:
     def run(self, command: str, *arguments: str) -> str:
         """Return a command's output. Raises PoolFull, Unavailable."""
         private = ["--devices", str(self.only_device), "--config", PRIVATE_CONFIG] if self.only_device else []
-        words = with_initial_limit([programs.find("lvm") or "lvm", command, *private, *arguments])
-        environment = device_mapper.tool_environment() | {"LVM_SUPPRESS_FD_WARNINGS": "1"}
         with self.locked():
-            if self._lock_file.closed:
-                raise Unavailable("the driver has stopped")
-            result = subprocess.run(words, stdin=self._lock_file, capture_output=True, env=environment, start_new_session=True, check=False)
+            result = self._execute(command, *private, *arguments)
+            if result.returncode and AMBIGUOUS.encode() in result.stderr and (devices := self._host_devices()):
+                result = self._execute(command, "--devices", ",".join(devices), *arguments)
         if result.returncode:
             message = f"{command}: {' '.join(result.stderr.decode(errors='replace').split())[-400:]}"
-            raise PoolFull(message) if "insufficient" in message.lower() else Unavailable(message)
+            raise PoolFull(message) if any(words in message.lower() for words in NO_SPACE) else Unavailable(message)
         return result.stdout.decode(errors="replace")
+
+    def _execute(self, *arguments: str) -> subprocess.CompletedProcess[bytes]:
+        if self._lock_file.closed:
+            raise Unavailable("the driver has stopped")
+        words = with_initial_limit([programs.find("lvm") or "lvm", *arguments])
+        environment = device_mapper.tool_environment() | {"LVM_SUPPRESS_FD_WARNINGS": "1"}
+        return subprocess.run(words, stdin=self._lock_file, capture_output=True, env=environment, start_new_session=True, check=False)
+
+    def _host_devices(self) -> list[str]:
+        """Return the physical volumes of groups with this name, without those that pods have made inside encrypted volumes."""
+        output = self._execute("pvs", "--noheadings", "--options", "pv_name", "--select", f'vg_name="{self.name}"').stdout
+        devices = filter(block_devices.is_present, output.decode(errors="replace").split())
+        return [device for device in devices if not device_mapper.name_of(os.stat(device).st_rdev).startswith(device_mapper.LUKS_PREFIX)]
 
     def report(self, command: str, fields: str, *arguments: str) -> Sequence[Mapping[str, str]]:
         """Return the rows of `vgs`, `lvs` or `pvs`."""
@@ -94,7 +109,10 @@ class VolumeGroup:
 
     def space(self) -> GroupSpace | None:
         """Return None if this node has no such group."""
-        rows = self.report("vgs", "vg_extent_size,vg_free,vg_missing_pv_count", "--select", f'vg_name="{self.name}"')
+        fields = "vg_extent_size,vg_free,vg_missing_pv_count"
+        rows = self.report("vgs", fields, "--select", f'vg_name="{self.name}"')
+        if len(rows) > 1:  # asked by name, `run` picks the host's group or fails
+            rows = self.report("vgs", fields, self.name)
         if not rows:
             return None
         return GroupSpace(int(rows[0]["vg_extent_size"]), int(rows[0]["vg_free"]), rows[0]["vg_missing_pv_count"] != "0")
