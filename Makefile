@@ -6,7 +6,7 @@ unexport PYTHONDONTWRITEBYTECODE
 AREAS := differential upstream runtimes clouds libvirt upgrades
 SPECS := conformance conformance-more conformance-storage conformance-gateway
 TESTS := test test-all test-share test-vm test-ipvs unit conformance-quick landing faults fuzz security bench bench-peers bench-growth $(AREAS) $(SPECS)
-.PHONY: help setup python demo lint conformance-programs facts clean $(TESTS)
+.PHONY: help setup python demo lint conformance-programs facts cli-reference clean $(TESTS)
 $(TESTS): export MOORINGS_LAB_EGRESS := closed
 SHARE = $(shell cat .ci/share)
 ALL := python -m tests.gates all
@@ -117,6 +117,11 @@ facts:  ## make the facts about the kinds of Kubernetes and the Gateway API agai
 	@scripts/setup.sh tests
 	@python -m moorings_core.scheme.generate
 	@python -m moorings_gateway.crds.generate
+
+cli-reference: python  ## generate docs/cli.md from the commands' definitions
+	@mkdir -p build
+	@python scripts/cli_reference.py > build/cli.md
+	@mv build/cli.md docs/cli.md
 
 clean:  ## remove what set-up and tests made in this folder
 	@rm -rf build .venv .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache
