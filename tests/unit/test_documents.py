@@ -11,7 +11,7 @@ from moorings_core.config.json_schema import SECTIONS, schema
 from moorings_core.config.parameters import declaration
 
 ROOT = Path(__file__).parents[2]
-DOCUMENTS = [ROOT / name for name in ("README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "CHANGELOG.md")] + [
+DOCUMENTS = [ROOT / name for name in ("README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "CHANGELOG.md", "SECURITY.md")] + [
     path for folder in ("docs", "cni", "csi", "proxy", "cloud") for path in (ROOT / folder).glob("*.md")
 ]
 LINK = re.compile(r"\]\((?!https?:)([^)#]*)(?:#([^)]*))?\)")
