@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -60,7 +61,8 @@ class CsiVolume:
             self._attached = dict(answer.publish_context)
         given["publish_context"] = self._attached
         if "STAGE_UNSTAGE_VOLUME" in self._driver.abilities:
-            self.staging.mkdir(parents=True, exist_ok=True)
+            with suppress(FileExistsError):
+                self.staging.mkdir(parents=True)
             given["staging_target_path"] = str(self.staging)
             await self._driver.call("NodeStageVolume", **given)
         self.target.parent.mkdir(parents=True, exist_ok=True)

@@ -2,7 +2,9 @@
 
 import asyncio
 import base64
+import errno
 import json
+import os
 import shutil
 import threading
 from dataclasses import replace
@@ -82,6 +84,22 @@ async def test_each_call_gets_the_secret_that_is_for_it(tmp_path):
     await volumes(plugged, tmp_path).setup(POD, persistent(**references), read_only=False)
     told = {rpc: fields["secrets"] for rpc, fields in plugged.calls}
     assert told == {"NodeStageVolume": {"word": "secrets s/nodestage"}, "NodePublishVolume": {"word": "secrets s/nodepublish"}}
+
+
+async def test_only_the_driver_looks_at_a_staged_mount_which_may_be_dead_or_hang(tmp_path, monkeypatch):
+    plugged, real_stat = Plugged(), os.stat
+    mounter = volumes(plugged, tmp_path)
+    await mounter.setup(POD, persistent(), read_only=False)
+    staging = plugged.calls[0][1]["staging_target_path"]
+
+    def stat(path, **options):
+        if str(path) == staging:
+            raise OSError(errno.ENOTCONN, os.strerror(errno.ENOTCONN))
+        return real_stat(path, **options)
+
+    monkeypatch.setattr(os, "stat", stat)
+    await mounter.setup({**POD, "metadata": {**POD["metadata"], "uid": "second"}}, persistent(), read_only=False)
+    assert [rpc for rpc, _ in plugged.calls] == ["NodeStageVolume", "NodePublishVolume"] * 2
 
 
 @pytest.mark.parametrize("in_secrets", [False, True])

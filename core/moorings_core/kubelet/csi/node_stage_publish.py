@@ -15,6 +15,7 @@ import glob
 import hashlib
 import json
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import asdict, fields, replace
 from pathlib import Path
 from typing import Any
@@ -308,7 +309,8 @@ class CsiMounter:
         """
         if not driver.stages:
             return
-        Path(published.staging).mkdir(parents=True, exist_ok=True, mode=0o750)
+        with suppress(FileExistsError):  # exist_ok would stat a staged mount, whose server may not answer
+            Path(published.staging).mkdir(parents=True, mode=0o750)
         confided = await secrets.read(self._client, secrets.key(source.get("nodeStageSecretRef")))
         try:
             await driver.client.call("NodeStageVolume", staging_target_path=published.staging, secrets=confided, **common)
