@@ -91,9 +91,10 @@ class Filesystem:
         except OSError as error:
             if error.errno in (errno.EPERM, errno.EACCES):
                 raise FailedPrecondition(f"Ceph does not accept the key of client.{ceph.user}, or its caps, for {path}") from None
-            problem = f"mounting {path} from the monitors {', '.join(ceph.monitors)} failed: {os.strerror(error.errno)}"
-            if error.errno not in SILENT:
-                raise Refused(problem, error.errno) from None
+            number = error.errno or errno.EIO
+            problem = f"mounting {path} from the monitors {', '.join(ceph.monitors)} failed: {os.strerror(number)}"
+            if number not in SILENT:
+                raise Refused(problem, number) from None
             if programs.find("ceph"):
                 raise ceph.why_silent() from error
             raise Unavailable(f"{problem}: the key of client.{ceph.user} is wrong, or no monitor or MDS answers") from None

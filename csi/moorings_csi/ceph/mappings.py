@@ -80,7 +80,7 @@ class Mappings:
     def find(self, image: Id) -> Mapping | None:
         """Return what was made for an image, in whatever state it is."""
         note = self._note(image)
-        return note and self._mapping(image, note)
+        return self._mapping(image, note) if note else None
 
     def is_usable(self, ceph: Ceph, image: Id) -> bool:
         """Whether an image is mapped by a client that runs and has not been fenced."""
