@@ -1,5 +1,6 @@
 """What the backends promise beyond the contract: independent copies, quotas, crashes, causes of errors, and the secrecy of keys."""
 
+import contextlib
 import errno
 import fcntl
 import os
@@ -158,14 +159,46 @@ async def test_a_new_pod_gets_a_new_mount_after_ceph_fuse_was_killed(nodes):
     node = await nodes("cephfs", client="userspace")
     volume = await node.volume("killed client")
     write(await volume.publish() / "file", "kept")
-    (client,) = (entry for entry in Path("/proc").glob("[0-9]*") if os.fsencode(volume.staging) in _read(entry / "cmdline"))
-    os.kill(int(client.name), signal.SIGKILL)
-    await until(lambda: not _read(client / "cmdline"), "ceph-fuse has ended")
+    client = _client_of(volume)
+    os.kill(client, signal.SIGKILL)
+    await until(lambda: not _read(Path(f"/proc/{client}/cmdline")), "ceph-fuse has ended")
     of_old_pod, volume.target = volume.target, node.root / "of the new pod"
     assert (await volume.publish() / "file").read_text() == "kept"
     await node.client.call("NodeUnpublishVolume", volume_id=volume.id, target_path=str(of_old_pod))
     await volume.unpublish()
     assert node.leftovers() == []
+
+
+async def test_a_frozen_node_loses_its_locks_and_works_again_when_it_returns(nodes):
+    a, b = await nodes("cephfs", "a", client="userspace"), await nodes("cephfs", "b", client="userspace")
+    on_a, on_b = await a.volume("locked"), await b.volume("locked")
+    await on_b.publish()
+    with (await on_a.publish() / "file").open("wb", buffering=0) as held:
+        fcntl.flock(held, fcntl.LOCK_EX)
+        held.write(b"from a")
+        os.fsync(held.fileno())
+        client = _client_of(on_a)
+        os.kill(client, signal.SIGSTOP)
+        try:
+            with (on_b.target / "file").open("r+") as other:
+                assert other.read() == "from a"
+                fcntl.flock(other, fcntl.LOCK_EX)
+        finally:
+            os.kill(client, signal.SIGCONT)
+
+        def writes_again():
+            with contextlib.suppress(OSError):
+                write(on_a.target / "new", "returned")
+                return True
+
+        await until(writes_again, "the evicted client has reconnected", timeout=60)
+        with pytest.raises(OSError, match=r"Bad file|Input/output"):
+            held.write(b"without the lock")
+        with contextlib.suppress(OSError):
+            held.close()
+    assert (on_b.target / "new").read_text() == "returned"
+    for volume in (on_a, on_b):
+        await volume.unpublish()
 
 
 @BOTH
@@ -249,6 +282,11 @@ async def test_uninstall_unmaps_what_the_agent_has_left(nodes, tmp_path):
     for removal in cleanup.removals(context):
         removal.apply()
     assert cleanup.removals(context) == node.leftovers() == []
+
+
+def _client_of(volume):
+    (entry,) = (entry for entry in Path("/proc").glob("[0-9]*") if os.fsencode(volume.staging) in _read(entry / "cmdline"))
+    return int(entry.name)
 
 
 def _read(file):
