@@ -92,7 +92,7 @@ class Node:
 
     async def volume(self, name, size=64 * MIB, source=None):
         """Return a volume as this node sees it; it is created unless another node has done that."""
-        volume = CsiVolume(self.driver, self.root, name, size, source)
+        volume = CsiVolume(self.driver, self.root, name.replace(" ", "-"), size, source)
         await volume.create()
         return volume
 

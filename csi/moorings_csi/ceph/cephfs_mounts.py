@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import errno
 import os
+import shlex
 import socket
 import tempfile
 from collections.abc import Iterator, Sequence
@@ -79,6 +80,9 @@ class Filesystem:
             _discard(self.work / name)
 
     def _mount_by_fuse(self, ceph: Ceph, path: str, target: Path, options: Sequence[str]) -> None:
+        place = remote_mounts.table_path(target)
+        if shlex.quote(place) != place:  # it runs `mount -o remount PATH` in a shell, unquoted, and aborts seconds after that has failed
+            raise FailedPrecondition(f"{PROGRAM} can't serve {place!r}: use a directory without spaces or special characters in its path")
         # Reconnecting: a client that the MDS has evicted during a partition would otherwise fail until it is mounted again.
         flags = ["--client_fs", self.name, "--client_reconnect_stale=true", "-r", path, *(["-o", ",".join(options)] if options else [])]
         ceph.start_daemon(lambda file: [PROGRAM, "-c", file, "--id", ceph.user, *flags, str(target)])

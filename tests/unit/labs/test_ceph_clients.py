@@ -1,10 +1,11 @@
-"""What the driver of `ceph` concludes from sysfs and from the output of Ceph's commands."""
+"""What the drivers conclude from sysfs and from the output of Ceph's commands, and what they never pass to them."""
 
 from types import SimpleNamespace
 
 import pytest
 
 from moorings_csi.ceph import blocklist, krbd
+from moorings_csi.ceph.cephfs_mounts import Filesystem
 from moorings_csi.ceph.mappings import Mappings
 from moorings_csi.ceph.volumes import Id
 from moorings_csi.errors import FailedPrecondition, Unavailable
@@ -38,3 +39,10 @@ def test_an_image_that_someone_else_has_mapped_here_is_neither_adopted_nor_unmap
     with pytest.raises(FailedPrecondition, match="rbd device unmap /dev/rbd0"):
         mappings.map(answering("attached/a/exclusive\n"), image, read_only=False)
     assert mappings.find(image) is None
+
+
+@pytest.mark.parametrize("name", ["my volumes", "a;b"])
+def test_ceph_fuse_gets_no_path_that_its_shell_would_split(tmp_path, name):
+    ceph = SimpleNamespace(start_daemon=lambda command: pytest.fail("ceph-fuse was started"))
+    with pytest.raises(FailedPrecondition, match="without spaces"):
+        Filesystem("cephfs", "/volumes/moorings", "userspace", tmp_path).mount(ceph, "v", tmp_path / name)
