@@ -33,6 +33,7 @@ class Driver:
     """What objects say of a driver that is registered on node one."""
 
     name, topology = DRIVER, {LABEL: "one"}
+    is_central = False
 
 
 def node(name):
