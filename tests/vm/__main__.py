@@ -56,6 +56,7 @@ def main() -> None:
         memory = 4096
     if words == ["cluster"]:
         command = [*PYTEST, "tests/e2e/clusters/test_systemd.py"]
+        seconds = 3600.0  # above the limit of the test itself
         memory = 4096
     if len(words) == 2 and words[0] == "storage":
         command = [
