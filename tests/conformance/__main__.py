@@ -49,7 +49,8 @@ def main() -> None:
     if options.record:
         passed = {name: outcome.seconds for name, outcome in ended.items() if outcome.passed}
         record(passing, set(passed))
-        record(SLOW, {name for name, seconds in passed.items() if seconds > SLOW_SECONDS})
+        if not _driver(options):  # SLOW keeps specs out of CI's sample, which has none of a driver
+            record(SLOW, {name for name, seconds in passed.items() if seconds > SLOW_SECONDS})
     failed = {name for name, outcome in ended.items() if not outcome.passed}
     sys.exit(1 if failed & (lines(passing) | lines(MORE)) or len(failed) == len(ended) else 0)
 
