@@ -4,6 +4,7 @@ import asyncio
 import json
 import os
 import sys
+from dataclasses import replace
 from pathlib import Path
 
 import yaml
@@ -53,6 +54,8 @@ async def add_etcd():
     async with open_session(ClusterFile.load(Path("metal.yaml")), Options()) as session:
         hosts = (await session.survey(session.listed_targets())).hosts
         session.require_fit(hosts, ())
+        for host in hosts:  # a server with data would count as one that has lost its member
+            host.facts = replace(host.facts, data=frozenset())
         await install_etcd(session.config, hosts, session.uid)
 
 
