@@ -130,6 +130,20 @@ def test_machines_in_a_new_network_are_made_once_and_deleted_without_their_data(
     assert state(libvirtd) == empty
 
 
+@pytest.mark.parametrize(("successor", "address"), [("shop-main-1", "192.168.77.2"), ("shop-main-2", "192.168.77.3")])
+def test_an_address_that_is_still_leased_to_a_deleted_machine_goes_to_no_other(libvirtd, successor, address):
+    config = load_text(file_text(libvirtd))
+    provisioner = create(config)
+    (machine,) = provisioner.machines()
+    (mac,) = parse_domain(libvirtd.connection.lookupByName(machine.name).XMLDesc()).macs
+    bridge = libvirtd.connection.networkLookupByName("moorings-shop").bridgeName()
+    lease = {"ip-address": machine.internal_address, "mac-address": mac, "expiry-time": 2**33}
+    (libvirtd.folder / f"_var_lib_libvirt/dnsmasq/{bridge}.status").write_text(json.dumps([lease]))
+    provisioner.delete_machine(machine)
+    assert provisioner.create_machine(successor, config.machines.pools[0], "host-1").internal_address == address
+    delete(config)
+
+
 async def test_an_existing_network_stays_and_a_machine_is_running_once_it_has_an_address(libvirtd, monkeypatch):
     monkeypatch.setattr("moorings_cloud.libvirt.provisioning.provisioner.ADDRESS_SECONDS", 30)
     text = "<network><name>lan</name><bridge name='lan0'/><ip address='192.168.78.1' prefix='24'/></network>"

@@ -82,8 +82,9 @@ class OwnNetwork:
         with self._reserving:
             taken = self.addresses()
             if machine not in taken:
+                unavailable = {*taken.values(), *self._leased_to_others(machine)}
                 candidates = (str(cidr[index]) for index in range(2, cidr.num_addresses // 2))
-                address = next((address for address in candidates if address not in taken.values()), "")
+                address = next((address for address in candidates if address not in unavailable), "")
                 if not address:
                     raise QuotaExceeded(f"the network {self.name} has no address left for {machine}: {cidr} is too small")
                 self._update("ADD_LAST", machine, address)
@@ -93,6 +94,11 @@ class OwnNetwork:
         with self._reserving:
             if address := self.addresses().get(machine):
                 self._update("DELETE", machine, address)
+
+    def _leased_to_others(self, machine: str) -> list[str]:
+        """A deleted machine's lease can last another hour, and until then dnsmasq offers its address to no other (its src/rfc2131.c)."""
+        leases = self._hypervisor.call(lambda connection: connection.networkLookupByName(self.name).DHCPLeases())
+        return [lease["ipaddr"] for lease in leases if lease["mac"] != self.mac(machine)]
 
     def _update(self, command: str, machine: str, address: str) -> None:
         def work(connection: Any) -> None:
