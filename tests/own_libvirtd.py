@@ -141,10 +141,11 @@ def _first_process(folder: Path) -> None:
         Path(place).mkdir(exist_ok=True, parents=True)
         subprocess.run(["mount", "--bind", folder / place.replace("/", "_"), place], check=True)
     environment = {**os.environ, "PATH": f"{os.environ['PATH']}:/usr/sbin:/sbin"}
+    command = ["libvirtd", "--config", folder / "daemon.conf", "--pid-file", folder / "libvirtd.pid"]
     daemon = 0
     while True:
         if not daemon:
-            daemon = subprocess.Popen(["libvirtd", "--config", folder / "daemon.conf"], env=environment).pid
+            daemon = subprocess.Popen(command, env=environment).pid
         ended, _ = os.wait()
         if ended == daemon:
             daemon = 0
