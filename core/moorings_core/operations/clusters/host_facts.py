@@ -28,6 +28,7 @@ section clock; date +%s
 section hostname; uname -n
 section architecture; uname -m
 section machine-id; cat /etc/machine-id
+section boot-id; cat /proc/sys/kernel/random/boot_id
 section system; (. /etc/os-release; echo "$ID ${{VERSION_ID:-}}")
 section glibc; getconf GNU_LIBC_VERSION
 section pythons
@@ -80,6 +81,7 @@ class HostFacts:
     hostname: str = ""
     architecture: str = ""
     machine_id: str = ""
+    boot_id: str = ""
     system: str = ""
     """ID and VERSION_ID of os-release(5), such as "debian 12\""""
     glibc: int = 0
@@ -142,6 +144,7 @@ def parse(output: str, before: float, after: float) -> HostFacts:
         hostname=text["hostname"],
         architecture=text["architecture"],
         machine_id=text["machine-id"],
+        boot_id=text["boot-id"],
         system=text["system"],
         glibc=int(text["glibc"].split(".")[1]) if text["glibc"] else 0,
         pythons=_pythons(lines["pythons"]),

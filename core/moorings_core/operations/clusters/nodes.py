@@ -46,6 +46,12 @@ async def read_nodes(client: HttpClient) -> dict[str, Object]:
     return {node["metadata"]["name"]: node for node in (await client.list(NODES)).items}
 
 
+def is_of_this_boot(node: Object, host: Host) -> bool:
+    """Whether a Node's status was reported since its host last started. An older one may still say Ready."""
+    reported = node.get("status", {}).get("nodeInfo", {}).get("bootID")
+    return not reported or not host.facts.boot_id or reported == host.facts.boot_id
+
+
 def require_free_names(hosts: Sequence[Host], nodes: Mapping[str, Object], inventory: Mapping[str, Entry]) -> None:
     """Raise Refused if a new host would take the place of a node that runs elsewhere."""
     for host in hosts:
@@ -78,12 +84,16 @@ class NodeInstaller:
         # Entered before it joins, so that it can be removed whatever happens; its labels follow once the Node has them.
         new = {host.name: Entry(host.target.address, host.target.pool, {}, []) for host in self._hosts if host.name not in self._inventory}
         await update_inventory(self._client, new)
-        pending = [host for host in self._hosts if not self._runs(host) or self._inventory.get(host.name) != entry_of(host.target)]
+        pending = [host for host in self._hosts if not self._is_settled(host)]
         await for_all("starting nodes", by_name(pending), self._converge)
         for token in await join_tokens.list_tokens(self._client):
             if token.node in by_name(self._hosts):
                 with suppress(join_tokens.NoSuchToken):  # it has expired meanwhile
                     await join_tokens.delete(self._client, token.identity, dry_run=False)
+
+    def _is_settled(self, host: Host) -> bool:
+        has_entry = self._inventory.get(host.name) == entry_of(host.target)
+        return has_entry and self._runs(host) and is_of_this_boot(self._nodes[host.name], host)
 
     def _runs(self, host: Host) -> bool:
         node = self._nodes.get(host.name)
@@ -125,7 +135,8 @@ class NodeInstaller:
             async with asyncio.timeout(self._seconds):
                 while True:
                     node = await self._client.get(NODES, host.name)
-                    if takes_pods(node) and all(taint["key"] != UNINITIALIZED for taint in node["spec"].get("taints") or ()):
+                    is_initialized = all(taint["key"] != UNINITIALIZED for taint in node["spec"].get("taints") or ())
+                    if is_of_this_boot(node, host) and takes_pods(node) and is_initialized:
                         with suppress(Conflict):
                             await self._client.patch(NODES, host.name, "", node_patch(node, self._inventory.get(host.name), host.target))
                             return
