@@ -7,6 +7,7 @@ ON_LOOPBACK = f"""unshare --net sh -c 'ip link set lo up && exec "$@"' sh {PYTES
 EVERY_CRASH = f"env MOORINGS_EVERY_CRASH={{parts}} MOORINGS_TEST_OFFSET={{part}} {PYTEST} --timeout=3600"
 WITH_LIBVIRT = f"env MOORINGS_TEST_LIBVIRT=1 {PYTEST}"
 WITH_NODE_IMAGE = """sh -c '[ -e build/node-image/image.qcow2 ] || scripts/node-image.sh && exec "$@"' sh"""
+WITH_CLOUD_IMAGE = """sh -c '[ -e build/cloud-image/image.qcow2 ] || scripts/cloud-image.sh && exec "$@"' sh"""
 SPECS = "python -m tests.conformance --part {part}/{parts}"
 
 RUNTIME_TESTS = (
@@ -109,4 +110,5 @@ SUITES = (
     _runtime("containerd-2"),
     Suite("libvirt", "contracts", LIBVIRT_TESTS, f"{WITH_LIBVIRT} {LIBVIRT_AMONG_OTHERS}", setup="quick libvirt"),
     Suite("libvirt", "nodes", "e2e/hosts/test_machines_of_libvirt.py", f"{WITH_NODE_IMAGE} {WITH_LIBVIRT}", setup="quick libvirt"),
+    Suite("libvirt", "cluster", "e2e/clusters/test_libvirt.py", f"{WITH_CLOUD_IMAGE} {WITH_LIBVIRT}", setup="quick libvirt"),
 )
