@@ -32,6 +32,7 @@ NODE = "io_limits or (systemd and not installed) or nfs"
 SERVICES = "cluster_ip or external_policy_local or removed_endpoint or fixed_port or exchanged or arp or policies_apply"
 QUICK = f"flow_limit_of or ipvs and ({SERVICES})"
 WITH_CGROUP_V2 = ["sh", "-c", 'mount -t cgroup2 cgroup2 /sys/fs/cgroup && exec "$@"', "sh"]
+WITH_LOOP = ["sh", "-c", 'modprobe loop && exec "$@"', "sh"]
 EVICTION = [
     "-k",
     "memory_pressure or pid_pressure or memory_limits",
@@ -48,7 +49,7 @@ def main() -> None:
     if words == ["links"]:
         command = [*PYTEST, "-vv", "--tb=short", "tests/netns/test_link_shaping.py"]
     if words == ["disks"]:
-        command = [*WITH_CGROUP_V2, *PYTEST, "tests/e2e/netlab/test_disks_on_the_machine.py"]
+        command = [*WITH_CGROUP_V2, *WITH_LOOP, *PYTEST, "tests/e2e/netlab/test_disks_on_the_machine.py"]
     memory = 1024
     seconds = SECONDS
     if words == ["eviction"]:
