@@ -53,7 +53,7 @@ def test_a_reclaimed_pod_runs_on_unused_requests_and_gives_way_when_they_are_use
         pods.sh("whole", "kill $(cat /busy)")
         assert pods.get("second")["status"]["phase"] == "Running"
 
-        pods.sh("whole", "head -c 450m /dev/zero > /memory/file")
+        pods.sh("whole", "head -c 500m /dev/zero > /memory/file")
         assert pods.phase("second", "Failed")["status"]["reason"] == "Evicted"
         lab.wait_for("less is offered", lambda: offered(MEMORY) < 460 << 20)
         assert (pods.get("whole")["status"]["qosClass"], pods.status("whole")["restartCount"]) == ("Guaranteed", 0)
