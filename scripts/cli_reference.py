@@ -1,4 +1,4 @@
-"""Print docs/cli.md, the reference of the `moorings` command, from its click definitions. `make cli-reference` writes the page.
+"""Print docs/reference/cli.md, the reference of the `moorings` command, from its click definitions. `make cli-reference` writes the page.
 
 The page is the same on every machine: no default is computed, no text is wrapped, and verbs of other installed packages are left out.
 """
@@ -35,7 +35,7 @@ Unless a command says otherwise, its exit code is one of these:
 | 2 | wrong usage or configuration |
 | 3 | timeout |
 | 4 | not found |
-| 5 | [`what-if`](capacity.md#what-if): the change does not fit |
+| 5 | [`what-if`](../guides/capacity.md#what-if): the change does not fit |
 | 130 | interrupted |"""
 
 

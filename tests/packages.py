@@ -7,7 +7,7 @@ from pathlib import Path
 
 from moorings_core.config import backends
 
-EXTENDING = Path(__file__).parents[1] / "docs" / "extending.md"
+EXTENDING = Path(__file__).parents[1] / "docs/guides/extending.md"
 
 
 def install(site: Path, name: str, text: str, entry_points: str) -> None:
@@ -20,7 +20,7 @@ def install(site: Path, name: str, text: str, entry_points: str) -> None:
 
 
 def install_example_addon(site: Path) -> None:
-    """Install the addon `kernels` of docs/extending.md, with the entry points that stand there."""
+    """Install the addon `kernels` of docs/guides/extending.md, with the entry points that stand there."""
     page = EXTENDING.read_text()
     tables = next(part for part in page.split("```toml\n") if part.startswith('[project.entry-points."moorings.addon"]')).split("```")[0]
     entry_points = tables.replace('[project.entry-points."', "[").replace('"]', "]").replace('"', "")

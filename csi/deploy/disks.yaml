@@ -44,7 +44,7 @@ spec:
 ---
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
-metadata: {name: moorings-gce}   # parameters: docs/storage.md#disks-of-a-cloud
+metadata: {name: moorings-gce}   # parameters: docs/guides/storage.md#disks-of-a-cloud
 provisioner: gce.csi.moorings.dev
 volumeBindingMode: WaitForFirstConsumer
 allowVolumeExpansion: true

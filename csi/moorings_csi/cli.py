@@ -27,7 +27,7 @@ PATH = click.Path(path_type=Path)
 @click.option("--registration-directory", type=PATH, help="the kubelet's plugins_registry; default: do not register")
 @click.option("--kubeconfig", type=PATH, help="disks of clouds: where the Node is read from; default: the pod's service account")
 @click.option("--provider-id", default="", help="disks of clouds: which machine this is; default: spec.providerID of the Node")
-@click.option("--parameter", "parameters", multiple=True, metavar="NAME=VALUE", help="parameter of the pool; see docs/storage.md")
+@click.option("--parameter", "parameters", multiple=True, metavar="NAME=VALUE", help="parameter of the pool; see docs/guides/storage.md")
 @click.option("--log-level", default="INFO", show_default=True)
 def csi(
     endpoint: str,
@@ -55,7 +55,9 @@ def csi(
         raise click.UsageError(f"--endpoint {endpoint}: expected unix:// and an absolute path")
     given, part = dict(_pair(p) for p in parameters), cast("Role", role)
     if "encrypted" in given:
-        raise click.UsageError("--parameter encrypted: this is a parameter of the StorageClass, beside its Secret; see docs/encryption.md")
+        raise click.UsageError(
+            "--parameter encrypted: this is a parameter of the StorageClass, beside its Secret; see docs/guides/encryption.md"
+        )
     setup_logging(log_level)
     open_file_limit.raise_limit()
     if pool in installed("disks"):

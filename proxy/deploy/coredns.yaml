@@ -1,4 +1,4 @@
-# CoreDNS for `services.dns.backend: external`, with the role that kubeadm gives it. See docs/services.md.
+# CoreDNS for `services.dns.backend: external`, with the role that kubeadm gives it. See docs/guides/services.md.
 # Replace cluster.local if services.dns.domain differs. The Service kube-dns is not in this file, because it must outlive CoreDNS.
 apiVersion: v1
 kind: ServiceAccount

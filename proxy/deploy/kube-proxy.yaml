@@ -1,4 +1,4 @@
-# Upstream's kube-proxy for `services.backend: external`, with the role that kubeadm gives it. See docs/services.md.
+# Upstream's kube-proxy for `services.backend: external`, with the role that kubeadm gives it. See docs/guides/services.md.
 # Replace API_SERVER (https://ADDRESS:PORT, as nodes reach it) and POD_CIDRS (network.podCIDRs, separated by commas).
 apiVersion: v1
 kind: ServiceAccount

@@ -1,4 +1,4 @@
-"""`make bench`: runs the benchmarks, prints its figures, and writes them into docs/performance.md with the machine they were measured on.
+"""`make bench`: runs the benchmarks, prints the figures, and writes them and the machine into docs/reference/performance.md.
 
 `--peers` (`make bench-peers`) measures upstream's programs in the same run, beside ours.
 """
@@ -52,7 +52,7 @@ def main() -> None:
         subprocess.run([sys.executable, "-m", f"tests.bench.bench_{name}"], cwd=ROOT, env=environment, check=True)
     if names == usual or "--update" in sys.argv:
         figures, save = [json.loads(line) for line in results.read_text().splitlines()], write if names == usual else update
-        save(ROOT / "docs" / "performance.md", figures)
+        save(ROOT / "docs/reference/performance.md", figures)
         save(ROOT / "README.md", [figure for figure in figures if figure["name"] in HEADLINES])
 
 

@@ -11,10 +11,11 @@ from moorings_core.config.json_schema import SECTIONS, schema
 from moorings_core.config.parameters import declaration
 
 ROOT = Path(__file__).parents[2]
-DOCUMENTS = [ROOT / name for name in ("README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "CHANGELOG.md", "SECURITY.md")] + [
-    path for folder in ("docs", "cni", "csi", "proxy", "cloud") for path in (ROOT / folder).glob("*.md")
-]
+PAGES = sorted((ROOT / "docs").rglob("*.md"))
+DOCUMENTS = [*sorted(ROOT.glob("*.md")), *PAGES, *(ROOT / package / "README.md" for package in ("cni", "csi", "proxy", "cloud"))]
+GIT = ["git", "-c", f"safe.directory={ROOT}"]  # root may run the tests in a user's clone
 LINK = re.compile(r"\]\((?!https?:)([^)#]*)(?:#([^)]*))?\)")
+FOLDERS = ("tutorials", "guides", "reference", "design")
 NAMED = re.compile(r"`(test_\w+)(\.\.\.|\.py)?`")
 
 
@@ -37,6 +38,26 @@ def test_links_lead_to_files_and_headings(document):
     assert broken == []
 
 
+def test_pages_and_headings_that_the_source_names_exist():
+    """Docstrings also cite other projects' docs/. A page is ours if it is in one of our folders, or has the name of one of our pages."""
+    stems = "|".join(page.stem for page in PAGES)
+    pattern = rf"docs/(({'|'.join(FOLDERS)})/[a-z0-9-]+|{stems})\.md(#[a-z0-9-]+)?"
+    mentions = subprocess.check_output([*GIT, "grep", "-ohIE", pattern, "--", ":!*.json"], cwd=ROOT, text=True).split()
+    broken = []
+    for mention in sorted(set(mentions)):
+        path, _, heading = mention.partition("#")
+        if not (ROOT / path).exists() or (heading and heading not in anchors(ROOT / path)):
+            broken.append(mention)
+    assert mentions and broken == []
+
+
+def test_every_page_is_in_a_folder_and_in_the_index():
+    index = ROOT / "docs/README.md"
+    listed = {index.parent / target for target, _ in LINK.findall(index.read_text())}
+    assert [page for page in PAGES if page != index and page not in listed] == []
+    assert {page.parent.name for page in PAGES if page != index} == set(FOLDERS)
+
+
 def anchors(page):
     """Return the anchors of a page's headings as GitHub makes them."""
     titles = re.findall(r"^#+ (.+)$", page.read_text(), re.MULTILINE)
@@ -44,9 +65,7 @@ def anchors(page):
 
 
 def test_every_field_of_the_cluster_file_is_documented():
-    page = "".join(
-        (ROOT / "docs" / name).read_text() for name in ("configuration.md", "simulated-nodes.md", "topologies.md", "lab-links.md")
-    )
+    page = "".join(page.read_text() for page in PAGES if page.stem in ("configuration", "simulated-nodes", "topologies", "lab-links"))
     assert [field for field in fields(schema()) if f"`{field}`" not in page and f".{field}`" not in page] == []
 
 
@@ -59,7 +78,7 @@ def fields(tree):
 
 
 def test_every_parameter_of_the_built_in_backends_is_documented():
-    pages = "".join(page.read_text() for page in (ROOT / "docs").glob("*.md"))
+    pages = "".join(page.read_text() for page in PAGES)
     named = {
         each.name for port in SECTIONS.values() for name in installed(port) if (own := declaration(port, name)) for each in own.parameters
     }
@@ -67,8 +86,7 @@ def test_every_parameter_of_the_built_in_backends_is_documented():
 
 
 def test_files_that_documents_name_exist():
-    command = ["git", "-c", f"safe.directory={ROOT}", "ls-files"]  # root may run the tests in a user's clone
-    tracked = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout.split()
+    tracked = subprocess.run([*GIT, "ls-files"], cwd=ROOT, capture_output=True, text=True, check=True).stdout.split()
     tracked += ["failure.txt", "doctor.txt"]  # in the folder of a failed test
     names = {(document.name, name) for document in DOCUMENTS for name in re.findall(r"`([\w/]+\.(?:py|pl|sh|txt))`", document.read_text())}
     assert [found for found in sorted(names) if not any(f"/{path}".endswith(f"/{found[1]}") for path in tracked)] == []

@@ -152,7 +152,7 @@ def _error(operation: str, error: Exception) -> CloudError | None:
         body, status = error.response.get("Error") or {}, (error.response.get("ResponseMetadata") or {}).get("HTTPStatusCode")
         return translate(str(body.get("Code") or "Unknown"), str(body.get("Message") or ""), int(status or 500))
     if isinstance(error, (NoCredentialsError, PartialCredentialsError)):
-        return AccessDenied(f"{error}: see docs/aws.md for where credentials are looked for")
+        return AccessDenied(f"{error}: see docs/guides/aws.md for where credentials are looked for")
     if isinstance(error, SESSION_ERRORS):
         return _session_ended(error)
     if isinstance(error, ParamValidationError):

@@ -1,4 +1,4 @@
-"""Swaps of backends on a running cluster; docs/swaps.md is the user's view.
+"""Swaps of backends on a running cluster; docs/guides/swaps.md is the user's view.
 
     client   requests creates a BackendSwap and watches it
     server   controller (the queue) > phases (one swap) > PORT/steps.py > run (what steps are given) > stored_file

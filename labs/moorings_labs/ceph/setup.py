@@ -1,4 +1,4 @@
-"""What the administrator of a Ceph does for moorings, by the commands and with the caps of docs/ceph.md. All of it can be repeated."""
+"""Sets up Ceph for moorings with the commands and caps of docs/guides/ceph.md. Every step can be repeated."""
 
 from __future__ import annotations
 

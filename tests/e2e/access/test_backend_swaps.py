@@ -1,11 +1,11 @@
-"""A BackendSwap takes the rights of changing the cluster file, and the manifests of docs/swaps.md work as printed."""
+"""A BackendSwap takes the rights of changing the cluster file, and the manifests of docs/guides/swaps.md work as printed."""
 
 import re
 from pathlib import Path
 
 import yaml
 
-PAGE = (Path(__file__).parents[3] / "docs/swaps.md").read_text()
+PAGE = (Path(__file__).parents[3] / "docs/guides/swaps.md").read_text()
 MANIFESTS = {tree["kind"]: tree for tree in map(yaml.safe_load, re.findall(r"```yaml\n(.*?)```", PAGE, re.DOTALL))}
 
 

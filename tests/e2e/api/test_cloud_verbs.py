@@ -1,4 +1,4 @@
-"""The verbs of docs/cloud.md with a real server and the doubles: twice, killed, without permissions, and beside a second cluster."""
+"""The verbs of docs/guides/cloud.md with a real server and the doubles: twice, killed, without permissions, and beside a second cluster."""
 
 import json
 import subprocess

@@ -1,4 +1,4 @@
-"""The addon of docs/extending.md in a lab: a component on every node and one beside the API server, added to a cluster that runs."""
+"""The addon of docs/guides/extending.md in a lab: a component on every node and one beside the API server, added to a cluster that runs."""
 
 import os
 

@@ -68,7 +68,7 @@ def test_without_the_package_the_name_is_unknown(file):
 
 
 def test_it_passes_the_contract_as_docs_extending_tells_its_author(installed, tmp_path):
-    page = (Path(__file__).parents[3] / "docs" / "extending.md").read_text()
+    page = (Path(__file__).parents[3] / "docs/guides/extending.md").read_text()
     (example,) = (code for code in re.findall(r"```python\n(.*?)```", page, re.DOTALL) if '"ferry"' in code)
     (tmp_path / "test_ferry.py").write_text(example)
     ran = subprocess.run([sys.executable, "-m", "pytest", "-q"], cwd=tmp_path, capture_output=True, text=True, timeout=120, check=False)

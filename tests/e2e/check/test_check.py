@@ -78,7 +78,7 @@ def only_failure(report, name):
 
 
 def test_two_runs_at_once_pass_with_the_documented_rights_under_restricted(cluster, tmp_path):
-    page = (Path(__file__).parents[3] / "docs/check.md").read_text()
+    page = (Path(__file__).parents[3] / "docs/guides/check.md").read_text()
     cluster.apply(re.search(r"```yaml\n(.*?)```", page, re.DOTALL)[1])
     for command in (
         "create namespace team",

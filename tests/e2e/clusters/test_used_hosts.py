@@ -31,7 +31,7 @@ CLUSTER = {
 
 
 def documented_rules(hosts_network):
-    lines = [line.strip() for line in (ROOT / "docs/clusters.md").read_text().splitlines() if line.startswith("    ufw ")]
+    lines = [line.strip() for line in (ROOT / "docs/guides/clusters.md").read_text().splitlines() if line.startswith("    ufw ")]
     assert lines
     return "\n".join(lines).replace("HOSTS", hosts_network).replace("PODS", PODS)
 

@@ -1,4 +1,4 @@
-"""A user who has only the ClusterRole of docs/swaps.md."""
+"""A user who has only the ClusterRole of docs/guides/swaps.md."""
 
 import json
 

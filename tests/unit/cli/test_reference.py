@@ -1,4 +1,4 @@
-"""docs/cli.md is what scripts/cli_reference.py generates from today's commands."""
+"""docs/reference/cli.md is what scripts/cli_reference.py generates from today's commands."""
 
 import runpy
 from pathlib import Path
@@ -11,8 +11,8 @@ SCRIPT = runpy.run_path(str(ROOT / "scripts" / "cli_reference.py"))
 
 
 def test_the_page_is_current():
-    page = (ROOT / "docs" / "cli.md").read_text(encoding="utf-8")
-    assert page.splitlines() == SCRIPT["page"]().splitlines(), "docs/cli.md is stale: run `make cli-reference`"
+    page = (ROOT / "docs/reference/cli.md").read_text(encoding="utf-8")
+    assert page.splitlines() == SCRIPT["page"]().splitlines(), "docs/reference/cli.md is stale: run `make cli-reference`"
 
 
 def test_a_default_that_depends_on_the_machine_needs_a_description():

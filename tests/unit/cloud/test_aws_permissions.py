@@ -42,7 +42,7 @@ def tagged(key, *kinds):
 @pytest.mark.parametrize("role", ROLES)
 def test_the_page_shows_what_the_verb_prints(role):
     printed = CliRunner().invoke(cloud, ["permissions", "aws", "--role", role]).output
-    assert textwrap.indent(printed, "    ") in (ROOT / "docs/aws-permissions.md").read_text()
+    assert textwrap.indent(printed, "    ") in (ROOT / "docs/reference/aws-permissions.md").read_text()
     assert len("".join(printed.split())) <= 6144, "the limit of a managed policy"
 
 

@@ -68,7 +68,7 @@ def test_anything_else_is_refused_without_being_quoted(text):
 
 
 def test_labs_and_tests_have_the_documented_caps():
-    page = (Path(__file__).parents[3] / "docs/ceph.md").read_text()
+    page = (Path(__file__).parents[3] / "docs/guides/ceph.md").read_text()
     for user, caps in ((setup.RBD_USER, setup.rbd_caps([POOL])), (setup.CEPHFS_USER, setup.cephfs_caps(FILESYSTEM, DIRECTORY))):
         words = " ".join(f"{service} '{cap}'" for service, cap in caps.items())
         assert f"ceph auth get-or-create-key client.{user} {words} >" in " ".join(page.replace("\\\n", "").split())

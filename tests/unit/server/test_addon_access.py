@@ -22,7 +22,7 @@ CONFIG = load_text("addons: [{name: uname, backend: kernels}]")
 
 @pytest.fixture(autouse=True)
 def kernels(tmp_path):
-    """The addon of docs/extending.md, installed."""
+    """The addon of docs/guides/extending.md, installed."""
     install_example_addon(tmp_path)
     with importable(tmp_path):
         yield

@@ -1,4 +1,4 @@
-"""The example of docs/testing.md runs as written, in a project that has nothing but moorings installed."""
+"""The example of docs/guides/testing.md runs as written, in a project that has nothing but moorings installed."""
 
 import re
 import subprocess
@@ -9,7 +9,7 @@ import pytest
 
 pytestmark = pytest.mark.slow
 
-PAGE = Path(__file__).parents[3] / "docs" / "testing.md"
+PAGE = Path(__file__).parents[3] / "docs/guides/testing.md"
 
 
 def test_the_example_of_a_controllers_test_passes(tmp_path):

@@ -1,4 +1,4 @@
-"""The steps of docs/services.md with the manifests of proxy/deploy, whose images are made of upstream's programs."""
+"""The steps of docs/guides/services.md with the manifests of proxy/deploy, whose images are made of upstream's programs."""
 
 import re
 from pathlib import Path

@@ -83,7 +83,9 @@ class Blueprint:
         if self.config.machines.parameters.get("serversCallHypervisors"):
             return ClusterSettings()
         if any(entry.backend == "libvirt" for entry in self.config.storage):
-            raise InvalidConfiguration("the storage backend libvirt needs machines.parameters.serversCallHypervisors: see docs/libvirt.md")
+            raise InvalidConfiguration(
+                "the storage backend libvirt needs machines.parameters.serversCallHypervisors: see docs/guides/libvirt.md"
+            )
         given = self.config.cloud.parameters
         metal = {parameter.name: given[parameter.name] for parameter in METAL.parameters if parameter.name in given}
         return ClusterSettings(cloud_section={"backend": "metal", "parameters": metal} if metal else {"backend": "none"})

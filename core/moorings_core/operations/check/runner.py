@@ -60,7 +60,9 @@ async def _result(name: str, check: Awaitable[str]) -> Result:
     except Failed as error:
         return Result(name, "failed", str(error), error.failures)
     except ApiError as error:
-        cause = "a missing right (see docs/check.md), a quota or a policy" if isinstance(error, Forbidden) else "the server or a webhook"
+        cause = (
+            "a missing right (see docs/guides/check.md), a quota or a policy" if isinstance(error, Forbidden) else "the server or a webhook"
+        )
         failure = Failure("this machine -> API server", str(error), cause)
         return Result(name, "failed", failure.hop, (failure,))
 

@@ -41,7 +41,7 @@ class ClusterFile:
         text = read(path) if text is None else text
         config, warnings = validate(text, str(path), is_on_server=False)
         if not (config.machines.hosts or config.machines.pools):
-            raise Refused(f"{path} has no machines: add machines.hosts or machines.pools (see docs/clusters.md)")
+            raise Refused(f"{path} has no machines: add machines.hosts or machines.pools (see docs/guides/clusters.md)")
         for warning in warnings:
             say(f"warning: {warning}")
         return cls(path, _without_lab(text), config, _resolved(config.machines.ssh, path))

@@ -42,7 +42,10 @@ async def create(file: ClusterFile, options: Options, show: Say, kubeconfig_copy
             api.write(kubeconfig_copy, api.url)
         kubeconfig = kubeconfig_copy or session.files.kubeconfig
         if not api.is_direct:
-            say(f"warning: this machine does not reach {api.url}; kubectl needs a route or an SSH tunnel to it (see docs/clusters.md)")
+            say(
+                f"warning: this machine does not reach {api.url}; kubectl needs a route or an SSH tunnel to it "
+                "(see docs/guides/clusters.md)"
+            )
         if leaving_names(growth) or (await make_plan(client, Site(api.kubeconfig, await growth.text()))).changes:
             say(f"warning: the cluster differs from the file in ways that only `moorings apply -f {file.path}` changes")
         await verify(client, options, f"the cluster is installed (kubeconfig: {kubeconfig}), but its check failed")

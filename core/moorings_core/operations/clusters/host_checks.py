@@ -49,7 +49,7 @@ def check_host(config: ClusterConfig, host: Host) -> Iterator[Finding]:
         yield from _ranges(config, host)
     if host.facts.firewalls and not host.is_installed:
         ports = ", ".join(port for role in host.units(config) for port in _ports_of(config, role))
-        advice = f"admit {ports} from the other hosts and the pods, and forwarding for the pod ranges (see docs/clusters.md)"
+        advice = f"admit {ports} from the other hosts and the pods, and forwarding for the pod ranges (see docs/guides/clusters.md)"
         yield Finding(f"it has a firewall ({host.facts.firewalls[0]}): {advice}", is_error=False)
 
 
@@ -61,7 +61,7 @@ def check_platform(config: ClusterConfig, host: Host) -> Iterator[Finding]:
     if facts.glibc < OLDEST_GLIBC:
         yield Finding(f"it needs glibc 2.{OLDEST_GLIBC} or later: use Debian 12, Ubuntu 24.04 or a later release")
     if "systemd" not in facts.programs:
-        yield Finding("systemd does not run on it: use `moorings install --foreground` there (see docs/install.md)")
+        yield Finding("systemd does not run on it: use `moorings install --foreground` there (see docs/guides/install.md)")
     if "ip" not in facts.programs:
         yield Finding("its addresses can't be read: install iproute2")
     if facts.platform is None and not _can_get_python(facts.system):

@@ -96,7 +96,7 @@ def _servers(config: ClusterConfig, hosts: Sequence[Host]) -> Iterator[Finding]:
     elif has_own_etcd(config) and (problem := _members_problem(config, servers, recorded)):
         yield Finding(problem)
     elif any("agent" in host.facts.data for host in hosts) and not any("server" in host.facts.data for host in servers):
-        advice = "restore a backup there (see docs/clusters.md), or delete the cluster and create it again"
+        advice = "restore a backup there (see docs/guides/clusters.md), or delete the cluster and create it again"
         yield Finding(f"nodes have joined, but {servers[0].name} does not have the cluster's data: {advice}")
 
 
@@ -107,5 +107,5 @@ def _members_problem(config: ClusterConfig, servers: Sequence[Host], recorded: M
         members = ", ".join(f"{name} at {address}" for name, address in recorded.items())
         return f"the members of the cluster's etcd are {members}, and {FIXED_SERVERS}: give a new host the name and address of the lost one"
     if 2 * len(lost) > len(servers):
-        return f"{', '.join(lost)} have lost the data of etcd, which leaves no majority: restore a backup (see docs/clusters.md)"
+        return f"{', '.join(lost)} have lost the data of etcd, which leaves no majority: restore a backup (see docs/guides/clusters.md)"
     return ""

@@ -47,7 +47,7 @@ class KubeDns:
         try:
             spec: Object = (await self._client.get(SERVICES, NAME, NAMESPACE))["spec"]
         except NotFound:
-            raise SwapFailed(f"the Service {NAMESPACE}/{NAME} does not exist; create it as docs/services.md shows") from None
+            raise SwapFailed(f"the Service {NAMESPACE}/{NAME} does not exist; create it as docs/guides/services.md shows") from None
         return spec
 
     async def patch(self, spec: Mapping[str, object]) -> None:

@@ -98,7 +98,7 @@ async def _check_external(run: SwapRun) -> None:
     if _is_handover(run) and (pods := await blocked_pods(run.client, await KubeDns(run.client).pod_servers())):
         problem = f"NetworkPolicies keep {some(pods)} from the external DNS"
         if not run.options.get("force"):
-            raise SwapFailed(f"{problem}: allow egress to its pods as docs/services.md shows, or force the swap")
+            raise SwapFailed(f"{problem}: allow egress to its pods as docs/guides/services.md shows, or force the swap")
         await run.note(problem)
     # resolvConf stays in effect, for pods with dnsPolicy Default.
     if ignored := [f"services.dns.{name}" for name, value in run.target.settings.items() if value and name != "resolvConf"]:

@@ -70,7 +70,7 @@ def test_from_an_empty_project_to_a_cluster_and_back(project):
 
 def test_kept_disks_are_deleted_later_as_the_docs_say(used_project, tmp_path):
     """With the file at the top of the page, which has the endpoint added."""
-    example = re.search(r"    # gce.yaml\n((?:    .*\n)+)", (Path(__file__).parents[4] / "docs/gce.md").read_text())[1]
+    example = re.search(r"    # gce.yaml\n((?:    .*\n)+)", (Path(__file__).parents[4] / "docs/guides/gce.md").read_text())[1]
     file = tmp_path / "gce.yaml"
     file.write_text(textwrap.dedent(example).replace("project: my-project", f"project: test-project, endpoint: '{used_project.url}'"))
     config = load_file(file)

@@ -75,8 +75,8 @@ def test_markup_and_control_characters_leave_the_file_well_formed():
 
 def test_the_manual_shows_what_graph_prints():
     result = CliRunner().invoke(graph, ["-f", "two-racks"])
-    manual = Path(__file__).parents[4] / "docs" / "two-racks.svg"
-    assert result.output == manual.read_text(), "moorings graph -f two-racks > docs/two-racks.svg"
+    manual = Path(__file__).parents[4] / "docs/images/two-racks.svg"
+    assert result.output == manual.read_text(), "moorings graph -f two-racks > docs/images/two-racks.svg"
 
 
 def test_a_large_cluster_keeps_what_is_failing_in_view():
