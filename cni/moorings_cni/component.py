@@ -55,7 +55,7 @@ ROUTING_TRANSPORTS = frozenset({"vxlan", "routed", "underlay"})
 
 
 class CniComponent:
-    """Serves CNI on one node. A `ReconfigurableNetwork`.
+    """Serves CNI on one node. A `ReconfigurableNetwork` and a `StartingNetwork`.
 
     Parameters confDir and binDir: the runtime's CNI directories, where it does not report them; default: below the agent's directory;
     stickyAddresses: a pod gets the address that a pod of the same name had on this node before, as StatefulSets have use for;
@@ -131,6 +131,11 @@ class CniComponent:
             monitor.close()
             rules.close()
             self._masquerade.close()
+
+    @property
+    def is_serving(self) -> bool:
+        """Whether it answers the runtime's calls."""
+        return self._is_serving
 
     def check_sharing(self) -> None:
         """Raise NetworkError unless this node alone routes fixed pod ranges, which a swap with another plugin relies on."""

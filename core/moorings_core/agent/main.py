@@ -39,7 +39,7 @@ from moorings_core.kubelet.dns_config import ClusterDns
 from moorings_core.kubelet.image_manager import ImageManager
 from moorings_core.kubelet.image_pull_secrets import PullSecrets
 from moorings_core.kubelet.node_shutdown import NodeShutdown
-from moorings_core.kubelet.node_status import NodeFacts, NodeStatus
+from moorings_core.kubelet.node_status import NodeFacts, NodeStatus, machine
 from moorings_core.kubelet.pod_devices import DRA_PLUGIN
 from moorings_core.kubelet.pod_logs import log_paths
 from moorings_core.kubelet.pod_state import PodSettings
@@ -73,6 +73,7 @@ from moorings_core.volume_mover.node import MoverNode
 from .ca_rotation import CaRotation
 from .certificate_rotation import BY_HAND, CertificateRotation, agent_context
 from .housekeeping import housekeeping
+from .network_readiness import NetworkReadiness
 from .restarts import AgentRestarts
 from .server_failover import ServerFailover
 
@@ -141,8 +142,8 @@ async def run_agent(options: AgentOptions) -> None:
 
 async def _run_with(client: HttpClient, options: AgentOptions) -> None:
     config = await read_config(client)
-    machine = RuntimeContext(options.runtime_socket, (os.cpu_count() or 1) / config.lab.crowd, config.lab.is_crowded)
-    runtime = create("runtime", config.runtime.backend, machine, config.runtime.parameters)
+    runtime_context = RuntimeContext(options.runtime_socket, (os.cpu_count() or 1) / config.lab.crowd, config.lab.is_crowded)
+    runtime = create("runtime", config.runtime.backend, runtime_context, config.runtime.parameters)
     features = await _wait_for_runtime(runtime, config.kubelet.registry_mirrors)
     places = options.root, options.run, options.cgroup, features.cni, options.kubelet
     context = NodeContext(options.node_name, options.addresses, client, config, *places)
@@ -189,7 +190,6 @@ class Agent:
         self, options: AgentOptions, config: ClusterConfig, client: HttpClient, runtime: Runtime, features: Features, context: NodeContext
     ) -> None:
         self._options, self._config, self._client, self._runtime, self._context = options, config, client, runtime, context
-        self._network_problem = "the pod network has not started"
         self._events = EventRecorder(client, "kubelet", options.node_name)
         self._plugins = PluginWatcher(client, options.node_name, options.pods_root / "plugins_registry", config.timing.polling)
         csi_drivers = CsiDriverLister(client)
@@ -231,6 +231,8 @@ class Agent:
             options.pods_root, self._csi, ImageVolumes(runtime, images, PullSecrets(client, self._events), self._events), private_cni
         )
         self._pods = PodWorkers(client, runtime, images, volumes, settings, self._events)
+        self._network = NodeNetwork(context, runtime, self._pods.unwired)
+        self._network_readiness = NetworkReadiness(self._network.is_serving)
         self._plugins.handlers[DRA_PLUGIN] = self._pods.devices.register
         node = MoverNode(options.node_name, options.addresses[0], options.credentials, client, self._pods, volumes, self._csi)
         self._movers = MoverPods(node)
@@ -262,7 +264,7 @@ class Agent:
 
     async def _serve(self, more: Mapping[str, Run]) -> None:
         async with asyncio.TaskGroup() as tasks:
-            tasks.create_task(supervise("network", NodeNetwork(self._context, self._runtime, self._pods.unwired).run, self._network_state))
+            tasks.create_task(supervise("network", self._network.run, self._network_readiness.set_failure))
             tasks.create_task(run_all({**self._components(), **self._housekeeping, **more}))
 
     def _components(self) -> dict[str, Run]:
@@ -290,17 +292,14 @@ class Agent:
         waiting = RepeatFilter(log.warning)
         while True:
             try:
-                await self._status.register()
+                self._network_readiness.resume(await self._status.register(), machine()["bootID"])
                 return
             except (ApiError, OSError, TimeoutError) as error:
                 waiting("node not registered yet", error=str(error))
                 await asyncio.sleep(WAIT_SECONDS)
 
     def _problem(self) -> str:
-        return self._shutdown.problem or self._network_problem
-
-    def _network_state(self, problem: str) -> None:
-        self._network_problem = f"the pod network failed: {problem}" if problem else ""
+        return self._shutdown.problem or self._network_readiness.problem()
 
 
 def initializes_nodes(cloud: str) -> bool:

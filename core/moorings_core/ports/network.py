@@ -282,6 +282,18 @@ class ReconfigurableNetwork(Protocol):
 
 
 @runtime_checkable
+class StartingNetwork(Protocol):
+    """A component that says when it can wire pods. A node that has just booted is not Ready until then.
+
+    For any other component only the runtime decides, and it trusts a CNI configuration that was written before the boot.
+    """
+
+    @property
+    def is_serving(self) -> bool:
+        """Whether it answers the runtime's calls."""
+
+
+@runtime_checkable
 class YieldingNetwork(ReconfigurableNetwork, Component, Protocol):
     """A component that wires pods and can be swapped to and from a foreign CNI plugin."""
 

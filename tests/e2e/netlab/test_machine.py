@@ -1,5 +1,6 @@
 """A node is a machine: what it has of its own, what it reads of the machine, and what outlasts `down`."""
 
+import itertools
 import json
 import os
 import subprocess
@@ -130,6 +131,18 @@ def test_nodes_have_their_own_ids_and_report_a_reboot(lab):
     for field in ("machineID", "systemUUID"):
         assert other[field] != before[field] == after[field]
     lab.wait_for("the event", lambda: lab.get("events", "-A", "--field-selector=reason=Rebooted,involvedObject.name=node-2")["items"])
+
+
+def test_a_rebooted_node_is_not_ready_until_its_pod_network_serves(lab):
+    before = lab.get("node", "node-2")
+    power_cycle(lab, "node-2")
+    since = f"resourceVersion={before['metadata']['resourceVersion']}"
+    changes = lab.kubectl("get", "--raw", f"/api/v1/nodes?watch=1&fieldSelector=metadata.name=node-2&{since}&timeoutSeconds=2").stdout
+    statuses = [json.loads(line)["object"]["status"] for line in changes.splitlines()]
+    of_this_boot = [status for status in statuses if status["nodeInfo"]["bootID"] != before["status"]["nodeInfo"]["bootID"]]
+    reports = [condition for status in of_this_boot for condition in status["conditions"] if condition["type"] == "Ready"]
+    assert [state for state, _ in itertools.groupby(report["status"] for report in reports)] == ["False", "True"]
+    assert "the pod network has not started" in reports[0]["message"]
 
 
 def test_the_machine_compiles_what_a_node_had_to(lab, tmp_path, monkeypatch):

@@ -18,7 +18,7 @@ from moorings_core.config import backends
 from moorings_core.pod_network.transport_keeper import TransportKeeper, create_transport
 from moorings_core.ports.backend import EXTERNAL_NAMES, Preflight
 from moorings_core.ports.errors import ApiError, MooringsError, reason_of
-from moorings_core.ports.network import ACCEPTS, CNI_NETWORK, ERROR, SENDS, ExternalNetwork, NetworkError, YieldingNetwork
+from moorings_core.ports.network import ACCEPTS, CNI_NETWORK, ERROR, SENDS, ExternalNetwork, NetworkError, StartingNetwork, YieldingNetwork
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.runtime import NamesCniNetwork, Runtime
 from moorings_core.swaps.choice import Choice
@@ -59,6 +59,15 @@ class NodeNetwork:
         self._runtime = runtime
         self._unwired_pods = unwired_pods
         self._marker = context.root / "external-network"
+        self._component: Callable[[], object] = lambda: None
+        """Returns the component that wires pods, or None until one is chosen"""
+
+    def is_serving(self) -> bool:
+        """Whether pods can be wired, as far as the agent knows. Only the runtime knows that of a foreign plugin."""
+        component = self._component()
+        if component is None:
+            return False
+        return not isinstance(component, StartingNetwork) or component.is_serving or self._marker.exists()
 
     async def run(self) -> None:
         """Follow the cluster's choice until cancelled. Raises what the backend raises."""
@@ -107,7 +116,9 @@ class NodeNetwork:
             return False
         if self._wiring.key is not NetworkSwap:
             await self._routing.set()
-            await self._wiring.set(NetworkSwap, NetworkSwap(self._context_with(assignment, assignment.active)).run)
+            swap = NetworkSwap(self._context_with(assignment, assignment.active))
+            self._component = lambda: swap.component
+            await self._wiring.set(NetworkSwap, swap.run)
         return True
 
     async def _run_beside(self, assignment: Assignment, own: Choice) -> bool:
@@ -117,6 +128,7 @@ class NodeNetwork:
             await self._wiring.set()
             self._pods = self._yielding(self._context_with(assignment, own))
             self._pods.share_node(wires_pods=not self._marker.exists())
+            self._component = lambda: self._pods
             await self._wiring.set(own, self._pods.run)
         if self._routing.key != assignment:
             peers = partial(bridged_peers, assignment, self._context.name) if is_mixed(assignment) else None
@@ -145,6 +157,7 @@ class NodeNetwork:
             await self._clear(external)
         annotations = dict.fromkeys((ACCEPTS, SENDS, ERROR))
         await self._context.client.patch(NODES, self._context.name, "", {"metadata": {"annotations": annotations}})
+        self._component = lambda: external
         await self._wiring.set(ExternalNetwork, external.run)
 
     async def _clear(self, external: ExternalNetwork) -> None:
