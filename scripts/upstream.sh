@@ -23,6 +23,7 @@ CONTROLLER_RUNTIME=v0.25.2
 CLOUD_PROVIDER_AWS=v1.37.1
 EBS_CSI_DRIVER=v1.63.0
 GATEWAY_API=v1.6.3
+NETWORK_POLICY_API=v0.3.1
 FLANNEL=v0.27.4
 FLANNEL_PLUGIN=v0.9.1
 KWOK=v0.8.0
@@ -274,6 +275,17 @@ build() {
         echo-basic) (cd build/upstream/gateway-module && go build -ldflags "-s -w" -o "$target" $api/conformance/echo-basic) ;;
         *) (cd build/upstream/gateway-module && go test -c -vet=off -ldflags "-s -w" -o "$target" $api/conformance) ;;
         esac
+        ;;
+    policy-conformance.test) # ClusterNetworkPolicy's suite, with the CRDs that its project publishes
+        kubernetes_module
+        mkdir -p build/upstream/policy-module
+        api=sigs.k8s.io/network-policy-api
+        pinned_module policy build/upstream/kubernetes/go.mod $api $NETWORK_POLICY_API sigs.k8s.io/controller-runtime $CONTROLLER_RUNTIME \
+            >build/upstream/policy-module/go.mod
+        cp build/upstream/kubernetes/go.sum build/upstream/policy-module/
+        (cd build/upstream/policy-module && go test -c -vet=off -ldflags "-s -w" -o "$target.new" $api/conformance)
+        rm -rf "$target-crds" && cp -r "$(go env GOMODCACHE)/$api@$NETWORK_POLICY_API/config/crd" "$target-crds"
+        chmod -R u+w "$target-crds" && mv "$target.new" "$target"
         ;;
     informer | operator)
         (cd tests/upstream/clients/go && go build -mod=readonly -ldflags "-s -w" -o "$target" "./$1")
