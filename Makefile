@@ -118,10 +118,11 @@ facts:  ## make the facts about the kinds of Kubernetes and the Gateway API agai
 	@python -m moorings_core.scheme.generate
 	@python -m moorings_gateway.crds.generate
 
-cli-reference: python  ## generate docs/reference/cli.md from the commands' definitions
+cli-reference: python  ## generate cli.md and configuration.md in docs/reference from the code
 	@mkdir -p build
 	@python scripts/cli_reference.py > build/cli.md
-	@mv build/cli.md docs/reference/cli.md
+	@python scripts/cluster_file_reference.py > build/configuration.md
+	@mv build/cli.md build/configuration.md docs/reference/
 
 clean:  ## remove what set-up and tests made in this folder
 	@rm -rf build .venv .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache

@@ -74,7 +74,7 @@ COMMON = (
         parameter_types.ranges,
     ),
     Parameter("cloudMetadata", parameter_types.TRUE_OR_FALSE, "pods reach the cloud's metadata service", "false", parameter_types.flag),
-    Parameter("blockSize", "prefix length", "of the blocks that nodes claim where allocateNodeCIDRs is false", "", _block),
+    Parameter("blockSize", "prefix length", "the size of the blocks that nodes claim if allocateNodeCIDRs is false", "", _block),
     Parameter("chained", "[{type, ...}]", "CNI plugins that run after moorings' own", "[]", _chained),
     PROBE_IMAGE,
 )

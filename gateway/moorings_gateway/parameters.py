@@ -86,17 +86,21 @@ def _rule(group: str, resources: list[str], verbs: list[str]) -> Object:
 NONE = Declaration(meaning="Ingresses and Gateways are left to other controllers")
 HAPROXY = Declaration(
     (
-        Parameter("nodeSelector", "labels", "the nodes that serve, and so get the private keys", "all nodes", _texts_by_name),
+        Parameter("nodeSelector", "labels", "the nodes that run the gateway and get its private keys", "all nodes", _texts_by_name),
         Parameter("nodePorts", "range of ports", "where the nodes listen; each port of each Gateway takes one", NODE_PORTS, _ports),
         Parameter("address", "IP address", "the address that the Ingresses' load balancer asks for", "any", _address),
-        Parameter("serviceAnnotations", "annotations", "of the Ingresses' Service, for its cloud", "", _texts_by_name),
+        Parameter("serviceAnnotations", "annotations", "cloud annotations for the Ingresses' Service", "", _texts_by_name),
         Parameter("defaultCertificate", "NAMESPACE/NAME", "the TLS Secret for Ingress hosts without their own", "of the local CA", _secret),
         Parameter("issuer", "local or none", "who issues Ingresses' missing TLS Secrets", "none; in labs local", one_of("local", "none")),
-        Parameter("channel", "standard or experimental", "of the Gateway API's CRDs", "standard", one_of("standard", "experimental")),
-        Parameter("accessLog", "true or false", "a line of JSON for each request", "true", flag),
+        Parameter(
+            "channel", "standard or experimental", "the channel of the Gateway API's CRDs", "standard", one_of("standard", "experimental")
+        ),
+        Parameter("accessLog", "true or false", "logs one line of JSON per request", "true", flag),
         Parameter("idleSeconds", "number", "how long a request or stream may be silent", str(IDLE_SECONDS), whole(1, 86400)),
-        Parameter("maxConnections", "number", "of clients on one node; more wait", str(MAX_CONNECTIONS), whole(10, 1_000_000)),
-        Parameter("trustedProxies", "list of ranges", "proxies whose X-Forwarded-For and X-Forwarded-Proto count", "none", _proxies),
+        Parameter(
+            "maxConnections", "number", "the limit on a node's client connections; others wait", str(MAX_CONNECTIONS), whole(10, 1_000_000)
+        ),
+        Parameter("trustedProxies", "list of ranges", "proxies whose X-Forwarded-For and X-Forwarded-Proto are trusted", "none", _proxies),
         Parameter("proxyProtocolFrom", "list of ranges", "load balancers that send a PROXY protocol header", "none", _proxies),
         Parameter("hsts", "text", "the Strict-Transport-Security header of Ingresses", "none", _hsts),
         Parameter("underscoresInHeaders", "true or false", "Ingresses pass on headers with _ or . in their names", "false", flag),

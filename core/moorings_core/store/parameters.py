@@ -25,8 +25,8 @@ SQLITE = Declaration(meaning="a file of the server's own; nothing to set up")
 MEMORY = Declaration(meaning="nothing is kept when the server ends: for tests")
 ETCD = Declaration(
     (
-        Parameter("endpoints", "list of URLs", "all members of the etcd", "[http://127.0.0.1:2379]", _endpoints),
-        Parameter("prefix", "text", "what the keys begin with", "moorings", parameter_types.text),
+        Parameter("endpoints", "list of URLs", "the URLs of all etcd members", "[http://127.0.0.1:2379]", _endpoints),
+        Parameter("prefix", "text", "the prefix of all keys", "moorings", parameter_types.text),
         Parameter("ca", parameter_types.PATH, "PEM file with the authority of etcd's certificates", "", parameter_types.text),
         Parameter("cert", parameter_types.PATH, "PEM file with the client certificate", "", parameter_types.text),
         Parameter("key", parameter_types.PATH, "PEM file with its key", "", parameter_types.text),
