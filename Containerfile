@@ -1,0 +1,43 @@
+# The image of the Helm chart in deploy/chart. `make image` builds it with buildah; podman and docker can build it, too.
+ARG BASE=docker.io/library/debian:12-slim
+
+FROM ${BASE} AS system
+RUN apt-get update -q \
+ && DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends \
+    python3 ca-certificates nftables iproute2 bird2 wireguard-go \
+    e2fsprogs xfsprogs btrfs-progs lvm2 cryptsetup-bin nfs-common mount \
+ && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
+
+FROM system AS build
+RUN apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends python3-venv musl-tools
+WORKDIR /src
+ENV UV_PROJECT_ENVIRONMENT=/opt/moorings UV_PYTHON=/usr/bin/python3 UV_NO_CACHE=1 UV_COMPILE_BYTECODE=1
+COPY scripts/uv-requirements.txt ./
+# The optional secret `ca` replaces the trusted certificates during the build, for a package proxy with its own CA.
+RUN --mount=type=secret,id=ca if [ -s /run/secrets/ca ]; then cp /run/secrets/ca /etc/ssl/certs/ca-certificates.crt; fi
+ENV SSL_CERT_FILE=/etc/ssl/certs/ca-certificates.crt PIP_CERT=/etc/ssl/certs/ca-certificates.crt
+RUN python3 -m venv /opt/uv && /opt/uv/bin/pip install -q --require-hashes -r uv-requirements.txt
+COPY pyproject.toml uv.lock ./
+# The SDKs of clouds, separated by spaces.
+ARG EXTRAS="aws gce"
+RUN /opt/uv/bin/uv sync --frozen --no-dev --no-install-project $(for extra in $EXTRAS; do echo "--extra=$extra"; done)
+
+FROM build AS package
+COPY . .
+RUN /opt/uv/bin/uv pip install --no-deps --target /package . \
+ && musl-gcc -static -Os -s -Wall -Werror -o /package/moorings_cni/client.static cni/moorings_cni/client.c \
+ && printf '#!/opt/moorings/bin/python\nfrom moorings_core.cli import main\nmain()\n' > /package/bin/moorings
+
+FROM system
+# More of Debian's packages, such as "ceph-common ceph-fuse".
+ARG PACKAGES=""
+RUN if [ -n "$PACKAGES" ]; then \
+      apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends $PACKAGES \
+      && rm -rf /var/lib/apt/lists/* /var/cache/apt/*; \
+    fi
+COPY --from=build /opt/moorings /opt/moorings
+COPY --from=package /package /opt/moorings/lib/python3.11/site-packages
+COPY --from=package /package/bin/moorings /usr/local/bin/moorings
+LABEL org.opencontainers.image.title=moorings org.opencontainers.image.licenses=Apache-2.0
+ENTRYPOINT ["moorings"]
+CMD ["--help"]

@@ -1,0 +1,38 @@
+#!/bin/sh
+# Builds the Containerfile without a daemon and without a registry, into build/image/moorings.tar: scripts/image.sh [OPTION of buildah build]...
+#   IMAGE  the image's name; default: localhost/moorings:VERSION
+#   BASE   a Debian 12 image to start from; default: one that is bootstrapped from Debian's packages
+# Layers are kept in build/image. Delete that folder to get Debian's latest updates.
+set -eu
+cd "$(dirname "$0")/.."
+folder=$PWD/build/image
+image=${IMAGE:-localhost/moorings:$(sed -n 's/^version = "\(.*\)"$/\1/p' pyproject.toml)}
+base=${BASE:-localhost/moorings-base:12}
+certificates=${SSL_CERT_FILE:-/etc/ssl/certs/ca-certificates.crt}
+
+# In a mount namespace, so that an interrupted build leaves no mount behind.
+buildah() { unshare --mount buildah --root "$folder/storage" --runroot "$folder/run" --storage-driver "${STORAGE_DRIVER:-overlay}" "$@"; }
+
+bootstrap() {
+    echo "image: bootstrapping Debian 12" >&2
+    mkdir -p "$folder/base"
+    unshare --mount mmdebstrap --quiet --variant=apt --dpkgopt=force-unsafe-io \
+        --dpkgopt='path-exclude=/usr/share/man/*' --dpkgopt='path-exclude=/usr/share/locale/*' \
+        --dpkgopt='path-exclude=/usr/share/doc/*' --dpkgopt='path-include=/usr/share/doc/*/copyright' \
+        --customize-hook='printf "#!/bin/sh\nexit 101\n" > "$1/usr/sbin/policy-rc.d" && chmod +x "$1/usr/sbin/policy-rc.d"' \
+        --customize-hook=': > "$1/etc/resolv.conf"; : > "$1/etc/hostname"' \
+        bookworm "$folder/base/root.tar"
+    printf 'FROM scratch\nADD root.tar /\nENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin\n' > "$folder/base/Containerfile"
+    buildah build --quiet --tag "$base" "$folder/base"
+    rm -r "$folder/base"
+}
+
+[ "$(id -u)" = 0 ] || { echo "image: run this as root, or use \`podman build .\`" >&2; exit 1; }
+mkdir -p "$folder"
+[ -n "${BASE:-}" ] || buildah inspect --type image "$base" >/dev/null 2>&1 || bootstrap
+[ ! -f "$certificates" ] || set -- --secret "id=ca,src=$certificates" "$@"
+buildah build --layers --isolation chroot --build-arg "BASE=$base" --tag "$image" "$@" .
+rm -f "$folder/moorings.tar.new"
+buildah push --quiet "$image" "docker-archive:$folder/moorings.tar.new:$image"
+mv "$folder/moorings.tar.new" "$folder/moorings.tar"
+echo "image: $image is in build/image/moorings.tar"
