@@ -106,6 +106,7 @@ table inet TABLE {
     }
     chain untunnelled {
         meta oifkind "vxlan" return
+        oifname "moorings.wg*" return
         masquerade fully-random
     }
     chain relayed {

@@ -20,6 +20,10 @@ def _device(value: Any) -> str:
     return "" if right else f"expected the name of an interface, at most {LINK_NAME_BYTES} characters, got {value!r}"
 
 
+def _implementation(value: Any) -> str:
+    return "" if value in ("auto", "kernel", "userspace") else f"expected auto, kernel or userspace, got {value!r}"
+
+
 def _block(value: Any) -> str:
     return "" if not value else parameter_types.whole(1, 128)(value)
 
@@ -93,6 +97,15 @@ VXLAN = Declaration(
         ),
     ),
     meaning="tunnels over any network between nodes that passes UDP",
+    filters_pods=True,
+)
+WIREGUARD = Declaration(
+    (
+        *COMMON,
+        Parameter("listenPort", "port", "UDP port of WireGuard", "51820", parameter_types.whole(1, 65535)),
+        Parameter("implementation", "auto, kernel or userspace", "the kernel's module or wireguard-go", "auto", _implementation),
+    ),
+    meaning="encrypted tunnels over any network between nodes that passes UDP",
     filters_pods=True,
 )
 ROUTED = Declaration(

@@ -9,8 +9,10 @@ import asyncio
 import contextlib
 import itertools
 import os
+import shutil
 import socket
 import subprocess
+import tempfile
 import threading
 from collections import Counter
 from collections.abc import Callable, Iterator
@@ -19,12 +21,18 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TypeVar
 
-from moorings_core.kernel import bpf
+from moorings_core.kernel import bpf, rtnetlink
 from moorings_core.kernel.namespaces import call_in, enter
 
 T = TypeVar("T")
 counter = itertools.count()
 WORLD, NODE, WORLD6, NODE6 = "172.30.0.1", "172.30.0.2", "fd30::1", "fd30::2"
+
+
+def end_tunnel_daemons(netns: str) -> None:
+    """Delete the TUN links of a namespace. That ends wireguard-go, which would otherwise keep the namespace and itself alive."""
+    with contextlib.suppress(OSError), rtnetlink.connect(netns) as connection:
+        connection.apply([rtnetlink.delete_link(link.index) for link in connection.links() if link.kind == "tun"])
 
 
 @dataclass
@@ -35,6 +43,13 @@ class Net:
     names: list[str] = field(default_factory=list)
     cgroup: Path | None = None
     """Where sockets of the node and its pods are made, if that matters."""
+    _directory: Path | None = field(default=None, init=False)
+
+    @property
+    def directory(self) -> Path:
+        """A directory for files of the nodes, which `close` removes."""
+        self._directory = self._directory or Path(tempfile.mkdtemp(prefix=self.prefix))
+        return self._directory
 
     def path(self, name: str) -> str:
         """Return the file of a namespace."""
@@ -67,7 +82,10 @@ class Net:
     def close(self) -> None:
         """Remove the namespaces."""
         for name in self.names:
+            end_tunnel_daemons(self.path(name))
             subprocess.run(["ip", "netns", "del", f"{self.prefix}-{name}"], check=True)
+        if self._directory:
+            shutil.rmtree(self._directory)
 
     def tcp(self, where: str, address: str, port: int, timeout: float = 3) -> str:
         """Connect, and return "NAME PEER-ADDRESS" as the server answers. Raises OSError."""

@@ -1,1 +1,1 @@
-"""Transports: how a node reaches the pods of other nodes, one module each (`vxlan`, `routed`, `underlay`)."""
+"""Transports: how a node reaches the pods of other nodes, one module or package each (`vxlan`, `wireguard`, `routed`, `underlay`)."""

@@ -12,21 +12,20 @@ import asyncio
 import errno
 import hashlib
 import struct
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import lru_cache
-from ipaddress import IPv6Address, ip_address, ip_interface, ip_network
+from ipaddress import IPv6Address, ip_address, ip_network
 from typing import Any
 
 from moorings_cni import routes, uplink
 from moorings_cni.backend import Backend
 from moorings_cni.routes import State
+from moorings_cni.transports import tunnels
 from moorings_cni.tunnel_device import ALIAS, DEVICE, SPARE_DEVICES, configured, is_ours, tunnel_of
-from moorings_core.addresses import Address, parse_network
 from moorings_core.kernel import ethtool, rtnetlink
 from moorings_core.kernel.namespaces import call_in_new
-from moorings_core.kernel.rtnetlink import Connection, Forwarding, Link, Neighbour, Request, Route, RtnetlinkError, Rule
-from moorings_core.kernel.rtnetlink.objects import SCOPE_LINK
+from moorings_core.kernel.rtnetlink import Connection, Forwarding, Link, Neighbour, Request, Route, RtnetlinkError
 from moorings_core.log import get_logger
 from moorings_core.ports.network import VTEP_MAC, NetworkError, Peer, PeerChange
 from moorings_core.ports.node import NodeContext
@@ -46,7 +45,7 @@ class Vxlan:
     def __init__(self, parameters: Mapping[str, Any], cluster: Sequence[str] = (), node: str = "") -> None:
         """cluster: the ranges of all pods; node: the name of this node."""
         self._node = node
-        self._cluster = [network for text in cluster if (network := parse_network(text))]
+        self._cluster = cluster
         self._tunnel = configured(parameters)
         self._standby: Vxlan | None = None
         self._device = str(parameters.get("device", DEVICE))
@@ -129,7 +128,7 @@ class Vxlan:
                 ethtool.set_transmit_checksum(link.name, self._offload)
             if not link.up or link.mtu != mtu or link.alias != ALIAS:
                 connection.apply([rtnetlink.set_link(link.index, up=True, mtu=mtu, alias=ALIAS)])
-            connection.apply(_addresses(connection, link, own))
+            connection.apply(tunnels.address_requests(connection, link, own))
         uplink.loosen_reverse_path_filter(link.name)
         for carrier in carriers:
             uplink.loosen_reverse_path_filter(carrier.name)
@@ -170,7 +169,7 @@ class Vxlan:
         with rtnetlink.connect() as connection:
             link = self._own_device(connection) or self._accept(own, peers)
             outside = [entry.address for entry in connection.addresses() if entry.link != link.index]
-            desired = replace(desired_state(link.index, under.local, peers), rules=self._rules(own, outside))
+            desired = replace(desired_state(link.index, under.local, peers), rules=tunnels.pod_rules(own, self._cluster, outside))
             requests = routes.plan(desired, routes.actual(connection, link.index))
             connection.apply(requests)
             self._retire_others(connection, link)
@@ -178,21 +177,10 @@ class Vxlan:
         if requests:
             log.info("vxlan peers changed", peers=len(peers), requests=len(requests))
 
-    def _rules(self, own: Peer, outside: Collection[Address]) -> tuple[Rule, ...]:
-        """Return the rules for what pods send: few, however many blocks a node has.
-
-        outside: addresses of the node's other links. A range of the cluster that has one of them would lead the tunnel into itself.
-        """
-        mine = [network for text in own.pod_cidrs if (network := parse_network(text))]
-        free = [c for c in self._cluster if not any(a in c for a in outside if not any(a in n for n in mine))]
-        wide = {next((c for c in free if c.version == n.version and n.subnet_of(c)), n) for n in mine}  # type: ignore[arg-type]
-        return tuple(Rule(n, routes.NODES, routes.PRIORITY, routes.PROTOCOL) for n in sorted(wide, key=str))
-
     def _withdraw(self) -> None:
         with rtnetlink.connect() as connection:
-            rules = [rule for family in (2, 10) for rule in connection.rules(family, routes.PROTOCOL)]
-            links = self._own_devices(connection)
-            connection.apply([*map(rtnetlink.delete_rule, rules), *(rtnetlink.delete_link(link.index) for link in links)])
+            connection.apply([rtnetlink.delete_link(link.index) for link in self._own_devices(connection)])
+            tunnels.delete_unused_rules(connection)
 
     def _is_ours(self, link: Link) -> bool:
         return is_ours(link, (self._asked, _derived(self._node)) if link.name == self._device else ())
@@ -240,18 +228,6 @@ class _Carried:
 
 def _derived_macs(nodes: Sequence[Peer]) -> set[str]:
     return {_derived(node.name) for node in nodes}
-
-
-def _addresses(connection: Connection, link: Link, own: Peer) -> list[Request]:
-    """Return what gives the device an address: the loose reverse path filter drops all that comes in by a device without one.
-
-    It is the first address of the node's range, which no pod has, of link scope, so that nothing is ever sent from it.
-    """
-    have = {entry.address: entry.scope for entry in connection.addresses() if entry.link == link.index}
-    firsts = [ip_interface(str(ip_network(cidr).network_address)) for cidr in own.pod_cidrs if ":" not in cidr]
-    stale = [address for address, scope in have.items() if address.version == 4 and scope == SCOPE_LINK and address not in firsts]
-    requests = [rtnetlink.delete_address(link.index, address) for address in stale]  # of a block that is another node's now
-    return requests + [rtnetlink.add_address(link.index, first, scope=SCOPE_LINK) for first in firsts if first not in have]
 
 
 def _split(own: Peer, peers: Sequence[Peer]) -> tuple[Peer, Sequence[Peer]]:

@@ -122,14 +122,24 @@ def swap_target(desired: str, nodes: Sequence[NodeView], self_name: str, now: st
     return SwapTarget(accept, choices[0] if choices else "")
 
 
-def next_step(desired: str, nodes: Sequence[NodeView], self_name: str, actual: TransportState, standby: Iterable[str] = ()) -> SwapStep:
-    """Return what is safe to do on this view, which must contain everything that this node has announced. Pure."""
+def next_step(
+    desired: str, nodes: Sequence[NodeView], self_name: str, actual: TransportState, standby: Iterable[str] = (), *, insists: bool = False
+) -> SwapStep:
+    """Return what is safe to do on this view, which must contain everything that this node has announced. Pure.
+
+    insists: the desired transport encrypts. A node that sends by no other one then takes it whatever its peers accept: else one
+    Node without it would have every node that starts fall back on clear text.
+    """
     mine = next((node for node in nodes if node.name == self_name), NodeView(self_name))
     goal = swap_target(desired, nodes, self_name, actual.sends)
+    usable = _accepted_by_all(_participants(nodes, self_name))
+    if insists and mine.sends | {actual.sends} <= {desired, ""}:
+        usable = mine.accepts & {desired}
+        goal = replace(goal, send=desired if usable or mine.sends else actual.sends)
     goal = replace(goal, accept=goal.accept.union(standby))
     unwanted = frozenset(actual.accepts) - goal.accept
     sends = frozenset(filter(None, (actual.sends, goal.send)))
-    send = goal.send if goal.send in mine.sends and goal.send in _accepted_by_all(_participants(nodes, self_name)) else ""
+    send = goal.send if goal.send in mine.sends and goal.send in usable else ""
     if send or goal.send == actual.sends:
         sends = frozenset(filter(None, (goal.send,)))
     elif not actual.sends:

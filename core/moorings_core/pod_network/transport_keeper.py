@@ -35,6 +35,8 @@ from moorings_core.ports.network import (
     ACCEPTS,
     ERROR,
     SENDS,
+    AnnouncingTransport,
+    EncryptingTransport,
     IncrementalTransport,
     NetworkBackend,
     NetworkError,
@@ -88,6 +90,8 @@ class TransportKeeper:
         self._created_with: dict[str, list[NetworkConfig]] = {}
         self._actual = TransportState()
         self._announced_at = 0
+        self._of_transports: dict[str, str | None] = {}
+        """The annotations that transports have for the own Node"""
         self._due = 0.0
         """When everything is to be compared with the kernel next, by the monotonic clock"""
         self._errors: dict[str, str] = {}
@@ -227,11 +231,18 @@ class TransportKeeper:
         if int(mine["metadata"]["resourceVersion"]) < self._announced_at:
             return
         views = self._announcements.views(self.nodes.get(self._context.name))
-        step = next_step(self._active.backend, views, self._context.name, self._actual, self._names)
+        step = next_step(self._active.backend, views, self._context.name, self._actual, self._names, insists=self._is_encrypted())
         self._is_current = False
         await self._announce(mine, await self._do(step))
         await self._configure_pods()
         self._is_current = self._chosen == (self._active, self._standby)
+
+    def _is_encrypted(self) -> bool:
+        transport = self._transports.get(self._active.backend)
+        if transport is None:
+            with suppress(Exception):  # `_try` reports it
+                transport = self._transport(self._active.backend)
+        return isinstance(transport, EncryptingTransport) and transport.encrypts
 
     async def _update_peers(self, mine: Object) -> PeerChange | None:
         cluster = (*self._context.config.network.pod_cidrs, *self._active.pod_cidrs)  # they may have grown since the agent's start
@@ -356,6 +367,9 @@ class TransportKeeper:
             (self._broken.discard if isinstance(error, Unreachable) else self._broken.add)(name)
             announced = view_of(self.nodes.get(self._context.name) or {"metadata": {"name": ""}}).sends
             return isinstance(error, Unreachable) and not self._actual.sends and announced <= {name}
+        finally:
+            if isinstance(transport := self._transports.get(name), AnnouncingTransport):
+                self._of_transports |= transport.announcements
         self._errors.pop(name, None)
         self._broken.discard(name)
         return True
@@ -374,7 +388,7 @@ class TransportKeeper:
         is_stuck = not step.announce_sends and view_of(mine).accepts == step.announce_accepts
         waiting = f"no routes to other nodes: the Nodes' annotations {ACCEPTS} have no transport in common" if is_stuck else ""
         problems.report("network", error or waiting, "transport")
-        wanted = {ACCEPTS: joined(step.announce_accepts), SENDS: joined(step.announce_sends), ERROR: error or None}
+        wanted = self._of_transports | {ACCEPTS: joined(step.announce_accepts), SENDS: joined(step.announce_sends), ERROR: error or None}
         have = mine["metadata"].get("annotations") or {}
         if all(_same(name, value, have.get(name)) for name, value in wanted.items()):
             return
@@ -388,4 +402,4 @@ class TransportKeeper:
 
 
 def _same(name: str, wanted: str | None, have: str | None) -> bool:
-    return wanted == have if name == ERROR else have is not None and listed(wanted) == listed(have)
+    return wanted == have if name not in (ACCEPTS, SENDS) else have is not None and listed(wanted) == listed(have)

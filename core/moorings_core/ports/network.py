@@ -26,6 +26,12 @@ ERROR = "moorings.dev/network-error"
 """Node annotation: why this node cannot do what the cluster's configuration asks; absent when it can."""
 VTEP_MAC = "moorings.dev/vtep-mac"
 """Node annotation: the MAC of the node's VXLAN tunnel end, where it is not the one derived from the node's name."""
+WIREGUARD_KEY = "moorings.dev/wireguard-key"
+"""Node annotation: the node's public key, in base64."""
+WIREGUARD_PORT = "moorings.dev/wireguard-port"
+"""Node annotation: the UDP port that the node's WireGuard device listens on."""
+WIREGUARD_ROTATION = "moorings.dev/wireguard-rotation"
+"""Node annotation: any text. The node makes a new key each time that it changes."""
 EGRESS_ADDRESSES = "moorings.dev/egress-addresses"
 """Namespace annotation: addresses of nodes, separated by commas, that its pods have outside of the cluster."""
 
@@ -227,6 +233,24 @@ class SelectiveTransport(Transport, Protocol):
     @property
     def own_annotations(self) -> Collection[str]:
         """The keys of `own.annotations` that it reads."""
+
+
+@runtime_checkable
+class AnnouncingTransport(Transport, Protocol):
+    """A transport that has to tell its peers something, such as a public key."""
+
+    @property
+    def announcements(self) -> Mapping[str, str | None]:
+        """Annotations for the own Node, as of the last `accept` or `withdraw`; None removes one. They are written with ACCEPTS."""
+
+
+@runtime_checkable
+class EncryptingTransport(Transport, Protocol):
+    """A transport that encrypts. A node that is to send by it never falls back on another one because of what peers accept."""
+
+    @property
+    def encrypts(self) -> bool:
+        """Whether it does."""
 
 
 @runtime_checkable

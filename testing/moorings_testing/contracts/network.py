@@ -7,17 +7,17 @@ import itertools
 import json
 import select
 import subprocess
+from base64 import b64encode
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
-from pathlib import Path
 from typing import IO, Any, ClassVar
 
 import pytest
 
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.ports.network import NetworkError, Peer
+from moorings_core.ports.network import WIREGUARD_KEY, NetworkError, Peer
 from moorings_core.ports.node import NodeContext
 from moorings_testing.netlab import Net
 
@@ -25,7 +25,7 @@ from .backends import installed_transports, make_transport
 from .contract import Contract, needs_root
 
 OWN = Peer("own", ("10.77.0.1",), ("10.64.1.0/24",))
-PEERS = [Peer(f"peer{i}", (f"10.77.0.{i}",), (f"10.64.{i}.0/24",)) for i in (2, 3)]
+PEERS = [Peer(f"peer{i}", (f"10.77.0.{i}",), (f"10.64.{i}.0/24",), {WIREGUARD_KEY: b64encode(bytes([i]) * 32).decode()}) for i in (2, 3)]
 RANGES = {"10.64.2.0/24", "10.64.3.0/24"}
 NOTHING: Any = None
 """For what a transport is not given here: the API's client"""
@@ -35,7 +35,7 @@ class Driver:
     """Calls a transport inside the node's namespace, and looks at what the kernel has."""
 
     def __init__(self, net: Net, backend: str, parameters: dict[str, Any]) -> None:
-        context = NodeContext("own", OWN.addresses, NOTHING, ClusterConfig(), Path("/none"), Path("/none"))
+        context = NodeContext("own", OWN.addresses, NOTHING, ClusterConfig(), net.directory, net.directory)
         self.net, self.transport = net, make_transport(backend, context, parameters)
 
     def accept(self, own: Peer = OWN, peers: Sequence[Peer] = PEERS) -> None:
@@ -51,9 +51,9 @@ class Driver:
         call_in(self.net.path("node"), lambda: asyncio.run(self.transport.withdraw()))
 
     def targets(self, family: str = "-4", within: str = "10.64.") -> list[str]:
-        """Return the pod ranges that the node has routes to, each as often as it has one."""
+        """Return the pod ranges that the node has routes to, each as often as it has one. A blackhole is none."""
         routes = json.loads(self.net.run("node", "ip", family, "-j", "route"))
-        return sorted(route["dst"] for route in routes if route["dst"].startswith(within))
+        return sorted(route["dst"] for route in routes if route["dst"].startswith(within) and route.get("type") != "blackhole")
 
     def state(self) -> str:
         """Return the links, routes and permanent neighbours of the node."""

@@ -20,5 +20,9 @@ class TestVxlan(TransportContract):
     backend = "vxlan"
 
 
+class TestWireguard(TransportContract):
+    backend = "wireguard"
+
+
 def test_every_installed_transport_is_under_contract():
-    assert installed_transports() == [each.backend for each in (TestRouted, TestUnderlay, TestVxlan)]
+    assert installed_transports() == [each.backend for each in (TestRouted, TestUnderlay, TestVxlan, TestWireguard)]

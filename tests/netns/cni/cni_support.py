@@ -23,10 +23,11 @@ from moorings_core.kernel.namespaces import call_in, enter
 from moorings_core.ports.client import ObjectList, WatchEvent
 from moorings_core.ports.cluster import ClusterConfig, NetworkConfig
 from moorings_core.ports.errors import AlreadyExists, Conflict, NotFound
-from moorings_core.ports.network import RANGES
+from moorings_core.ports.network import RANGES, WIREGUARD_KEY, WIREGUARD_PORT
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Key, Object, Resource, key_of
 from moorings_core.swaps.network.node import NetworkSwap
+from moorings_testing.netlab import end_tunnel_daemons
 
 counter = itertools.count()
 SOURCE_CHECKS = """
@@ -264,7 +265,7 @@ class Node:
 
     def exchanged(self) -> dict[str, str]:
         """What the Node says about transports."""
-        return {name: value for name, value in self.annotations().items() if name != RANGES}
+        return {name: value for name, value in self.annotations().items() if name not in (RANGES, WIREGUARD_KEY, WIREGUARD_PORT)}
 
     def pod(self) -> Pod:
         return Pod(self, f"{self.netns}p{next(self.pods)}")
@@ -372,4 +373,5 @@ class Fabric:
         for node in self.nodes:
             node.stop()
         for name in self.names:
+            end_tunnel_daemons(f"/run/netns/{name}")
             subprocess.run(["ip", "netns", "del", name], check=False)

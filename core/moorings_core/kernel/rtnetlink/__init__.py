@@ -11,6 +11,7 @@ from .link_removal import remove_link
 from .messages import (
     Request,
     add_address,
+    add_link,
     add_veth,
     add_vxlan,
     delete_address,
@@ -45,6 +46,7 @@ __all__ = [
     "RtnetlinkError",
     "Rule",
     "add_address",
+    "add_link",
     "add_veth",
     "add_vxlan",
     "connect",

@@ -58,6 +58,11 @@ def add_veth(near: VethEnd, far: VethEnd, netns: int, alias: str = "") -> Reques
     return Request(f"add veth {near.name}", wire.NEWLINK, wire.F_CREATE | wire.F_EXCL, body)
 
 
+def add_link(name: str, kind: str) -> Request:
+    """Make a link of a kind that needs no settings."""
+    return Request(f"add {kind} {name}", wire.NEWLINK, wire.F_CREATE | wire.F_EXCL, _ifinfo(0) + text(3, name) + nested(18, text(1, kind)))
+
+
 def add_vxlan(name: str, *, vni: int, local: Ip, port: int, mac: str, mtu: int) -> Request:
     """Make a VXLAN device with static peers: no learning, no multicast."""
     where = attribute(4, local.packed) if local.version == 4 else attribute(17, local.packed)

@@ -1,0 +1,71 @@
+"""Keeps the key, port and peers of the node's WireGuard link."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Sequence
+
+from moorings_core.kernel import rtnetlink
+from moorings_core.kernel.rtnetlink import Link
+from moorings_core.kernel.wireguard import module
+from moorings_core.kernel.wireguard.control import Control
+from moorings_core.kernel.wireguard.settings import PeerSettings, Settings
+from moorings_core.log import get_logger
+
+from . import links, peer_plan
+from .peers import TunnelPeer
+
+log = get_logger(__name__)
+MODULE_PERIOD = 120.0
+"""Seconds between comparisons with the kernel's module while nothing changes: each one starts a process"""
+
+
+class Device:
+    """Methods block, and raise NetworkError, RtnetlinkError and OSError."""
+
+    def __init__(self) -> None:
+        self._written: tuple[int, Settings, frozenset[TunnelPeer]] | None = None
+        self._compared_at = 0.0
+
+    def ensure(self, link: Link, own: Settings, peers: Sequence[TunnelPeer]) -> None:
+        """Give a link these settings and exactly these peers, and set it up."""
+        wanted = link.index, own, frozenset(peers)
+        is_recent = link.kind == module.KIND and time.monotonic() < self._compared_at + MODULE_PERIOD
+        if link.up and is_recent and wanted == self._written:
+            return
+        self._written = None
+        with links.control(link) as control:
+            actual = control.read()
+            _write_own(control, own, actual)
+            with rtnetlink.connect() as connection:
+                connection.apply([] if link.up else [rtnetlink.set_link(link.index, up=True)])
+            _write_peers(control, peers, actual.peers)
+        self._written = wanted
+        self._compared_at = time.monotonic()
+
+    def change(self, link: Link, before: Sequence[TunnelPeer], after: Sequence[TunnelPeer]) -> None:
+        """Change some peers, without a look at the others."""
+        assumed = peer_plan.as_settings(before)
+        if peer_plan.plan(after, assumed):
+            self._written = None
+            with links.control(link) as control:
+                _write_peers(control, after, assumed)
+
+
+def _write_own(control: Control, own: Settings, actual: Settings) -> None:
+    """Only what differs is written: wireguard-go reopens its socket for any port that it is given."""
+    if own.port and own.port != actual.port:
+        links.require_free(own.port)
+    control.write(
+        Settings(
+            private_key=None if own.private_key == actual.private_key else own.private_key,
+            port=None if own.port == actual.port else own.port,
+            mark=None if (own.mark or 0) == (actual.mark or 0) else own.mark or 0,
+        )
+    )
+
+
+def _write_peers(control: Control, peers: Sequence[TunnelPeer], actual: Sequence[PeerSettings]) -> None:
+    if changes := peer_plan.plan(peers, actual):
+        control.write(Settings(peers=(*changes, *peer_plan.greetings(changes, actual))))
+        log.info("wireguard peers changed", changes=len(changes))
