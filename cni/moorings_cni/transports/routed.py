@@ -139,7 +139,7 @@ class Routed:
             actual = routes.actual(connection)
             if self._unadvertised:  # what led to a node that no router knows (yet) goes on doing so
                 known = {route.destination for route in desired.routes} | learned(connection)
-                desired = State((*desired.routes, *(r for r in actual.routes if r.destination not in known)))
+                desired = State((*desired.routes, *(r for r in actual.routes if r.type == UNICAST and r.destination not in known)))
                 self._unadvertised |= {r.destination: r for r in desired.routes if r.destination in self._unadvertised}
             requests = routes.plan(desired, actual)
             connection.apply(requests)

@@ -17,3 +17,7 @@ class TestUnderlay(PodNetworkContract):
 
 class TestVxlan(PodNetworkContract):
     backend = "vxlan"
+
+
+class TestWireguard(PodNetworkContract):
+    backend = "wireguard"

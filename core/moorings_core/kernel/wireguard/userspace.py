@@ -33,6 +33,8 @@ def start(program: str, names: Iterable[str]) -> str:
         if name is None:
             raise OSError(f"all sockets for {PROGRAM} in {SOCKETS} are in use")
         _run(program, name)
+        with control(name) as daemon:
+            daemon.read()  # until it answers, it may still reset the link's MTU
         return name
     finally:
         os.close(directory)
