@@ -8,6 +8,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from moorings_core.ports.network import ACCEPTS, SENDS, Peer, PeerChange, SelectiveTransport, Transport
 from moorings_core.ports.objects import Object
+from moorings_core.ports.sites import SITE, has_site_label
 
 from .announcements import view_of
 from .peer_claims import Claims
@@ -44,7 +45,7 @@ class PeerCache:
         table, self._table = self._table, None  # a cancelled call leaves its table to the thread
         changed, self._changed = self._changed, {}
         mine = read(own, self._addresses).peer
-        basis = mine.addresses, mine.pod_cidrs, tuple(cluster)
+        basis = _basis(mine, cluster)
         before, known = table.own if table else None, dict[str, tuple[str, ...]]()
         if table is None or table.basis != basis or table.count_after(changed) != len(nodes):
             before, known = None, table.wrong if table else {}
@@ -65,7 +66,7 @@ class _PeerTable:
     """The outcome for each Node. basis: what every outcome depends on."""
 
     def __init__(self, own: Peer, addresses: Sequence[str], cluster: Sequence[str]) -> None:
-        self.basis = own.addresses, own.pod_cidrs, tuple(cluster)
+        self.basis = _basis(own, cluster)
         self.own = own
         self.peers: list[Peer] = []
         self.wrong: dict[str, tuple[str, ...]] = {}
@@ -128,6 +129,10 @@ class _PeerTable:
         return found
 
 
+def _basis(own: Peer, cluster: Sequence[str]) -> tuple[object, ...]:
+    return own.addresses, own.pod_cidrs, own.site, own.behind_nat, own.external_addresses, tuple(cluster)
+
+
 def _matters(old: Mapping[str, str], new: Mapping[str, str], readers: Iterable[Transport]) -> bool:
     """Whether a change of the own Node's annotations is a step of a swap, or of one that a transport may read."""
     keys = {key for key, _ in old.items() ^ new.items()}
@@ -143,5 +148,6 @@ def _trimmed(node: Object) -> Object:
     """Return what `resolve_peers` reads: the Node itself would stay in memory beside the informer's later version."""
     status = node.get("status") or {}
     metadata = {field: node["metadata"].get(field) for field in ("name", "creationTimestamp", "annotations")}
+    metadata["labels"] = {SITE: node["metadata"]["labels"][SITE]} if has_site_label(node) else None
     ready = [{"type": "Ready", "status": each.get("status")} for each in status.get("conditions") or () if each.get("type") == "Ready"]
     return {"metadata": metadata, "spec": node.get("spec"), "status": {"addresses": status.get("addresses"), "conditions": ready}}

@@ -15,6 +15,7 @@ from moorings_core.addresses import REMEMBERED, Address, Network, parse_address,
 from moorings_core.bounded_cache import memoize
 from moorings_core.ports.network import ACCEPTS, RANGES, VTEP_MAC, Peer
 from moorings_core.ports.objects import Object
+from moorings_core.ports.sites import nat_address, site_of
 
 from .announcements import view_of
 from .peer_claims import address_block, range_block
@@ -55,7 +56,17 @@ def read(node: Object, addresses: Iterable[str] = ()) -> ParsedNode:
     found, ranges, mac, wrong = _parsed(hosts, tuple(_ranges(node)), str(annotations.pop(VTEP_MAC, "") or "").lower())
     if mac:
         annotations[VTEP_MAC] = mac
-    return ParsedNode(Peer(node["metadata"]["name"], found or tuple(addresses), ranges, annotations), wrong)
+    external = (parse_address(str(item.get("address"))) for item in listed if item.get("type") == "ExternalIP")
+    peer = Peer(
+        node["metadata"]["name"],
+        found or tuple(addresses),
+        ranges,
+        annotations,
+        site=site_of(node),
+        behind_nat=bool(nat_address(node)),
+        external_addresses=tuple(str(address) for address in external if address),
+    )
+    return ParsedNode(peer, wrong)
 
 
 @memoize(REMEMBERED)
@@ -77,7 +88,7 @@ def facts(node: Object | None) -> tuple[object, ...]:
     metadata, view = node["metadata"], view_of(node)
     addresses = (node.get("status") or {}).get("addresses")
     annotations = {key: value for key, value in (metadata.get("annotations") or {}).items() if not key.startswith(SWAP_REPORTS)}
-    return _of_spec(node), addresses, annotations, metadata.get("creationTimestamp"), view.live
+    return _of_spec(node), addresses, annotations, metadata.get("creationTimestamp"), view.live, site_of(node)
 
 
 def spec_ranges(node: Object | None) -> tuple[str, ...]:

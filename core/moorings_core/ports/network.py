@@ -174,6 +174,12 @@ class Peer:
     """Its agent renews its lease"""
     labels: Mapping[str, str] = field(default_factory=dict)
     """Only the own node has them; `accept` and `carry` are called when they change"""
+    site: str = ""
+    """Nodes of one site reach each other by their InternalIPs; "" is the main site"""
+    behind_nat: bool = False
+    """Nodes of other sites can't open connections to it"""
+    external_addresses: tuple[str, ...] = ()
+    """Its ExternalIPs"""
 
 
 class PeerChange(NamedTuple):

@@ -1,0 +1,36 @@
+"""Sites: groups of nodes that reach each other by their InternalIPs. The main site has the cloud's machines, and no name."""
+
+from __future__ import annotations
+
+from .objects import Object
+from .simulation import REAL_NODES
+
+SITE = "moorings.dev/site"
+"""Node label: the site of a node outside of the main one"""
+BEHIND_NAT = "moorings.dev/behind-nat"
+"""Node annotation, written by its agent: the address from which its connections arrive. Servers reach it by its reverse tunnels"""
+MAIN_SITE_NODES = f"{REAL_NODES},!{SITE}"
+"""Label selector of the nodes that a cloud's controllers may see"""
+TUNNELS = "/moorings.dev/v1/tunnels"
+"""The API server's path for reverse tunnels: see `api.reverse_tunnels`"""
+TUNNEL_PROTOCOL = "v1.tunnel.moorings.dev"
+"""The WebSocket subprotocol there"""
+CONNECTED = b"connected"
+"""An agent's answer when it has connected a tunnel to a port; any other is the reason why it has not"""
+PING_SECONDS = 10.0
+"""How often an agent pings an idle tunnel, which also keeps its mapping in the NAT"""
+
+
+def nat_address(node: Object) -> str:
+    """Return the public address of a node behind NAT, "" for any other."""
+    return str((node["metadata"].get("annotations") or {}).get(BEHIND_NAT) or "")
+
+
+def has_site_label(node: Object) -> bool:
+    """Whether a node is declared to be outside of the main site."""
+    return SITE in (node["metadata"].get("labels") or {})
+
+
+def site_of(node: Object) -> str:
+    """Return a node's site, "" for the main one. Without a label, the nodes behind one public address are a site."""
+    return str((node["metadata"].get("labels") or {}).get(SITE) or nat_address(node))
