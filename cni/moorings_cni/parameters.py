@@ -95,6 +95,9 @@ VXLAN = Declaration(
             "true",
             parameter_types.flag,
         ),
+        Parameter(
+            "directRouting", parameter_types.TRUE_OR_FALSE, "plain routes to nodes on the same subnet", "false", parameter_types.flag
+        ),
     ),
     meaning="tunnels over any network between nodes that passes UDP",
     filters_pods=True,

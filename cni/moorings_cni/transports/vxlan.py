@@ -4,6 +4,7 @@ Works over any network between nodes that passes UDP, also where it drops packet
 do: what pods send to other nodes' own addresses, answers included, goes through the tunnel too. Parameters: vni (default 1), port
 (default 8472), device, checksumOffload (default true): false where a network card corrupts the checksums inside the tunnel (some of
 VMware's do: pings work, TCP does not); then packets leave the pods' nodes one by one, not by 64 KiB, which takes most of the throughput.
+directRouting (default false): pods of nodes on the same subnet are reached by plain routes.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ import errno
 import hashlib
 import struct
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import lru_cache
 from ipaddress import IPv6Address, ip_address, ip_network
 from typing import Any
@@ -35,6 +36,21 @@ OVERHEAD4, OVERHEAD6 = 50, 70
 PROBE_MTU = 1280
 
 
+@dataclass(frozen=True, slots=True)
+class Subnet:
+    """The link of a node, for direct routing. Another site may use the same private subnet."""
+
+    under: uplink.Uplink
+    site: str
+
+    def route(self, peer: Peer, cidr: str) -> Route | None:
+        """Return the plain route to a pod range, None if it needs the tunnel. A foreign node is only known to have a tunnel end."""
+        hop = routes.same_family(peer.addresses, cidr)
+        if not hop or peer.foreign or peer.site != self.site or not self.under.on_link(hop):
+            return None
+        return routes.to_range(cidr, self.under.link.index, hop, routes.same_family(self.under.local, cidr), onlink=False)
+
+
 class Vxlan:
     """The transport on one node."""
 
@@ -50,6 +66,7 @@ class Vxlan:
         self._standby: Vxlan | None = None
         self._device = str(parameters.get("device", DEVICE))
         self._offload = bool(parameters.get("checksumOffload", True))
+        self._is_direct = bool(parameters.get("directRouting"))
         self._carried: _Carried | None = None
         self._asked = ""
         """The MAC that this node asks for: any peer may be the one that it is derived for"""
@@ -106,9 +123,13 @@ class Vxlan:
             link = self._own_device(connection)
             if link is None:
                 raise NetworkError(f"no VXLAN device for port {self._tunnel.port} and VNI {self._tunnel.vni}")
-            state = desired_state(link.index, uplink.find(own.addresses).local, _split(own, list(targets.values()))[1])
+            under = uplink.find(own.addresses)
+            state = desired_state(link.index, under.local, _split(own, list(targets.values()))[1], self._subnet(under, own))
             connection.apply(routes.plan(replace(state, routes=()), State()))
         routes.put_trials(targets, state.routes)
+
+    def _subnet(self, under: uplink.Uplink, own: Peer) -> Subnet | None:
+        return Subnet(under, own.site) if self._is_direct else None
 
     def _accept(self, own: Peer, peers: Sequence[Peer]) -> Link:
         under = uplink.find(own.addresses)
@@ -166,14 +187,16 @@ class Vxlan:
     def _carry(self, own: Peer, peers: Sequence[Peer]) -> None:
         under, named = uplink.find(own.addresses), (own, peers)
         own, peers = _split(own, peers)
+        subnet = self._subnet(under, own)
         with rtnetlink.connect() as connection:
             link = self._own_device(connection) or self._accept(own, peers)
             outside = [entry.address for entry in connection.addresses() if entry.link != link.index]
-            desired = replace(desired_state(link.index, under.local, peers), rules=tunnels.pod_rules(own, self._cluster, outside))
+            state = desired_state(link.index, under.local, peers, subnet)
+            desired = replace(state, rules=tunnels.pod_rules(own, self._cluster, outside))
             requests = routes.plan(desired, routes.actual(connection, link.index))
             connection.apply(requests)
             self._retire_others(connection, link)
-        self._carried = _Carried(link.index, under.local, *named)
+        self._carried = _Carried(link.index, under.local, *named, subnet)
         if requests:
             log.info("vxlan peers changed", peers=len(peers), requests=len(requests))
 
@@ -195,8 +218,9 @@ class Vxlan:
 class _Carried:
     """What a change of peers has to know of the last `carry`: the device, and the MACs that nodes have or ask for."""
 
-    def __init__(self, link: int, local: Sequence[str], own: Peer, peers: Sequence[Peer]) -> None:
+    def __init__(self, link: int, local: Sequence[str], own: Peer, peers: Sequence[Peer], subnet: Subnet | None = None) -> None:
         self._link, self._local, self._own_mac = link, local, vtep_mac(own)
+        self._subnet = subnet
         self._derived, self._askers = _derived_macs([own, *peers]), self._by_asked_mac(peers)
 
     def change(self, change: PeerChange) -> bool:
@@ -223,7 +247,7 @@ class _Carried:
     def _state(self, peers: Sequence[Peer]) -> State:
         """Return what leads to some peers, with the MACs that `with_own_macs` leaves them among all."""
         cleared = [replace(peer, annotations={}) if vtep_mac(peer) in self._derived else peer for peer in peers]
-        return desired_state(self._link, self._local, cleared)
+        return desired_state(self._link, self._local, cleared, self._subnet)
 
 
 def _derived_macs(nodes: Sequence[Peer]) -> set[str]:
@@ -252,8 +276,8 @@ def _derived(name: str) -> str:
     return (b"\x02" + hashlib.sha256(name.encode()).digest()[:5]).hex(":")
 
 
-def desired_state(link: int, local: Sequence[str], peers: Sequence[Peer]) -> State:
-    """Return routes, neighbours and forwarding entries for the peers. Pure."""
+def desired_state(link: int, local: Sequence[str], peers: Sequence[Peer], subnet: Subnet | None = None) -> State:
+    """Return routes, neighbours and forwarding entries for the peers. subnet: where pod ranges are routed directly. Pure."""
     six = bool(local) and ":" in local[0]
     found: tuple[list[Route], dict[Neighbour, None], list[Forwarding]] = ([], {}, [])
     ends: dict[str, Route] = {}
@@ -266,7 +290,8 @@ def desired_state(link: int, local: Sequence[str], peers: Sequence[Peer]) -> Sta
         hops = [_hop(cidr, vtep_mac(peer)) for cidr in peer.pod_cidrs]
         for cidr, hop in zip(peer.pod_cidrs, hops, strict=True):
             found[1][Neighbour(link, ip_address(hop), vtep_mac(peer))] = None
-            found[0].append(routes.to_range(cidr, link, hop, routes.same_family(local, cidr), onlink=True))
+            direct = subnet.route(peer, cidr) if subnet else None
+            found[0].append(direct or routes.to_range(cidr, link, hop, routes.same_family(local, cidr), onlink=True))
         if not peer.foreign and (hop := routes.same_family(hops, node)):
             way = routes.to_range(f"{node}/{128 if six else 32}", link, hop, "", onlink=True)
             ends.setdefault(node, replace(way, table=routes.NODES))
