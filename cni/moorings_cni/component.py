@@ -34,7 +34,7 @@ from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object, key_of
 from moorings_core.ports.simulation import REAL_NODES
 
-from . import egress_addresses, firewall_watch, guest_agent_routes, install, routes, tunnel_device, uplink
+from . import egress_addresses, firewall_watch, guest_agent_routes, install, nat_report, routes, tunnel_device, uplink
 from .ipam import Ipam
 from .journal import Journal
 from .masquerade import Masquerade
@@ -127,6 +127,7 @@ class CniComponent:
         finally:
             problems.clear("network")
             problems.clear("network", SHADOWED)
+            problems.clear("network", nat_report.TOPIC)
             await server.close()
             monitor.close()
             rules.close()
@@ -242,6 +243,8 @@ class CniComponent:
         has_failed = False
         while True:
             problems.report("network", "" if self._is_shared else install.shadowing_problem(self._conf), SHADOWED)
+            mine = self._nodes.get(self._context.name)
+            problems.report("network", nat_report.problem(self._configs[0].backend, mine, self._nodes.items.values()), nat_report.TOPIC)
             await self._next()
             try:
                 await self._reconcile(network, blocks)

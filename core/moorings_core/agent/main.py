@@ -59,6 +59,7 @@ from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.runtime import Features, Runtime, RuntimeContext, RuntimeFailure
+from moorings_core.ports.sites import SITE
 from moorings_core.restarts.reexec import RestartDue
 from moorings_core.supervise import Run, run_all, supervise, until
 from moorings_core.swaps.cloud.node import NodeClouds
@@ -73,6 +74,7 @@ from moorings_core.volume_mover.node import MoverNode
 from .ca_rotation import CaRotation
 from .certificate_rotation import BY_HAND, CertificateRotation, agent_context
 from .housekeeping import housekeeping
+from .nat_traversal import NatTraversal
 from .network_readiness import NetworkReadiness
 from .restarts import AgentRestarts
 from .server_failover import ServerFailover
@@ -196,7 +198,7 @@ class Agent:
         self._assignment = DriverAssignment(client, self._plugins, csi_drivers, options.node_name)
         self._csi = CsiMounter(client, self._plugins, csi_drivers, options.pods_root, options.node_name)
         limits = (options.cpu, options.memory)
-        awaits_cloud = initializes_nodes(config.cloud.backend)
+        awaits_cloud = SITE not in options.labels and initializes_nodes(config.cloud.backend)
         self._facts = NodeFacts(
             options.node_name,
             options.addresses,
@@ -252,7 +254,8 @@ class Agent:
         await server.http.start(None, PORT, agent_context(self._options.credentials))
         keys = {"certificate rotation": rotation.run, "CA rotation": CaRotation(name, self._client, rotation).run}
         restarts = AgentRestarts(self._client, name, self._config)
-        serving = self._serve({**keys, "shutdown": self._shutdown.run, "restarts": restarts.run})
+        nat = NatTraversal(self._client, name, self._options.addresses, self._options.credentials.kubeconfig)
+        serving = self._serve({**keys, "shutdown": self._shutdown.run, "restarts": restarts.run, "NAT traversal": nat.run})
         await until(self._shutdown.done, until(restarts.due, serving))
         if not self._shutdown.done.is_set():
             raise RestartDue

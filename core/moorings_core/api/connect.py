@@ -71,7 +71,7 @@ class ConnectHandler:
         if not (port.isdecimal() and 0 < int(port) < 1 << 16):
             raise BadRequest(f"invalid port {port!r}")
         await self._relay.confirm(node, agent.host)
-        return Endpoint(agent.host, int(port), tls, agent.host)
+        return Endpoint(agent.host, int(port), tls, agent.host, self._relay.dialer(node, int(port)))
 
     async def _pod(self, pod: Object, port: int, tls: ssl.SSLContext | None) -> Endpoint:
         """Return the endpoint of a pod's port: through its node's agent, or the node itself for a pod in the host network."""

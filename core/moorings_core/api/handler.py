@@ -25,6 +25,7 @@ from moorings_core.ports.errors import (
     UnsupportedMediaType,
 )
 from moorings_core.ports.objects import Key, Object, Resource, key_of
+from moorings_core.ports.sites import TUNNELS
 from moorings_core.scheme.custom_resources import crd_strategy
 from moorings_core.scheme.custom_resources.custom_version import CustomVersion
 from moorings_core.scheme.kinds import Kind, Subresource
@@ -55,6 +56,7 @@ from .patcher import apply_patch
 from .reads import Listing, ListOptions, selection_of
 from .request_info import RequestInfo, find, parse, verb
 from .rest_storage import RestStorage
+from .reverse_tunnels import ReverseTunnels
 from .reviews import Reviews
 from .server_side_apply import update_tracking
 from .watch_stream import WatchStream
@@ -97,6 +99,8 @@ class Handler:
         self._definitions, self._flows, self._aggregator = definitions, flows, aggregator
         self._components = components
         self._connect_handler = ConnectHandler(core, relay)
+        self._reverse_tunnels = ReverseTunnels(core.cache, relay)
+        relay.reverse_dial = self._reverse_tunnels.dial
 
     async def __call__(self, request: Request) -> Response:
         """Answer a request."""
@@ -121,6 +125,10 @@ class Handler:
                 raise attributes.forbidden_request(asked, decision.reason)
             if (service := self._aggregator.remote(request.path)) is not None:
                 response = await deadlines.within(seconds, self._aggregator.relay(service, self._relay, context.user, request))
+            elif target is None and request.path.startswith(f"{TUNNELS}/"):
+                seat.leave()  # it may wait for a node, which needs a seat to answer
+                seat = NO_SEAT
+                response = await self._reverse_tunnels.answer(request, context.user)
             elif target is None:
                 response = await deadlines.within(seconds, self._non_resource_urls.answer(request))
             else:

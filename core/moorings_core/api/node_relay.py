@@ -7,10 +7,12 @@ authenticates with its own client certificate.
 from __future__ import annotations
 
 import asyncio
+import socket
 import ssl
 import time
-from collections.abc import AsyncIterator, Iterable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
+from functools import partial
 from urllib.parse import quote
 
 from moorings_core.bounded_cache import BoundedCache
@@ -20,6 +22,7 @@ from moorings_core.log import get_logger
 from moorings_core.ports.errors import ApiError, BadRequest, NotFound, ServiceUnavailable
 from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import is_simulated
+from moorings_core.ports.sites import nat_address
 
 log = get_logger(__name__)
 AGENT_PORT = 10250
@@ -59,6 +62,19 @@ class NodeRelay:
     def __init__(self, tls: ssl.SSLContext | None) -> None:
         self._tls = tls
         self._confirmed = BoundedCache[tuple[str, str], float](CONFIRMED)
+        self.reverse_dial: Callable[[str, int], Awaitable[socket.socket]] | None = None
+        """Connects to a port of a node behind NAT, by the node's name"""
+
+    @property
+    def tls(self) -> ssl.SSLContext | None:
+        """The context with the server's client certificate."""
+        return self._tls
+
+    def dialer(self, node: Object | None, port: int) -> Dial | None:
+        """Return a dialer for a port of a node behind NAT, None to use the machine's routes."""
+        if node is None or self.reverse_dial is None or not nat_address(node):
+            return None
+        return partial(self.reverse_dial, node["metadata"]["name"], port)
 
     def use_tls(self, tls: ssl.SSLContext) -> None:
         """Use another context for new connections."""
@@ -81,7 +97,7 @@ class NodeRelay:
         port = status.get("daemonEndpoints", {}).get("kubeletEndpoint", {}).get("Port", AGENT_PORT)
         for address in status.get("addresses", ()):
             if address["type"] == "InternalIP":
-                return Endpoint(address["address"], port, self._tls, name if self._tls else "")
+                return Endpoint(address["address"], port, self._tls, name if self._tls else "", self.dialer(node, port))
         raise ServiceUnavailable(f"node {name} has no address yet")
 
     async def confirm(self, node: Object | None, address: str) -> None:
@@ -99,6 +115,16 @@ class NodeRelay:
         _, writer = await self._dial(replace(self.agent(node), host=address))
         writer.close()
         self._confirmed[key] = now + CONFIRMED_SECONDS
+
+    async def reaches_directly(self, node: Object, seconds: float) -> bool:
+        """Whether a node's agent answers at its InternalIP in time."""
+        try:
+            async with asyncio.timeout(seconds):
+                _, writer = await self._dial(replace(self.agent(node), dial=None))
+        except (ApiError, TimeoutError):
+            return False
+        writer.close()
+        return True
 
     async def relay(self, endpoint: Endpoint, path: str, request: Request, extra: Headers = ()) -> Response:
         """Forward a request, with extra headers, and return the response; a connection that switches protocols is piped from then on."""
@@ -236,6 +262,16 @@ async def _exactly(reader: asyncio.StreamReader, size: int) -> AsyncIterator[byt
         yield data
 
 
+def streams_of(transport: asyncio.Transport) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
+    """Return reader and writer for a connection that has left HTTP."""
+    loop = asyncio.get_running_loop()
+    reader = asyncio.StreamReader(limit=CHUNK, loop=loop)
+    protocol = asyncio.StreamReaderProtocol(reader, loop=loop)
+    transport.set_protocol(protocol)
+    protocol.connection_made(transport)
+    return reader, asyncio.StreamWriter(transport, protocol, reader, loop)
+
+
 class _pipe:
     """Joins a client's connection with the one to a node, both ways, until either side ends."""
 
@@ -243,12 +279,7 @@ class _pipe:
         self._reader, self._writer = reader, writer
 
     async def __call__(self, transport: asyncio.Transport, leftover: bytes) -> None:
-        loop = asyncio.get_running_loop()
-        reader = asyncio.StreamReader(limit=CHUNK, loop=loop)
-        protocol = asyncio.StreamReaderProtocol(reader, loop=loop)
-        transport.set_protocol(protocol)
-        protocol.connection_made(transport)
-        client = asyncio.StreamWriter(transport, protocol, reader, loop)
+        reader, client = streams_of(transport)
         if leftover:
             self._writer.write(leftover)
         copies = [

@@ -6,8 +6,6 @@ A tunnel is a socket pair: one end is the caller's, which may speak TLS on it, t
 from __future__ import annotations
 
 import asyncio
-import base64
-import os
 import socket
 from collections.abc import Mapping
 from urllib.parse import quote
@@ -16,6 +14,7 @@ from moorings_core.client.transport import Connection, ConnectionBroken, Dial, r
 from moorings_core.client.transport import Endpoint as Way
 from moorings_core.http import websocket
 from moorings_core.http.duplex import run_until_first_ends, websocket_messages
+from moorings_core.http.websocket_stream import upgrade_headers
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import ServiceUnavailable
 from moorings_core.ports.objects import Key, Object
@@ -39,11 +38,13 @@ class PodTunnels:
         self._joined: set[asyncio.Task[None]] = set()
 
     def to_pod(self, pod: Object, port: int) -> Dial | None:
-        """Return a dialer for a pod's port, None if the machine's own routes do: the pod is in the host network."""
+        """Return a dialer for a pod's port, None if the machine's own routes do: the pod is in the host network, without NAT."""
         spec = pod["spec"]
         node = self._cache.collection("", "nodes").get(Key("", spec.get("nodeName", "")))
-        if spec.get("hostNetwork") or node is None or not self._relay.has_agent_certificate:
+        if node is None or not self._relay.has_agent_certificate:
             return None
+        if spec.get("hostNetwork"):
+            return self._relay.dialer(node.object, port)
         return lambda: self._open(node.object, pod["metadata"], port)
 
     def to_endpoint(self, endpoint: Object, port: int) -> Dial | None:
@@ -59,16 +60,9 @@ class PodTunnels:
     async def _open(self, node: Object, metadata: Object, port: int) -> socket.socket:
         agent = self._relay.agent(node)
         tls = agent.tls
-        connection = await Connection.open(Way(agent.host, agent.port, (lambda: tls) if tls else None, agent.server_name))
+        connection = await Connection.open(Way(agent.host, agent.port, (lambda: tls) if tls else None, agent.server_name, agent.dial))
         path = f"/portForward/{quote(metadata['namespace'])}/{quote(metadata['name'])}?port={port}"
-        headers = {
-            "Host": f"{agent.host}:{agent.port}",
-            "Connection": "Upgrade",
-            "Upgrade": "websocket",
-            "Sec-WebSocket-Version": "13",
-            "Sec-WebSocket-Key": base64.b64encode(os.urandom(16)).decode(),
-            "Sec-WebSocket-Protocol": PROTOCOL,
-        }
+        headers = {"Host": f"{agent.host}:{agent.port}", **upgrade_headers(PROTOCOL)}
         try:
             async with asyncio.timeout(OPEN_SECONDS):
                 await _upgrade(connection, path, headers)

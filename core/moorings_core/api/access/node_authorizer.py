@@ -13,6 +13,7 @@ from moorings_core.api.context import User
 from moorings_core.api.watch_cache import WatchCache
 from moorings_core.component_helpers.pod_references import claims, config_maps, secrets
 from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.sites import TUNNELS
 
 from .attributes import Attributes, Decision
 from .csi_driver_secrets import is_of_driver
@@ -50,6 +51,8 @@ class NodeAuthorizer:
             return Decision(False)
         if not node:
             return Decision(False, f'unknown node for user "{asked.user.name}"')
+        if asked.path and asked.path in (f"{TUNNELS}/{node}", f"{TUNNELS}/{node}/source"):
+            return Decision(asked.verb == "get")
         decide = _BY_RESOURCE.get((asked.group, asked.plural)) if not asked.path else None
         if decide is not None:
             why = decide(self, node, asked)
