@@ -20,7 +20,7 @@ from moorings_core.client.resources import NAMESPACES, NODES, SERVICES
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client, Patch
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound
-from moorings_core.ports.simulation import REAL_NODES
+from moorings_core.ports.sites import MAIN_SITE_NODES
 
 from . import trouble
 from .context import Cloud, Timing
@@ -97,7 +97,7 @@ class CloudController:
         """Yield the cloud with the cluster's nodes. Nothing was asked of it yet. Raises MooringsError where the provider can't be made."""
         cluster, provider = made or await self._made()
         intents = ConfigMapIntents(self._client, f"{NAME}-{provider.name}")
-        nodes, stacks = Informer(self._client, NODES, labels=REAL_NODES), Stacks(provider, intents)
+        nodes, stacks = Informer(self._client, NODES, labels=MAIN_SITE_NODES), Stacks(provider, intents)
         following = asyncio.create_task(nodes.run())
         try:
             await nodes.synced(timeout=3600)

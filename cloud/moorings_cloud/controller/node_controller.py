@@ -18,6 +18,7 @@ from moorings_core.ports.client import Delete, Patch
 from moorings_core.ports.cloud import UNINITIALIZED
 from moorings_core.ports.errors import ApiError, Conflict, NotFound
 from moorings_core.ports.objects import Object
+from moorings_core.ports.sites import SITE
 
 from . import trouble
 from .context import Cloud
@@ -42,7 +43,10 @@ SOON = 5.0
 """Seconds until the next lookup while a node waits for its machine, or may have lost it; they double up to the usual period"""
 EARLY_LIST = 3
 """Times SOON: the least time from a list to one that stands in for failed or doubtful lookups, however many nodes change"""
-NO_MACHINE = "No machine of the cloud has this node's providerID, name or address: check cloud.parameters, or give the agent --provider-id"
+NO_MACHINE = (
+    "No machine of the cloud has this node's providerID, name or address: check cloud.parameters, or give the agent --provider-id. "
+    f"A node outside of the cloud has to register with --label {SITE}=NAME"
+)
 
 
 class NodeController:

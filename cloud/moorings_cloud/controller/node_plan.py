@@ -18,6 +18,7 @@ from moorings_core.ports.cloud import PROVIDED_IP, UNINITIALIZED
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.machines import SPOT_LABEL
 from moorings_core.ports.objects import Object
+from moorings_core.ports.sites import nat_address
 
 from .nodes import is_of
 
@@ -62,6 +63,8 @@ class Machines:
         """
         if provider_id := node["spec"].get("providerID"):
             return self._by_id.get(provider_id)
+        if nat_address(node):  # its name and private address may be those of a machine, with which it would be deleted
+            return None
         named = self._by_name.get(node["metadata"]["name"], [])
         own = {each["address"] for each in (node.get("status") or {}).get("addresses") or () if each["type"] == "InternalIP"}
         if not named and has_taint(node, UNINITIALIZED):

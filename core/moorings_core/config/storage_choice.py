@@ -42,3 +42,8 @@ def backend_of(key: str) -> str:
 def driver_parameters(parameters: Mapping[str, Any]) -> dict[str, Any]:
     """Return the parameters that may concern a running driver."""
     return {name: value for name, value in parameters.items() if name not in (*OF_CLASS, *OF_CSI_DRIVER, "class")}
+
+
+def is_cloud_disks(backend: str) -> bool:
+    """Whether a storage backend attaches a cloud's disks. Its driver never registers on nodes of other sites."""
+    return backend in installed("disks")

@@ -20,7 +20,7 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.disks import Disks, Machine
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object
-from moorings_core.ports.simulation import REAL_NODES
+from moorings_core.ports.sites import MAIN_SITE_NODES
 from moorings_core.supervise import until
 from moorings_csi.errors import StorageError, Unavailable
 
@@ -37,7 +37,7 @@ class MachineRecorder:
         self._client = client
         self._driver = driver
         self._disks = disks
-        self._nodes = Informer(client, NODES, labels=REAL_NODES)
+        self._nodes = Informer(client, NODES, labels=MAIN_SITE_NODES)
         self._events = EventRecorder(client, driver)
         self._work: KeyedWorker[str] = KeyedWorker("machines", self._record, patient=True)
 
