@@ -12,6 +12,8 @@ from moorings_core.pki.kubeconfig import embedded_certificate, kubeconfig
 from moorings_core.pki.node_credentials import NodeCredentials
 from moorings_core.pki.validity import validity
 from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.topology import MAIN_SWITCH
+from moorings_labs import cloud_process, platform_record
 from moorings_labs.layout import Layout, State
 from moorings_labs.node import etcd_member
 
@@ -27,7 +29,7 @@ def make(layout: Layout, state: State, config: ClusterConfig) -> None:
     for name, address in state.nodes:
         credentials = NodeCredentials(layout.pki / name)
         if not credentials.exist() or validity(credentials.certificate.read_bytes()).end < now:
-            credentials.issue(authority, state.name, url, name, [address, layout.address6(address)])
+            credentials.issue(authority, state.name, _join_url(layout, config, name) or url, name, [address, layout.address6(address)])
         if name in servers:
             _server(layout, authority, name, address, config)
             if etcd_member.is_wanted(config):
@@ -37,6 +39,16 @@ def make(layout: Layout, state: State, config: ClusterConfig) -> None:
     if not layout.kubeconfig.exists() or _is_due(layout.kubeconfig, now):
         admin = authority.issue("admin", organizations=["system:masters"])
         atomic_files.write(layout.kubeconfig, kubeconfig(state.name, url, authority.cert_pem, "admin", admin))
+
+
+def _join_url(layout: Layout, config: ClusterConfig, name: str) -> str:
+    """Return the first server's external address for a node outside of the lab's cloud, "" for any other."""
+    if all(node.name != name or node.switches[0] == MAIN_SWITCH for node in config.lab.nodes):
+        return ""
+    platform = platform_record.load(layout)
+    if platform is None or not platform.is_cloud:
+        return ""
+    return f"https://{cloud_process.ask(layout)['instances'][config.lab.servers[0]]['external']}:{config.server.port}"
 
 
 def _member(layout: Layout, name: str, address: str) -> None:

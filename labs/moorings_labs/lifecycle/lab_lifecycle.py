@@ -17,12 +17,14 @@ from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import NODES
 from moorings_core.config import load_text, with_lab
 from moorings_core.config.cidr_checks import AGENT_PORT
+from moorings_core.config.storage_choice import is_cloud_disks
 from moorings_core.config.validation import validate
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.cluster import ClusterConfig, LabNode, PublishedPort
 from moorings_core.ports.errors import ApiError, MooringsError
 from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import REAL_NODES
+from moorings_core.ports.sites import SITE
 from moorings_core.terminal.progress import say, step
 from moorings_labs import journal, platform_record
 from moorings_labs import layout as layouts
@@ -309,7 +311,9 @@ async def ready(lab: Lab, wanted: set[str], timeout: float) -> None:
         if lab.config.network.backend in EXTERNAL_NAMES and wanted - await _ready_nodes(client, boots, is_external=False):
             say("network.backend is external: nodes become Ready once you have installed a CNI plugin")
             return
-        await wait_for_storage(client, wanted, [each.name for each in lab.config.storage])
+        elsewhere = {node for node in wanted if SITE in lab.plan(node).node.labels}
+        await wait_for_storage(client, wanted - elsewhere, [each.name for each in lab.config.storage])
+        await wait_for_storage(client, elsewhere, [each.name for each in lab.config.storage if not is_cloud_disks(each.backend)])
     except TimeoutError:
         node = min(missing)
         last = node_files.last_lines(lab.layout, node, "agent")

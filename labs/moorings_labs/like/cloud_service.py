@@ -17,6 +17,7 @@ from .disks import Disks
 from .health_checks import HealthChecks
 from .instances import Instances
 from .router import Router
+from .sites import internet_of
 
 BALANCERS = "# load balancers\n"
 
@@ -34,7 +35,7 @@ class CloudService:
         self._state = CloudState()
         self._disks = Disks(lab.layout)
         self._checks = HealthChecks(lab.layout)
-        self._router = Router(lab.layout, lab.addresses[CLIENT], has_guest_agent=platform.like == "gce")
+        self._router = Router(lab.layout, lab.addresses[CLIENT], has_guest_agent=platform.like == "gce", internet=internet_of(lab))
         self._instances = Instances(lab.layout, cloud)
         self._network_turn = threading.Lock()
         self._machines_turn = threading.Lock()

@@ -42,8 +42,9 @@ def completed(like: Like, text: str, place: Mapping[str, str]) -> str:
     cloud = given.get("cloud") or {"backend": like}
     tree = {**given, "cloud": cloud}
     if like != "metal" and cloud.get("backend") == like:
+        has_sites = bool((given.get("lab") or {}).get("sites"))
         defaults = {
-            "network": {"backend": "underlay", "parameters": {"outside": True}},
+            "network": {"backend": "wireguard"} if has_sites else {"backend": "underlay", "parameters": {"outside": True}},
             "storage": [{"name": "disks", "backend": like, "default": True}],
         }
         tree = (

@@ -10,6 +10,7 @@ from importlib.util import find_spec
 from moorings_core import extras, programs
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import NODES
+from moorings_core.config.lab_topology import BORDER
 from moorings_core.ports.cluster import ClusterConfig, PublishedPort
 from moorings_core.ports.machines import MachinesConfig
 from moorings_core.ports.simulation import REAL_NODES
@@ -113,14 +114,25 @@ def _check(like: Like, config: ClusterConfig) -> None:
         raise LabError("the file lists hosts that exist already: rehearse it with --like metal")
     if config.lab.egress == "open":
         raise LabError(f"lab.egress: a lab like {like} stays closed, so that nothing in it can reach a real cloud")
-    if like != "metal" and (config.lab.topology.device_names or config.has_lab_ipv6):
-        raise LabError(f"a lab like {like} has the cloud's IPv4 network: leave out racks, sites, switches, routers and IPv6")
+    if like != "metal":
+        _check_topology(like, config)
     for name in config.cloud.parameters.keys() & {"endpoint", "credentialsFile", "vpc", "subnets"}:
         raise LabError(f"cloud.parameters.{name}: a lab like {like} has its own API, credentials and network; leave the field out")
     if any(node.name == CLIENT for node in config.lab.nodes):
         raise LabError(f"lab.nodes: {CLIENT} is the name of the machine outside; choose another one")
     if not all(map(find_spec, MODULES[like])):
         raise LabError(f"--like {like} needs the extra `like`: {extras.install_command('like')}")
+
+
+def _check_topology(like: Like, config: ClusterConfig) -> None:
+    topology = config.lab.topology
+    sites = {device.name for device in (*topology.switches, *topology.routers) if device.site} if like == "gce" else set()
+    if set(topology.device_names) - sites - ({BORDER} if sites else set()) or config.has_lab_ipv6:
+        parts = "racks, switches" if like == "gce" else "racks, sites, switches"
+        raise LabError(f"a lab like {like} has the cloud's IPv4 network: leave out {parts}, routers and IPv6")
+    for node in config.lab.nodes:
+        if len(node.switches) > 1 or ("server" in node.roles and node.switches[0] in sites):
+            raise LabError(f"lab.nodes: in a lab like {like}, {node.name} has one switch, and servers are in the cloud")
 
 
 def _require_programs() -> None:

@@ -25,6 +25,7 @@ from moorings_labs.platform_record import Platform
 from . import resolver, tls_relay
 from .cloud_service import CloudService
 from .cloud_state import Cloud
+from .sites import internet_of
 
 log = get_logger(__name__)
 ROUND_SECONDS = 0.5
@@ -36,7 +37,7 @@ def _cloud(lab: Lab, platform: Platform) -> Cloud:
     if platform.like == "gce":
         from .gce import Gce
 
-        return Gce(platform.parameters, listen, is_empty=platform.is_empty)
+        return Gce(platform.parameters, listen, is_empty=platform.is_empty, sites=internet_of(lab).ranges, port=lab.config.server.port)
     from .aws import Aws
 
     return Aws(platform.parameters, listen)

@@ -17,14 +17,19 @@ from . import client, gce_state
 from .cloud_state import CloudFaults, CloudState, Instance, Probe
 
 ACCOUNT = "lab-server"
+WIREGUARD_PORTS = "51820"
 DEFAULT_CREDENTIALS = f"{client.HOME}/.config/gcloud/application_default_credentials.json"
 OWNER_CREDENTIALS = f"{client.HOME}/.config/gcloud/owner.json"
 
 
 class Gce:
-    """parameters: see `cluster_file.parameters`."""
+    """parameters: see `cluster_file.parameters`. sites: the ranges from which the API's port and WireGuard's are open."""
 
-    def __init__(self, parameters: Mapping[str, str], listen: tuple[str, int], *, is_empty: bool = False) -> None:
+    def __init__(
+        self, parameters: Mapping[str, str], listen: tuple[str, int], *, is_empty: bool = False, sites: Sequence[str] = (), port: int = 6443
+    ) -> None:
+        self._sites = list(sites)
+        self._port = port
         self._region = parameters["region"]
         self._network = parameters.get("network", "")
         self._pod_ranges = [{"rangeName": parameters["podRange"], "ipCidrRange": parameters["podCIDR"]}] if "podRange" in parameters else []
@@ -63,6 +68,10 @@ class Gce:
             )
             internal = {"name": f"{self._network}-allow-internal", "sourceRanges": [subnet], "allowed": [{"IPProtocol": "all"}]}
             self.double.add("global/firewalls", network=network, priority=65534, **internal)
+            if self._sites:
+                allowed = [{"IPProtocol": "tcp", "ports": [str(self._port)]}, {"IPProtocol": "udp", "ports": [WIREGUARD_PORTS]}]
+                name = f"{self._network}-allow-sites"
+                self.double.add("global/firewalls", name=name, network=network, sourceRanges=self._sites, allowed=allowed)
             self.double.add_service_account(ACCOUNT, permissions("server"))
         return {DEFAULT_CREDENTIALS: json.dumps(user), OWNER_CREDENTIALS: json.dumps(owner)}
 

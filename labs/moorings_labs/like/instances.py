@@ -25,6 +25,7 @@ from moorings_labs.platform_record import DAEMON, BareMachine
 
 from . import gateway
 from .cloud_state import Cloud, Instance
+from .sites import is_in_cloud
 
 FORMAT = 1
 
@@ -57,7 +58,8 @@ class Instances:
         """Give new nodes of the lab their instances, spread over the zones, and delete those of nodes that were removed."""
         zones = self._cloud.zones
         present = {instance.name: instance for instance in self._cloud.state().instances}
-        for plans in ([plan for plan in lab.plans if plan.is_server], [plan for plan in lab.plans if not (plan.is_server or plan.is_bare)]):
+        own = [plan for plan in lab.plans if is_in_cloud(lab, plan.node.name)]
+        for plans in ([plan for plan in own if plan.is_server], [plan for plan in own if not (plan.is_server or plan.is_bare)]):
             for index, plan in enumerate(plans):
                 name = plan.node.name
                 if name not in self._known:

@@ -12,6 +12,7 @@ from moorings_labs.node import node_namespaces
 
 from . import gateway, ruleset
 from .cloud_state import CloudState, Instance, Probe
+from .sites import NO_SITES, Internet
 
 OWN_PROTOCOL = "77"
 GUEST_PROTOCOL = "66"
@@ -22,7 +23,8 @@ GUEST_CONFIGURATION = "etc/default/instance_configs.cfg"
 class Router:
     """client: its address. has_guest_agent: machines make their forwarded addresses and alias ranges local, as on Compute Engine."""
 
-    def __init__(self, layout: Layout, client: str, *, has_guest_agent: bool) -> None:
+    def __init__(self, layout: Layout, client: str, *, has_guest_agent: bool, internet: Internet = NO_SITES) -> None:
+        self._internet = internet
         self._layout = layout
         self._client = client
         self._has_guest_agent = has_guest_agent
@@ -32,7 +34,7 @@ class Router:
 
     def follow(self, state: CloudState, healthy: Collection[Probe]) -> None:
         """Apply what has changed. Raises NetworkError."""
-        text = ruleset.text(self._layout, self._client, state, healthy)
+        text = ruleset.text(self._layout, self._client, state, healthy, self._internet)
         if text != self._text:
             gateway.run(self._layout, "nft", "-f", "-", text=text)
             self._text = text

@@ -14,6 +14,7 @@ from moorings_labs.layout import Layout
 from moorings_labs.topology.model import BRIDGE
 
 from .cloud_state import ALL_PORTS, CloudState, Frontend, Instance, Probe, Rule
+from .sites import NO_SITES, Internet
 
 TABLE = "platform"
 WITH_PORTS = ("tcp", "udp", "sctp")
@@ -37,7 +38,7 @@ def routes(state: CloudState, healthy: Collection[Probe]) -> set[str]:
     return {f"{cidr} {way}" for cidr, way in table.items()} | {f"local {address} dev lo" for address in _own(state)}
 
 
-def text(layout: Layout, client: str, state: CloudState, healthy: Collection[Probe]) -> str:
+def text(layout: Layout, client: str, state: CloudState, healthy: Collection[Probe], internet: Internet = NO_SITES) -> str:
     """Return the table for nft(8). client: its address."""
     machine = layout.address(254)
     to_instances = [f"rt ip nexthop {instance.nic.ip} goto in-{instance.nic.ip}" for instance in state.instances]
@@ -50,14 +51,14 @@ def text(layout: Layout, client: str, state: CloudState, healthy: Collection[Pro
         "frontends": [*(f"{_original(frontend)} goto balancer-{index}" for index, frontend in enumerate(state.frontends)), "drop"],
         "sources": ["type filter hook prerouting priority raw;", *_source_checks(layout, state)],
         "incoming": ["type nat hook prerouting priority dstnat;", *_destination_nat(state, healthy)],
-        "outgoing": ["type nat hook postrouting priority srcnat;", *_source_nat(client, state)],
+        "outgoing": ["type nat hook postrouting priority srcnat;", *_source_nat([client, *internet.ranges], state)],
         "probes": ["type filter hook output priority filter;", ESTABLISHED, *to_instances],
         "forward": [
             "type filter hook forward priority filter;",
             ESTABLISHED,
             f"ip saddr {machine} accept",
             f"ip daddr {machine} accept",  # the lab's own tools are no part of the cloud
-            *_boundaries(layout, client, state),
+            *_boundaries(layout, client, state, internet),
             *(f"ether saddr {layout.mac(instance.nic.ip)} jump out-{instance.nic.ip}" for instance in state.instances),
             *_match("ct original ip daddr", [frontend.address for frontend in state.frontends], "jump frontends"),
             *to_instances,
@@ -85,20 +86,25 @@ def _source_checks(layout: Layout, state: CloudState) -> Iterator[str]:
             yield from _match(f"ether saddr {layout.mac(instance.nic.ip)} ip saddr !=", own, "drop")
 
 
-def _boundaries(layout: Layout, client: str, state: CloudState) -> Iterator[str]:
-    """The client and other networks reach only external addresses, and only an instance that has one reaches the client."""
+def _boundaries(layout: Layout, client: str, state: CloudState, internet: Internet) -> Iterator[str]:
+    """The client, sites and other networks reach only external addresses, and only an instance that has one reaches the first two."""
     public = _public(state)
     private = f"ct original ip daddr != {{ {', '.join(sorted(public))} }} " if public else ""
     networks: dict[str, list[Instance]] = {}
     for instance in state.instances:
         networks.setdefault(instance.network, []).append(instance)
     for network, members in networks.items():
-        strangers = [client, *(instance.nic.ip for instance in state.instances if instance.network != network)]
+        strangers = [
+            client,
+            *filter(None, [internet.border]),
+            *(instance.nic.ip for instance in state.instances if instance.network != network),
+        ]
         senders = f"{private}ether saddr {{ {', '.join(map(layout.mac, strangers))} }}"
         yield from _match(f"{senders} rt ip nexthop", [instance.nic.ip for instance in members], "drop")
     for instance in state.instances:
         others = f"ip saddr != {instance.nic.ip} " if instance.external else ""
-        yield f"ether saddr {layout.mac(instance.nic.ip)} {others}ip daddr {client} drop"
+        for outside in (client, *internet.ranges):
+            yield f"ether saddr {layout.mac(instance.nic.ip)} {others}ip daddr {outside} drop"
 
 
 def _public(state: CloudState) -> set[str]:
@@ -117,11 +123,11 @@ def _destination_nat(state: CloudState, healthy: Collection[Probe]) -> Iterator[
             yield f"{_original(frontend)} {share}dnat to {machine}:{frontend.port}"
 
 
-def _source_nat(client: str, state: CloudState) -> Iterator[str]:
+def _source_nat(clients: Sequence[str], state: CloudState) -> Iterator[str]:
     for frontend in state.frontends:
         if frontend.port and not frontend.keeps_client:
             yield f"{_original(frontend)} snat to {frontend.address}"
-    outside = [client, *(instance.external for instance in state.instances if instance.external)]
+    outside = [*clients, *(instance.external for instance in state.instances if instance.external)]
     outside += [frontend.address for frontend in state.frontends if frontend.port and not frontend.is_internal]
     for instance in state.instances:
         if instance.external:

@@ -12,6 +12,7 @@ from pathlib import Path
 from moorings_core import atomic_files
 from moorings_core.ports import dns
 from moorings_core.ports.cluster import LabMount, LabNode
+from moorings_core.ports.topology import MAIN_SWITCH
 from moorings_labs.ceph.defaults import HOST as CEPH
 from moorings_labs.ceph.defaults import daemons_of
 from moorings_labs.host import oci_runtime, snapshotter
@@ -158,7 +159,7 @@ def write_files(plan: NodePlan) -> None:
     }
     if plan.platform and plan.is_bare:
         config |= bare_machine.configuration(plan.layout, plan.node.name, plan.platform, plan.hosts)
-    if plan.platform and plan.platform.like == "gce":
+    if plan.platform and plan.platform.like == "gce" and plan.node.switches[0] == MAIN_SWITCH:
         config["sysctls"] = {**GCE_SYSCTLS, "/proc/sys/net/ipv4/ip_forward": str(int(not plan.is_bare))}
     atomic_files.write(plan.root / "init.json", json.dumps(config).encode())
 

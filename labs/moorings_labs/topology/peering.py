@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from moorings_core.ports.cluster import ClusterConfig, LabConfig, LabNode
+from moorings_core.ports.sites import SITE
 from moorings_core.ports.topology import MAIN_SWITCH, NODES_ASN, SWITCH_LABEL
 from moorings_labs.layout import FIRST_BALANCER, Layout, State
 
@@ -36,6 +37,8 @@ def pool_segment(lab: LabConfig) -> int:
 def labels(layout: Layout, config: ClusterConfig, node: LabNode) -> dict[str, str]:
     """Return what a topology adds to a node's labels. A node must not take an address whose ARP requests it never hears."""
     own = {SWITCH_LABEL: node.switches[0]}
+    if site := next(switch.site for switch in config.lab.topology.switches if switch.name == node.switches[0]):
+        own[SITE] = node.labels.get(SITE, site)
     pools = config.cloud.parameters.get("pools") or []
     for index, switch in enumerate(config.lab.topology.switches):
         is_pool = len(pools) == 1 and str(pools[0]).startswith(f"{layout.address(FIRST_BALANCER, index)}-")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from moorings_core.ports.topology import MAIN_SWITCH
 from moorings_labs.layout import Layout
 from moorings_labs.platform_record import Nic, Platform
 
@@ -18,15 +19,14 @@ def applied(topology: Topology, layout: Layout, platform: Platform) -> Topology:
     nics = {name: machine.nic for name, machine in platform.machines.items() if machine.nic}
     if platform.like == "gce":  # Google's DHCP server hands out a /32 and a host route to the gateway
         gateway = f"{layout.address(1)}/24"
-        nics = {
-            device.name: Nic(f"{topology.address(device.name)}/32", gateway, GCE_MTU) for device in topology.of_kind("node", "host")
-        } | nics
+        instances = (device for device in topology.of_kind("node", "host") if not device.site)
+        nics = {device.name: Nic(f"{topology.address(device.name)}/32", gateway, GCE_MTU) for device in instances} | nics
 
     def with_nic(link: Link) -> Link:
         end = link.ends[0]
         if end.device in nics and end.name == "eth0":
             end = replace(end, addresses=(nics[end.device].address,), mtu=nics[end.device].mtu)
-        is_isolated = platform.is_cloud and end.name == "eth0"
+        is_isolated = platform.is_cloud and end.name == "eth0" and link.ends[1].device == MAIN_SWITCH
         return replace(link, ends=(end, replace(link.ends[1], is_isolated=is_isolated)))
 
     devices = (
