@@ -254,7 +254,7 @@ class Agent:
         await server.http.start(None, PORT, agent_context(self._options.credentials))
         keys = {"certificate rotation": rotation.run, "CA rotation": CaRotation(name, self._client, rotation).run}
         restarts = AgentRestarts(self._client, name, self._config)
-        nat = NatTraversal(self._client, name, self._options.addresses, self._options.credentials.kubeconfig)
+        nat = NatTraversal(self._client, name, self._options.addresses)
         serving = self._serve({**keys, "shutdown": self._shutdown.run, "restarts": restarts.run, "NAT traversal": nat.run})
         await until(self._shutdown.done, until(restarts.due, serving))
         if not self._shutdown.done.is_set():

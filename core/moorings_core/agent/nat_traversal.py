@@ -1,7 +1,7 @@
 """Finds out whether this node is behind NAT, says so on its Node, and runs reverse tunnels while it is.
 
 A node is behind NAT if its requests arrive from an address that is not its own. A load balancer in front of the API has the same
-effect, so a node without a site label also has the server dial it. That is not repeated once it has failed: the pod network may
+effect, so the node also has the server dial it. That is not repeated once it has failed: the pod network may
 since lead to the node's address, but only as long as the node is known to be behind NAT.
 """
 
@@ -9,20 +9,18 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
-from pathlib import Path
 from urllib.parse import quote
 
 import orjson
 
 from moorings_core.addresses import parse_address
 from moorings_core.backoff import Backoff
-from moorings_core.client import kubeconfig
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import NODES
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import ApiError, Forbidden, NotFound
 from moorings_core.ports.objects import Object
-from moorings_core.ports.sites import BEHIND_NAT, TUNNELS, has_site_label, nat_address
+from moorings_core.ports.sites import BEHIND_NAT, TUNNELS, nat_address
 from moorings_core.supervise import ChangingComponents
 
 log = get_logger(__name__)
@@ -35,11 +33,10 @@ DIALS = 2
 class NatTraversal:
     """A component of the agent, whose HTTPS server listens already."""
 
-    def __init__(self, client: HttpClient, node: str, addresses: Sequence[str], kubeconfig_file: Path) -> None:
+    def __init__(self, client: HttpClient, node: str, addresses: Sequence[str]) -> None:
         self._client = client
         self._node = node
         self._addresses = addresses
-        self._configured_server = kubeconfig.load(kubeconfig_file, "").server
 
     async def run(self) -> None:
         """Serve until cancelled."""
@@ -76,7 +73,7 @@ class NatTraversal:
     async def _public_address(self, node: Object) -> str:
         """Return the address of the NAT, "" without one. Raises ApiError, OSError."""
         known = nat_address(node)
-        if known and self._client.credentials.server != self._configured_server:
+        if known and self._client.credentials.server != self._client.configured_server:
             return known  # after a failover, the server may be one that is reached through the pod network's tunnel
         try:
             source = parse_address((await self._ask())["address"])
@@ -84,7 +81,7 @@ class NatTraversal:
             return known
         if source is None or source in map(parse_address, self._addresses):
             return ""
-        if not known and not has_site_label(node):
+        if not known:
             for _ in range(DIALS):
                 if (await self._ask("?dial=true"))["reachable"]:
                     return ""

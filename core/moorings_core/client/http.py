@@ -72,6 +72,8 @@ class HttpClient:
         self, credentials: Credentials, *, options: ClientOptions | None = None, timeout: float = 30, connections: int = 16
     ) -> None:
         self.credentials, self._timeout = credentials, timeout
+        self.configured_server = credentials.server
+        """The URL that it was made with, whichever server it has moved to"""
         self._options = options or ClientOptions()
         self._pool = Pool(self._endpoint(), connections)
         self._http2: Http2Pool | None = None

@@ -9,6 +9,8 @@ from typing import Any
 from moorings_core.ports.cluster import StorageConfig
 from moorings_core.ports.objects import Object
 
+from .backends import installed
+
 KEPT = "moorings.dev/storage-drivers"
 """Annotation: parameters by backend, as JSON, of drivers that run whatever the cluster file says: volumes still need them"""
 ERROR = "moorings.dev/storage-error"

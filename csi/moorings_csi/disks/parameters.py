@@ -43,7 +43,12 @@ def disks_declaration(
             *(replace(each, shared=True) for each in of_driver),
         ),
         meaning,
-        csi_driver={"attachRequired": True, "storageCapacity": False, "volumeLifecycleModes": ["Persistent"]},
+        csi_driver={
+            "attachRequired": True,
+            "storageCapacity": False,
+            "volumeLifecycleModes": ["Persistent"],
+            "preventPodSchedulingIfMissing": True,  # nodes of other sites never have it
+        },
         takes_driver_name=True,
         controller_in_server=in_server,
     )

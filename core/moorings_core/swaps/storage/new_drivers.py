@@ -8,11 +8,12 @@ from collections.abc import Iterable
 from moorings_core.client.resources import CSI_DRIVERS, CSI_NODES, CSI_STORAGE_CAPACITIES, NODES
 from moorings_core.component_helpers.csi_names import CAPACITY_DRIVER
 from moorings_core.component_helpers.csi_nodes import capacity_test, drivers_by_node
-from moorings_core.config.storage_choice import ERROR, Drivers
+from moorings_core.config.storage_choice import ERROR, Drivers, backend_of, is_cloud_disks
 from moorings_core.controllers import conditions
 from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import REAL_NODES
+from moorings_core.ports.sites import SITE
 from moorings_core.swaps.directives import has_agent
 from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.requests import SwapRefused, SwapTimeout
@@ -26,12 +27,14 @@ POLL_SECONDS = 0.2
 async def registered(client: Client, drivers: Drivers, timeout: float | None) -> None:
     """Wait until every Ready node has registered drivers. Raises SwapRefused where one says why it can't, SwapTimeout."""
     names, late = {provisioner(backend, given) for backend, given in drivers.items()}, ["any node"]
+    portable = {provisioner(backend, given) for backend, given in drivers.items() if not is_cloud_disks(backend_of(backend))}
     try:
         async with asyncio.timeout(timeout):
             while names:
                 nodes = await _ready_nodes(client)
                 has = drivers_by_node(await listed(client, CSI_NODES))
-                if not (late := [name for name in nodes if not names <= has.get(name, set())]):
+                needs = {name: portable if SITE in (metadata.get("labels") or {}) else names for name, metadata in nodes.items()}
+                if not (late := [name for name in nodes if not needs[name] <= has.get(name, set())]):
                     return
                 errors = [f"{name}: {(nodes[name].get('annotations') or {}).get(ERROR, '')}" for name in late]
                 if refusals := [error for error in errors if any(f" {backend}: " in error for backend in drivers)]:

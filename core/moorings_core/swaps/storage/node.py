@@ -20,7 +20,7 @@ from moorings_core.config.backends import check, create, load
 from moorings_core.config.cluster_file import parse
 from moorings_core.config.cluster_map import FILE
 from moorings_core.config.passwords import insert_passwords
-from moorings_core.config.storage_choice import ERROR, Drivers, backend_of, driver_parameters, drivers, kept_drivers
+from moorings_core.config.storage_choice import ERROR, Drivers, backend_of, driver_parameters, drivers, is_cloud_disks, kept_drivers
 from moorings_core.config.yaml_reader import parse_document
 from moorings_core.kubelet.csi.driver_registration import Driver, PluginWatcher
 from moorings_core.log import get_logger
@@ -28,6 +28,7 @@ from moorings_core.ports.backend import Reconfigurable
 from moorings_core.ports.errors import ApiError, reason_of
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object
+from moorings_core.ports.sites import has_site_label
 from moorings_core.supervise import ChangingComponents
 from moorings_core.swaps.choice import PATHS, Section
 from moorings_core.swaps.directives import Directive, Stage, annotation, directive_of
@@ -103,6 +104,8 @@ class StorageDrivers:
         if directive.stage is Stage.CHECK:
             return await asyncio.to_thread(self._refusal, backend, directive.detail)
         if directive.stage is not Stage.PREPARE:
+            return ""
+        if is_cloud_disks(backend) and has_site_label(await self._context.client.get(NODES, self._context.name)):
             return ""
         instance = _instance(backend, directive.detail["parameters"])
         name = directive.detail["driver"]
