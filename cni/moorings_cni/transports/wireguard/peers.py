@@ -10,12 +10,13 @@ from moorings_cni import routes
 from moorings_core.addresses import Network
 from moorings_core.kernel.wireguard.settings import Endpoint
 from moorings_core.pod_network.announcements import listed
-from moorings_core.ports.network import ACCEPTS, WIREGUARD_KEY, WIREGUARD_PORT, Peer
+from moorings_core.ports.network import ACCEPTS, WIREGUARD_KEY, Peer
 
 from . import keys
+from .endpoints import PORT as PORT
+from .endpoints import contact
 
 NAME = "wireguard"
-PORT = 51820
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,6 +34,10 @@ class TunnelPeer:
     """The endpoint is only for the first contact: one that the device has learned is kept"""
     keepalive: int = 0
     problem: str = ""
+    is_remote: bool = False
+    """It is in another site"""
+    is_expected: bool = False
+    """It is in another site, is live and accepts this transport, so it should answer"""
 
     @property
     def allowed(self) -> frozenset[Network]:
@@ -47,7 +52,8 @@ def tunnel_peers(own: Peer, peers: Sequence[Peer]) -> list[TunnelPeer]:
     result = []
     for peer in peers:
         key = public_key(peer)
-        problem = _problem(own, peer, key_holders.setdefault(key, peer.name))
+        problem = _key_problem(peer, key_holders.setdefault(key, peer.name))
+        way = contact(own, peer)
         addresses = tuple(address for address in node_addresses(peer) if address_holders.setdefault(address, peer.name) == peer.name)
         is_expected = peer.live and NAME in listed(peer.annotations.get(ACCEPTS))
         result.append(
@@ -56,8 +62,12 @@ def tunnel_peers(own: Peer, peers: Sequence[Peer]) -> list[TunnelPeer]:
                 public_key=None if problem else key,
                 ranges=peer.pod_cidrs,
                 addresses=addresses,
-                endpoint=_endpoint(own, peer),
-                problem=problem if is_expected else "",
+                endpoint=way.endpoint,
+                roams=way.roams,
+                keepalive=way.keepalive,
+                problem=(problem or way.problem) if is_expected else "",
+                is_remote=peer.site != own.site,
+                is_expected=is_expected and peer.site != own.site,
             )
         )
     return result
@@ -74,17 +84,9 @@ def node_addresses(peer: Peer) -> tuple[str, ...]:
     return () if peer.foreign else tuple(filter(None, firsts))
 
 
-def _endpoint(own: Peer, peer: Peer) -> Endpoint | None:
-    """The family is that of this node's first address, for which the MTU is chosen."""
-    address = routes.same_family(peer.addresses, own.addresses[0]) if own.addresses else ""
-    port = peer.annotations.get(WIREGUARD_PORT, "")
-    is_valid = port.isascii() and port.isdigit() and len(port) <= 5 and 0 < int(port) < 1 << 16
-    return Endpoint(address, int(port) if is_valid else PORT) if address else None
-
-
-def _problem(own: Peer, peer: Peer, key_holder: str) -> str:
+def _key_problem(peer: Peer, key_holder: str) -> str:
     if public_key(peer) is None:
         return f"node {peer.name} has no valid key in its annotation {WIREGUARD_KEY}"
     if key_holder != peer.name:
         return f"node {peer.name} has the key of node {key_holder}"
-    return "" if _endpoint(own, peer) else f"node {peer.name} has no address in the family of this node's first one"
+    return ""

@@ -31,12 +31,13 @@ def desired_state(link: int, local: Sequence[str], peers: Sequence[TunnelPeer]) 
 
 def _routes(link: int, local: Sequence[str], peer: TunnelPeer) -> Iterator[Route]:
     for cidr in peer.ranges:
-        yield _route(cidr, link, routes.same_family(local, cidr), MAIN)
+        yield device_route(cidr, link, routes.same_family(local, cidr), MAIN)
     for address in peer.addresses:
-        yield _route(address, link, "", routes.NODES)
+        yield device_route(address, link, "", routes.NODES)
 
 
-def _route(destination: str, link: int, source: str, table: int) -> Route:
+def device_route(destination: str, link: int, source: str, table: int) -> Route:
+    """Return a route into the device."""
     metric = 1024 if ":" in destination else 0  # as in `routes.to_range`, whose routes these replace
     return Route(ip_network(destination), link, None, ip_address(source) if source else None, routes.PROTOCOL, table=table, metric=metric)
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import replace
 from typing import Any
+from urllib.parse import urlsplit
 
 from moorings_cni import routes, uplink
 from moorings_cni.backend import Backend
@@ -18,9 +18,11 @@ from moorings_core.kernel.rtnetlink.objects import BLACKHOLE
 from moorings_core.kernel.wireguard.settings import Settings
 from moorings_core.ports.network import WIREGUARD_KEY, WIREGUARD_PORT, WIREGUARD_ROTATION, NetworkError, Peer, PeerChange
 from moorings_core.ports.node import NodeContext
+from moorings_core.ports.sites import WIREGUARD_ENDPOINT
 
 from . import keys, links, routing
 from .device import Device
+from .other_sites import OtherSites
 from .peers import NAME, PORT, TunnelPeer, node_addresses, public_key, tunnel_peers
 
 OVERHEAD4, OVERHEAD6 = 60, 80
@@ -32,7 +34,7 @@ class Wireguard:
 
     name = NAME
     encrypts = True
-    own_annotations = (WIREGUARD_KEY, WIREGUARD_ROTATION)
+    own_annotations = (WIREGUARD_KEY, WIREGUARD_ROTATION, WIREGUARD_ENDPOINT)
     settling_seconds = 0.0
 
     def __init__(self, context: NodeContext, parameters: Mapping[str, Any]) -> None:
@@ -40,6 +42,7 @@ class Wireguard:
         self._port = port_of(parameters)
         self._implementation = _implementation_of(parameters)
         self._device = Device()
+        self._other_sites = OtherSites(urlsplit(getattr(context.client, "configured_server", "")).hostname or "")
         self._problems = Problems()
         self._accepted: tuple[Link, Peer, Sequence[str]] | None = None
         """The link, the own node and its local addresses at the last `accept`"""
@@ -89,20 +92,23 @@ class Wireguard:
             connection.apply(tunnels.address_requests(connection, link, own))
         for receiver in (link, *carriers):
             uplink.loosen_reverse_path_filter(receiver.name)
-        self._device.ensure(link, Settings(key.private, self._port), tunnel_peers(own, peers))
+        others = tunnel_peers(own, peers)
+        self._device.ensure(link, Settings(key.private, self._port), others)
+        self._other_sites.watch(link, others)
         self.announcements = {WIREGUARD_KEY: keys.encode(key.public), WIREGUARD_PORT: str(self._port)}
         self._claims = Counter(_claims([own, *peers]))
         self._accepted = link, own, under.local
 
     def _carry(self, own: Peer, peers: Sequence[Peer]) -> None:
         others = tunnel_peers(own, peers)
-        local = uplink.find(own.addresses).local
+        under = uplink.find(own.addresses)
         with rtnetlink.connect() as connection:
             link = links.find(connection)
             index = link.index if link and link.up else 0
             outside = [entry.address for entry in connection.addresses() if entry.link != index]
             rules = tunnels.pod_rules(own, self._context.config.network.pod_cidrs, outside)
-            connection.apply(routes.plan(replace(routing.desired_state(index, local, others), rules=rules), routes.actual(connection)))
+            desired = (*routing.desired_state(index, under.local, others).routes, *self._other_sites.routes(index, own, under, others))
+            connection.apply(routes.plan(routes.State(desired, rules=rules), routes.actual(connection)))
         self._problems = Problems(_problems(others))
         if index:  # else `accept` has raised the reason, which must not be hidden
             self._problems.check()
@@ -119,6 +125,8 @@ class Wireguard:
         after = tunnel_peers(own, change.after)
         if any(peer.endpoint is None or peer.roams for peer in before) and before != after:
             return False  # only the device knows the endpoint that a new key inherits
+        if any(peer.is_remote for peer in (*before, *after)) and before != after:
+            return False  # the routes to their addresses depend on their sessions
         self._device.change(link, before, after)
         for claim in old:
             del self._claims[claim]
@@ -143,6 +151,7 @@ class Wireguard:
             connection.apply([rtnetlink.delete_route(route) for route in routes.actual(connection).routes if route.type == BLACKHOLE])
             tunnels.delete_unused_rules(connection)
         self._accepted = None
+        self._other_sites.forget()
         self.announcements = {WIREGUARD_KEY: None, WIREGUARD_PORT: None}
 
 

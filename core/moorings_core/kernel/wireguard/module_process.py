@@ -37,6 +37,7 @@ def _peer(entry: Any) -> PeerSettings:
         allowed=frozenset(ip_network(allowed["addr"]) for allowed in entry.get_attr("WGPEER_A_ALLOWEDIPS") or () if "addr" in allowed),
         endpoint=Endpoint(endpoint["addr"], endpoint["port"]) if endpoint else None,
         keepalive=entry.get_attr("WGPEER_A_PERSISTENT_KEEPALIVE_INTERVAL"),
+        last_handshake=(entry.get_attr("WGPEER_A_LAST_HANDSHAKE_TIME") or {}).get("tv_sec", 0),
     )
 
 

@@ -35,6 +35,8 @@ class PeerSettings:
     """Seconds; 0 is off. Turning it on sends a packet at once, after a handshake if there is no session"""
     replaces_allowed: bool = False
     is_removed: bool = False
+    last_handshake: int = field(default=0, compare=False)
+    """Seconds since the epoch, 0 for never; only read"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,6 +60,7 @@ def to_text(settings: Settings) -> str:
             ("endpoint", peer.endpoint),
             ("persistent_keepalive_interval", peer.keepalive),
             ("replace_allowed_ips", "true" if peer.replaces_allowed else None),
+            ("last_handshake_time_sec", peer.last_handshake or None),
             *(("allowed_ip", network) for network in peer.allowed),
         ]
     return "".join(f"{name}={value}\n" for name, value in pairs if value is not None)
@@ -82,6 +85,7 @@ def _peer(section: str) -> PeerSettings:
         keepalive=_number(values.get("persistent_keepalive_interval")),
         replaces_allowed="replace_allowed_ips" in values,
         is_removed="remove" in values,
+        last_handshake=int(values.get("last_handshake_time_sec", 0)),
     )
 
 
