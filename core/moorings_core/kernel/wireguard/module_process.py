@@ -32,12 +32,13 @@ def read(netlink: WireGuard, name: str) -> Settings:
 
 def _peer(entry: Any) -> PeerSettings:
     endpoint = entry.get_attr("WGPEER_A_ENDPOINT")
+    handshake = entry.get_attr("WGPEER_A_LAST_HANDSHAKE_TIME")
     return PeerSettings(
         public_key=b64decode(entry.get_attr("WGPEER_A_PUBLIC_KEY")),
         allowed=frozenset(ip_network(allowed["addr"]) for allowed in entry.get_attr("WGPEER_A_ALLOWEDIPS") or () if "addr" in allowed),
         endpoint=Endpoint(endpoint["addr"], endpoint["port"]) if endpoint else None,
         keepalive=entry.get_attr("WGPEER_A_PERSISTENT_KEEPALIVE_INTERVAL"),
-        last_handshake=(entry.get_attr("WGPEER_A_LAST_HANDSHAKE_TIME") or {}).get("tv_sec", 0),
+        last_handshake=handshake["tv_sec"] if handshake else 0,
     )
 
 
