@@ -4,12 +4,13 @@ ARG BASE=docker.io/library/debian:12-slim
 FROM ${BASE} AS system
 RUN apt-get update -q \
  && DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends \
-    python3 ca-certificates nftables iproute2 bird2 wireguard-go \
+    python3 ca-certificates nftables iproute2 libbpf1 bird2 wireguard-go \
     e2fsprogs xfsprogs btrfs-progs lvm2 cryptsetup-bin nfs-common mount \
  && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 
 FROM system AS build
-RUN apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends python3-venv musl-tools
+RUN apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends python3-venv musl-tools \
+    clang-14 linux-libc-dev libbpf-dev
 WORKDIR /src
 ENV UV_PROJECT_ENVIRONMENT=/opt/moorings UV_PYTHON=/usr/bin/python3 UV_NO_CACHE=1 UV_COMPILE_BYTECODE=1
 COPY scripts/uv-requirements.txt ./
@@ -25,6 +26,7 @@ RUN /opt/uv/bin/uv sync --frozen --no-dev --no-install-project $(for extra in $E
 FROM build AS package
 COPY . .
 RUN /opt/uv/bin/uv pip install --no-deps --target /package . \
+ && PYTHONPATH=/package /opt/moorings/bin/python -c 'from moorings_proxy.ebpf.compiler import make_object; make_object()' \
  && musl-gcc -static -Os -s -Wall -Werror -o /package/moorings_cni/client.static cni/moorings_cni/client.c \
  && printf '#!/opt/moorings/bin/python\nfrom moorings_core.cli import main\nmain()\n' > /package/bin/moorings
 

@@ -6,7 +6,7 @@ unexport PYTHONDONTWRITEBYTECODE
 AREAS := differential upstream runtimes clouds libvirt upgrades
 SPECS := conformance conformance-more conformance-storage conformance-gateway
 TESTS := test test-all test-share test-vm test-ipvs unit conformance-quick landing faults fuzz security bench bench-peers bench-growth $(AREAS) $(SPECS)
-.PHONY: help setup python demo lint conformance-programs facts cli-reference clean $(TESTS)
+.PHONY: help setup python demo image lint conformance-programs facts cli-reference clean $(TESTS)
 $(TESTS): export MOORINGS_LAB_EGRESS := closed
 SHARE = $(shell cat .ci/share)
 ALL := python -m tests.gates all
@@ -24,6 +24,10 @@ demo: setup  ## the main job: a three-node cluster, real containers, unmodified 
 
 python:
 	@scripts/setup.sh python
+
+image:  ## build the Containerfile into build/image/moorings.tar, without a daemon or a registry; IMAGE=name
+	@scripts/setup.sh image
+	@scripts/image.sh
 
 test:  ## set-up, lint, types, and the quick tests of every package; needs neither Go nor QEMU
 	@scripts/setup.sh quick

@@ -7,6 +7,7 @@
 #   go       quick and Go's tool chain
 #   ceph     labs, and Ceph's programs in build/ceph, for labs with the backends ceph and cephfs
 #   backups  labs, and restic for backups of volumes; it is built with Go unless a recent one is installed
+#   image    buildah and mmdebstrap, for `make image`
 #   tests    all of these, the other tests' programs and upstream's suites
 #   libvirt  labs, libvirt and its Python binding
 set -eu
@@ -112,11 +113,11 @@ upstream_suites() {
 
 case ${1:-labs} in
     python) groups="" ;;
-    labs) groups="labs" ;;
+    labs | image) groups="${1:-labs}" ;;
     quick | libvirt | ceph | backups) groups="labs $1" ;;
     vm | go) groups="labs quick $1" ;;
-    tests) groups="labs quick vm go ceph backups tests" ;;
-    *) fail "unknown stage '$1': use python, quick, vm, go, ceph, backups, tests or libvirt, or none for labs" ;;
+    tests) groups="labs quick vm go ceph backups image tests" ;;
+    *) fail "unknown stage '$1': use python, quick, vm, go, ceph, backups, image, tests or libvirt, or none for labs" ;;
 esac
 
 if [ -z "$groups" ]; then  # without a scratch folder: after `sudo make demo`, build/ belongs to root

@@ -6,12 +6,15 @@ from pathlib import Path
 
 import click
 
+from moorings_core.cli.options import FROM_CLUSTER, STATUS_ADDRESS, refuse_with_from_cluster
+
 KUBECONFIG = click.option(
     "--kubeconfig", type=click.Path(path_type=Path), envvar="KUBECONFIG", default=Path("~/.kube/config"), show_default=True
 )
 
 
 PATH = click.Path(path_type=Path)
+RUNTIME_SOCKET = Path("/run/containerd/containerd.sock")
 
 
 @click.group()
@@ -33,12 +36,21 @@ def cni() -> None:
 )
 @click.option("--block-size", default=0, help="with --kubeconfig: claim blocks of this prefix length from --pod-cidr, such as 26")
 @click.option("--node-name", default="", show_default="the host's name")
-@click.option("--node-ip", "addresses", multiple=True, help="with --kubeconfig: the node's addresses, IPv4 first")
+@click.option("--node-ip", "addresses", multiple=True, help="with --kubeconfig: the node's addresses, IPv4 first; default: the Node's")
 @click.option("--backend", default="vxlan", show_default=True, help="with --kubeconfig: the transport to other nodes")
 @click.option("--cloud-metadata", is_flag=True, help="with --kubeconfig: let pods reach the cloud's metadata service")
 @click.option("--log-level", default="INFO", show_default=True)
 @click.option("--cleanup", is_flag=True, help="remove the plugin, its tunnel, routes and rules from this machine, and exit")
 @click.option("--dry-run", is_flag=True, help="with --cleanup: only print what would be removed")
+@FROM_CLUSTER
+@click.option(
+    "--runtime-socket",
+    type=PATH,
+    default=RUNTIME_SOCKET,
+    show_default=True,
+    help="with --from-cluster: the CRI socket, used only in a swap to or from another CNI plugin",
+)
+@STATUS_ADDRESS
 def serve(
     bin_dir: Path,
     conf_dir: Path,
@@ -57,6 +69,9 @@ def serve(
     log_level: str,
     cleanup: bool = False,
     dry_run: bool = False,
+    from_cluster: bool = False,
+    runtime_socket: Path = RUNTIME_SOCKET,
+    status_address: str = "",
 ) -> None:
     """Install the CNI plugin and a configuration list, and serve CNI calls until stopped; pods stay connected after that.
 
@@ -69,7 +84,7 @@ def serve(
     from moorings_core.log import setup_logging
     from moorings_core.supervise import until_stopped
 
-    from . import standalone
+    from . import standalone, status
     from .cleanup import require_no_server
     from .cleanup import run as clean_up
 
@@ -79,19 +94,25 @@ def serve(
         return
     if dry_run:
         raise click.UsageError("--dry-run goes with --cleanup")
-    if bool(block_size) != bool(cidrs and kubeconfig):
+    if from_cluster:
+        refuse_with_from_cluster("cidrs", "inside", "mtu", "sticky_addresses", "addresses", "backend", "block_size", "cloud_metadata")
+    elif bool(block_size) != bool(cidrs and kubeconfig):
         raise click.UsageError("--block-size goes with --kubeconfig and --pod-cidr, the range that nodes claim blocks from")
-    if bool(cidrs) == bool(kubeconfig) and not block_size:
+    elif bool(cidrs) == bool(kubeconfig) and not block_size:
         raise click.UsageError("either --pod-cidr (this machine alone) or --kubeconfig (a node of a cluster) is required")
-    if kubeconfig and not addresses:
-        raise click.UsageError("--kubeconfig needs --node-ip")
     setup_logging(log_level)
     open_file_limit.raise_limit()
     ours = ranges(cidrs)
     options = standalone.Options(bin_dir, conf_dir, root, run_directory, ours, inside, mtu, sticky_addresses, block_size, cloud_metadata)
     require_no_server(options)
-    name = node_name or socket.gethostname()
-    work = standalone.serve_cluster(options, kubeconfig, name, addresses, backend) if kubeconfig else standalone.serve(options)
+    name = (node_name or socket.gethostname()).lower()
+    if from_cluster:
+        from .from_cluster import serve as follow
+
+        work = follow(options, kubeconfig, name, runtime_socket, status_address)
+    else:
+        work = standalone.serve_cluster(options, kubeconfig, name, addresses, backend) if kubeconfig else standalone.serve(options)
+        work = status.beside(work, options, status_address)
     asyncio.run(until_stopped(work))
 
 

@@ -5,6 +5,7 @@ The list comes last and only when the server can serve, since its presence is wh
 
 from __future__ import annotations
 
+import errno
 import json
 import os
 import re
@@ -20,18 +21,23 @@ from moorings_core.ports.node import NodeContext
 CONFIG_NAME = "10-moorings.conflist"
 FIRST_CONFIG_NAME = "00-0-moorings.conflist"
 CONFIG_NAMES = (CONFIG_NAME, FIRST_CONFIG_NAME)
+HOLD_CONFIG_NAME = "00-0-0-moorings-hold.conflist"
+"""See `pod_hold`"""
 CAPABILITIES = ("portMappings", "bandwidth", "ipRanges", "dns", "ips", "mac")
 PLUGIN, IPAM, LOOPBACK = "moorings-cni", "moorings-ipam", "loopback"
 SIGNATURE = b"the network server of this node is not running"
-"""In the client of every release, in both languages"""
-MAX_SCRIPT = 1 << 16
+"""In the client of every release, in every language"""
+MAX_SCRIPT = 1 << 18
+STATIC_CLIENT = Path(__file__).with_name("client.static")
+"""client.c, compiled. Only the container image has it: there the host's interpreters are unknown"""
+STATIC_PATH_BYTES = 1024
 
 
 def executables(directory: Path, socket: Path, spool: Path) -> None:
     """Install the client under its own name, as an IPAM plugin and as `loopback` unless the host has one. Raises OSError."""
     spool.mkdir(parents=True, exist_ok=True)
     directory.mkdir(parents=True, exist_ok=True)
-    text = script(socket, spool)
+    text = client(socket, spool)
     for name in (PLUGIN, IPAM, LOOPBACK):
         path = directory / name
         if name != LOOPBACK or not os.path.lexists(path) or own_script(path) or _is_empty(path):
@@ -88,7 +94,8 @@ def remove_configuration(directory: Path) -> None:
 
 def foreign_configuration(directory: Path) -> Path | None:
     """Return the file that a runtime takes if ours is gone: the first by name. Source: go-cni, loadFromConfDir."""
-    paths = (path for path in directory.glob("*") if path.suffix in (".conf", ".conflist", ".json") and path.name not in CONFIG_NAMES)
+    own = (*CONFIG_NAMES, HOLD_CONFIG_NAME)
+    paths = (path for path in directory.glob("*") if path.suffix in (".conf", ".conflist", ".json") and path.name not in own)
     return min(paths, default=None)
 
 
@@ -120,6 +127,19 @@ def conflist(chained: Sequence[Mapping[str, Any]] = ()) -> str:
     return json.dumps(body, indent=2) + "\n"
 
 
+def client(socket: Path, spool: Path) -> str | bytes:
+    """Return the static client where it is installed, else a script. Raises OSError."""
+    if not STATIC_CLIENT.exists():
+        return script(socket, spool)
+    program = STATIC_CLIENT.read_bytes()
+    for placeholder, path in ((b"@SOCKET@", socket), (b"@SPOOL@", spool)):
+        quoted = b'"%s"' % bytes(path.absolute())
+        if len(quoted) >= STATIC_PATH_BYTES:
+            raise OSError(errno.ENAMETOOLONG, os.strerror(errno.ENAMETOOLONG), str(path))
+        program = program.replace(placeholder.ljust(STATIC_PATH_BYTES, b"\0"), quoted.ljust(STATIC_PATH_BYTES, b"\0"))
+    return program
+
+
 def script(socket: Path, spool: Path, perl: str | None = None) -> str:
     """Return the client with its shebang: in Perl where there is one, else in Python. perl: its path, "" for none."""
     perl = find_perl() if perl is None else perl
@@ -148,13 +168,14 @@ def interpreter() -> str:
     return os.path.realpath(sys.executable)
 
 
-def write(path: Path, text: str, mode: int) -> None:
+def write(path: Path, text: str | bytes, mode: int) -> None:
     """Replace a file atomically and durably unless it has that text already."""
-    if path.is_file() and path.read_bytes() == text.encode() and path.stat().st_mode & 0o777 == mode:
+    content = text.encode() if isinstance(text, str) else text
+    if path.is_file() and path.read_bytes() == content and path.stat().st_mode & 0o777 == mode:
         return
     with atomic_files.replacing(path, mode) as file:
         os.fchmod(file.fileno(), mode)  # whatever the umask
-        file.write(text.encode())
+        file.write(content)
 
 
 def _literal(path: Path, quote: str) -> str:

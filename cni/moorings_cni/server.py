@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections import Counter
 from collections.abc import Mapping
 from pathlib import Path
 
@@ -13,6 +14,9 @@ from . import add_del_check
 
 log = get_logger(__name__)
 MOST, PATIENCE = 4 << 20, 100.0
+COUNTED_COMMANDS = ("ADD", "DEL", "CHECK", "GC", "STATUS")
+calls = Counter[tuple[str, bool]]()
+"""Answered calls of this process, by command and success"""
 
 
 class Server:
@@ -81,6 +85,8 @@ class Server:
             async with asyncio.timeout(PATIENCE):
                 environment, stdin = parse(await _read(reader))
                 code, out = await self._answer(environment, stdin)
+                if (command := environment.get("CNI_COMMAND")) in COUNTED_COMMANDS:
+                    calls[str(command), code == 0] += 1
                 writer.write(b"%d" % code + out.encode() + (b"\n" if out else b""))
                 await writer.drain()
         except (OSError, TimeoutError, ValueError) as error:

@@ -19,6 +19,7 @@ from moorings_core.log import get_logger
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.network import NetworkError
 from moorings_core.ports.node import NodeContext
+from moorings_core.standalone.connection import wait_for_addresses
 
 from . import install, uplink
 from .component import boot_id
@@ -128,10 +129,11 @@ async def serve_cluster(options: Options, kubeconfig: Path, name: str, addresses
     network = replace(
         config.network, backend=backend, pod_cidrs=options.cidrs or options.inside or config.network.pod_cidrs, mtu=options.mtu
     )
-    context = NodeContext(name, addresses, client, replace(config, network=network), options.root, options.run)
     parameters = {"binDir": str(options.bin_dir), "confDir": str(options.conf_dir), "stickyAddresses": options.sticky}
     parameters |= {"blockSize": options.block_size, "noMasquerade": options.inside, "cloudMetadata": options.cloud_metadata}
     try:
+        addresses = addresses or await wait_for_addresses(client, name)
+        context = NodeContext(name, addresses, client, replace(config, network=network), options.root, options.run)
         await NetworkSwap(context, parameters).run()
     finally:
         await client.close()

@@ -126,6 +126,7 @@ MOVED = {
     "moorings_labs.storage.new_drivers": "moorings_core.swaps.storage.new_drivers",
     "moorings_labs.storage_readiness": "moorings_labs.lifecycle.storage_readiness",
     "moorings_labs.volume_loops": "moorings_labs.host.volume_loops",
+    "moorings_proxy.http_pages": "moorings_core.http.pages",
 }
 """Old name: new name, sorted. A package's entry covers its modules"""
 

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import asyncio
 import socket
+from collections.abc import Coroutine
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, cast
 
 import click
+
+from moorings_core.cli.options import STATUS_ADDRESS
 
 if TYPE_CHECKING:
     from .ceph.driver import CephDriver
@@ -29,6 +32,7 @@ PATH = click.Path(path_type=Path)
 @click.option("--provider-id", default="", help="disks of clouds: which machine this is; default: spec.providerID of the Node")
 @click.option("--parameter", "parameters", multiple=True, metavar="NAME=VALUE", help="parameter of the pool; see docs/guides/storage.md")
 @click.option("--log-level", default="INFO", show_default=True)
+@STATUS_ADDRESS
 def csi(
     endpoint: str,
     pool: str,
@@ -40,6 +44,7 @@ def csi(
     provider_id: str,
     parameters: tuple[str, ...],
     log_level: str,
+    status_address: str = "",
 ) -> None:
     """Run the CSI driver on a unix socket until SIGTERM."""
     from moorings_core.config.backends import check, installed
@@ -64,11 +69,11 @@ def csi(
         from .disks.driver import DiskDriver
 
         disks = partial(DiskDriver, pool, node_id, Path(path), registration_directory, part, provider_id=provider_id, parameters=given)
-        asyncio.run(until_stopped(_serve_disks(disks, kubeconfig)))
+        work = _serve_disks(disks, kubeconfig)
     elif pool == "nfs":
         from .nfs.driver import NfsDriver
 
-        asyncio.run(until_stopped(NfsDriver(node_id, Path(path), registration_directory, part, given).run()))
+        work = NfsDriver(node_id, Path(path), registration_directory, part, given).run()
     elif pool not in (*POOLS, *CEPH):
         raise click.UsageError(f"--pool {pool}: expected one of {', '.join((*POOLS, 'nfs', *CEPH, *sorted(installed('disks'))))}")
     elif root is None:
@@ -78,10 +83,17 @@ def csi(
 
         check("storage", pool, given)
         ceph = partial(CephDriver, pool, node_id, root.absolute(), Path(path), registration_directory, part, given)
-        asyncio.run(until_stopped(_serve_disks(ceph, kubeconfig)))
+        work = _serve_disks(ceph, kubeconfig)
     else:
         options = DriverOptions(pool, node_id, root.absolute(), Path(path), registration_directory, part, given)
-        asyncio.run(until_stopped(Driver(options).run()))
+        work = Driver(options).run()
+    asyncio.run(until_stopped(_with_status(work, Path(path), status_address) if status_address else work))
+
+
+async def _with_status(work: Coroutine[None, None, None], endpoint: Path, address: str) -> None:
+    from moorings_core.standalone.status import Status, socket_obstacle
+
+    await Status(partial(socket_obstacle, endpoint)).beside(work, address)
 
 
 async def _serve_disks(driver: partial[DiskDriver] | partial[CephDriver], kubeconfig: Path | None) -> None:

@@ -7,13 +7,14 @@ from pathlib import Path
 
 import click
 
+from moorings_core.cli.options import FROM_CLUSTER, STATUS_ADDRESS, refuse_with_from_cluster
+
 PATH = click.Path(exists=True, dir_okay=False, path_type=Path)
+ROOT = Path("/var/lib/moorings/proxy")
 
 
 @click.command("proxy")
-@click.option(
-    "--kubeconfig", type=PATH, required=True, help="kubeconfig of the control plane; the permissions of system:kube-proxy suffice"
-)
+@click.option("--kubeconfig", type=PATH, help="the permissions of system:kube-proxy suffice; default: the service account of the pod")
 @click.option("--backend", default="nftables", show_default=True, help="any installed proxy backend")
 @click.option("--hostname-override", "node", default=socket.gethostname, show_default="the host's name", help="the Node of this machine")
 @click.option("--cluster-cidr", default="", help="pod CIDRs, separated by commas; default: the Node's podCIDRs")
@@ -25,8 +26,13 @@ PATH = click.Path(exists=True, dir_okay=False, path_type=Path)
 @click.option("--log-level", default="INFO", show_default=True)
 @click.option("--dry-run", is_flag=True, help="with --cleanup: list what would be removed, and change nothing")
 @click.option("--pod-sockets", is_flag=True, help="translate TCP sockets in pods too (backend ebpf); breaks service meshes")
+@FROM_CLUSTER
+@click.option(
+    "--root", type=click.Path(path_type=Path), default=ROOT, show_default=True, help="with --from-cluster: directory for persistent state"
+)
+@STATUS_ADDRESS
 def proxy(
-    kubeconfig: Path,
+    kubeconfig: Path | None,
     backend: str,
     node: str,
     cluster_cidr: str,
@@ -38,6 +44,9 @@ def proxy(
     log_level: str,
     dry_run: bool = False,
     pod_sockets: bool = False,
+    from_cluster: bool = False,
+    root: Path = ROOT,
+    status_address: str = "",
 ) -> None:
     """Serve the Services of any Kubernetes cluster on this node, in place of kube-proxy.
 
@@ -52,6 +61,11 @@ def proxy(
 
     if dry_run and not cleanup:
         raise click.UsageError("--dry-run needs --cleanup")
+    if from_cluster:
+        refuse_with_from_cluster("backend", "cluster_cidr", "bind_address", "pod_sockets", "cleanup")
+        refuse_with_from_cluster("metrics_bind_address", "healthz_bind_address")
+    elif status_address:
+        raise click.UsageError("--status-address needs --from-cluster: use --metrics-bind-address and --healthz-bind-address")
     malloc_trim.save()
     setup_logging(log_level)
     open_file_limit.raise_limit()
@@ -61,5 +75,9 @@ def proxy(
     )
     if cleanup:
         click.echo("\n".join(asyncio.run(remove(options, dry_run=dry_run))))
+    elif from_cluster:
+        from .standalone.from_cluster import serve as follow
+
+        asyncio.run(follow(options, root, status_address))
     else:
         asyncio.run(serve(options))

@@ -128,6 +128,10 @@ class ProxyComponent:
             finally:
                 await proxy.close()
 
+    def observe(self, observer: ProxyObserver) -> None:
+        """Notify another observer from now on."""
+        self._observer = observer
+
     def leave(self) -> None:
         """Let another backend serve: `run` removes this one from the kernel, once its connections have ended, and returns."""
         self._leaving.set()

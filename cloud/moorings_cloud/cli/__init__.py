@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from moorings_core.cli.options import DRY_RUN
+from moorings_core.cli.options import DRY_RUN, STATUS_ADDRESS
 
 if TYPE_CHECKING:
     from moorings_cloud.engine.permissions import Role
@@ -164,7 +164,8 @@ def permissions(name: str, role: Role) -> None:
 @click.option("--config", type=FILE, required=True, help="cluster file with the section `cloud`")
 @click.option("--leader-elect/--no-leader-elect", default=True, show_default=True)
 @click.option("--log-level", default="INFO", show_default=True)
-def run(kubeconfig: Path | None, config: Path, leader_elect: bool, log_level: str) -> None:
+@STATUS_ADDRESS
+def run(kubeconfig: Path | None, config: Path, leader_elect: bool, log_level: str, status_address: str = "") -> None:
     """Run the cloud's controllers for any Kubernetes cluster, in place of upstream's cloud-controller-manager, until SIGTERM.
 
     Example: moorings cloud run --kubeconfig admin.conf --config cloud.yaml
@@ -177,4 +178,23 @@ def run(kubeconfig: Path | None, config: Path, leader_elect: bool, log_level: st
     from .standalone import serve
 
     setup_logging(log_level)
-    asyncio.run(until_stopped(serve(kubeconfig, config, elect=leader_elect)))
+    asyncio.run(until_stopped(serve(kubeconfig, config, elect=leader_elect, status_address=status_address)))
+
+
+@cloud.command()
+@click.option("--kubeconfig", type=FILE, help="default: the service account of the pod")
+@click.option("--node-name", required=True, help="the Node of this machine")
+@click.option("--run", "directory", type=click.Path(path_type=Path), default="/run/moorings-speaker", show_default=True, help="for sockets")
+@STATUS_ADDRESS
+def speaker(kubeconfig: Path | None, node_name: str, directory: Path, status_address: str) -> None:
+    """Announce the load balancer addresses of `metal` from this node, in a cluster with the Helm chart, until SIGTERM."""
+    import asyncio
+
+    from moorings_core.log import setup_logging
+    from moorings_core.standalone.node import Host, serve_node
+    from moorings_core.supervise import until_stopped
+
+    from .speaker import CloudPort
+
+    setup_logging("INFO")
+    asyncio.run(until_stopped(serve_node(kubeconfig, Host(node_name, directory, directory), CloudPort(), status_address)))

@@ -15,6 +15,7 @@ from moorings_core.config.backends import create
 from moorings_core.ports.client import ClientOptions
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.server import ServerContext
+from moorings_core.standalone.status import Status
 from moorings_core.supervise import supervise
 
 LEASE = "cloud-controller-manager"
@@ -26,7 +27,7 @@ class NothingToRun(MooringsError):
     exit_code = 2
 
 
-async def serve(kubeconfig: Path | None, file: Path, *, elect: bool) -> None:
+async def serve(kubeconfig: Path | None, file: Path, *, elect: bool, status_address: str = "") -> None:
     """Run the controllers until cancelled, in one process at a time. Raises MooringsError where they can't be made."""
     config = load_file(file)
     credentials = kubeconfigs.load(kubeconfig) if kubeconfig else kubeconfigs.in_pod()
@@ -40,9 +41,10 @@ async def serve(kubeconfig: Path | None, file: Path, *, elect: bool) -> None:
         async def supervised() -> None:
             await supervise("cloud", run)
 
-        if elect:
-            await LeaderElector(client, LEASE, f"{socket.gethostname()}_{os.getpid()}").run(supervised)
-        else:
-            await supervised()
+        async with Status().serving(status_address):
+            if elect:
+                await LeaderElector(client, LEASE, f"{socket.gethostname()}_{os.getpid()}").run(supervised)
+            else:
+                await supervised()
     finally:
         await client.close()

@@ -26,6 +26,7 @@ BUILT_IN = {
     "token": ("moorings_core.cli.token", "Create, list and delete the tokens with which nodes join."),
     "cluster": ("moorings_core.cli.cluster", "Create, upgrade or delete a cluster on hosts or in a cloud, or show its status."),
     "check": ("moorings_core.cli.check", "Test a cluster's network and storage with real pods."),
+    "chart": ("moorings_core.cli.chart", "Run the controller and the hooks of the Helm chart."),
     "cis": ("moorings_core.cli.cis", "Check the security of a running cluster."),
     "what-if": ("moorings_core.cli.what_if", "Show where pods would go if workloads or nodes were added or taken away."),
     "simulate": ("moorings_core.cli.simulate", "Replay a trace of jobs and machines in virtual time."),

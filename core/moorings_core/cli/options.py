@@ -6,3 +6,15 @@ OUTPUT = click.option("-o", "--output", type=click.Choice(["json", "yaml", "wide
 WAIT = click.option("--wait", default=60.0, show_default=True, help="timeout of each step, in seconds")
 DRY_RUN = click.option("--dry-run", is_flag=True, help="say what would happen, and change nothing")
 TEXT_OUTPUT = click.option("-o", "--output", type=click.Choice(["text", "json"]), default="text", show_default=True)
+STATUS_ADDRESS = click.option("--status-address", default="", metavar="ADDRESS:PORT", help="serve /livez, /readyz and /metrics here")
+FROM_CLUSTER = click.option(
+    "--from-cluster", is_flag=True, help="follow the cluster file that the Helm chart stores, and its swaps, instead of backend options"
+)
+
+
+def refuse_with_from_cluster(*names: str) -> None:
+    """Raise UsageError if the running command was given one of these parameters, which the cluster file replaces."""
+    context = click.get_current_context()
+    for option in context.command.params:
+        if option.name in names and context.get_parameter_source(option.name) is click.core.ParameterSource.COMMANDLINE:
+            raise click.UsageError(f"{option.opts[0]} does not go with --from-cluster: set it in the chart's values")

@@ -103,9 +103,27 @@ def report_of(node: Object, port: str) -> Report | None:
         return None
 
 
-def follows_directives(node: Object) -> bool:
-    """Whether a node's agent reports stages. Every agent rewrites this field of the status, so it also holds after a downgrade."""
-    return FOLLOWS_SWAPS in ((node.get("status") or {}).get("declaredFeatures") or ())
+def follows_directives(node: Object, port: str = "") -> bool:
+    """Whether a node's agent, or its standalone backend of a port, reports stages.
+
+    Every agent rewrites the declared features, so this also holds after a downgrade.
+    """
+    return FOLLOWS_SWAPS in ((node.get("status") or {}).get("declaredFeatures") or ()) or runs_standalone(node, port)
+
+
+def standalone_annotation(port: str) -> str:
+    """Return the key by which a backend under another kubelet tells that it follows a port's swaps."""
+    return f"moorings.dev/standalone-{port}"
+
+
+def runs_standalone(node: Object, port: str) -> bool:
+    """Whether a port's backend follows swaps on a node without an agent."""
+    return standalone_annotation(port) in ((node.get("metadata") or {}).get("annotations") or ())
+
+
+def runs_port(node: Object, port: str) -> bool:
+    """Whether an agent or a standalone backend follows a port's swaps on a node."""
+    return has_agent(node) or runs_standalone(node, port)
 
 
 def has_agent(node: Object) -> bool:

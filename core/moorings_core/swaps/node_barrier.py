@@ -42,7 +42,7 @@ class NodeBarrier:
             return
         report = report_of(new, self._port)
         if report is None or report.id != self._directive.id:
-            report = self._earlier_release(new) if is_ready(new) and not follows_directives(new) else None
+            report = self._earlier_release(new) if is_ready(new) and not follows_directives(new, self._port) else None
         if report is None:
             (self.waiting if is_ready(new) else self.absent).add(name)
         elif report.error and self._directive.stage in (Stage.RETIRE, Stage.DISCARD) and _is_unreachable(new):

@@ -17,6 +17,7 @@ from typing import Any
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SERVICES
 from moorings_core.config.resolv_conf import Upstream, parse_upstreams
+from moorings_core.http.pages import PLAIN, listen
 from moorings_core.log import get_logger
 from moorings_core.ports import dns
 from moorings_core.ports.cluster import DnsConfig
@@ -25,7 +26,6 @@ from moorings_core.ports.dns import PORTS as PORTS  # for importers of the relea
 from moorings_core.ports.errors import AlreadyExists, ApiError, NotFound
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object
-from moorings_proxy.http_pages import PLAIN, listen
 
 from . import trimmed_objects
 from .acl import ClientAcl, OpenSocket

@@ -12,6 +12,7 @@ from moorings_core.client.http import HttpClient
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NODES, SERVICE_CIDRS
 from moorings_core.config.backends import check, load
+from moorings_core.http.pages import PLAIN, Page, listen
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig, NetworkConfig, ServicesConfig
@@ -19,9 +20,9 @@ from moorings_core.ports.errors import ApiError, MooringsError, NotFound
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object, Resource
 from moorings_core.ports.proxy import Proxy, ProxySettings, StandaloneProxy
+from moorings_core.standalone.connection import connect
 from moorings_core.supervise import until_stopped
 from moorings_proxy.component import ProxyComponent, ProxyObserver
-from moorings_proxy.http_pages import PLAIN, Page, listen
 
 from .cleanup import clean_up
 from .metrics import Metrics
@@ -42,7 +43,7 @@ class Options:
     cgroup, pod_sockets: see ProxySettings.
     """
 
-    kubeconfig: Path
+    kubeconfig: Path | None
     backend: str
     node: str
     pod_cidrs: tuple[str, ...] = ()
@@ -61,7 +62,7 @@ async def serve(options: Options) -> None:
 async def _serve(options: Options) -> None:
     """Serve until cancelled."""
     await asyncio.to_thread(check, "proxy", options.backend, {})
-    client = HttpClient.from_kubeconfig(options.kubeconfig, user_agent="moorings-proxy")
+    client = connect(options.kubeconfig, "moorings-proxy")
     metrics = Metrics()
     try:
         context = await _context(client, options)

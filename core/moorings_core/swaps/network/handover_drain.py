@@ -7,7 +7,7 @@ from moorings_core.client.paging import pages_of
 from moorings_core.client.resources import NODES, PODS
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object
-from moorings_core.swaps.directives import has_agent
+from moorings_core.swaps.directives import runs_port
 from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
 
@@ -22,7 +22,7 @@ async def unmanaged_pods(run: SwapRun) -> list[str]:
     return [
         drain.pod_name(pod)
         async for pod in pages_of(run.client, PODS, labels=f"!{LABEL}")
-        if _is_wired(pod) and not _has_controller(pod) and has_agent(run.nodes.get(pod["spec"].get("nodeName", "")) or {})
+        if _is_wired(pod) and not _has_controller(pod) and runs_port(run.nodes.get(pod["spec"].get("nodeName", "")) or {}, "network")
     ]
 
 

@@ -28,6 +28,8 @@ from moorings_core.swaps.follower import Assignment, SwapFollower
 from .handover import MISSING, bridged_peers, involves_external, is_external, is_mixed
 from .node import NetworkSwap
 
+MARKER = "external-network"
+"""A file in the node's directory while the foreign plugin wires its pods"""
 POLL_SECONDS = 0.2
 RELOAD_SECONDS = 30
 BLIND_RELOAD_SECONDS = 2
@@ -53,12 +55,17 @@ class _Slot:
 class NodeNetwork:
     """What the agent runs for `network:`. Unless a foreign plugin is involved, that is `NetworkSwap`."""
 
-    def __init__(self, context: NodeContext, runtime: Runtime, unwired_pods: Callable[[], AbstractAsyncContextManager[None]]) -> None:
-        """unwired_pods: stops the sandboxes on the pod network, and keeps them from starting during its block."""
+    def __init__(
+        self, context: NodeContext, runtime: Runtime | None, unwired_pods: Callable[[], AbstractAsyncContextManager[None]]
+    ) -> None:
+        """unwired_pods: stops the sandboxes on the pod network, and keeps them from starting during its block.
+
+        runtime: is asked whether it has read a new configuration.
+        """
         self._context = context
         self._runtime = runtime
         self._unwired_pods = unwired_pods
-        self._marker = context.root / "external-network"
+        self._marker = context.root / MARKER
         self._component: Callable[[], object] = lambda: None
         """Returns the component that wires pods, or None until one is chosen"""
 

@@ -7,8 +7,9 @@ import asyncio
 from moorings_core.component_helpers.node_conditions import is_ready
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.errors import NotFound
+from moorings_core.ports.objects import Object
 from moorings_core.swaps.backend_swap import SwapFailed
-from moorings_core.swaps.directives import MAX_ERROR, Report, Stage, has_agent, report_of
+from moorings_core.swaps.directives import MAX_ERROR, Report, Stage, report_of, runs_port
 from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import Steps
@@ -27,9 +28,13 @@ SPLIT_ADVICE = (
 class HandoverSteps(Steps):
     """State: `upTo`; `done`, the last node that takes pods again; `absent`, the nodes that were not Ready at the start."""
 
+    def takes_part(self, node: Object) -> bool:
+        """Whether a node runs an agent or the chart's CNI."""
+        return runs_port(node, "network")
+
     async def check(self, run: SwapRun) -> None:
         """Refuse nodes that can't follow, and pods that can't be evicted."""
-        if others := [key.name for key, node in run.nodes.items.items() if is_ready(node) and not has_agent(node)]:
+        if others := [key.name for key, node in run.nodes.items.items() if is_ready(node) and not runs_port(node, "network")]:
             await run.note(f"not moved, because no agent of moorings runs there: {some(others)}")
         if not run.options.get("force") and (pods := await handover_drain.unmanaged_pods(run)):
             raise SwapFailed(f"no controller would replace {some(pods)}: delete these pods, or use --force to restart them in place")
@@ -141,7 +146,7 @@ def ready_nodes(run: SwapRun) -> list[str]:
 
 
 def _nodes(run: SwapRun) -> list[str]:
-    return sorted(key.name for key, node in run.nodes.items.items() if has_agent(node))
+    return sorted(key.name for key, node in run.nodes.items.items() if runs_port(node, "network"))
 
 
 def _is_rescue(run: SwapRun) -> bool:

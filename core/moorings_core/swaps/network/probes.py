@@ -123,7 +123,7 @@ class Probes:
         return {probe: ping for probe, ping in pings.items() if baseline.get(probe)}
 
     def _has_probe_pod(self, name: str) -> bool:
-        return follows_directives(self._keeper.nodes.get(name) or {})
+        return follows_directives(self._keeper.nodes.get(name) or {}, "network")
 
     def _pings(self, own: Peer, peers: Sequence[Peer], mtu: int) -> dict[Probe, Ping]:
         """A node without a probe pod answers at its own address, which still takes a pod address across in both directions."""

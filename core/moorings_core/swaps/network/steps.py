@@ -16,7 +16,7 @@ from moorings_core.pod_network.announcements import view_of
 from moorings_core.ports.network import ERROR
 from moorings_core.ports.objects import Object
 from moorings_core.swaps.backend_swap import SwapFailed
-from moorings_core.swaps.directives import MAX_ERROR, Report, Stage, follows_directives, has_agent
+from moorings_core.swaps.directives import MAX_ERROR, Report, Stage, follows_directives, has_agent, runs_port
 from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import Steps
@@ -67,7 +67,7 @@ class NetworkSteps(Steps):
 
     def takes_part(self, node: Object) -> bool:
         """Whether a node runs an agent or the standalone CNI."""
-        return has_agent(node) or bool(view_of(node).accepts)
+        return runs_port(node, "network") or bool(view_of(node).accepts)
 
     def earlier_release(self, run: SwapRun, stage: Stage, node: Object) -> Report | None:
         """Judge a node by the transports that it announces. It learns of the swap only when the file changes."""

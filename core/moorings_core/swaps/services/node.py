@@ -48,8 +48,11 @@ class _Proxy:
 class ProxySwap:
     """What the agent runs for `services:` of the cluster file."""
 
-    def __init__(self, context: NodeContext, make: Make | None = None) -> None:
-        """make returns the component of a backend by its name; default: by entry point."""
+    def __init__(
+        self, context: NodeContext, make: Make | None = None, *, on_start: Callable[[ProxyComponent], None] = lambda component: None
+    ) -> None:
+        """make returns the component of a backend by its name; default: by entry point. on_start gets each one that is to serve."""
+        self._on_start = on_start
         self._context = context
         self._make = make
         self._markers = context.root / "proxies"
@@ -68,6 +71,10 @@ class ProxySwap:
             await follow_assignments(SwapFollower(context.client, "services", context.name), self, "proxy")
         finally:
             await cancel_tasks([proxy.task for proxy in (*self._running.values(), *self._leaving.values())])
+
+    def is_serving(self) -> bool:
+        """Whether a backend serves all Services."""
+        return any(proxy.component.serving.is_set() and not proxy.task.done() for proxy in self._running.values())
 
     def tasks(self) -> Collection[asyncio.Task[None]]:
         """Return the backends that have to keep running."""
@@ -103,6 +110,7 @@ class ProxySwap:
         try:
             if proxy is None or proxy.choice != choice or proxy.task.done() or proxy.task.cancelling():
                 component = self._create(choice)
+                self._on_start(component)
                 await cancel_tasks([other.task for other in (proxy, self._leaving.get(name)) if other])
                 self._leaving.pop(name, None)
                 (self._markers / name).touch()

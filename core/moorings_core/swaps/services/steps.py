@@ -6,7 +6,7 @@ from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.objects import Object
 from moorings_core.ports.proxy import BACKEND, ERROR
 from moorings_core.swaps.backend_swap import SwapFailed
-from moorings_core.swaps.directives import Report, Stage
+from moorings_core.swaps.directives import Report, Stage, runs_port
 from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import Steps
@@ -18,6 +18,10 @@ class ServicesSteps(Steps):
     """Both proxies serve from prepare until retire."""
 
     needs_node = True
+
+    def takes_part(self, node: Object) -> bool:
+        """Whether a node runs an agent or the chart's proxy."""
+        return runs_port(node, "services")
 
     async def verify(self, run: SwapRun) -> None:
         """Have each node connect to a Service through the new proxy."""

@@ -1,0 +1,44 @@
+"""`moorings cloud speaker`: a cloud's part on a node, as the Helm chart runs it."""
+
+from __future__ import annotations
+
+import asyncio
+
+from moorings_core.config.backends import create
+from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.node import NodeContext
+from moorings_core.standalone.node import NodePort, apply_removals
+
+
+class CloudPort(NodePort):
+    """The port `cloud`."""
+
+    name = "cloud"
+
+    def __init__(self) -> None:
+        self._is_running = False
+
+    async def run(self, context: NodeContext) -> None:
+        """Serve until cancelled. Raises MooringsError."""
+        cloud = context.config.cloud
+        component = await asyncio.to_thread(create, "cloud", cloud.backend, context, cloud.parameters)
+        if component is None:
+            raise MooringsError(f"the cloud {cloud.backend} runs nothing on nodes")
+        self._is_running = True
+        try:
+            await component.run()
+        finally:
+            self._is_running = False
+
+    def obstacle(self) -> str:
+        """Return why no address is announced, or ""."""
+        return "" if self._is_running else "the speaker is not running"
+
+    def clean_up(self, context: NodeContext) -> None:
+        """Remove the speaker's rules."""
+        apply_removals(context.config.cloud.backend, context)
+
+    def fixed_settings(self, config: ClusterConfig) -> object:
+        """No swap changes the cloud here."""
+        return super().fixed_settings(config), config.cloud

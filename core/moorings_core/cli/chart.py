@@ -1,0 +1,90 @@
+"""`moorings chart`: what the Helm chart's controller and hooks run."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from moorings_core.terminal.progress import say
+
+from .options import STATUS_ADDRESS
+from .swap_options import timeout_option
+
+if TYPE_CHECKING:
+    from moorings_core.client.http import HttpClient
+    from moorings_core.swaps.backend_swap import Spec
+
+FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
+KUBECONFIG = click.option("--kubeconfig", type=FILE, help="default: the service account of the pod")
+CONFIG = click.option("--config", type=FILE, required=True, help="the cluster file that the chart has rendered")
+PORTS = click.option("--port", "ports", multiple=True, type=click.Choice(["network", "services"]), help="what the chart runs; repeatable")
+
+
+@click.group("chart")
+def command() -> None:
+    """Run the controller and the hooks of the Helm chart. The chart's pods call these commands."""
+
+
+@command.command()
+@KUBECONFIG
+@CONFIG
+@PORTS
+@STATUS_ADDRESS
+def controller(kubeconfig: Path | None, config: Path, ports: tuple[str, ...], status_address: str) -> None:
+    """Store the cluster file if there is none, and carry out swaps until stopped."""
+    from moorings_core.standalone.controller import serve
+    from moorings_core.supervise import until_stopped
+
+    _run(kubeconfig, lambda client: until_stopped(serve(client, config.read_text(), ports, status_address)))
+
+
+@command.command()
+@KUBECONFIG
+@CONFIG
+@PORTS
+@click.option("--daemon-set", "daemon_sets", multiple=True, help="wait for this DaemonSet before a swap; repeatable")
+@timeout_option(120.0)
+def apply(kubeconfig: Path | None, config: Path, ports: tuple[str, ...], daemon_sets: tuple[str, ...], timeout: float) -> None:
+    """Store changed values, and swap the backends whose values have changed."""
+    from moorings_core.operations import swapping
+    from moorings_core.standalone import values
+    from moorings_core.standalone.rollout import wait_for_rollouts
+
+    async def work(client: HttpClient) -> None:
+        async def swap(spec: Spec) -> None:
+            await wait_for_rollouts(client, client.credentials.namespace, daemon_sets)
+            await swapping.follow(client, spec | {"timeoutSeconds": timeout}, say)
+
+        await values.apply(client, config.read_text(), ports, swap)
+
+    _run(kubeconfig, work)
+
+
+@command.command()
+@KUBECONFIG
+@timeout_option(240.0, "seconds to wait for the nodes")
+def uninstall(kubeconfig: Path | None, timeout: float) -> None:
+    """Have the chart's pods remove their rules, routes and files from all nodes. Refused while pods use the network."""
+    from moorings_core.standalone.uninstall import uninstall as run
+
+    _run(kubeconfig, lambda client: run(client, timeout, say))
+
+
+def _run(kubeconfig: Path | None, work: Callable[[HttpClient], Awaitable[None]]) -> None:
+    import asyncio
+
+    from moorings_core.log import setup_logging
+    from moorings_core.standalone.connection import connect
+
+    async def connected() -> None:
+        client = connect(kubeconfig, "moorings-controller")
+        try:
+            await work(client)
+        finally:
+            await client.close()
+
+    setup_logging("INFO")
+    asyncio.run(connected())

@@ -1,0 +1,7 @@
+apiVersion: v2
+name: moorings
+description: The pod network, service proxy, CSI drivers and cloud controllers of moorings, for any Kubernetes cluster
+type: application
+version: 0.2.0
+appVersion: 0.2.0
+kubeVersion: ">=1.30.0-0"

@@ -1,0 +1,37 @@
+{{/* Pools on nodes have a provisioner on every node. All other backends have one controller. */}}
+{{- define "moorings.csi.isLocal" -}}
+{{- if has .Values.csi.backend (list "image" "btrfs" "hostpath" "lvm") }}true{{ end -}}
+{{- end }}
+
+{{- define "moorings.csi.attaches" -}}
+{{- if not (or (include "moorings.csi.isLocal" .) (eq .Values.csi.backend "nfs")) }}true{{ end -}}
+{{- end }}
+
+{{/* Upstream's resizer has no node deployment: on several nodes each would judge the others' volumes. */}}
+{{- define "moorings.csi.resizes" -}}
+{{- if kindIs "bool" .Values.csi.resizer }}{{ if .Values.csi.resizer }}true{{ end }}
+{{- else }}{{ include "moorings.csi.attaches" . }}{{ end -}}
+{{- end }}
+
+{{- define "moorings.csi.args" -}}
+- --pool={{ .Values.csi.backend }}
+{{- range $name, $value := .Values.csi.parameters }}
+- {{ printf "--parameter=%s=%s" $name (ternary (toString $value) (toJson $value) (kindIs "string" $value)) | quote }}
+{{- end }}
+{{- include "moorings.items" .Values.csi.extraArgs }}
+{{- end }}
+
+{{/* Takes (list $ NAME ARGUMENTS). */}}
+{{- define "moorings.csi.sidecar" -}}
+{{- $root := index . 0 -}}
+- name: {{ index . 1 }}
+  image: {{ get $root.Values.csi.sidecars (index . 1) | quote }}
+  args: {{ prepend (index . 2) "--csi-address=/csi/csi.sock" | toJson }}
+  env:
+  - {name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+  - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+  - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+  {{- include "moorings.apiEnv" $root | indent 2 }}
+  securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+  volumeMounts: [{name: socket, mountPath: /csi}]
+{{- end }}

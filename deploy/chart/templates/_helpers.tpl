@@ -1,0 +1,178 @@
+{{/* The helpers take (list $ NAME) or (list $ NAME VALUES): the component's name, and its section of the values. */}}
+
+{{- define "moorings.hasSpeaker" -}}
+{{- if and .Values.cloudController.enabled (eq .Values.cloud.backend "metal") }}true{{ end -}}
+{{- end }}
+
+{{- define "moorings.hasController" -}}
+{{- if or .Values.cni.enabled .Values.proxy.enabled (include "moorings.hasSpeaker" .) }}true{{ end -}}
+{{- end }}
+
+{{- define "moorings.clusterFile" -}}
+{{- $network := deepCopy .Values.network -}}
+{{- $services := deepCopy .Values.services -}}
+{{- if not $network.podCIDRs }}{{ fail "set network.podCIDRs to the cluster's pod range, as in --set 'network.podCIDRs={10.244.0.0/16}'" }}{{ end -}}
+{{- if not .Values.cni.enabled }}{{ $network = dict "backend" "external" "podCIDRs" $network.podCIDRs }}{{ end -}}
+{{- if not .Values.proxy.enabled }}{{ $services = dict "backend" "external" "CIDRs" $services.CIDRs }}{{ end -}}
+{{- if not $services.CIDRs }}{{ $_ := unset $services "CIDRs" }}{{ end -}}
+{{- $_ := set $services "dns" (dict "backend" "external") -}}
+{{- $cloud := ternary .Values.cloud (dict "backend" "none") .Values.cloudController.enabled -}}
+{{- toJson (dict "metadata" (dict "name" .Values.clusterName) "network" $network "services" $services "cloud" $cloud "storage" list) -}}
+{{- end }}
+
+{{- define "moorings.selector" -}}
+app.kubernetes.io/name: moorings
+app.kubernetes.io/component: {{ index . 1 }}
+{{- end }}
+
+{{- define "moorings.metadata" -}}
+{{- $root := index . 0 -}}
+name: moorings-{{ index . 1 }}
+namespace: {{ $root.Release.Namespace }}
+labels:
+  {{- include "moorings.selector" . | nindent 2 }}
+  app.kubernetes.io/instance: {{ $root.Release.Name }}
+  app.kubernetes.io/version: {{ $root.Chart.AppVersion | quote }}
+{{- end }}
+
+{{- define "moorings.podMetadata" -}}
+{{- $values := index . 2 -}}
+labels:
+  {{- include "moorings.selector" . | nindent 2 }}
+annotations:
+  {{- with $values.statusPort }}
+  prometheus.io/scrape: "true"
+  prometheus.io/port: {{ . | quote }}
+  {{- end }}
+  {{- with $values.podAnnotations }}{{ toYaml . | nindent 2 }}{{ end }}
+{{- end }}
+
+{{/* All pods use the host's network: they have to start before the pod network does. */}}
+{{- define "moorings.podSpec" -}}
+{{- $root := index . 0 -}}
+{{- $values := index . 2 -}}
+serviceAccountName: moorings-{{ index . 1 }}
+hostNetwork: true
+enableServiceLinks: false
+nodeSelector: {{ merge (dict "kubernetes.io/os" "linux") ($values.nodeSelector | default dict) | toJson }}
+{{- with $values.affinity }}
+affinity: {{ toJson . }}
+{{- end }}
+{{- with $root.Values.imagePullSecrets }}
+imagePullSecrets: {{ toJson . }}
+{{- end }}
+{{- end }}
+
+{{- define "moorings.nodePodSpec" -}}
+{{ include "moorings.podSpec" . }}
+priorityClassName: system-node-critical
+tolerations: {{ (index . 2).tolerations | default (list (dict "operator" "Exists")) | toJson }}
+{{- end }}
+
+{{/* These run on nodes that are not Ready yet, but leave one that is cordoned or unreachable. */}}
+{{- define "moorings.controllerPodSpec" -}}
+{{ include "moorings.podSpec" . }}
+priorityClassName: system-cluster-critical
+{{- with (index . 2).tolerations }}
+tolerations: {{ toJson . }}
+{{- else }}
+tolerations:
+- {key: node-role.kubernetes.io/control-plane, operator: Exists, effect: NoSchedule}
+- {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoSchedule}
+- {key: node.kubernetes.io/network-unavailable, operator: Exists, effect: NoSchedule}
+- {key: node.cloudprovider.kubernetes.io/uninitialized, operator: Exists, effect: NoSchedule}
+{{- end }}
+{{- end }}
+
+{{- define "moorings.apiEnv" -}}
+{{- with .Values.apiServer.host }}
+- {name: KUBERNETES_SERVICE_HOST, value: {{ quote . }}}
+- {name: KUBERNETES_SERVICE_PORT, value: {{ quote $.Values.apiServer.port }}}
+{{- end }}
+{{- end }}
+
+{{- define "moorings.container" -}}
+{{- $root := index . 0 -}}
+{{- $values := index . 2 -}}
+name: {{ index . 1 }}
+image: {{ printf "%s:%s" $root.Values.image.repository ($root.Values.image.tag | default $root.Chart.AppVersion | toString) | quote }}
+imagePullPolicy: {{ $root.Values.image.pullPolicy }}
+terminationMessagePolicy: FallbackToLogsOnError
+resources: {{ $values.resources | default dict | toJson }}
+{{- with $values.envFrom }}
+envFrom: {{ toJson . }}
+{{- end }}
+env:
+- {name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+- {name: HOST_IP, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}
+{{- include "moorings.apiEnv" $root }}
+{{- include "moorings.items" $values.extraEnv }}
+{{- end }}
+
+{{- define "moorings.items" -}}
+{{- range . }}
+- {{ toJson . }}
+{{- end }}
+{{- end }}
+
+{{/* Takes a component's values, and follows its `args`. */}}
+{{- define "moorings.status" -}}
+- "--status-address=[$(HOST_IP)]:{{ .statusPort }}"
+{{- include "moorings.items" .extraArgs }}
+ports: [{name: status, containerPort: {{ .statusPort }}}]
+startupProbe: {httpGet: {path: /livez, port: status}, periodSeconds: 2, timeoutSeconds: 5, failureThreshold: 150}
+livenessProbe: {httpGet: {path: /livez, port: status}, periodSeconds: 20, timeoutSeconds: 10, failureThreshold: 6}
+readinessProbe: {httpGet: {path: /readyz, port: status}, periodSeconds: 5, timeoutSeconds: 5}
+{{- end }}
+
+{{- define "moorings.unprivileged" -}}
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+  seccompProfile: {type: RuntimeDefault}
+{{- end }}
+
+{{/* The account, and the bindings of its ClusterRole and of its Role in a namespace, by default kube-system. */}}
+{{- define "moorings.account" -}}
+{{- $root := index . 0 -}}
+{{- $name := printf "moorings-%s" (index . 1) -}}
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  {{- include "moorings.metadata" . | nindent 2 }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata: {name: {{ $name }}}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $name }}}
+subjects: [{kind: ServiceAccount, name: {{ $name }}, namespace: {{ $root.Release.Namespace }}}]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata: {name: {{ $name }}, namespace: {{ slice . 2 | first | default "kube-system" }}}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}}
+subjects: [{kind: ServiceAccount, name: {{ $name }}, namespace: {{ $root.Release.Namespace }}}]
+{{- end }}
+
+{{- define "moorings.readClusterFile" -}}
+- {apiGroups: [""], resources: [configmaps], resourceNames: [moorings], verbs: [get, list, watch]}
+- {apiGroups: [""], resources: [secrets], resourceNames: [moorings], verbs: [get]}
+{{- end }}
+
+{{- define "moorings.controllerArgs" -}}
+- --config=/etc/moorings/cluster.yaml
+{{- if .Values.cni.enabled }}
+- --port=network
+{{- end }}
+{{- if .Values.proxy.enabled }}
+- --port=services
+{{- end }}
+{{- end }}
+
+{{- define "moorings.migrates" -}}
+{{- if and .Values.cni.enabled (or .Values.controller.migration (.Values.network.parameters | default dict).chained) }}true{{ end -}}
+{{- end }}

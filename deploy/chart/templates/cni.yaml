@@ -1,0 +1,75 @@
+{{- if .Values.cni.enabled }}
+{{- $cni := .Values.cni }}
+{{- $component := list . "cni" $cni }}
+{{ include "moorings.account" (list . "cni") }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata: {name: moorings-cni}
+rules:
+- {apiGroups: [""], resources: [nodes], verbs: [get, list, watch, patch]}
+- {apiGroups: [""], resources: [nodes/status], verbs: [patch]} # the condition NetworkUnavailable
+- {apiGroups: [""], resources: [pods, namespaces], verbs: [get, list, watch]}
+- {apiGroups: [""], resources: [events], verbs: [create, patch]}
+- {apiGroups: [networking.k8s.io], resources: [networkpolicies], verbs: [list, watch]}
+- {apiGroups: [policy.networking.k8s.io], resources: [clusternetworkpolicies], verbs: [get, list, watch]}
+{{- include "moorings.items" $cni.extraRules }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata: {name: moorings-cni, namespace: kube-system}
+rules:
+{{ include "moorings.readClusterFile" . }}
+- {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [list, watch]} # egress addresses
+{{- if (.Values.network.parameters | default dict).blockSize }}
+- {apiGroups: [""], resources: [configmaps], resourceNames: [moorings-pod-blocks], verbs: [get, update]}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: moorings-pod-blocks, namespace: kube-system}
+{{- end }}
+---
+apiVersion: apps/v1
+kind: DaemonSet
+metadata:
+  {{- include "moorings.metadata" $component | nindent 2 }}
+spec:
+  selector:
+    matchLabels:
+      {{- include "moorings.selector" $component | nindent 6 }}
+  template:
+    metadata:
+      {{- include "moorings.podMetadata" $component | nindent 6 }}
+    spec:
+      {{- include "moorings.nodePodSpec" $component | nindent 6 }}
+      containers:
+      - {{ include "moorings.container" $component | indent 8 | trim }}
+        args:
+        - cni
+        - serve
+        - --from-cluster
+        - --node-name=$(NODE_NAME)
+        - {{ printf "--conf-dir=%s" $cni.confDir | quote }}
+        - {{ printf "--bin-dir=%s" $cni.binDir | quote }}
+        - {{ printf "--runtime-socket=%s" $cni.runtimeSocket | quote }}
+        {{- include "moorings.status" $cni | nindent 8 }}
+        securityContext: {privileged: true} # it enters pods' namespaces, and sets sysctls
+        # The plugin on the host uses the same paths as the server in this container.
+        volumeMounts:
+        - {name: conf, mountPath: {{ quote $cni.confDir }}}
+        - {name: bin, mountPath: {{ quote $cni.binDir }}}
+        - {name: state, mountPath: /var/lib/moorings/cni}
+        - {name: run, mountPath: /run/moorings-cni}
+        - {name: netns, mountPath: /run/netns, mountPropagation: HostToContainer}
+        - {name: runtime, mountPath: {{ dir $cni.runtimeSocket | quote }}, mountPropagation: HostToContainer}
+        {{- include "moorings.items" $cni.extraVolumeMounts | indent 8 }}
+      volumes:
+      - {name: conf, hostPath: {path: {{ quote $cni.confDir }}, type: DirectoryOrCreate}}
+      - {name: bin, hostPath: {path: {{ quote $cni.binDir }}, type: DirectoryOrCreate}}
+      - {name: state, hostPath: {path: /var/lib/moorings/cni, type: DirectoryOrCreate}}
+      - {name: run, hostPath: {path: /run/moorings-cni, type: DirectoryOrCreate}}
+      - {name: netns, hostPath: {path: /run/netns, type: DirectoryOrCreate}}
+      # containerd may keep pods' namespaces here, too: netns_mounts_under_state_dir.
+      - {name: runtime, hostPath: {path: {{ dir $cni.runtimeSocket | quote }}, type: Directory}}
+      {{- include "moorings.items" $cni.extraVolumes | indent 6 }}
+{{- end }}
