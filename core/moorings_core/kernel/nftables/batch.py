@@ -180,7 +180,8 @@ def element_encoder(spec: SetSpec, timeout: int = 0) -> Callable[[bytes, bytes],
 
         def interval(key: bytes, data: bytes) -> bytes:
             upper = nested(10, attribute(1, key[length:]))
-            return nested(1, nested(1, attribute(1, key[:length])), upper, tail)
+            verdict = nested(2, data) if data else b""
+            return nested(1, nested(1, attribute(1, key[:length])), upper, verdict, tail)
 
         return interval
     if spec.bounds:
