@@ -131,7 +131,7 @@ def ranges(cidrs: tuple[str, ...]) -> tuple[str, ...]:
 
 @click.group()
 def policy() -> None:
-    """Show what NetworkPolicies do to a connection."""
+    """Show what NetworkPolicies and ClusterNetworkPolicies do to a connection."""
 
 
 @policy.command()
@@ -140,9 +140,12 @@ def policy() -> None:
 @click.argument("port")
 @click.option("-n", "--namespace", default="default", show_default=True, help="namespace of pods given without one")
 @click.option("--protocol", type=click.Choice(["TCP", "UDP", "SCTP"], case_sensitive=False), default="TCP", show_default=True)
+@click.option("--domain-name", metavar="NAME", default="", help="assume that SOURCE has resolved NAME to TARGET")
 @KUBECONFIG
 @click.option("--name", metavar="LAB", help="use this lab instead of the kubeconfig")
-def trace(source: str, target: str, port: str, namespace: str, protocol: str, kubeconfig: Path, name: str | None = None) -> None:
+def trace(
+    source: str, target: str, port: str, namespace: str, protocol: str, kubeconfig: Path, name: str | None = None, domain_name: str = ""
+) -> None:
     """Show which policies allow or deny a connection from SOURCE to PORT of TARGET, and the packet counters of their nodes.
 
     SOURCE and TARGET are pods (NAMESPACE/NAME or NAME) or addresses; PORT is the container port, as a number or a name.
@@ -158,6 +161,6 @@ def trace(source: str, target: str, port: str, namespace: str, protocol: str, ku
 
     if name is not None:
         kubeconfig = kubeconfig_of(name, None)
-    lines, allowed = asyncio.run(run(kubeconfig.expanduser(), source, target, port, namespace, protocol.upper()))
+    lines, allowed = asyncio.run(run(kubeconfig.expanduser(), source, target, port, namespace, protocol.upper(), domain_name))
     click.echo("\n".join(lines))
     raise SystemExit(0 if allowed else 1)

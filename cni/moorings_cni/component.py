@@ -82,7 +82,7 @@ class CniComponent:
         self._wake = asyncio.Event()
         self._masquerade = Masquerade()
         self._peers = PeerAddresses(context, self._nodes, self._masquerade, self._transport)
-        self.policies = PolicyEnforcer(context.client, self._attachments)
+        self.policies = PolicyEnforcer(context.client, self._attachments, context.run / "resolved-names.jsonl")
         self.network: PodNetwork | None = None
         self._pool: BlockPool | None = None
         self._nodes.on_change(self._on_node)

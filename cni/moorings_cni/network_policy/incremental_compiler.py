@@ -14,6 +14,8 @@ from moorings_core.kernel.nftables.element_diff import Changes, Element
 from moorings_core.ports.objects import Key
 
 from . import static_rules
+from .cluster_compiler import ClusterCompiler
+from .cluster_model import ClusterPolicy
 from .counters import Counters, PolicyCounter, counters_of
 from .element_store import ElementStore
 from .model import Pod, Policy
@@ -24,6 +26,9 @@ from .pod_index import PodIndex
 from .set_elements import CLOSED, SIDES, Class, Entries, Suffix, entries, peer_terms, suffixes
 from .size_limits import MAX_ELEMENTS, RANGE_COST, TooLarge, within_limits
 
+CLUSTER_WIDE = ""
+"""In place of a namespace: the ClusterNetworkPolicies"""
+
 
 class Compiler:
     """What is known, and the elements that follow from it. Computing them raises TooLarge until enough namespaces are closed."""
@@ -32,6 +37,7 @@ class Compiler:
         self._index = PodIndex()
         self._elements = ElementStore()
         self._peers = PeerClasses(self._index, self._elements)
+        self.cluster = ClusterCompiler(self._index, self._elements, self._is_isolated)
         self._policies: dict[str, dict[Key, Policy]] = {}
         self._in_effect: dict[str, dict[Key, Policy]] = {}
         self.closed: dict[str, str] = {}
@@ -47,7 +53,7 @@ class Compiler:
     @property
     def has_policies(self) -> bool:
         """Whether there is any policy."""
-        return bool(self._policies)
+        return bool(self._policies or self.cluster.policies)
 
     def policies(self, namespace: str) -> Mapping[Key, Policy]:
         """Return a namespace's policies as they are enforced."""
@@ -63,8 +69,11 @@ class Compiler:
             self.closed[namespace] = reason
         else:
             self.closed.pop(namespace, None)
-        self._in_effect.pop(namespace, None)
-        self._stale_rules = True
+        if namespace == CLUSTER_WIDE:
+            self.cluster.set_closed(reason)
+        else:
+            self._in_effect.pop(namespace, None)
+            self._stale_rules = True
 
     def demand(self) -> Counter[str]:
         """Return by namespace the size of the policies of all its pods on this node, where there is any."""
@@ -86,6 +95,11 @@ class Compiler:
         if not mine:
             del self._policies[key.namespace]
 
+    def set_cluster_policy(self, name: str, policy: ClusterPolicy | None) -> None:
+        """Store a ClusterNetworkPolicy; None: it is gone."""
+        if self.cluster.set_policy(name, policy):
+            self.closed.pop(CLUSTER_WIDE, None)
+
     def set_namespace(self, name: str, labels: Mapping[str, str] | None) -> None:
         """Take in a namespace's labels; None: it is gone."""
         old = self._index.namespaces.get(name)
@@ -93,13 +107,14 @@ class Compiler:
             return
         self._index.set_namespace(name, labels)
         self._peers.namespace_changed(name, old, labels)
+        self.cluster.namespace_changed(name, old, labels)
 
     def set_pod(self, key: Key, pod: Pod | None) -> None:
         """Take in what a pod is now; None: it is gone, or none of ours."""
         if self._index.pods.get(key) == pod:
             return
         self._index.set_pod(key, pod)
-        self._peers.stale_pods.add(key)
+        self._mark_stale(key)
         self._stale_rules |= key in self._index.local
 
     def set_local(self, key: Key, local: LocalPod | None) -> None:
@@ -111,7 +126,15 @@ class Compiler:
         else:
             self._index.local[key] = local
         self._stale_rules = True
+        self._mark_stale(key)
+
+    def _mark_stale(self, key: Key) -> None:
         self._peers.stale_pods.add(key)
+        if self.cluster.peers:
+            self.cluster.peers.stale_pods.add(key)
+
+    def _is_isolated(self, pod: Pod, direction: str) -> bool:
+        return any(direction in policy.types and policy.selects(pod) for policy in self.policies(pod.key.namespace).values())
 
     def count(self, counters: Counters) -> Iterator[PolicyCounter]:
         """Yield what each policy has allowed to and denied each pod of this node, read off the elements' counters."""
@@ -139,14 +162,16 @@ class Compiler:
         if self._stale_rules:
             self._read_rules()
             self._stale_rules, self._expanded = False, None
+            self.cluster.is_stale = True
         self._peers.advance(most)
-        return bool(self._peers.stale_pods)
+        return self.cluster.advance(most) or bool(self._peers.stale_pods)
 
     def _update(self) -> None:
         self.advance(sys.maxsize)
         if self._expanded != self._peers.classes.numbers:
             self._expand()
             self._expanded = dict(self._peers.classes.numbers)
+        self.cluster.update()
 
     def _read_rules(self) -> None:
         """Find out what each pod of this node may, and what has to be known about peers for that."""

@@ -102,7 +102,7 @@ class Table:
         """Return set -> key -> (packets, bytes) of all that counts; nothing while there is no table."""
         if not self.exists():
             return {}
-        counting = (name for name in self._sets if "_" in name)
+        counting = (name for name in self._sets if "_" in name and not name.startswith(static_rules.CLUSTER))
         return {name: self._connection.counters(self._sets[name]) for name in counting}
 
     def _lay(self) -> None:

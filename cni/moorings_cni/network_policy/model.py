@@ -151,9 +151,9 @@ def policy_of(obj: Object) -> Policy:
     spec = obj.get("spec") or {}
     policy = Policy(key, from_label_selector({}), frozenset({INGRESS, EGRESS}))
     try:
-        policy = replace(policy, pods=_selector(spec.get("podSelector") or {}))
+        policy = replace(policy, pods=label_selector_of(spec.get("podSelector") or {}))
         types = spec.get("policyTypes") or [INGRESS, *([EGRESS] if spec.get("egress") else [])]
-        _require_known(types, INGRESS, EGRESS)
+        require_known(types, INGRESS, EGRESS)
         policy = replace(policy, types=frozenset(types))
         ingress = tuple(_rule(rule, "from", key.namespace) for rule in spec.get("ingress") or ())
         egress = tuple(_rule(rule, "to", key.namespace) for rule in spec.get("egress") or ())
@@ -162,32 +162,34 @@ def policy_of(obj: Object) -> Policy:
     return replace(policy, ingress=ingress, egress=egress)
 
 
-def _require_known(names: Iterable[str], *known: str) -> None:
+def require_known(names: Iterable[str], *known: str) -> None:
+    """Raise ValueError for a field or value that is not known."""
     if unknown := set(names).difference(known):
         raise ValueError(f"{min(unknown)!r} is unknown")
 
 
-def _selector(selector: Object) -> LabelSelector:
-    _require_known(selector, "matchLabels", "matchExpressions")
+def label_selector_of(selector: Object) -> LabelSelector:
+    """Return a selector. Raises ValueError, also for an unknown field."""
+    require_known(selector, "matchLabels", "matchExpressions")
     return from_label_selector(selector)
 
 
 def _rule(rule: Object, side: str, namespace: str) -> Rule:
-    _require_known(rule, side, "ports")
+    require_known(rule, side, "ports")
     return Rule(tuple(_peer(peer, namespace) for peer in rule.get(side) or ()), tuple(_port(port) for port in rule.get("ports") or ()))
 
 
 def _peer(peer: Object, namespace: str) -> Peer:
-    _require_known(peer, "ipBlock", "podSelector", "namespaceSelector")
+    require_known(peer, "ipBlock", "podSelector", "namespaceSelector")
     if block := peer.get("ipBlock"):
-        _require_known(block, "cidr", "except")
+        require_known(block, "cidr", "except")
         return _block(str(block["cidr"]), [str(part) for part in block.get("except") or ()])
     if peer.get("podSelector") is None and peer.get("namespaceSelector") is None:
         raise ValueError("a peer is empty")
-    pods = _selector(peer.get("podSelector") or {})
+    pods = label_selector_of(peer.get("podSelector") or {})
     if peer.get("namespaceSelector") is None:
         return Selector(namespace, None, pods)
-    return Selector("", _selector(peer["namespaceSelector"]), pods)
+    return Selector("", label_selector_of(peer["namespaceSelector"]), pods)
 
 
 def _block(cidr: str, excepted: list[str]) -> IpBlock:
@@ -200,7 +202,7 @@ def _block(cidr: str, excepted: list[str]) -> IpBlock:
 
 
 def _port(port: Object) -> Port:
-    _require_known(port, "protocol", "port", "endPort")
+    require_known(port, "protocol", "port", "endPort")
     protocol, number = str(port.get("protocol") or "TCP"), port.get("port")
     if number is None:
         return Port(protocol)

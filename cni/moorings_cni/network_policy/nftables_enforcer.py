@@ -1,6 +1,6 @@
 """Enforcement of NetworkPolicies on a node: watches the API, compiles policies, keeps the nftables table, and admits new pods.
 
-Pods and Namespaces are watched only once there is a policy: a cluster without any pays for one watch. A pod that is being attached
+Pods and Namespaces are watched only once there is a policy, and Nodes once there is a ClusterNetworkPolicy. A pod that is being attached
 gets the policies that the API returns at that moment, not those of a watch that may lag; those only if the API is unreachable.
 """
 
@@ -8,13 +8,15 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
+from pathlib import Path
 from typing import NamedTuple
 
 from moorings_core import problems
 from moorings_core.client.informer import Informer
-from moorings_core.client.resources import NAMESPACES, NETWORK_POLICIES, PODS
+from moorings_core.client.resources import NAMESPACES, NETWORK_POLICIES, NODES, PODS
+from moorings_core.client.shared_informer import SharedInformer
 from moorings_core.kernel.nftables import BatchError, Monitor
 from moorings_core.log import get_logger
 from moorings_core.monitoring import metrics
@@ -22,12 +24,16 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.network import Attachment, NetworkError
 from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.simulation import REAL_NODES
 
-from .incremental_compiler import Compiler
+from .cluster_model import Node, cluster_policy_of, node_of
+from .cluster_watch import ClusterPolicyWatch
+from .domain_admission import DomainAdmission
+from .incremental_compiler import CLUSTER_WIDE, Compiler
 from .kernel_table import ElementsRefused, Table
 from .local_pods import LocalPods, pod_key
 from .model import pod_of, policy_of
-from .size_limits import TooLarge
+from .size_limits import ClusterTooLarge, TooLarge
 from .static_rules import TABLE
 
 log = get_logger(__name__)
@@ -56,12 +62,15 @@ class _Taken(NamedTuple):
 class _Answer(NamedTuple):
     policies: list[Object]
     pod: Object | None
+    cluster_policies: Sequence[Object] = ()
+    namespace: Object | None = None
 
 
 class PolicyEnforcer:
     """Enforces NetworkPolicy on the pods of one node. It may be cancelled at any time; the table stays."""
 
-    def __init__(self, client: Client, attachments: Attachments) -> None:
+    def __init__(self, client: Client, attachments: Attachments, names_file: Path | None = None) -> None:
+        """names_file: where the addresses that pods have resolved outlast this process."""
         self._client, self._attachments = client, attachments
         self._policies = Informer(client, NETWORK_POLICIES)
         self._pods = Informer(client, PODS, transform=_trimmed)
@@ -72,6 +81,10 @@ class PolicyEnforcer:
         self._news: list[Callable[[], None]] = []
         self._taken: dict[tuple[str, Key], _Taken] = {}
         self._local = LocalPods(self._compiler)
+        self._nodes = SharedInformer(client, NODES, labels=REAL_NODES)
+        self._nodes_needed = asyncio.Event()
+        self.cluster_policies = ClusterPolicyWatch(client, lambda old, new: self._note(lambda: self._cluster_policy_news(old, new)))
+        self._domains = DomainAdmission(self._compiler.cluster, self._enforce, names_file)
         self._reopen_at = 0.0
         self._reported: list[str] = []
         self._unsure = False
@@ -80,6 +93,7 @@ class PolicyEnforcer:
         self._policies.on_change(lambda old, new: self._note(lambda: self._policy_news(old, new)))
         self._pods.on_change(lambda old, new: self._note(lambda: self._pod_news(old, new)))
         self._namespaces.on_change(lambda old, new: self._note(lambda: self._namespace_news(old, new)))
+        self._nodes.on_change(self._on_node)
 
     @property
     def busy(self) -> bool:
@@ -89,7 +103,17 @@ class PolicyEnforcer:
     @property
     def informers(self) -> tuple[Informer, ...]:
         """What the API says, as far as it is followed."""
-        return self._policies, self._pods, self._namespaces
+        cluster = (self.cluster_policies.informer,) if self.cluster_policies.informer else ()
+        return self._policies, self._pods, self._namespaces, self._nodes, *cluster
+
+    @property
+    def cluster_nodes(self) -> list[Node]:
+        """The nodes, once there has been a ClusterNetworkPolicy."""
+        return list(self._compiler.cluster.nodes.values())
+
+    def names_of(self, pod: str, address: str) -> frozenset[str]:
+        """Return the domain names by which a pod of this node, given by its address, may connect to an address."""
+        return self._domains.names.names_of(pod, address)
 
     async def run(self) -> None:
         """Enforce until cancelled."""
@@ -98,13 +122,17 @@ class PolicyEnforcer:
                 async with asyncio.TaskGroup() as tasks:
                     tasks.create_task(self._policies.run())
                     tasks.create_task(self._follow_peers())
+                    tasks.create_task(self.cluster_policies.run())
+                    tasks.create_task(self._follow_nodes())
                     tasks.create_task(self._listen())
                     await self._policies.synced(timeout=24 * 3600)
+                    await self.cluster_policies.synced()
                     while True:
                         await self._round()
                         await self._next()
         finally:
             problems.clear(COMPONENT)
+            self._domains.close()
             await asyncio.to_thread(self.table.close)
 
     def _measures(self) -> Iterable[metrics.Metric]:
@@ -123,10 +151,12 @@ class PolicyEnforcer:
         try:
             async with asyncio.timeout(START):
                 answer = await self._ask(key)
+                await self.cluster_policies.synced()
                 await self._started.wait()
                 async with self._turn:
                     self._take_answer(answer)
                     self._local.add(attachment)
+                    self._domains.add(attachment)
                     await self._commit()
                 self._report()
         except TimeoutError:
@@ -138,6 +168,21 @@ class PolicyEnforcer:
         """Remove the rules of a pod that was detached."""
         async with self._turn:
             self._local.remove(attachment)
+            self._domains.remove(attachment)
+            self._wake.set()
+
+    async def _enforce(self, change: Callable[[], None]) -> None:
+        """Make a change for a DNS answer. If that fails the answer is sent all the same, and its addresses stay closed for now."""
+        done = asyncio.ensure_future(self._change(change))
+        await asyncio.wait([done], timeout=PATIENCE)  # not cancelled: a commit must not stop halfway
+
+    async def _change(self, change: Callable[[], None]) -> None:
+        try:
+            async with self._turn:
+                change()
+                await self._commit()
+        except (NetworkError, BatchError, OSError) as error:
+            log.warning("admitting resolved addresses failed", error=str(error))
             self._wake.set()
 
     async def _listen(self) -> None:
@@ -158,6 +203,16 @@ class PolicyEnforcer:
             tasks.create_task(self._pods.run())
             tasks.create_task(self._namespaces.run())
 
+    async def _follow_nodes(self) -> None:
+        await self._nodes_needed.wait()
+        await self._nodes.run()
+
+    def _on_node(self, old: Object | None, new: Object | None) -> None:
+        name = _key(old, new).name
+        node = node_of(new) if new else None
+        if node != (node_of(old) if old else None):
+            self._note(lambda: self._compiler.cluster.set_node(name, node))
+
     def _note(self, news: Callable[[], None]) -> None:
         self._news.append(news)
         self._wake.set()
@@ -175,6 +230,7 @@ class PolicyEnforcer:
                 if not self._started.is_set():
                     await self._begin()
                 self._catch_up()
+                await self._domains.expire()
                 await self._commit()
                 await self._heal()
             self._report()
@@ -186,15 +242,17 @@ class PolicyEnforcer:
             self._wake.set()
 
     def _report(self) -> None:
-        for problem in sorted(set(self._compiler.problems).difference(self._reported)):
+        current = [*self._compiler.problems, *self._compiler.cluster.problems, *self._domains.problems]
+        for problem in sorted(set(current).difference(self._reported)):
             log.warning("a network policy can't be enforced as written", problem=problem)
-        self._reported = self._compiler.problems
+        self._reported = current
         problems.report(COMPONENT, "; ".join(self._reported))
 
     async def _begin(self) -> None:
         """Take over the table of an earlier process: it stays in force until this one has synced."""
         for attachment in self._attachments():
             self._local.add(attachment)
+        self._domains.restore(self._attachments())
         await self._take_news()
         self._unsure = self._compiler.has_policies or await asyncio.to_thread(self.table.exists)
         await self._commit()
@@ -217,14 +275,25 @@ class PolicyEnforcer:
     async def _commit(self) -> None:
         """Update the kernel; the caller holds the lock. Raises NetworkError, OSError."""
         await self._take_news()
-        if self._compiler.has_policies and not self._needed.is_set():
-            self._needed.set()
-            await self._pods.synced()
-            await self._namespaces.synced()
+        while unsynced := self._start_watches():
+            for informer in unsynced:
+                await informer.synced()
             await self._take_news()
         closed = await self._write_what_fits()
         if closed:
             await self._reopen(closed[:-1])
+        self._domains.listen()
+
+    def _start_watches(self) -> list[Informer]:
+        """Start the watches that the policies need; return those that have not synced."""
+        needed: list[Informer] = []
+        if self._compiler.has_policies:
+            self._needed.set()
+            needed += [self._pods, self._namespaces]
+        if self._compiler.cluster.policies:
+            self._nodes_needed.set()
+            needed.append(self._nodes)
+        return [informer for informer in needed if not informer.has_synced]
 
     async def _write_what_fits(self) -> list[str]:
         """Close namespaces, the largest first, until the rest is in the kernel; return them. Only the last is sure to be a cause."""
@@ -235,9 +304,12 @@ class PolicyEnforcer:
                 return closed
             except (TooLarge, ElementsRefused) as error:
                 demand = self._compiler.demand()
-                if not demand:
+                if demand and not isinstance(error, ClusterTooLarge):
+                    closed.append(demand.most_common(1)[0][0])
+                elif self._compiler.cluster.policies and CLUSTER_WIDE not in self._compiler.closed:
+                    closed.append(CLUSTER_WIDE)
+                else:
                     raise
-                closed.append(demand.most_common(1)[0][0])
                 self._compiler.set_closed(closed[-1], str(error))
 
     async def _reopen(self, namespaces: Iterable[str]) -> None:
@@ -277,15 +349,18 @@ class PolicyEnforcer:
             await asyncio.to_thread(_do, news)
 
     async def _ask(self, key: Key) -> _Answer | None:
-        """Return the policies of a pod's namespace and, where there is any, the pod; None when the API doesn't say."""
+        """Return the policies that may apply to a pod and, where there is any, what they select by; None when the API doesn't say."""
         try:
             async with asyncio.timeout(PATIENCE):
                 page = await self._client.list(NETWORK_POLICIES, key.namespace)
-                if not page.items:
-                    return _Answer([], None)
+                cluster = await self.cluster_policies.newest()
+                answer = _Answer(list(page.items), None, cluster)
                 with suppress(NotFound):
-                    return _Answer(list(page.items), await self._client.get(PODS, key.name, key.namespace))
-                return _Answer(list(page.items), None)
+                    if page.items or cluster or self.cluster_policies.items:
+                        answer = answer._replace(pod=await self._client.get(PODS, key.name, key.namespace))
+                    if cluster or self.cluster_policies.items:
+                        answer = answer._replace(namespace=await self._client.get(NAMESPACES, key.namespace))
+                return answer
         except (ApiError, OSError, TimeoutError) as error:
             log.warning("reading the policies of a new pod failed, using the watch's", pod=str(key), error=str(error))
             return None
@@ -304,6 +379,18 @@ class PolicyEnforcer:
             if known is None or _version(known) < _version(answer.pod):
                 self._taken["pod", key] = _Taken(_version(answer.pod), until)
                 self._compiler.set_pod(key, pod_of(answer.pod))
+        for policy in answer.cluster_policies if answer else ():
+            if self._take("cluster policy", policy, self.cluster_policies.items.get(key_of(policy))):
+                self._set_cluster_policy(key_of(policy), policy)
+        if answer and answer.namespace and self._take("namespace", answer.namespace, self._namespaces.items.get(key_of(answer.namespace))):
+            self._compiler.set_namespace(key_of(answer.namespace).name, answer.namespace["metadata"].get("labels") or {})
+
+    def _take(self, kind: str, obj: Object, known: Object | None) -> bool:
+        """Whether an object that was read directly is ahead of its watch; if so, it overrides the watch for a while."""
+        is_ahead = known is None or _version(known) < _version(obj)
+        if is_ahead:
+            self._taken[kind, key_of(obj)] = _Taken(_version(obj), time.monotonic() + AHEAD)
+        return is_ahead
 
     def _catch_up(self) -> None:
         """Return to the watches' state once they have had time to catch up with what was read directly."""
@@ -312,6 +399,10 @@ class PolicyEnforcer:
             del self._taken[kind, key]
             if kind == "policy":
                 self._policy_news(None, self._policies.get(key.name, key.namespace), key)
+            elif kind == "cluster policy":
+                self._set_cluster_policy(key, self.cluster_policies.items.get(key))
+            elif kind == "namespace":
+                self._namespace_news({"metadata": {"name": key.name}}, self._namespaces.items.get(key))
             elif self._needed.is_set():
                 self._pod_news(None, self._pods.get(key.name, key.namespace), key)
 
@@ -337,7 +428,15 @@ class PolicyEnforcer:
 
     def _namespace_news(self, old: Object | None, new: Object | None) -> None:
         labels = (new["metadata"].get("labels") or {}) if new else None
-        self._compiler.set_namespace(_key(old, new).name, labels)
+        if not self._is_late("namespace", _key(old, new), new):
+            self._compiler.set_namespace(_key(old, new).name, labels)
+
+    def _cluster_policy_news(self, old: Object | None, new: Object | None) -> None:
+        if not self._is_late("cluster policy", _key(old, new), new):
+            self._set_cluster_policy(_key(old, new), new)
+
+    def _set_cluster_policy(self, key: Key, obj: Object | None) -> None:
+        self._compiler.set_cluster_policy(key.name, cluster_policy_of(obj) if obj else None)
 
 
 def _do(news: Iterable[Callable[[], None]]) -> None:

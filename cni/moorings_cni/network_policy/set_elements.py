@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
 from typing import NamedTuple
 
+from .cluster_model import DomainName, NodeSelector
 from .model import EGRESS, INGRESS, LAST_PORT, PROTOCOLS, Peer, Pod, Policy, Port
 from .size_limits import MAX_ELEMENTS, TooLarge
 from .static_rules import ANY, class_key, port_key
@@ -31,7 +33,13 @@ class NamedPortPeers(NamedTuple):
     number: int = 0
 
 
-Term = Peer | NamedPortPeers
+@dataclass(frozen=True, slots=True)
+class PodRanges:
+    """The addresses that nodes give to pods."""
+
+
+POD_RANGES = PodRanges()
+Term = Peer | NamedPortPeers | NodeSelector | DomainName | PodRanges
 Class = frozenset[Term]
 Entries = frozenset[AllowedTraffic]
 Suffix = tuple[str, bytes, bytes]
@@ -82,7 +90,7 @@ def peer_terms(all_entries: Iterable[Entries]) -> Class:
 def suffixes(allowed: Entries, classes: Mapping[Class, int]) -> list[Suffix]:
     """Return the elements without the pod's address. Raises TooLarge."""
     found = _packed(ANY, [(e.protocol, e.first, e.last) for e in allowed if e.peer is None and not e.name])
-    direct: dict[Peer, list[tuple[int, int, int]]] = {}
+    direct: dict[Term, list[tuple[int, int, int]]] = {}
     named: dict[tuple[Peer | None, str, int], bool] = {}
     for entry in allowed:
         if entry.name:

@@ -26,6 +26,10 @@ class TooLarge(NetworkError):
         super().__init__(f"the policies of the node's pods need more than {MAX_ELEMENTS} nftables elements")
 
 
+class ClusterTooLarge(TooLarge):
+    """The ClusterNetworkPolicies of this node's pods exceed MAX_ELEMENTS, which they have to themselves."""
+
+
 def within_limits(policies: Iterable[Policy]) -> Iterator[Policy]:
     """Yield all policies; the largest of a namespace that exceeds a limit are closed."""
     pairs = Counter[str]()

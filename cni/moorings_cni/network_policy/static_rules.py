@@ -6,7 +6,11 @@ protocol . port` or a range of ports; class ANY stands for every peer. The class
 priority for the length of a chain, since a lookup's key can't have another lookup in it: forwarding has just set it from the
 TOS, and it is 0 afterwards.
 
-A node always reaches its own pods and they reach it: looked at is what is forwarded, and at the output hook what has another
+ClusterNetworkPolicies come first, in sets and chains named `cluster_`, with classes of their own. Their elements are verdicts: accept,
+deny, or pass to the NetworkPolicies. `resolved` and `connected` give an address another class for the one pod that has looked it up
+by a domain name, for new and for established connections. Only these policies apply to what a pod sends to its own node.
+
+Otherwise a node always reaches its own pods and they reach it: looked at is what is forwarded, and at the output hook what has another
 machine's or a pod's source address. That is what IP virtual servers send on: they take a packet in as the node's own and put it out
 again without the forward hook. Source: Linux net/netfilter/ipvs/ip_vs_xmit.c, ip_vs_nat_send_or_cont.
 Only the original direction is looked at, and each packet of it: answers follow what was asked, and a connection that is no longer
@@ -57,25 +61,49 @@ SIDE_RULES = (
     *ALLOWED,
     "meta priority set ff:ffff",
     *ALLOWED,
-    "$IP $MINE @$D_drop$V drop",
-    "drop",
+    "$IP $MINE @$D_drop$V goto denied_$D",
+    "goto denied_$D",
 )
-FORWARD = (
-    "ct direction reply accept",
-    "ct state related accept",
-    "ip saddr @out4 jump leave4",
-    "ip daddr @in4 jump enter4",
-    "ip6 saddr @out6 jump leave6",
-    "ip6 daddr @in6 jump enter6",
+CLUSTER = "cluster_"
+CLUSTER_SETS = """
+    map cluster_peer$V { type $ADDR : classid; }
+    map cluster_block$V { type $ADDR : classid; flags interval; }
+    map cluster_resolved$V { type $ADDR . $ADDR : classid; }
+    map cluster_connected$V { type $ADDR . $ADDR : classid; }
+"""
+CLUSTER_SIDE_SETS = """
+    set cluster_$D$V { type $ADDR; }
+    set cluster_$D_self$V { type $ADDR . $ADDR; }
+    map cluster_$D_all$V { type $ADDR . classid : verdict; }
+    map cluster_$D_port$V { type $ADDR . classid . inet_proto . inet_service : verdict; }
+    map cluster_$D_range$V { type $ADDR . classid . inet_proto . inet_service : verdict; flags interval; }
+"""
+CLUSTER_CLASS = (
+    "meta priority set 0",
+    "meta priority set $IP $OTHER map @cluster_block$V",
+    "meta priority set $IP $OTHER map @cluster_peer$V",
 )
-OUTPUT = (
-    "ct direction reply accept",
-    "ct state related accept",
-    "ip saddr @out4 jump leave4",
-    "ip daddr @in4 fib saddr type != local jump enter4",
-    "ip6 saddr @out6 jump leave6",
-    "ip6 daddr @in6 fib saddr type != local jump enter6",
+CLUSTER_NAMES = (
+    "ct state established meta priority set $IP saddr . $IP daddr map @cluster_connected$V",
+    "ct state new meta priority set $IP saddr . $IP daddr map @cluster_resolved$V",
 )
+CLUSTER_VERDICT = (
+    "$IP $MINE . meta priority . meta l4proto . th dport vmap @cluster_$D_port$V",
+    "$IP $MINE . meta priority . $PROTOCOL . th dport vmap @cluster_$D_range$V",
+    "$IP $MINE . meta priority vmap @cluster_$D_all$V",
+    "goto cluster_pass_$D$V",
+)
+CLUSTER_PASS = ("meta priority set 0", "$IP $MINE @$D$V meta oif != 0 goto $CHAIN$V")
+"""A packet for the node itself has no output interface"""
+CLUSTER_DENY = ("$IP saddr . $IP daddr @cluster_$D_self$V goto done", "goto denied_$D")
+ANSWERS = ("ct direction reply accept", "ct state related accept")
+ENTRY = (
+    "$IP $MINE @cluster_$D$V $ONLY jump cluster_$CHAIN$V",
+    "$IP $MINE @$D$V $IP $MINE != @cluster_$D$V $ONLY jump $CHAIN$V",
+)
+NEIGHBOUR_DISCOVERY = "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept"
+HOOKS = {"forward": "filter - 5", "output": "filter - 5", "input": "150"}
+"""The input chain follows IP virtual servers, which take packets for a Service away from that hook"""
 CHAIN_OF = {"in": "enter", "out": "leave"}
 
 
@@ -86,37 +114,66 @@ def sets() -> dict[str, SetSpec]:
     def add(name: str, length: int, data: int = 0, *, interval: bool = False, bounds: bool = False) -> None:
         found[name] = SetSpec(INET, TABLE, name, length, "map" if data else "set", data, interval, bounds)
 
+    def add_verdicts(name: str, length: int, *, interval: bool = False) -> None:
+        found[name] = SetSpec(INET, TABLE, name, length, "verdicts", interval=interval)
+
     for version, (_, _, a) in FAMILIES.items():
         add(f"self{version}", 2 * a)
-        add(f"peer{version}", a, 4)
-        add(f"block{version}", a, 4, bounds=True)
+        for prefix in ("", CLUSTER):
+            add(f"{prefix}peer{version}", a, 4)
+            add(f"{prefix}block{version}", a, 4, bounds=True)
+        add(f"{CLUSTER}resolved{version}", 2 * a, 4)
+        add(f"{CLUSTER}connected{version}", 2 * a, 4)
         for side in DIRECTIONS:
             add(f"{side}{version}", a)
             add(f"{side}_all{version}", a + 4)
             add(f"{side}_port{version}", a + 12)
             add(f"{side}_range{version}", a + 12, interval=True)
             add(f"{side}_drop{version}", a)
+            add(f"{CLUSTER}{side}{version}", a)
+            add(f"{CLUSTER}{side}_self{version}", 2 * a)
+            add_verdicts(f"{CLUSTER}{side}_all{version}", a + 4)
+            add_verdicts(f"{CLUSTER}{side}_port{version}", a + 12)
+            add_verdicts(f"{CLUSTER}{side}_range{version}", a + 12, interval=True)
     return found
 
 
 def text() -> str:
     """Return the table as nft text: safe to run over itself, one transaction, elements stay."""
     chains: dict[str, tuple[str, list[str]]] = {"done": ("", ["meta priority set 0"])}
+    chains |= {f"denied_{side}": ("", ["drop"]) for side in DIRECTIONS}
     lines = [f"add table inet {TABLE}"]
+    base: dict[str, list[str]] = {"forward": [*ANSWERS], "output": [*ANSWERS], "input": [*ANSWERS, NEIGHBOUR_DISCOVERY]}
     for version, (ip, kind, _) in FAMILIES.items():
-        lines += _declarations(SETS, {"V": str(version), "ADDR": kind})
-        for side, (mine, other) in DIRECTIONS.items():
-            names = {"V": str(version), "ADDR": kind, "IP": ip, "MINE": mine, "OTHER": other, "D": side}
-            lines += _declarations(SIDE_SETS, names)
-            chains[f"{CHAIN_OF[side]}{version}"] = (
-                "",
-                [each for rule in SIDE_RULES for each in _for_protocols(_filled(rule, names), version)],
-            )
-    chains["forward"] = ("type filter hook forward priority filter - 5; policy accept;", list(FORWARD))
-    chains["output"] = ("type filter hook output priority filter - 5; policy accept;", list(OUTPUT))
+        lines += _declarations(SETS + CLUSTER_SETS.lstrip(), {"V": str(version), "ADDR": kind})
+        for side in ("out", "in"):
+            mine, other = DIRECTIONS[side]
+            names = {"V": str(version), "ADDR": kind, "IP": ip, "MINE": mine, "OTHER": other, "D": side, "CHAIN": CHAIN_OF[side]}
+            lines += _declarations(SIDE_SETS + CLUSTER_SIDE_SETS.lstrip(), names)
+            for name, rules in _side_chains(side).items():
+                chains[f"{name}{version}"] = ("", [each for rule in rules for each in _for_protocols(_filled(rule, names), version)])
+            for hook, rules in _entries(side).items():
+                base[hook] += [_filled(rule, names) for rule in rules]
+    chains |= {hook: (f"type filter hook {hook} priority {HOOKS[hook]}; policy accept;", rules) for hook, rules in base.items()}
     lines += [f"add chain inet {TABLE} {name} {{ {hook} }}" for name, (hook, _) in chains.items()]
     lines += [f"flush chain inet {TABLE} {name}" for name in chains]
     return "\n".join(lines + [f"add rule inet {TABLE} {name} {rule}" for name, (_, rules) in chains.items() for rule in rules])
+
+
+def _side_chains(side: str) -> dict[str, tuple[str, ...]]:
+    return {
+        CHAIN_OF[side]: SIDE_RULES,
+        f"{CLUSTER}{CHAIN_OF[side]}": (*CLUSTER_CLASS, *(CLUSTER_NAMES if side == "out" else ()), *CLUSTER_VERDICT),
+        f"{CLUSTER}pass_{side}": CLUSTER_PASS,
+        f"{CLUSTER}deny_{side}": CLUSTER_DENY,
+    }
+
+
+def _entries(side: str) -> dict[str, tuple[str, ...]]:
+    always = tuple(rule.replace(" $ONLY", "") for rule in ENTRY)
+    if side == "out":
+        return {"forward": always, "output": always, "input": always[:1]}
+    return {"forward": always, "output": tuple(rule.replace("$ONLY", "fib saddr type != local") for rule in ENTRY)}
 
 
 def _for_protocols(rule: str, version: int) -> list[str]:
@@ -158,7 +215,7 @@ def port_key(protocol: int, port: int) -> bytes:
 
 def is_whole(name: str) -> bool:
     """Whether a set is written as a whole: intervals that take each other's place would overlap in between."""
-    return name.startswith("block")
+    return name.removeprefix(CLUSTER).startswith("block")
 
 
 def rewrite(changes: Changes, name: str, now: Mapping[bytes, bytes], before: Iterable[bytes]) -> None:

@@ -4,19 +4,22 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from ipaddress import ip_address
 from pathlib import Path
 
 from moorings_core.client.http import HttpClient
-from moorings_core.client.resources import NAMESPACES, NETWORK_POLICIES, PODS
+from moorings_core.client.resources import NAMESPACES, NETWORK_POLICIES, NODES, PODS
 from moorings_core.ports.errors import ApiError, MooringsError
 from moorings_core.ports.objects import Object
 
-from .model import LAST_PORT, Pod, Policy, pod_of, policy_of
+from .cluster_model import Node, cluster_policy_of, node_of
+from .cluster_watch import served_version
+from .incremental_compiler import CLUSTER_WIDE
+from .model import EGRESS, LAST_PORT, Pod, Policy, pod_of, policy_of
 from .nftables_enforcer import CLOSED_METRIC, METRIC
 from .size_limits import within_limits
-from .trace_verdict import Endpoint, Verdict, evaluate
+from .trace_verdict import ClusterRules, Endpoint, Verdict, evaluate
 
 LINE = re.compile(rf"^{METRIC}_total{{(?P<labels>.*)}} (?P<value>\S+)$", re.MULTILINE)
 CLOSED = re.compile(rf'^{CLOSED_METRIC}{{namespace="([^"]*)"}} ', re.MULTILINE)
@@ -36,8 +39,13 @@ class NamedEndpoint:
     node: str = ""
 
 
-async def run(kubeconfig: Path, source: str, target: str, port: str, namespace: str, protocol: str) -> tuple[list[str], bool]:
-    """Return the answer in lines, and whether the connection is allowed. Raises NoSuchEndpoint, ApiError, KubeconfigError."""
+async def run(
+    kubeconfig: Path, source: str, target: str, port: str, namespace: str, protocol: str, domain_name: str = ""
+) -> tuple[list[str], bool]:
+    """Return the answer in lines, and whether the connection is allowed. Raises NoSuchEndpoint, ApiError, KubeconfigError.
+
+    domain_name: the name by which the source has resolved the target.
+    """
     client = HttpClient.from_kubeconfig(kubeconfig)
     try:
         pods = (await client.list(PODS)).items
@@ -46,18 +54,44 @@ async def run(kubeconfig: Path, source: str, target: str, port: str, namespace: 
         policies = list(within_limits(map(policy_of, (await client.list(NETWORK_POLICIES)).items)))
         labels = {obj["metadata"]["name"]: obj["metadata"].get("labels") or {} for obj in (await client.list(NAMESPACES)).items}
         one, other = _same_family(ends[0].end, ends[1].end)
+        other = replace(other, names=frozenset([domain_name] if domain_name else ()))
+        cluster, nodes = await _cluster_rules(client)
         metrics = {node: await _metrics(client, node) for node in sorted({end.node for end in ends if end.node})}
         verdicts: list[Verdict] = []
         notes = [f"node {node} did not answer: its verdict follows from the policies alone" for node in metrics if not metrics[node]]
         for side, end in enumerate(ends):
             enforced = _enforced(policies, end.node, metrics.get(end.node, ""))
-            verdicts.append(evaluate(one, other, protocol, number, enforced, labels)[side])
+            rules = _enforced_cluster(cluster, end.node, metrics.get(end.node, ""))
+            verdict = evaluate(one, other, protocol, number, enforced, labels, rules)[side]
+            verdicts.append(_with_own_node(verdict, nodes.get(end.node), (other, one)[side].address))
             notes += [f"{p.key} allows nothing: {p.problem}" for p in enforced if p.problem and p.key in verdicts[-1].isolating]
         counts = [(dict(LABEL.findall(line["labels"])), float(line["value"])) for text in metrics.values() for line in LINE.finditer(text)]
         lines = _lines(ends, (one, other), verdicts, f"{protocol} {number}", counts)
         return [*lines, *(f"  note: {note}" for note in dict.fromkeys(notes))], all(v.allowed for v in verdicts)
     finally:
         await client.close()
+
+
+async def _cluster_rules(client: HttpClient) -> tuple[ClusterRules, dict[str, Node]]:
+    """Return the ClusterNetworkPolicies, and the nodes by name. Nodes are read only where there is such a policy."""
+    resource = await served_version(client)
+    policies = [cluster_policy_of(obj) for obj in (await client.list(resource)).items] if resource else []
+    nodes = {obj["metadata"]["name"]: node_of(obj) for obj in (await client.list(NODES)).items} if policies else {}
+    return ClusterRules(policies, nodes.values()), nodes
+
+
+def _enforced_cluster(cluster: ClusterRules, node: str, metrics: str) -> ClusterRules:
+    if CLUSTER_WIDE not in CLOSED.findall(metrics):
+        return cluster
+    return replace(cluster, policies=[policy.closed(f"node {node} can't load the cluster-wide rules") for policy in cluster.policies])
+
+
+def _with_own_node(verdict: Verdict, node: Node | None, peer: str) -> Verdict:
+    """Only a cluster-wide egress rule can come between a pod and its own node."""
+    is_own_node = node is not None and any(block.matches(peer) for block in node.addresses)
+    if verdict.allowed or not is_own_node or (verdict.rule and verdict.direction == EGRESS):
+        return verdict
+    return Verdict(verdict.direction, True, passed=verdict.passed, exemption="the other end is the pod's own node")
 
 
 def _end(words: str, namespace: str, pods: Sequence[Object]) -> NamedEndpoint:

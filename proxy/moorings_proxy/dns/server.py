@@ -9,10 +9,11 @@ import socket
 from collections import Counter
 from collections.abc import Sequence
 
+from moorings_core import dns_answers
 from moorings_core.limits import MAX_DNS_TCP_CONNECTIONS, MAX_DNS_TCP_CONNECTIONS_PER_CLIENT, MAX_DNS_WAITING_QUERIES
 from moorings_core.log import get_logger
 
-from . import socket_activation, wire
+from . import admission, socket_activation, wire
 from .acl import ClientAcl, OpenSocket
 from .resolver import Resolver
 from .tcp_connection import TcpConnection
@@ -42,6 +43,7 @@ class _Datagrams:
 
     def _read(self) -> None:
         receive, answer, send, known = self._socket.recvfrom, self._resolver.answer, self._send, self._clients.known.get
+        listeners = dns_answers.listeners
         for _ in range(AT_ONCE):
             try:
                 data, address = receive(4096)
@@ -54,14 +56,14 @@ class _Datagrams:
                 found = answer(data) if known(address[0]) or self._clients.allows(address[0]) else self._resolver.refuse(data)
             except WireError:
                 continue
-            if isinstance(found, bytes):
+            if isinstance(found, bytes) and address[0] not in listeners:
                 send(found, address)
             else:
                 self._ask(found, address)
 
-    def _ask(self, query: Query, address: tuple[str, int]) -> None:
+    def _ask(self, query: Query | bytes, address: tuple[str, int]) -> None:
         if len(self._tasks) >= MAX_DNS_WAITING_QUERIES:
-            self._send(wire.reply(query, wire.SERVFAIL), address)
+            self._send(wire.reply(query, wire.SERVFAIL) if isinstance(query, Query) else wire.failure(query, wire.SERVFAIL), address)
             return
         task = asyncio.ensure_future(self._later(query, address))
         self._tasks.add(task)
@@ -73,13 +75,18 @@ class _Datagrams:
         except OSError:  # a full buffer drops, as networks do: the client retries
             pass
 
-    async def _later(self, query: Query, address: tuple[str, int]) -> None:
-        try:
-            answer = await self._resolver.forward(query, address[0])
-        except WireError:
-            answer = wire.reply(query, wire.SERVFAIL)
+    async def _later(self, query: Query | bytes, address: tuple[str, int]) -> None:
+        """query: bytes are an answer that is ready, and waits only for the pod network."""
+        answer = query if isinstance(query, bytes) else await self._forward(query, address[0])
+        await admission.admit(answer, address[0])
         if self._socket.fileno() >= 0:
             self._send(answer, address)
+
+    async def _forward(self, query: Query, client: str) -> bytes:
+        try:
+            return await self._resolver.forward(query, client)
+        except WireError:
+            return wire.reply(query, wire.SERVFAIL)
 
 
 class Server:
@@ -105,6 +112,7 @@ class Server:
                 continue
             for datagrams, stream in pairs:
                 await self._serve(datagrams, stream)
+            dns_answers.servers.add(self)
             return int(pairs[0][0].getsockname()[1])
         raise OSError(errno.EADDRINUSE, f"no free port for DNS on {', '.join(addresses)}")
 
@@ -114,6 +122,7 @@ class Server:
 
     async def close(self) -> None:
         """Stop listening."""
+        dns_answers.servers.discard(self)
         for transport in self._transports:
             transport.close()
         for server in self._servers:

@@ -7,7 +7,7 @@ import struct
 
 from moorings_core.limits import MAX_DNS_PIPELINED_QUERIES
 
-from . import wire
+from . import admission, wire
 from .resolver import Resolver
 from .wire import Query, WireError
 
@@ -64,6 +64,7 @@ class TcpConnection:
             self._writer.close()
 
     async def _send(self, answer: bytes) -> None:
+        await admission.admit(answer, self._client)
         self._writer.write(struct.pack(">H", len(answer)) + answer)
         async with asyncio.timeout(IDLE_SECONDS):
             await self._writer.drain()

@@ -11,10 +11,12 @@ from contextlib import ExitStack
 from typing import NamedTuple
 
 from cni_support import Fabric, Pod, until
+from tests.policy_objects import cluster_policy
 from tests.traffic import Echo
 
+from moorings_cni.network_policy.cluster_model import CLUSTER_POLICIES, cluster_policy_of
 from moorings_cni.network_policy.model import pod_of, policy_of
-from moorings_cni.network_policy.trace_verdict import Endpoint, evaluate
+from moorings_cni.network_policy.trace_verdict import ClusterRules, Endpoint, evaluate
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NAMESPACES, NETWORK_POLICIES, PODS
 from moorings_core.kernel.namespaces import call_in
@@ -42,6 +44,7 @@ class World:
         self.fabric, self.client = fabric, fabric.client
         self.pods: dict[str, Pod] = {}
         self.policies: list[Object] = []
+        self.cluster_policies: list[Object] = []
         self._echoes = ExitStack()
         for namespace in "xyz":
             self.client.put(NAMESPACES, {"metadata": {"name": namespace, "labels": {"ns": namespace}}})
@@ -73,6 +76,13 @@ class World:
             self.client.put(NETWORK_POLICIES, {"metadata": {"name": f"p{number}", "namespace": namespace}, "spec": spec})
             for number, (namespace, spec) in enumerate(specs)
         ]
+        self.settle()
+
+    def obey_cluster(self, *specs: tuple[str, int, Object, Object]) -> None:
+        """As `obey`, for ClusterNetworkPolicies: tier, priority, subject and rules."""
+        for old in self.cluster_policies:
+            self.client.remove(CLUSTER_POLICIES, old["metadata"]["name"])
+        self.cluster_policies = [self.client.put(CLUSTER_POLICIES, cluster_policy(f"c{i}", *spec)) for i, spec in enumerate(specs)]
         self.settle()
 
     def settle(self) -> None:
@@ -113,7 +123,8 @@ class World:
         ends = Endpoint(source, objects[question.source]), Endpoint(question.address, objects[question.target])
         policies = [policy_of(obj) for obj in self.policies]
         labels = {namespace: {"ns": namespace} for namespace in "xyz"}
-        return all(verdict.allowed for verdict in evaluate(*ends, question.protocol, question.port, policies, labels))
+        cluster = ClusterRules([cluster_policy_of(obj) for obj in self.cluster_policies])
+        return all(verdict.allowed for verdict in evaluate(*ends, question.protocol, question.port, policies, labels, cluster))
 
     def check(self) -> tuple[int, int]:
         """Ask all questions, those of one family at once, and compare; return how many were allowed and denied."""

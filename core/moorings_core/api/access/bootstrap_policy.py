@@ -36,6 +36,8 @@ MOORINGS_ROLES: Object = {
             "rules": [
                 "get,list,watch||nodes",  # the network: every node's addresses and pod range
                 "list,watch||namespaces,pods",  # network policies: what a policy's selectors match
+                "get||namespaces",
+                "list,watch|policy.networking.k8s.io|clusternetworkpolicies",
                 "list,watch|networking.k8s.io|networkpolicies",
                 "list,watch|discovery.k8s.io|endpointslices",  # proxy, DNS, the cloud's speaker
                 "list,watch|metal.moorings.dev|ipaddresspools",  # the speaker, with cloud.parameters.metallb
