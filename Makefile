@@ -4,7 +4,7 @@ export PATH := $(CURDIR)/build/bin:$(CURDIR)/.venv/bin:$(CURDIR)/build/go/bin:$(
 unexport PYTHONDONTWRITEBYTECODE
 .DEFAULT_GOAL := help
 AREAS := differential upstream runtimes clouds libvirt upgrades
-SPECS := conformance conformance-more conformance-storage conformance-gateway
+SPECS := conformance conformance-more conformance-storage conformance-gateway conformance-policy
 TESTS := test test-all test-share test-vm test-ipvs unit conformance-quick landing faults fuzz security bench bench-peers bench-growth $(AREAS) $(SPECS)
 .PHONY: help setup python demo image lint conformance-programs facts cli-reference clean $(TESTS)
 $(TESTS): export MOORINGS_LAB_EGRESS := closed
@@ -79,6 +79,9 @@ conformance-storage: python  ## upstream's specs for CSI drivers, with the image
 	@$(ALL) $@ $(FOCUSED)
 
 conformance-gateway: python  ## the Gateway API's conformance tests of all claimed features, or FOCUS='regular expression'
+	@$(ALL) $@ $(FOCUSED)
+
+conformance-policy: python  ## ClusterNetworkPolicy's conformance tests, or FOCUS='regular expression'
 	@$(ALL) $@ $(FOCUSED)
 
 upstream: python  ## upstream's control plane, and third-party clients, on labs; what they log beside upstream's own API server

@@ -105,7 +105,7 @@ build() {
     target="$PWD/build/upstream/$1"
     if [ -z "$fast" ] && [ -e "$target.fast" ]; then rm -rf "$target" "$target.fast"; fi
     case "$1" in
-    informer | operator) ;; # ours to change, and quickly built again
+    informer | operator | raw-sctp) ;; # ours to change, and quickly built again
     sample-apiserver) [ -x "$target" ] && [ -d "$target-module" ] && return 0 ;; # without it, it is of another version
     coredns) [ "$target" -nt tests/upstream/coredns/main.go ] && return 0 ;;
     device-allocator) [ "$target" -nt tests/upstream/devices/allocator/main.go ] && return 0 ;;
@@ -276,6 +276,7 @@ build() {
         *) (cd build/upstream/gateway-module && go test -c -vet=off -ldflags "-s -w" -o "$target" $api/conformance) ;;
         esac
         ;;
+    raw-sctp) go build -ldflags "-s -w" -o "$target" tests/upstream/rawsctp/main.go ;;
     policy-conformance.test) # ClusterNetworkPolicy's suite, with the CRDs that its project publishes
         kubernetes_module
         mkdir -p build/upstream/policy-module

@@ -9,6 +9,7 @@ WITH_LIBVIRT = f"env MOORINGS_TEST_LIBVIRT=1 {PYTEST}"
 WITH_NODE_IMAGE = """sh -c '[ -e build/node-image/image.qcow2 ] || scripts/node-image.sh && exec "$@"' sh"""
 WITH_CLOUD_IMAGE = """sh -c '[ -e build/cloud-image/image.qcow2 ] || scripts/cloud-image.sh && exec "$@"' sh"""
 SPECS = "python -m tests.conformance --part {part}/{parts}"
+POLICY_SPECS = "python -m tests.conformance_policy --part {part}/{parts}"
 
 RUNTIME_TESTS = (
     "tests/contracts/runtime tests/e2e/lab/test_node_housekeeping.py tests/e2e/lab/test_registry.py tests/e2e/egress/test_pulls.py"
@@ -55,6 +56,7 @@ SUITES = (
         setup="go",
         programs="gateway-conformance.test echo-basic coredns",
     ),
+    Suite("conformance-policy", "specs", command=POLICY_SPECS, parts=4, setup="go", programs="policy-conformance.test agnhost raw-sctp"),
     Suite("e2e", "api", "e2e/api e2e/access", parts=3),
     Suite("e2e", "storage", "e2e/storage e2e/store", parts=3),
     Suite("e2e", "moves", "e2e/moves", setup="quick"),
@@ -81,6 +83,8 @@ SUITES = (
     Suite("vm", "ceph", command="python -m tests.ceph.kernel_clients"),
     Suite("vm", "ipvs", command="python -m tests.vm ipvs", setup="vm"),
     *(Suite("vm", name, command=f"python -m tests.vm {name}") for name in ("node", "install", "eviction", "links", "disks", "cluster")),
+    Suite("vm", "sctp", command="python -m tests.vm sctp", setup="vm"),
+    Suite("vm", "policy", command="python -m tests.vm policy", setup="go vm", programs="policy-conformance.test agnhost"),
     *(Suite("vm", name, command=f"python -m tests.vm storage {name}") for name in STORAGE_IN_VM),
     _specs("conformance", "", 10),
     _specs("conformance-storage", "--storage", 6),

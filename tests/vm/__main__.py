@@ -6,6 +6,7 @@ eviction: a lab whose node runs out of memory and process ids, and the memory li
 cluster: `moorings cluster create` and `delete` over SSH, under systemd.
 disks: the disks of a lab's nodes and their faults, on cgroup v2.
 links: rate, delay and loss by netem, in namespaces without a cluster.
+sctp: ClusterNetworkPolicy with SCTP sockets, in namespaces. policy [FOCUS]: the tests of its conformance suite that use SCTP, on a lab.
 storage: tests/contracts/storage_vm/test_FILE.py, for LVM, encryption and NFS.
 """
 
@@ -33,6 +34,7 @@ SERVICES = "cluster_ip or external_policy_local or removed_endpoint or fixed_por
 QUICK = f"flow_limit_of or ipvs and ({SERVICES})"
 WITH_CGROUP_V2 = ["sh", "-c", 'mount -t cgroup2 cgroup2 /sys/fs/cgroup && exec "$@"', "sh"]
 WITH_LOOP = ["sh", "-c", 'modprobe loop && exec "$@"', "sh"]
+WITH_SCTP = ["sh", "-c", 'modprobe sctp && exec "$@"', "sh"]
 EVICTION = [
     "-k",
     "memory_pressure or pid_pressure or memory_limits",
@@ -58,6 +60,12 @@ def main() -> None:
     if words == ["cluster"]:
         command = [*PYTEST, "tests/e2e/clusters/test_systemd.py"]
         seconds = 3600.0  # above the limit of the test itself
+        memory = 4096
+    if words == ["sctp"]:
+        command = [*WITH_SCTP, *PYTEST, "-k", "sctp", "tests/netns/cni/test_cluster_policy.py"]
+    if words[:1] == ["policy"]:
+        command = [*WITH_CGROUP_V2, *WITH_SCTP, "python", "-m", "tests.conformance_policy", "--sctp", *(f"--focus={w}" for w in words[1:])]
+        seconds = 4 * SECONDS
         memory = 4096
     if len(words) == 2 and words[0] == "storage":
         command = [

@@ -1,0 +1,7 @@
+# The lab on which ClusterNetworkPolicy's suite runs. Its two pods on the host's network need a node each.
+lab:
+  profile: fast
+  nodes:
+  - {name: server, roles: [server]}
+  - {name: node-1, cpu: 2, memory: 2Gi}
+  - {name: node-2, cpu: 2, memory: 2Gi}
