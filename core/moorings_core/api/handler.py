@@ -24,6 +24,7 @@ from moorings_core.ports.errors import (
     Unauthorized,
     UnsupportedMediaType,
 )
+from moorings_core.ports.flows import GROUP as FLOWS_GROUP
 from moorings_core.ports.objects import Key, Object, Resource, key_of
 from moorings_core.ports.sites import TUNNELS
 from moorings_core.scheme.custom_resources import crd_strategy
@@ -50,6 +51,7 @@ from .context import Context, User
 from .flowcontrol.priority_and_fairness import NO_SEAT, FlowControl
 from .list_options import INITIAL, LIST_OPTIONS, list_errors, watch_errors
 from .metrics_endpoint import Metrics
+from .network_flows import NetworkFlows
 from .node_relay import NodeRelay
 from .non_resource_urls import NonResourceUrls, no_page
 from .patcher import apply_patch
@@ -101,6 +103,7 @@ class Handler:
         self._connect_handler = ConnectHandler(core, relay)
         self._reverse_tunnels = ReverseTunnels(core.cache, relay)
         relay.reverse_dial = self._reverse_tunnels.dial
+        self._network_flows = NetworkFlows(core.cache, relay)
 
     async def __call__(self, request: Request) -> Response:
         """Answer a request."""
@@ -131,6 +134,8 @@ class Handler:
                 response = await self._reverse_tunnels.answer(request, context.user)
             elif target is None:
                 response = await deadlines.within(seconds, self._non_resource_urls.answer(request))
+            elif target.group == FLOWS_GROUP:
+                response = self._network_flows.answer(request, target, functools.partial(self._is_allowed, asked))
             else:
                 if request.method not in ("GET", "HEAD"):
                     context.options, context.guard = parse_write_options(request, target), self._guards.of(asked, target)
@@ -158,6 +163,9 @@ class Handler:
             target = None  # names that a client made up would displace real series
         self._metrics.answered(start, action, target, response.status, len(response.body))
         return response
+
+    def _is_allowed(self, asked: Attributes) -> bool:
+        return self._access.decide(asked).allowed
 
     def _check_upgrade(self, asked: Attributes) -> None:
         """Require the verb create, too, for the GET of a WebSocket that stands for a POST. Raises Forbidden."""

@@ -38,7 +38,7 @@ class RequestAuthorizer:
     """Admits callers to one node's agent. Answers of the API are kept for some seconds."""
 
     def __init__(self, client: Client, node: str) -> None:
-        self._client, self._node = client, node
+        self._client, self.node = client, node
         self._users = BoundedCache[str, tuple[float, UserInfo]](REMEMBERED, long_keys=True)
         self._allowed = BoundedCache[tuple[UserInfo, str, str], float](REMEMBERED)
 
@@ -82,7 +82,7 @@ class RequestAuthorizer:
         key = (caller, verb, subresource)
         if self._allowed.get(key, 0.0) > time.monotonic():
             return True
-        where = {"verb": verb, "version": "v1", "resource": "nodes", "subresource": subresource, "name": self._node}
+        where = {"verb": verb, "version": "v1", "resource": "nodes", "subresource": subresource, "name": self.node}
         spec: Object = {"user": caller.name, "groups": list(caller.groups), "uid": caller.uid, "resourceAttributes": where}
         spec["extra"] = {name: list(values) for name, values in caller.extra}
         review = {"apiVersion": "authorization.k8s.io/v1", "kind": "SubjectAccessReview", "metadata": {}, "spec": spec}

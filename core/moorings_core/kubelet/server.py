@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 import orjson
 
+from moorings_core.client.flows import sources as flow_sources
 from moorings_core.http.message import Request, Response
 from moorings_core.http.server import HttpServer
 from moorings_core.monitoring import metrics
@@ -74,6 +75,8 @@ class AgentServer:
                 return Response(200, await self._usage.resources(), {"Content-Type": "text/plain; version=0.0.4"})
             case ["metrics", "cadvisor"]:
                 return Response(200, await self._cadvisor.text(), {"Content-Type": "text/plain; version=0.0.4"})
+            case ["flows"]:
+                return flow_sources.answer(self._callers.node, request)
             case ["stats", "summary"]:
                 return Response(200, orjson.dumps(await self._usage.summary()), {"Content-Type": "application/json"})
             case ["pods"]:

@@ -13,6 +13,7 @@ from pathlib import Path
 
 from moorings_core.pki.authority import ADMINISTRATORS, KUBELET_CLIENT
 from moorings_core.pki.join_token import GROUP as JOINING
+from moorings_core.ports import flows
 from moorings_core.ports.client import Create, Delete, Update, Write
 from moorings_core.ports.network import CLAIMS
 from moorings_core.ports.objects import Object, Resource, key_of
@@ -62,6 +63,10 @@ MOORINGS_ROLES: Object = {
                 "patch|storage.moorings.dev|volumebackups/status,volumerestores/status,repositoryrequests/status",
                 "get|storage.moorings.dev|backuprepositories",
             ]
+        },
+        flows.VIEWER_ROLE: {
+            "labels": {f"{RBAC}/aggregate-to-view": "true"},
+            "rules": [f"watch|{flows.GROUP}|{flows.PLURAL}"],
         },
         "moorings:volume-backups": {  # for users, in a RoleBinding beside `edit`
             "rules": [

@@ -1,0 +1,114 @@
+"""A netfilter log group: the addresses and ports of packets that rules with `log group N` have matched.
+
+Source: linux/netfilter/nfnetlink_log.h, net/netfilter/nfnetlink_log.c.
+"""
+
+from __future__ import annotations
+
+import os
+import socket
+import struct
+from typing import NamedTuple
+
+from . import conntrack
+from .conntrack import NETLINK_NETFILTER, SO_RCVBUFFORCE, Tuple
+from .namespaces import call_in
+from .nftables import wire
+
+SOL_NETLINK = 270
+NETLINK_NO_ENOBUFS = 5
+MSG_PACKET, MSG_CONFIG = 0x400, 0x401
+CFG_CMD, CFG_MODE, CFG_NLBUFSIZ, CFG_TIMEOUT, CFG_QTHRESH, CFG_FLAGS = range(1, 7)
+CMD_BIND = 1
+COPY_PACKET = 2
+F_SEQ, F_CONNTRACK = 1, 4
+PAYLOAD, PREFIX, SEQ, CT = 9, 10, 12, 18
+HEADER_BYTES = 64
+"""The longest IPv4 header, and the ports"""
+BATCH_BYTES = 1 << 15
+BATCH_CENTISECONDS = 10
+BUFFER_BYTES = 4 << 20
+WITH_PORTS = (socket.IPPROTO_TCP, socket.IPPROTO_UDP, socket.IPPROTO_SCTP)
+
+
+class LoggedPacket(NamedTuple):
+    """A packet in the original direction of its flow. sent: as its source addressed it; routed: after destination NAT."""
+
+    prefix: str
+    sent: Tuple
+    routed: Tuple
+
+
+class LogGroup:
+    """One group of a network namespace, which only one socket can read."""
+
+    def __init__(self, number: int, netns: str | None = None) -> None:
+        """Bind the group. Raises OSError: EPERM if another socket has it."""
+        self._lost = 0
+        self._next_sequence = 0
+        self._socket = call_in(netns, lambda: socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, NETLINK_NETFILTER))
+        try:
+            self._bind(number)
+        except OSError:
+            self.close()
+            raise
+
+    def _bind(self, number: int) -> None:
+        self._socket.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, BUFFER_BYTES)
+        self._socket.setsockopt(SOL_NETLINK, NETLINK_NO_ENOBUFS, 1)
+        body = struct.pack("!BBH", 0, 0, number)
+        body += wire.attribute(CFG_CMD, bytes([CMD_BIND]))
+        body += wire.attribute(CFG_MODE, struct.pack("!IBx", HEADER_BYTES, COPY_PACKET))
+        body += wire.number(CFG_NLBUFSIZ, BATCH_BYTES)
+        body += wire.number(CFG_TIMEOUT, BATCH_CENTISECONDS)
+        body += wire.attribute(CFG_FLAGS, struct.pack("!H", F_SEQ | F_CONNTRACK))
+        self._socket.send(struct.pack("=IHHII", 16 + len(body), MSG_CONFIG, wire.F_REQUEST | wire.F_ACK, 0, 0) + body)
+        answer = next(wire.messages(self._socket.recv(BATCH_BYTES)))
+        if answer.type == wire.NLMSG_ERROR and (error := -struct.unpack_from("=i", answer.body)[0]):
+            raise OSError(error, os.strerror(error), f"NFLOG group {number}")
+        self._socket.setblocking(False)
+
+    def receive(self) -> list[LoggedPacket]:
+        """Return the next batch of at most 100 packets without waiting; an empty list if there is none."""
+        try:
+            data = self._socket.recv(2 * BATCH_BYTES)
+        except BlockingIOError:
+            return []
+        packets = []
+        for message in wire.messages(data):
+            if message.type == MSG_PACKET:
+                parts = wire.attribute_map(message.body)
+                sequence = int.from_bytes(parts[SEQ])
+                self._lost += (sequence - self._next_sequence) % (1 << 32)
+                self._next_sequence = sequence + 1
+                packets.append(_packet(parts, message.family))
+        return packets
+
+    def take_lost(self) -> int:
+        """Return how many packets did not fit into the socket's buffer since the last call."""
+        lost = self._lost
+        self._lost = 0
+        return lost
+
+    def close(self) -> None:
+        """Unbind the group."""
+        self._socket.close()
+
+
+def _packet(parts: dict[int, bytes], family: int) -> LoggedPacket:
+    prefix = parts.get(PREFIX, b"").rstrip(b"\0").decode(errors="replace")
+    if CT not in parts:
+        header = _header(parts[PAYLOAD], family)
+        return LoggedPacket(prefix, header, header)
+    flow = conntrack.parse_flow(parts[CT], family)
+    return LoggedPacket(prefix, flow.original, flow.original._replace(destination=flow.reply.source, destination_port=flow.reply.source_port))
+
+
+def _header(packet: bytes, family: int) -> Tuple:
+    """Read a packet that conntrack calls invalid or does not track. Source: RFC 791 section 3.1, RFC 8200 section 3."""
+    if family == socket.AF_INET:
+        source, destination, protocol, rest = packet[12:16], packet[16:20], packet[9], packet[4 * (packet[0] & 15) :]
+    else:
+        source, destination, protocol, rest = packet[8:24], packet[24:40], packet[6], packet[40:]
+    ports = struct.unpack_from("!HH", rest) if protocol in WITH_PORTS and len(rest) >= 4 else (0, 0)
+    return Tuple(socket.inet_ntop(family, source), socket.inet_ntop(family, destination), protocol, *ports)
