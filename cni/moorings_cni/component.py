@@ -35,6 +35,7 @@ from moorings_core.ports.objects import Object, key_of
 from moorings_core.ports.simulation import REAL_NODES
 
 from . import egress_addresses, firewall_watch, guest_agent_routes, install, nat_report, routes, tunnel_device, uplink
+from .flows.flow_log import FlowLog
 from .ipam import Ipam
 from .journal import Journal
 from .masquerade import Masquerade
@@ -109,6 +110,7 @@ class CniComponent:
                 tasks.create_task(self._nodes.run())
                 tasks.create_task(self._namespaces.run())
                 tasks.create_task(self.policies.run())
+                tasks.create_task(FlowLog(self._context, ipam, self.policies).run())
                 tasks.create_task(self._peers.run())
                 tasks.create_task(network.neighbours.run())
                 tasks.create_task(firewall.run(firewall_watch.PERIOD * self._context.config.timing.polling))

@@ -108,11 +108,11 @@ class Table:
     def _lay(self) -> None:
         """Make the constant part be as it should; elements stay, and so does what they deny."""
         try:
-            nftables.run_sync(static_rules.text())
+            _load_rules("")
         except nftables.NftablesError as error:
             log.warning("policy table is incompatible, recreating it", error=str(error).replace("\n", " "))
             try:
-                nftables.run_sync(f"add table inet {TABLE}\ndelete table inet {TABLE}\n{static_rules.text()}")
+                _load_rules(f"add table inet {TABLE}\ndelete table inet {TABLE}\n")
             except nftables.NftablesError as again:
                 raise NetworkError(f"nftables refuses the policy rules: {again}") from again
         self._rules = self._connection.rules(INET, TABLE)
@@ -129,3 +129,12 @@ class Table:
             batch.add_elements(self._sets[name], items.items())
         if batch:
             self._connection.commit(batch)
+
+
+def _load_rules(preamble: str) -> None:
+    """Policies are enforced even where the kernel lacks the modules for logging and rate limits. Raises NftablesError."""
+    try:
+        nftables.run_sync(preamble + static_rules.text())
+    except nftables.NftablesError as error:
+        nftables.run_sync(preamble + static_rules.text(report=False))
+        log.warning("this kernel can't log dropped packets", error=str(error).replace("\n", " "))

@@ -26,6 +26,7 @@ from moorings_core.ports.network import Attachment, NetworkError
 from moorings_core.ports.objects import Key, Object, key_of
 from moorings_core.ports.simulation import REAL_NODES
 
+from .audit import is_audited
 from .cluster_model import Node, cluster_policy_of, node_of
 from .cluster_watch import ClusterPolicyWatch
 from .domain_admission import DomainAdmission
@@ -372,7 +373,7 @@ class PolicyEnforcer:
             known = self._policies.get(key.name, key.namespace)
             if known is None or _version(known) < _version(policy):
                 self._taken["policy", key] = _Taken(_version(policy), until)
-                self._compiler.set_policy(key, policy_of(policy))
+                self._compiler.set_policy(key, None if is_audited(policy) else policy_of(policy))
         if answer and answer.pod:
             key = key_of(answer.pod)
             known = self._pods.get(key.name, key.namespace)
@@ -419,7 +420,7 @@ class PolicyEnforcer:
     def _policy_news(self, old: Object | None, new: Object | None, key: Key | None = None) -> None:
         key = key or _key(old, new)
         if not self._is_late("policy", key, new):
-            self._compiler.set_policy(key, policy_of(new) if new else None)
+            self._compiler.set_policy(key, policy_of(new) if new and not is_audited(new) else None)
 
     def _pod_news(self, old: Object | None, new: Object | None, key: Key | None = None) -> None:
         key = key or _key(old, new)
@@ -436,7 +437,7 @@ class PolicyEnforcer:
             self._set_cluster_policy(_key(old, new), new)
 
     def _set_cluster_policy(self, key: Key, obj: Object | None) -> None:
-        self._compiler.set_cluster_policy(key.name, cluster_policy_of(obj) if obj else None)
+        self._compiler.set_cluster_policy(key.name, cluster_policy_of(obj) if obj and not is_audited(obj) else None)
 
 
 def _do(news: Iterable[Callable[[], None]]) -> None:

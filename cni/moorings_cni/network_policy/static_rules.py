@@ -23,6 +23,7 @@ import struct
 from collections.abc import Iterable, Mapping
 from ipaddress import ip_address
 
+from moorings_cni import flow_rules
 from moorings_core.kernel.nftables import SetSpec
 from moorings_core.kernel.nftables.element_diff import Changes
 
@@ -138,11 +139,11 @@ def sets() -> dict[str, SetSpec]:
     return found
 
 
-def text() -> str:
-    """Return the table as nft text: safe to run over itself, one transaction, elements stay."""
+def text(*, report: bool = True) -> str:
+    """Return the table as nft text: safe to run over itself, one transaction, elements stay. report: drops go to the flow log."""
     chains: dict[str, tuple[str, list[str]]] = {"done": ("", ["meta priority set 0"])}
-    chains |= {f"denied_{side}": ("", ["drop"]) for side in DIRECTIONS}
-    lines = [f"add table inet {TABLE}"]
+    chains |= {name: ("", rules) for name, rules in flow_rules.denied_chains(report=report).items()}
+    lines = [f"add table inet {TABLE}", *(flow_rules.declarations(TABLE) if report else ())]
     base: dict[str, list[str]] = {"forward": [*ANSWERS], "output": [*ANSWERS], "input": [*ANSWERS, NEIGHBOUR_DISCOVERY]}
     for version, (ip, kind, _) in FAMILIES.items():
         lines += _declarations(SETS + CLUSTER_SETS.lstrip(), {"V": str(version), "ADDR": kind})

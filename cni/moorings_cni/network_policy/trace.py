@@ -13,6 +13,7 @@ from moorings_core.client.resources import NAMESPACES, NETWORK_POLICIES, NODES, 
 from moorings_core.ports.errors import ApiError, MooringsError
 from moorings_core.ports.objects import Object
 
+from .audit import is_audited
 from .cluster_model import Node, cluster_policy_of, node_of
 from .cluster_watch import served_version
 from .incremental_compiler import CLUSTER_WIDE
@@ -51,7 +52,7 @@ async def run(
         pods = (await client.list(PODS)).items
         ends = [_end(words, namespace, pods) for words in (source, target)]
         number = _port(port, protocol, ends[1].end.pod)
-        policies = list(within_limits(map(policy_of, (await client.list(NETWORK_POLICIES)).items)))
+        policies = list(within_limits(policy_of(obj) for obj in (await client.list(NETWORK_POLICIES)).items if not is_audited(obj)))
         labels = {obj["metadata"]["name"]: obj["metadata"].get("labels") or {} for obj in (await client.list(NAMESPACES)).items}
         one, other = _same_family(ends[0].end, ends[1].end)
         other = replace(other, names=frozenset([domain_name] if domain_name else ()))
@@ -75,7 +76,7 @@ async def run(
 async def _cluster_rules(client: HttpClient) -> tuple[ClusterRules, dict[str, Node]]:
     """Return the ClusterNetworkPolicies, and the nodes by name. Nodes are read only where there is such a policy."""
     resource = await served_version(client)
-    policies = [cluster_policy_of(obj) for obj in (await client.list(resource)).items] if resource else []
+    policies = [cluster_policy_of(obj) for obj in (await client.list(resource)).items if not is_audited(obj)] if resource else []
     nodes = {obj["metadata"]["name"]: node_of(obj) for obj in (await client.list(NODES)).items} if policies else {}
     return ClusterRules(policies, nodes.values()), nodes
 

@@ -77,7 +77,7 @@ class Conntrack:
             proto += wire.attribute(3, struct.pack(">H", port))
         tuple_ = wire.nested(TUPLE_ORIGINAL, wire.nested(1, ip) if ip else b"", wire.nested(2, proto))
         body = tuple_ + wire.nested(FILTER, wire.attribute(1, struct.pack("=I", flags)))
-        found = (parse_flow(m.body, m.family) for m in self._ask(GET, wire.F_DUMP, family, body))
+        found = (_flow(m.body, m.family) for m in self._ask(GET, wire.F_DUMP, family, body))
         return [
             flow
             for flow in found
@@ -99,7 +99,7 @@ class Conntrack:
             for direction in (TUPLE_ORIGINAL, TUPLE_REPLY)
         ]
         dumps = (self._ask(GET, wire.F_DUMP, family, body) for body in (filters if family == socket.AF_INET else [b""]))
-        flows = (parse_flow(message.body, family) for dump in dumps for message in dump if packed in message.body)
+        flows = (_flow(message.body, family) for dump in dumps for message in dump if packed in message.body)
         return [flow for flow in flows if socket.inet_ntop(family, packed) in (flow.original.source, flow.reply.source)]
 
     def delete(self, flows: Iterable[Flow]) -> int:
@@ -167,8 +167,7 @@ def set_tcp_timeouts(seconds: Mapping[str, int], netns: str | None = None) -> No
     call_in(netns, change)
 
 
-def parse_flow(body: bytes, family: int) -> Flow:
-    """Return the flow that ctnetlink's attributes describe."""
+def _flow(body: bytes, family: int) -> Flow:
     parts = wire.attribute_map(body)
     raw = parts[TUPLE_ORIGINAL]
     tcp = wire.attribute_map(wire.attribute_map(parts.get(PROTOINFO, b"")).get(1, b""))

@@ -10,7 +10,6 @@ import socket
 import struct
 from typing import NamedTuple
 
-from . import conntrack
 from .conntrack import NETLINK_NETFILTER, SO_RCVBUFFORCE, Tuple
 from .namespaces import call_in
 from .nftables import wire
@@ -21,22 +20,21 @@ MSG_PACKET, MSG_CONFIG = 0x400, 0x401
 CFG_CMD, CFG_MODE, CFG_NLBUFSIZ, CFG_TIMEOUT, CFG_QTHRESH, CFG_FLAGS = range(1, 7)
 CMD_BIND = 1
 COPY_PACKET = 2
-F_SEQ, F_CONNTRACK = 1, 4
-PAYLOAD, PREFIX, SEQ, CT = 9, 10, 12, 18
-HEADER_BYTES = 64
-"""The longest IPv4 header, and the ports"""
+F_SEQ = 1
+PAYLOAD, PREFIX, SEQ = 9, 10, 12
+HEADER_BYTES = 128
 BATCH_BYTES = 1 << 15
 BATCH_CENTISECONDS = 10
 BUFFER_BYTES = 4 << 20
+IPV6_OPTIONS = (socket.IPPROTO_HOPOPTS, socket.IPPROTO_ROUTING, socket.IPPROTO_DSTOPTS)
 WITH_PORTS = (socket.IPPROTO_TCP, socket.IPPROTO_UDP, socket.IPPROTO_SCTP)
 
 
 class LoggedPacket(NamedTuple):
-    """A packet in the original direction of its flow. sent: as its source addressed it; routed: after destination NAT."""
+    """The prefix of the rule, and the packet's header at that rule."""
 
     prefix: str
-    sent: Tuple
-    routed: Tuple
+    header: Tuple
 
 
 class LogGroup:
@@ -61,7 +59,7 @@ class LogGroup:
         body += wire.attribute(CFG_MODE, struct.pack("!IBx", HEADER_BYTES, COPY_PACKET))
         body += wire.number(CFG_NLBUFSIZ, BATCH_BYTES)
         body += wire.number(CFG_TIMEOUT, BATCH_CENTISECONDS)
-        body += wire.attribute(CFG_FLAGS, struct.pack("!H", F_SEQ | F_CONNTRACK))
+        body += wire.attribute(CFG_FLAGS, struct.pack("!H", F_SEQ))
         self._socket.send(struct.pack("=IHHII", 16 + len(body), MSG_CONFIG, wire.F_REQUEST | wire.F_ACK, 0, 0) + body)
         answer = next(wire.messages(self._socket.recv(BATCH_BYTES)))
         if answer.type == wire.NLMSG_ERROR and (error := -struct.unpack_from("=i", answer.body)[0]):
@@ -81,7 +79,9 @@ class LogGroup:
                 sequence = int.from_bytes(parts[SEQ])
                 self._lost += (sequence - self._next_sequence) % (1 << 32)
                 self._next_sequence = sequence + 1
-                packets.append(_packet(parts, message.family))
+                prefix = parts.get(PREFIX, b"").rstrip(b"\0").decode(errors="replace")
+                if message.family in (socket.AF_INET, socket.AF_INET6):
+                    packets.append(LoggedPacket(prefix, _header(parts[PAYLOAD], message.family)))
         return packets
 
     def take_lost(self) -> int:
@@ -95,20 +95,13 @@ class LogGroup:
         self._socket.close()
 
 
-def _packet(parts: dict[int, bytes], family: int) -> LoggedPacket:
-    prefix = parts.get(PREFIX, b"").rstrip(b"\0").decode(errors="replace")
-    if CT not in parts:
-        header = _header(parts[PAYLOAD], family)
-        return LoggedPacket(prefix, header, header)
-    flow = conntrack.parse_flow(parts[CT], family)
-    return LoggedPacket(prefix, flow.original, flow.original._replace(destination=flow.reply.source, destination_port=flow.reply.source_port))
-
-
 def _header(packet: bytes, family: int) -> Tuple:
-    """Read a packet that conntrack calls invalid or does not track. Source: RFC 791 section 3.1, RFC 8200 section 3."""
+    """Source: RFC 791 section 3.1, RFC 8200 sections 3 and 4."""
     if family == socket.AF_INET:
         source, destination, protocol, rest = packet[12:16], packet[16:20], packet[9], packet[4 * (packet[0] & 15) :]
     else:
         source, destination, protocol, rest = packet[8:24], packet[24:40], packet[6], packet[40:]
+        while protocol in IPV6_OPTIONS and len(rest) >= 2:
+            protocol, rest = rest[0], rest[8 * (rest[1] + 1) :]
     ports = struct.unpack_from("!HH", rest) if protocol in WITH_PORTS and len(rest) >= 4 else (0, 0)
     return Tuple(socket.inet_ntop(family, source), socket.inet_ntop(family, destination), protocol, *ports)

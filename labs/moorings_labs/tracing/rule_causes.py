@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from socket import IPPROTO_TCP, IPPROTO_UDP
 
 from moorings_cni.network_policy import static_rules, trace_verdict
+from moorings_cni.network_policy.audit import is_audited
 from moorings_cni.network_policy.model import pod_of, policy_of
 from moorings_cni.network_policy.size_limits import within_limits
 from moorings_core.client import resources
@@ -45,8 +46,8 @@ class RuleCauses:
         hit = hits[position]
         event = hit.event
         device = str(hit.place)
-        if event.table == static_rules.TABLE and event.chain in POLICY_SIDES:
-            verdict = self._verdict(hit)
+        if event.table == static_rules.TABLE and (checks := [earlier for earlier in hits[: position + 1] if _is_policy_check(earlier)]):
+            verdict = self._verdict(checks[-1])  # the drop itself is in a chain that all checks share
             names = tuple(map(str, verdict.isolating))
             reason = f"{verdict.direction.lower()} denied by NetworkPolicy {', '.join(names)}".rstrip()
             lag = "; the policies allow it, but the node has not applied them" if verdict.allowed and not self.gaps else ""
@@ -60,8 +61,9 @@ class RuleCauses:
 
     def permissions(self, hits: Sequence[RuleHit]) -> list[str]:
         """Return which NetworkPolicies have let a packet pass."""
-        last_hits = {hit.event.chain: hit for hit in hits if hit.event.table == static_rules.TABLE and hit.event.chain in POLICY_SIDES}
-        verdicts = [self._verdict(hit) for hit in last_hits.values() if not hit.event.is_drop]
+        last_hits = {hit.event.chain: hit for hit in hits if _is_policy_check(hit)}
+        is_denied = any(hit.event.is_drop and hit.event.table == static_rules.TABLE for hit in hits)
+        verdicts = [self._verdict(hit) for hit in list(last_hits.values())[: -1 if is_denied else None]]
         return [f"{verdict.direction.lower()} {verdict.reason()}" for verdict in verdicts if verdict.allowing]
 
     def _verdict(self, hit: RuleHit) -> trace_verdict.Verdict:
@@ -69,7 +71,7 @@ class RuleCauses:
         pods = {address: pod for pod in map(pod_of, self._list(resources.PODS)) if pod for address in pod.addresses}
         source = trace_verdict.Endpoint(packet.source_ip, pods.get(packet.source_ip))
         target = trace_verdict.Endpoint(packet.destination_ip, pods.get(packet.destination_ip))
-        policies = list(within_limits(map(policy_of, self._list(resources.NETWORK_POLICIES))))
+        policies = list(within_limits(policy_of(obj) for obj in self._list(resources.NETWORK_POLICIES) if not is_audited(obj)))
         labels = {item["metadata"]["name"]: item["metadata"].get("labels") or {} for item in self._list(resources.NAMESPACES)}
         verdicts = trace_verdict.evaluate(source, target, PROTOCOL_NAMES.get(packet.protocol, ""), packet.ports[1], policies, labels)
         return verdicts[POLICY_SIDES[hit.event.chain]]
@@ -105,3 +107,7 @@ class RuleCauses:
             except LabError as error:
                 self.gaps.append(f"names are missing: {error}")
         return self._objects.get(resource.plural, [])
+
+
+def _is_policy_check(hit: RuleHit) -> bool:
+    return hit.event.table == static_rules.TABLE and hit.event.chain in POLICY_SIDES

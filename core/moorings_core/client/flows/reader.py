@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncGenerator, AsyncIterator
+from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 import orjson
@@ -18,6 +19,11 @@ if TYPE_CHECKING:
 
 SILENCE_SECONDS = 6 * flows.HEARTBEAT_SECONDS
 MAX_LINE_BYTES = 1 << 20
+
+
+def timestamp() -> str:
+    """Return the present time as records have it: RFC 3339 with milliseconds."""
+    return datetime.now(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
 def encode(record: Record) -> bytes:

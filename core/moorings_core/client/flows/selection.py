@@ -89,7 +89,7 @@ def _is_among(name: str, qualified_names: list[str]) -> bool:
 
 
 def _seen_from(namespace: str, flow: Flow) -> Flow | None:
-    """A namespace sees the flows of its own pods, and that a destination has dropped its packets. Other namespaces' objects stay unnamed."""
+    """A namespace sees the flows of its own pods, and that a destination has dropped its packets. Others' objects stay unnamed."""
     is_source = flow["source"].get("namespace") == namespace
     is_own = is_source if flow["direction"] == "Egress" else flow["destination"].get("namespace") == namespace
     if not is_own and not (is_source and flow["verdict"] == "dropped"):

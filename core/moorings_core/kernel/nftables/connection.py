@@ -154,6 +154,11 @@ class Connection:
         answers = self._ask(wire.GETSETELEM, wire.F_DUMP, spec.family, text(1, spec.table) + text(2, spec.name))
         return {key: value for answer in answers for key, value in wire.counters(answer.body)}
 
+    def current_keys(self, spec: SetSpec) -> list[bytes]:
+        """Return the keys of a set that rules keep changing, in one pass. Raises OSError ENOENT."""
+        answers = self._ask(wire.GETSETELEM, wire.F_DUMP, spec.family, text(1, spec.table) + text(2, spec.name))
+        return [key for answer in answers for key, _ in wire.elements(answer.body)]
+
     def tables(self, family: int) -> set[str]:
         """Return the names of the tables of a family."""
         return {string(attribute_map(m.body)[1]) for m in self._ask(wire.GETTABLE, wire.F_DUMP, family)}

@@ -1,0 +1,91 @@
+"""Finds the pod of an address, and the Services of an address or a pod, in watches of the API."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from moorings_cni.network_policy.model import Pod, pod_of
+from moorings_core.addresses import parse_address
+from moorings_core.client.informer import Informer
+from moorings_core.client.paging import PAGE
+from moorings_core.client.resources import NAMESPACES, PODS, SERVICES
+from moorings_core.ports.client import Client
+from moorings_core.ports.objects import Key, Object, key_of
+
+IDENTITY = ("namespace", "name", "resourceVersion")
+
+
+class Directory:
+    """Its owner runs the informers."""
+
+    def __init__(self, client: Client) -> None:
+        self._pods = Informer(client, PODS, transform=_trimmed_pod, page=PAGE)
+        self._services = Informer(client, SERVICES, transform=_trimmed_service, page=PAGE)
+        self._namespaces = Informer(client, NAMESPACES)
+        self.informers = (self._pods, self._services, self._namespaces)
+        self._pods.add_index("address", lambda obj: obj["pod"].addresses if obj["pod"] else ())
+        self._services.add_index("frontend", _frontends)
+        self._services.add_index("selector", _first_selector_term)
+
+    def pod(self, key: Key) -> Pod | None:
+        """Return a pod by its name."""
+        obj = self._pods.get(key.name, key.namespace)
+        return obj["pod"] if obj else None
+
+    def pod_at(self, address: str) -> Pod | None:
+        """Return the pod that has an address; None while two claim it."""
+        claims = self._pods.by_index("address", address)
+        return claims[0]["pod"] if len(claims) == 1 else None
+
+    def namespace_labels(self, name: str) -> dict[str, str]:
+        """Return a namespace's labels."""
+        namespace = self._namespaces.get(name)
+        return (namespace["metadata"].get("labels") or {}) if namespace else {}
+
+    def service_at(self, address: str, protocol: str, port: int) -> str:
+        """Return the Service behind a destination that was translated: by its address, else by its node port. "" if there is none."""
+        for frontend in (f"{address} {protocol} {port}", f"node {protocol} {port}"):
+            if services := self._services.by_index("frontend", frontend):
+                return str(min(map(key_of, services)))
+        return ""
+
+    def services_of(self, pod: Pod, protocol: str, port: int) -> list[str]:
+        """Return the Services that select a pod and lead to one of its ports."""
+        terms = (f"{pod.key.namespace} {label}={value}" for label, value in pod.labels.items())
+        candidates = (service for term in terms for service in self._services.by_index("selector", term))
+        return sorted(str(key_of(service)) for service in candidates if _leads_to(service, pod, protocol, port))
+
+
+def _leads_to(service: Object, pod: Pod, protocol: str, port: int) -> bool:
+    targets = [entry.get("targetPort") or entry["port"] for entry in service["ports"] if entry.get("protocol", "TCP") == protocol]
+    return service["selector"].items() <= pod.labels.items() and any(
+        port in pod.numbers(target, protocol) if isinstance(target, str) else port == target for target in targets
+    )
+
+
+def _frontends(service: Object) -> Iterator[str]:
+    for entry in service["ports"]:
+        protocol = entry.get("protocol", "TCP")
+        yield from (f"{address} {protocol} {entry['port']}" for address in service["addresses"])
+        if entry.get("nodePort"):
+            yield f"node {protocol} {entry['nodePort']}"
+
+
+def _first_selector_term(service: Object) -> list[str]:
+    return [f"{service['metadata']['namespace']} {label}={value}" for label, value in sorted(service["selector"].items())[:1]]
+
+
+def _trimmed_pod(obj: Object) -> Object:
+    return {"metadata": {name: obj["metadata"][name] for name in IDENTITY}, "pod": pod_of(obj)}
+
+
+def _trimmed_service(obj: Object) -> Object:
+    spec = obj.get("spec") or {}
+    ingress = ((obj.get("status") or {}).get("loadBalancer") or {}).get("ingress") or ()
+    texts = [*(spec.get("clusterIPs") or ()), *(spec.get("externalIPs") or ()), *(entry.get("ip", "") for entry in ingress)]
+    return {
+        "metadata": {name: obj["metadata"][name] for name in IDENTITY},
+        "addresses": [str(address) for text in texts if (address := parse_address(text))],
+        "ports": spec.get("ports") or [],
+        "selector": spec.get("selector") or {},
+    }

@@ -1,0 +1,161 @@
+"""Turns what the kernel logs into records, for as long as the node has readers."""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+import time
+from collections.abc import Callable, Sequence
+
+from moorings_cni.ipam import Ipam
+from moorings_cni.network_policy.local_pods import pod_key
+from moorings_cni.network_policy.model import EGRESS, INGRESS, PROTOCOLS
+from moorings_cni.network_policy.nftables_enforcer import PolicyEnforcer
+from moorings_cni.network_policy.trace_verdict import Endpoint
+from moorings_core.client.flows.reader import timestamp
+from moorings_core.kernel.nflog import LoggedPacket
+from moorings_core.ports.flows import Flow, LeftOut, Peer, Verdict
+from moorings_core.ports.node import NodeContext
+from moorings_core.ports.objects import Key
+from moorings_core.time_slice import TimeSlice
+
+from .directory import Directory
+from .judge import Decision, Judge, Question
+from .kernel_tap import KernelTap, Translations
+
+READ_SECONDS = 0.2
+COUNT_SECONDS = 1.0
+SYNC_SECONDS = 20.0
+DETACHED_SECONDS = 3.0
+"""For how long an address stays a deleted pod's, so that its last packets and counts are attributed"""
+DIRECTIONS = {"in": INGRESS, "out": EGRESS}
+PREFIXES: dict[str, tuple[Verdict, str]] = {
+    "allowed in": ("allowed", INGRESS),
+    "allowed out": ("allowed", EGRESS),
+    "dropped in": ("dropped", INGRESS),
+    "dropped out": ("dropped", EGRESS),
+}
+PROTOCOL_NAMES = {number: name for name, number in PROTOCOLS.items()} | {socket.IPPROTO_ICMP: "ICMP", socket.IPPROTO_ICMPV6: "ICMPv6"}
+Publish = Callable[[Sequence[Flow | LeftOut]], None]
+
+
+class Recorder:
+    """One period of recording."""
+
+    def __init__(self, context: NodeContext, ipam: Ipam, enforcer: PolicyEnforcer) -> None:
+        self._node = context.name
+        self._ipam = ipam
+        self._directory = Directory(context.client)
+        self._judge = Judge(enforcer, self._directory.namespace_labels)
+        self._decisions: dict[tuple[str, str, str, str, int], Decision] = {}
+        self._local: dict[str, Key] = {}
+        self._last_attached: dict[str, float] = {}
+
+    async def run(self, started: Callable[[], None], publish: Publish) -> None:
+        """Record until cancelled. Raises a group with OSError or NftablesError."""
+        async with asyncio.TaskGroup() as tasks:
+            for informer in self._directory.informers:
+                tasks.create_task(informer.run())
+            await self._wait_for_directory()
+            tap = await asyncio.to_thread(KernelTap)
+            try:
+                await asyncio.to_thread(tap.report_connections, self._ipam.cidrs)
+                started()
+                await self._record(tap, publish)
+            finally:
+                await asyncio.to_thread(tap.close)
+
+    async def _wait_for_directory(self) -> None:
+        for informer in self._directory.informers:
+            try:
+                await informer.synced(SYNC_SECONDS)
+            except TimeoutError:
+                raise ConnectionError(f"listing {informer.resource.plural} failed: {informer.problem or 'timeout'}") from None
+
+    async def _record(self, tap: KernelTap, publish: Publish) -> None:
+        next_count = 0.0
+        while True:
+            packets = tap.receive()
+            self._refresh()
+            if packets:
+                now = timestamp()
+                translations = await asyncio.to_thread(tap.translations)
+                time_slice = TimeSlice()
+                for packet in packets:
+                    if flow := self._flow(packet, translations, now):
+                        publish([flow])
+                    await time_slice.maybe_yield()
+            if time.monotonic() >= next_count:
+                next_count = time.monotonic() + COUNT_SECONDS
+                await asyncio.to_thread(tap.report_connections, self._ipam.cidrs)
+                publish(await self._left_out(tap))
+            await asyncio.sleep(READ_SECONDS)
+
+    def _refresh(self) -> None:
+        self._judge.refresh()
+        self._decisions = {}
+        now = time.monotonic()
+        for attachment in list(self._ipam.attachments.values()):
+            for address in attachment.addresses:
+                if key := pod_key(attachment):
+                    self._local[address] = key
+                    self._last_attached[address] = now
+        for address in [address for address, seen in self._last_attached.items() if now - seen > DETACHED_SECONDS]:
+            del self._local[address], self._last_attached[address]
+
+    def _flow(self, packet: LoggedPacket, translations: Translations, now: str) -> Flow | None:
+        """Return None for another program's packet, and for the node's own addresses in the pod range."""
+        if packet.prefix not in PREFIXES:
+            return None
+        verdict, direction = PREFIXES[packet.prefix]
+        header = packet.header
+        if (header.source if direction == EGRESS else header.destination) not in self._local:
+            return None
+        protocol = PROTOCOL_NAMES.get(header.protocol, str(header.protocol))
+        source, source_peer = self._end(header.source, header.source_port)
+        target, target_peer = self._end(header.destination, header.destination_port)
+        conversation = (packet.prefix, header.source, header.destination, protocol, header.destination_port)
+        if conversation not in self._decisions:
+            self._decisions[conversation] = self._judge.decide(
+                verdict, Question(direction, source, target, protocol, header.destination_port)
+            )
+        decision = self._decisions[conversation]
+        if target.pod and (services := self._directory.services_of(target.pod, protocol, header.destination_port)):
+            target_peer["services"] = services
+        flow = Flow(
+            kind="Flow",
+            time=now,
+            node=self._node,
+            direction=direction,
+            verdict=decision.verdict,
+            protocol=protocol,
+            source=source_peer,
+            destination=target_peer,
+            policies=decision.policies,
+            reason=decision.reason,
+        )
+        original = translations.get((header.source, header.destination, header.source_port))
+        if original and (service := self._directory.service_at(original[0], protocol, original[1])):
+            flow["service"] = service
+        return flow
+
+    def _end(self, address: str, port: int) -> tuple[Endpoint, Peer]:
+        """The node knows its own pods before the API has their addresses."""
+        key = self._local.get(address)
+        pod = self._directory.pod(key) if key else self._directory.pod_at(address)
+        peer = Peer(address=address, port=port)
+        if key := key or (pod.key if pod else None):
+            peer["namespace"] = key.namespace
+            peer["pod"] = key.name
+        return Endpoint(address, pod), peer
+
+    async def _left_out(self, tap: KernelTap) -> list[LeftOut]:
+        gaps = []
+        for counter, count in (await asyncio.to_thread(tap.take_left_out)).items():
+            gap = LeftOut(kind="LeftOut", time=timestamp(), node=self._node, count=count, cause="rate limit")
+            if key := self._local.get(counter.address):
+                gap.update({"namespace": key.namespace, "pod": key.name, "direction": DIRECTIONS[counter.side], "verdict": counter.verdict})
+                gaps.append(gap)
+        if lost := tap.group.take_lost():
+            gaps.append(LeftOut(kind="LeftOut", time=timestamp(), node=self._node, count=lost, cause="the node was too busy"))
+        return gaps

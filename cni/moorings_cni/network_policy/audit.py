@@ -1,0 +1,15 @@
+"""Audit mode: an annotated policy is not enforced, and `moorings flows` reports what it would drop. Pure.
+
+It never reaches the kernel, so the other policies hold exactly as if it did not exist: it neither drops nor allows anything.
+"""
+
+from __future__ import annotations
+
+from moorings_core.ports.objects import Object
+
+ANNOTATION = "moorings.dev/audit"
+
+
+def is_audited(policy: Object) -> bool:
+    """Whether a policy is in audit mode. With any value but "true" it is enforced."""
+    return (policy["metadata"].get("annotations") or {}).get(ANNOTATION) == "true"
