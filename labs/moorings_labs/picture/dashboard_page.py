@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from datetime import datetime
 from itertools import islice
 from xml.etree.ElementTree import Element
 
@@ -18,6 +19,7 @@ from moorings_core.swaps.choice import Section
 from moorings_core.swaps.node_barrier import some
 
 from . import drawing
+from .live_flows import FlowSummary
 from .markup import Content, row, shorten, table, tag
 from .scene import Scene, Tone, display_name, swap_title
 
@@ -26,10 +28,11 @@ MAX_CELL = 300
 MAX_SWAPS = 3
 PHASES = (Phase.CHECKING, Phase.PREPARING, Phase.SWITCHING, Phase.VERIFYING, Phase.RETIRING, Phase.COMPLETED)
 LEGEND = (("● pod ready", Tone.GOOD), ("○ not ready", Tone.BUSY), ("◉ failing, or under a fault", Tone.BAD), ("● completed", Tone.MUTED))
+VERDICT_TONES = {"dropped": Tone.BAD, "audit": Tone.BUSY, "allowed": Tone.GOOD}
 Rows = Iterator[Sequence[Content]]
 
 
-def render(scene: Scene, now: float) -> Element:
+def render(scene: Scene, now: float, flows: FlowSummary | None = None) -> Element:
     """Return everything but the banner that says whether it is live."""
     legend = tag("p", *(tag("span", text, css=tone) for text, tone in LEGEND), css="legend")
     faults = _panel("Faults", ("ID", "fault", "hits", "time"), _faults(scene, now), len(scene.faults))
@@ -44,6 +47,7 @@ def render(scene: Scene, now: float) -> Element:
         tag("header", tag("h1", scene.name), *_summary(scene)),
         tag("div", faults, tag("section", tag("h2", "Swaps"), *swaps or [_note("none")], id="swaps", css="from-api"), css="columns"),
         tag("section", drawing.draw(scene), legend),
+        tag("div", _flows(flows or FlowSummary()), css="columns from-api"),
         tag("div", tag("div", services, volumes), pods, css="columns from-api"),
     )
 
@@ -70,6 +74,24 @@ def _faults(scene: Scene, now: float) -> Rows:
         remaining = f", {max(0, fault.expires - now):.0f} s left" if fault.expires else ""
         duration = f"{max(0, now - fault.started):.0f} s{remaining}" if fault.phase == "active" else fault.phase
         yield _toned(fault.id, Tone.BAD), description, f"{fault.unit or 'hits'}: {fault.hits:,}", duration
+
+
+def _flows(flows: FlowSummary) -> Element:
+    headings = ("verdict", "side", "protocol", "source", "destination", "reason", "count", "last")
+    panel = _panel("Flows", headings, _conversations(flows), sum(map(len, flows.conversations.values())))
+    if flows.left_out:
+        panel.insert(1, _note(f"{flows.left_out:,} left out by rate limits"))
+    for origin, problem in sorted(flows.problems.items()):
+        if problem:
+            panel.insert(1, _note(f"no flows from {origin}: {problem}"))
+    return panel
+
+
+def _conversations(flows: FlowSummary) -> Rows:
+    for verdict, tone in VERDICT_TONES.items():
+        for conversation, activity in sorted(flows.conversations.get(verdict, {}).items()):
+            last = datetime.fromisoformat(activity.last).astimezone().strftime("%H:%M:%S")
+            yield _toned(verdict, tone), *conversation, f"{activity.reports:,}", last
 
 
 def _swap(swap: Object) -> Element:

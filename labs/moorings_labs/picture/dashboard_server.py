@@ -6,6 +6,7 @@ rebinding looks like; Origin and Sec-Fetch-Site are what browsers send for other
 
 from __future__ import annotations
 
+import asyncio
 import hashlib
 import json
 import re
@@ -18,7 +19,7 @@ from moorings_core.http.server import HttpServer
 from moorings_core.ports.errors import MooringsError
 from moorings_labs.lab import Lab, LabError, find_lab
 
-from . import dashboard_page, markup, scene
+from . import dashboard_page, live_flows, markup, scene
 from .live_objects import LiveObjects
 from .markup import tag
 
@@ -42,6 +43,7 @@ class Dashboard:
 
     def __init__(self, name: str, live: LiveObjects) -> None:
         self.path = f"/{secrets.token_urlsafe(16)}/"
+        self.flows = live_flows.FlowSummary()
         self._name = name
         self._live = live
         self._html = ""
@@ -69,7 +71,7 @@ class Dashboard:
     def _render(self) -> None:
         started = time.process_time()
         try:
-            self._html = markup.html(dashboard_page.render(scene.of_lab(find_lab(self._name), self._live.objects), time.time()))
+            self._html = markup.html(dashboard_page.render(scene.of_lab(find_lab(self._name), self._live.objects), time.time(), self.flows))
             self._problem = self._live.problem
         except (MooringsError, OSError) as error:
             self._problem = str(error)
@@ -87,7 +89,7 @@ async def serve(lab: Lab, port: int, announce: Callable[[str], None]) -> None:
         raise LabError(f"cannot listen on {ADDRESS}:{port}: {error.strerror}; leave out --port to get a free one") from None
     try:
         announce(f"http://{ADDRESS}:{port}{dashboard.path}")
-        await live.run()
+        await asyncio.gather(live.run(), live_flows.follow(lab.layout.kubeconfig, dashboard.flows))
     finally:
         await server.close()
 
