@@ -218,7 +218,7 @@ build() {
         cp build/upstream/kubernetes/go.mod build/upstream/kubernetes/go.sum tests/upstream/mockcsi/*.go build/upstream/mock-csi-module/
         (cd build/upstream/mock-csi-module && go build -ldflags "-s -w" -o "$target" .)
         ;;
-    csi-* | snapshot-controller) # upstream's sidecars: those of csi/deploy/, and those that specs deploy with their mock driver
+    csi-* | snapshot-controller) # upstream's sidecars: those of the chart, and those that specs deploy with their mock driver
         kubernetes_module
         mkdir -p build/upstream/csi-module
         sidecars_module build/upstream/kubernetes/go.mod >build/upstream/csi-module/asked.new

@@ -29,6 +29,11 @@ def _upstream(name: str, paths: str, programs: str, area: str = "upstream", comm
     return Suite(area, name, " ".join(f"upstream/{path}" for path in paths.split()), command, setup="go", programs=programs)
 
 
+def _chart(name: str, files: str, programs: str) -> Suite:
+    paths = " ".join(f"upstream/deploy/{file}" for file in files.split())
+    return Suite("upstream", name, paths, setup="tests", programs=f"helm {programs}".strip())
+
+
 def _differential(name: str, words: str) -> Suite:
     return Suite("differential", name, command=f"python -m tests.differential {words}", setup="go", programs=API_SERVER)
 
@@ -99,7 +104,10 @@ SUITES = (
     _upstream("metallb", "clients/charts/test_metallb.py", "helm metallb-controller metallb-speaker"),
     Suite("upstream", "cert-manager", "upstream/clients/charts/test_cert_manager.py", programs="helm cert-manager"),
     Suite("upstream", "postgresql", "upstream/clients/charts/test_cloudnative_pg.py", programs="cloudnative-pg"),
-    _upstream("sidecars", "deploy", "csi-provisioner csi-attacher csi-resizer csi-snapshotter kube-controller-manager"),
+    _chart("sidecars", "test_csi_pools.py test_csi_disks.py", "csi-provisioner csi-attacher csi-resizer"),
+    _chart("chart-templates", "test_templates.py", ""),
+    _chart("chart", "test_chart.py", f"{CONTROL_PLANE} kubelet csi-provisioner"),
+    _chart("chart-migration", "test_migration.py", f"{CONTROL_PLANE} kubelet flannel"),
     _upstream("control-plane", "control_plane clients/test_http2.py", CONTROL_PLANE),
     _upstream("backends", "cni proxy", CONTROL_PLANE),
     Suite("upstream", "scheduler", "upstream/scheduler e2e/cli/test_what_if.py", setup="go", programs=CONTROL_PLANE),

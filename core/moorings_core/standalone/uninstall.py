@@ -24,7 +24,15 @@ from .node import RUNNING, UNINSTALLING
 
 POLL_SECONDS = 1.0
 STANDALONE = standalone_annotation("")
-OWN_ANNOTATIONS = (STANDALONE, "moorings.dev/swap-", "moorings.dev/network-", "moorings.dev/wireguard-", network.RANGES, proxy.BACKEND)
+OWN_ANNOTATIONS = (
+    STANDALONE,
+    "moorings.dev/swap-",
+    "moorings.dev/network-",
+    network.RANGES,
+    network.WIREGUARD_KEY,
+    network.WIREGUARD_PORT,
+    proxy.BACKEND,
+)
 """Prefixes of what nodes write. Other annotations of moorings are their administrator's"""
 
 

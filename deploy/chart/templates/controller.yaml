@@ -87,6 +87,9 @@ spec:
   template:
     spec:
       {{- include "moorings.controllerPodSpec" $component | nindent 6 }}
+      {{- if not $controller.tolerations }}
+      - {key: node.kubernetes.io/unschedulable, operator: Exists, effect: NoSchedule} # all nodes may be drained
+      {{- end }}
       restartPolicy: Never
       containers:
       - {{ include "moorings.container" $component | indent 8 | trim }}

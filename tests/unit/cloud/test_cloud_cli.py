@@ -1,31 +1,22 @@
-"""`moorings cloud plan | apply | sweep | status`, and the rights that `moorings cloud run` needs."""
+"""`moorings cloud plan | apply | sweep | status`."""
 
 from __future__ import annotations
 
 import json
 import time
 from contextlib import asynccontextmanager
-from pathlib import Path
 
 import pytest
-import yaml
 from click.testing import CliRunner
 
 from moorings_cloud.cli import cloud as command
 from moorings_cloud.cli import session, verbs
 from moorings_cloud.controller.component import CloudController
 from moorings_cloud.engine.model import Observed
-from moorings_core.client.resources import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES, SERVICES
-from moorings_core.config.validation import validate
-from moorings_core.ports.client import Create
-from moorings_core.ports.objects import Resource
 from moorings_testing import in_memory_api
 
-from .controlled import FAST, balanced, controlled, given, gone, machine_node, reason
+from .controlled import FAST, balanced, machine_node
 from .memory_cloud import WRONG, MemoryCloud
-
-DEPLOY = Path(__file__).parents[3] / "cloud" / "deploy"
-RBAC = "rbac.authorization.k8s.io"
 
 
 @pytest.fixture
@@ -142,28 +133,3 @@ def test_a_cloud_without_anything_outside_is_named(tmp_path):
     config.write_text("cloud: {backend: none}")
     with pytest.raises(session.NothingOutside, match="'none' has nothing outside"):
         session.controller_without_cluster(config)
-
-
-def test_the_cluster_file_of_the_manifests_is_right():
-    config = next(each for each in yaml.safe_load_all((DEPLOY / "deployment.yaml").read_text()) if each["kind"] == "ConfigMap")
-    found = validate(config["data"]["cloud.yaml"], "cloud.yaml")
-    assert (found.config.cloud.backend, found.config.name, found.warnings) == ("gce", "production", [])
-
-
-async def test_the_rights_of_the_manifests_are_enough(api, cloud):
-    """What cloud/deploy/rbac.yaml allows is all that the controllers need."""
-    kinds = {"ClusterRole": CLUSTER_ROLES, "ClusterRoleBinding": CLUSTER_ROLE_BINDINGS}
-    kinds |= {kind: Resource(RBAC, "v1", f"{kind.lower()}s", kind, True) for kind in ("Role", "RoleBinding")}
-    objects = [each for each in yaml.safe_load_all((DEPLOY / "rbac.yaml").read_text()) if each["kind"] in kinds]
-    for result in await api.client.commit([Create(kinds[each["kind"]], each) for each in objects]):
-        assert isinstance(result, dict), result
-
-    class Limited:
-        client = api.client_of("system:serviceaccount:kube-system:moorings-cloud")
-
-    await api.create(machine_node("n1", podCIDRs=["10.0.1.0/24"], podCIDR="10.0.1.0/24"), balanced())
-    async with controlled(Limited, cloud, routes=True):
-        await given(api)
-        await reason(api, "EnsuredLoadBalancer")
-        await api.client.delete(SERVICES, "web", "default")
-        await gone(api)

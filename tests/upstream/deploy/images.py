@@ -23,8 +23,8 @@ def require(*programs: str) -> None:
 
 @cache
 def chart_image() -> Path:
-    """Build the Containerfile as `make image` does; return the archive."""
-    subprocess.run([REPOSITORY / "scripts/image.sh"], check=True, timeout=2400)
+    """Build the Containerfile as `make image` does, without the clouds' SDKs; return the archive."""
+    subprocess.run([REPOSITORY / "scripts/image.sh", "--build-arg=EXTRAS="], check=True, timeout=2400)
     return REPOSITORY / "build/image/moorings.tar"
 
 
@@ -36,3 +36,11 @@ def sidecar_image(name: str, directory: Path) -> Path:
     archive = directory / f"{program}.tar"
     write_archive(archive, Image((reference,), (), (f"/{program}",), {program: UPSTREAM / program}))
     return archive
+
+
+def render(values: dict) -> list[dict]:
+    """Return the chart's objects. Raises CalledProcessError."""
+    require("helm")
+    command = [UPSTREAM / "helm", "template", "moorings", CHART, "--namespace=kube-system", "--kube-version=1.37.0", "--values=-"]
+    text = subprocess.run(command, input=yaml.safe_dump(values), capture_output=True, text=True, check=True).stdout
+    return list(filter(None, yaml.safe_load_all(text)))

@@ -73,9 +73,8 @@ class UpstreamCluster(Cluster):
         """Install or upgrade the chart."""
         file = self.directory / "values.yaml"
         file.write_text(yaml.safe_dump(values))
-        return self.helm(
-            "upgrade", "--install", "--create-namespace", "moorings", str(CHART), "-f", str(file), "--wait", "--timeout=14m", check=check
-        )
+        flags = ["--install", "--create-namespace", f"--values={file}", "--wait", "--timeout=14m"]
+        return self.helm("upgrade", "moorings", str(CHART), *flags, check=check)
 
     def command(self, *words: str):
         """Run `moorings WORDS` as the administrator."""

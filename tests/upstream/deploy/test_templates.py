@@ -1,0 +1,80 @@
+"""What Helm renders from the chart."""
+
+import base64
+import subprocess
+
+import pytest
+
+from moorings_core.client.resources import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES, SERVICES
+from moorings_core.config.validation import validate
+from moorings_core.ports.client import Create
+from moorings_core.ports.objects import Resource
+from tests.unit.cloud.controlled import balanced, controlled, given, gone, machine_node, reason
+from tests.unit.cloud.memory_cloud import MemoryCloud
+
+from .images import render
+
+NETWORK = {"network": {"podCIDRs": ["10.244.0.0/16"]}}
+GCE = NETWORK | {
+    "cni": {"enabled": False},
+    "cloudController": {"enabled": True},
+    "cloud": {"backend": "gce", "parameters": {"project": "my-project", "region": "europe-west4"}},
+}
+
+
+def cluster_file(values):
+    secret = next(document for document in render(values) if document["metadata"]["name"] == "moorings-values")
+    return validate(base64.b64decode(secret["data"]["cluster.yaml"]).decode(), "values")
+
+
+@pytest.mark.parametrize(
+    ("values", "workloads"),
+    [
+        (NETWORK, {"cni", "controller"}),
+        (NETWORK | {"cni": {"enabled": False}, "proxy": {"enabled": True}, "apiServer": {"host": "192.0.2.1"}}, {"proxy", "controller"}),
+        ({"cni": {"enabled": False}, "csi": {"enabled": True}}, {"csi"}),
+        ({"cni": {"enabled": False}, "csi": {"enabled": True, "backend": "aws", "snapshots": True}}, {"csi", "csi-controller"}),
+        (GCE, {"cloud"}),
+    ],
+)
+def test_each_switch_works_alone(values, workloads):
+    names = {document["metadata"]["name"] for document in render(values) if document["kind"] in ("DaemonSet", "Deployment")}
+    assert names == {f"moorings-{name}" for name in workloads}
+
+
+@pytest.mark.parametrize(
+    ("values", "message"),
+    [
+        ({}, "set network.podCIDRs"),
+        (NETWORK | {"proxy": {"enabled": True}}, "set apiServer.host"),
+        (NETWORK | {"cloudController": {"enabled": True}}, "needs cloud.backend"),
+    ],
+)
+def test_a_missing_value_is_named(values, message):
+    with pytest.raises(subprocess.CalledProcessError) as failure:
+        render(values)
+    assert message in failure.value.stderr
+
+
+def test_parameters_reach_the_cluster_file_unchanged():
+    parameters = {"vni": 16777215, "checksumOffload": False, "chained": [{"type": "tuning", "sysctl": {"net.core.somaxconn": "1024"}}]}
+    network = cluster_file({"network": NETWORK["network"] | {"mtu": 1400, "parameters": parameters}}).config.network
+    assert (network.parameters, network.mtu) == (parameters, 1400)
+    assert cluster_file(GCE).config.cloud.parameters == GCE["cloud"]["parameters"]
+
+
+async def test_the_rights_of_the_cloud_controllers_are_enough(api):
+    kinds = {"ClusterRole": CLUSTER_ROLES, "ClusterRoleBinding": CLUSTER_ROLE_BINDINGS}
+    kinds |= {kind: Resource("rbac.authorization.k8s.io", "v1", f"{kind.lower()}s", kind, True) for kind in ("Role", "RoleBinding")}
+    for result in await api.client.commit([Create(kinds[role["kind"]], role) for role in render(GCE) if role["kind"] in kinds]):
+        assert isinstance(result, dict), result
+
+    class Limited:
+        client = api.client_of("system:serviceaccount:kube-system:moorings-cloud")
+
+    await api.create(machine_node("n1", podCIDRs=["10.0.1.0/24"], podCIDR="10.0.1.0/24"), balanced())
+    async with controlled(Limited, MemoryCloud(), routes=True):
+        await given(api)
+        await reason(api, "EnsuredLoadBalancer")
+        await api.client.delete(SERVICES, "web", "default")
+        await gone(api)
