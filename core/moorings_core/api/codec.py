@@ -43,6 +43,8 @@ CHUNK = 50
 """How many objects are encoded before other requests may run"""
 JSON = "application/json"
 PROTOBUF = "application/vnd.kubernetes.protobuf"
+PLAIN_ACCEPT = frozenset(("", "*/*", JSON, f"{JSON}, */*", f"{JSON},*/*", f"{PROTOBUF},{JSON}", f"{PROTOBUF}, {JSON}"))
+"""The usual Accept headers, client-go's among them, for which the stored JSON is the response"""
 CUSTOM_PATCHES = ("application/json-patch+json", "application/merge-patch+json", "application/apply-patch+yaml")
 UNKNOWN_FORMAT = "the body of the request was in an unknown format - accepted media types include"
 ANSWERS = f"{JSON}, application/yaml, {PROTOBUF}, {JSON};stream=watch, {PROTOBUF};stream=watch"
@@ -141,7 +143,7 @@ def _configuration(body: bytes, context: Context) -> Any:
 def output_options(request: Request, *, whole: bool = False) -> OutputOptions:
     """Return the output format by the Accept header; whole: only the object itself is available. Raises NotAcceptable."""
     given = request.headers.get("accept", "")
-    if not given:
+    if given in PLAIN_ACCEPT:
         return DEFAULT_OUTPUT
     for part in given.split(","):
         kind, *rest = (p.strip() for p in part.split(";"))

@@ -17,7 +17,7 @@ from .access.impersonation import PREFIX
 from .aggregator.aggregation import Aggregator
 from .audit.audit_log import AuditLog
 from .authentication import Authenticator
-from .codec import JSON
+from .codec import JSON, PLAIN_ACCEPT
 from .collection import Collection
 from .flowcontrol.priority_and_fairness import FlowControl
 from .metrics_endpoint import Metrics
@@ -25,8 +25,6 @@ from .request_info import RequestInfo, find, parse
 from .response_encoding import BROWSERS, MIN_GZIP_BYTES
 from .rest_storage import RestStorage
 
-UNCONVERTED_ACCEPT = {"", "*/*", JSON, f"{JSON}, */*", f"{JSON},*/*"}
-"""Accept headers for which the stored JSON is the response"""
 Place = tuple[str, str, str]
 
 
@@ -90,12 +88,7 @@ class FastPathReads:
 def _plain(request: Request) -> RequestInfo | None:
     """Return the target of a GET of one object without special options that does not come from a browser or curl."""
     headers = request.headers
-    if (
-        request.method != "GET"
-        or "?" in request.target
-        or headers.get("accept", "") not in UNCONVERTED_ACCEPT
-        or PREFIX in " ".join(headers)
-    ):
+    if request.method != "GET" or "?" in request.target or headers.get("accept", "") not in PLAIN_ACCEPT or PREFIX in " ".join(headers):
         return None
     target = parse(request.path)
     if target is None or not target.name or target.subresource or headers.get("user-agent", "").startswith(BROWSERS):

@@ -21,7 +21,15 @@ from moorings_core.limits import LARGE_BYTES, MAX_LARGE_REQUESTS
 P = ParamSpec("P")
 T = TypeVar("T")
 ON_LOOP_SECONDS = 30.0
-_worker = threading.local()
+
+
+class _Worker(threading.local):
+    """The event loop that a worker thread works for. Other threads see the default: a missing attribute is slow to look up."""
+
+    loop: asyncio.AbstractEventLoop | None = None
+
+
+_worker = _Worker()
 
 
 class Offload:
@@ -99,7 +107,7 @@ def await_on_loop(work: Callable[[], Awaitable[T]]) -> Generator[Any, Any, T]:
 
 def is_worker() -> bool:
     """Whether this is one of the worker threads."""
-    return hasattr(_worker, "loop")
+    return _worker.loop is not None
 
 
 def has_event_loop() -> bool:
@@ -113,7 +121,8 @@ def has_event_loop() -> bool:
 
 def on_loop(function: Callable[P, T], *args: P.args, **options: P.kwargs) -> T:
     """Return the result of a quick function that runs on the event loop; a worker thread waits for it."""
-    if not is_worker():
+    loop = _worker.loop
+    if loop is None:
         return function(*args, **options)
     answer: Future[T] = Future()
 
@@ -123,5 +132,5 @@ def on_loop(function: Callable[P, T], *args: P.args, **options: P.kwargs) -> T:
         except BaseException as error:
             answer.set_exception(error)
 
-    _worker.loop.call_soon_threadsafe(ask)
+    loop.call_soon_threadsafe(ask)
     return answer.result(ON_LOOP_SECONDS)

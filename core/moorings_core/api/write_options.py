@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 
+from moorings_core.bounded_cache import memoize
 from moorings_core.http.message import Request
 from moorings_core.ports.errors import ApiError, BadRequest
 from moorings_core.ports.objects import Object, Resource
@@ -34,10 +35,12 @@ CONNECTIONS = ("exec", "attach", "portforward", "proxy")
 def parse_write_options(request: Request, target: RequestInfo) -> WriteOptions:
     """Return the options of a creation, an update or a patch. Raises Invalid."""
     if request.method not in KINDS or target.subresource in CONNECTIONS:
-        return WriteOptions(field_manager=agent(request))
+        return _default_options(agent(request))
     query, applying = request.query, request.method == "PATCH" and codec.PATCH_TYPES.get(codec.media_type(request)) == "apply"
+    if not query:
+        return _default_options("" if applying else agent(request))
     manager = query.get("fieldManager", "")
-    if query and (found := list(_wrong(request.method, query, manager, applying=applying))):
+    if found := list(_wrong(request.method, query, manager, applying=applying)):
         raise _refused(KINDS[request.method], found)
     return WriteOptions(
         dry_run="dryRun" in query,
@@ -45,6 +48,11 @@ def parse_write_options(request: Request, target: RequestInfo) -> WriteOptions:
         field_manager=manager or ("" if applying else agent(request)),
         force=applying and flag(query, "force"),
     )
+
+
+@memoize(256)
+def _default_options(field_manager: str) -> WriteOptions:
+    return WriteOptions(field_manager=field_manager)
 
 
 def parse_delete_options(request: Request, context: Context) -> WriteOptions:

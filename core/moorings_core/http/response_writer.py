@@ -10,16 +10,20 @@ WRITE_HIGH = 4 * 1024 * 1024
 PIECE = 256 * 1024
 """Bytes of a body that are written at once: the client reads them while the next are encrypted"""
 WRITE_STALL_SECONDS = 60.0
+GATHERED_BYTES = 64 * 1024
+"""Chunks of a stream are written together, at this size or in the event loop's next turn: a write costs more than a watch event"""
 
 
 class ResponseWriter:
     """The responses of one connection."""
 
-    __slots__ = ("_stopped", "_transport", "writable")
+    __slots__ = ("_chunks", "_loop", "_stopped", "_transport", "writable")
 
     def __init__(self, transport: asyncio.Transport) -> None:
         transport.set_write_buffer_limits(high=WRITE_HIGH)
         self._transport, self._stopped = transport, False
+        self._loop = asyncio.get_running_loop()
+        self._chunks = bytearray()
         self.writable = asyncio.Event()
         """Set while the write buffer has room"""
         self.writable.set()
@@ -57,13 +61,16 @@ class ResponseWriter:
         assert response.stream is not None
         if response.push is not None:
             response.push(self._push)
-        async for chunk in response.stream:
-            if chunk:
-                self._write_chunk(chunk)
-            if not self.writable.is_set():
-                await self._give_way()
-            if self._stopped:
-                return
+        try:
+            async for chunk in response.stream:
+                if chunk:
+                    self._write_chunk(chunk)
+                if not self.writable.is_set():
+                    await self._give_way()
+                if self._stopped:
+                    return
+        finally:
+            self._flush()
         self._transport.write(b"0\r\n\r\n")
 
     def _push(self, chunk: bytes) -> bool:
@@ -74,4 +81,14 @@ class ResponseWriter:
         return True
 
     def _write_chunk(self, chunk: bytes) -> None:
-        self._transport.write(b"%x\r\n%b\r\n" % (len(chunk), chunk))
+        if not self._chunks:
+            self._loop.call_soon(self._flush)
+        self._chunks += b"%x\r\n%b\r\n" % (len(chunk), chunk)
+        if len(self._chunks) >= GATHERED_BYTES:
+            self._flush()
+
+    def _flush(self) -> None:
+        chunks = self._chunks
+        self._chunks = bytearray()
+        if chunks and not (self._stopped or self._transport.is_closing()):
+            self._transport.write(chunks)

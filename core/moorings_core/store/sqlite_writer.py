@@ -151,8 +151,8 @@ def insert(connection: sqlite3.Connection, rows: Sequence[Row]) -> None:
     """Add changes to the log and to the index of what is current."""
     _insert_many(connection, "INSERT INTO log VALUES", rows)
     _insert_many(connection, "INSERT OR REPLACE INTO current VALUES", [(row[1], row[0]) for row in rows if row[2] is not None])
-    gone = [(key, revision) for revision, key, value, _, _ in rows if value is None]
-    connection.executemany("DELETE FROM current WHERE key = ? AND revision < ?", gone)
+    if gone := [(key, revision) for revision, key, value, _, _ in rows if value is None]:
+        connection.executemany("DELETE FROM current WHERE key = ? AND revision < ?", gone)
 
 
 def _insert_many(connection: sqlite3.Connection, into: str, rows: Sequence[tuple[Any, ...]]) -> None:

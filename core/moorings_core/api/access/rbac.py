@@ -8,7 +8,6 @@ from __future__ import annotations
 import functools
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
-from typing import NamedTuple
 
 from moorings_core.api.collection import Change
 from moorings_core.api.context import User
@@ -26,11 +25,17 @@ Subject = tuple[str, str, str]
 """(kind "User" or "Group", name, the namespace that the binding is for: "" is all)"""
 
 
-class BoundSubject(NamedTuple):
+@dataclass
+class BoundSubject:
     """A binding and the position of one of its subjects."""
 
     binding: Object
     position: int
+
+    @functools.cached_property
+    def decision(self) -> Decision:
+        """The decision on every request that the binding allows this subject."""
+        return Decision(True, f"RBAC: allowed by {_described(self)}")
 
 
 class LargeBinding:
@@ -64,7 +69,10 @@ class Permissions:
             found = [(rule, grant) for rule, grant in self.rules if rule.concerns(*what)]
             if len(self._concerning) < MAX_CACHED_PERMISSIONS:
                 self._concerning[what] = found
-        return next((grant for rule, grant in found if rule.permits(asked.verb, asked.name)), None)
+        for rule, grant in found:
+            if rule.permits(asked.verb, asked.name):
+                return grant
+        return None
 
 
 class RbacAuthorizer:
@@ -82,7 +90,7 @@ class RbacAuthorizer:
         permissions = self.permissions(asked.user, asked.namespace)
         grant = permissions.allowing(asked)
         if grant is not None:
-            return Decision(True, f"RBAC: allowed by {_described(grant)}")
+            return grant.decision
         return Decision(False, f"RBAC: {_together(permissions.errors)}" if permissions.errors else "")
 
     def permissions(self, user: User, namespace: str) -> Permissions:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import base64
 import datetime
+import functools
 import hmac
 import time
 import uuid
@@ -43,12 +44,29 @@ class TokenRejected(Exception):
     """A token of this cluster is invalid or expired; the text says why."""
 
 
+class VerifiedToken:
+    """A token whose signature is good. What follows from its claims alone is computed once, since a client sends it with every request."""
+
+    def __init__(self, claims: Mapping[str, Any]) -> None:
+        self.claims = claims
+        self.is_legacy = claims.get("iss") == LEGACY_ISSUER
+        self.audiences = _listed(claims.get("aud"))
+        self.private: Object = claims.get("kubernetes.io") or {}
+        self.namespace: str = self.private.get("namespace", "")
+        self.warn_after: int = self.private.get("warnafter") or 0
+
+    @functools.cached_property
+    def user(self) -> User:
+        """The user of a bound token."""
+        return _user(self.namespace, self.private, self.claims.get("jti"))
+
+
 class ServiceAccountTokens:
     """Issues and verifies tokens of service accounts. audiences: those of the API server itself."""
 
     def __init__(self, cache: WatchCache, signer: TokenSigner, audiences: Sequence[str]) -> None:
         self._cache, self._signer, self.audiences = cache, signer, tuple(audiences)
-        self._kept = BoundedCache[str, Mapping[str, Any]](MAX_CACHED_TOKENS, long_keys=True)
+        self._kept = BoundedCache[str, VerifiedToken](MAX_CACHED_TOKENS, long_keys=True)
         self.on_legacy_token_use: Callable[[Object], None] = lambda secret: None
         """Called with the Secret whose token was used"""
         self.uses = CounterCollector(
@@ -87,55 +105,54 @@ class ServiceAccountTokens:
 
         context: receives a warning and annotations if the token is from a Secret.
         """
-        claims = self._claims(token)
-        if claims is None:
+        verified = self._verified(token)
+        if verified is None:
             return None
-        if claims.get("iss") == LEGACY_ISSUER:
-            return self._legacy(token, claims, context or Context()), self._implicit(audiences)
-        user, fitting = self._bound(claims, audiences)
-        self._count(claims, context)
+        if verified.is_legacy:
+            return self._legacy(token, verified.claims, context or Context()), self._implicit(audiences)
+        user, fitting = self._bound(verified, audiences)
+        self._count(verified, context)
         return user, fitting
 
     def cached_user(self, token: str) -> User | None:
         """Return the user of a token that was verified before and needs no warning; None: call `check`."""
-        claims = self._kept.get(token)
-        if claims is None or claims.get("iss") == LEGACY_ISSUER:
+        verified = self._kept.get(token)
+        if verified is None or verified.is_legacy:
             return None
         now = time.time()
-        if claims.get("exp", now) < now or 0 < ((claims.get("kubernetes.io") or {}).get("warnafter") or 0) < now:
+        if verified.claims.get("exp", now) < now or 0 < verified.warn_after < now:
             return None
         try:
-            user, _ = self._bound(claims, self.audiences)
+            user, _ = self._bound(verified, self.audiences)
         except TokenRejected:
             return None
         self.uses.counts[VALID] += 1
         return user
 
-    def _bound(self, claims: Mapping[str, Any], audiences: Sequence[str]) -> tuple[User, tuple[str, ...]]:
+    def _bound(self, token: VerifiedToken, audiences: Sequence[str]) -> tuple[User, tuple[str, ...]]:
         """Return the user of a token and those of the audiences that it is for, if its bound objects exist. Raises TokenRejected."""
-        fitting = tuple(a for a in audiences if a in _listed(claims.get("aud")))
+        fitting = tuple([audience for audience in audiences if audience in token.audiences])
         if not fitting:
-            raise TokenRejected(f"token audiences {_go(_listed(claims.get('aud')))} is invalid for the target audiences {_go(audiences)}")
-        bound = claims.get("kubernetes.io") or {}
-        namespace = bound.get("namespace", "")
+            raise TokenRejected(f"token audiences {_go(token.audiences)} is invalid for the target audiences {_go(audiences)}")
+        bound = token.private
+        namespace = token.namespace
         self._check_account(namespace, bound.get("serviceaccount") or {})
         for kind, plural in PLURALS.items():
             if kind in bound and not (kind == "node" and "pod" in bound):
                 self._check_bound(
                     kind, Key("" if kind == "node" else namespace, bound[kind].get("name", "")), plural, bound[kind].get("uid")
                 )
-        return _user(namespace, bound, claims.get("jti")), fitting
+        return token.user, fitting
 
-    def _count(self, claims: Mapping[str, Any], context: Context | None) -> None:
+    def _count(self, token: VerifiedToken, context: Context | None) -> None:
         """Count a token's use, and annotate stale ones, which the client should have reloaded before."""
-        renewed = (claims.get("kubernetes.io") or {}).get("warnafter") or 0
-        late = int(time.time()) - renewed
-        if not renewed or late <= 0:
+        late = int(time.time()) - token.warn_after
+        if not token.warn_after or late <= 0:
             self.uses.counts[VALID] += 1
             return
         self.uses.counts[STALE] += 1
         if context is not None:
-            context.annotate(f"{AUDIT}stale-token", f"subject: {claims['sub']}, seconds after warning threshold: {late}")
+            context.annotate(f"{AUDIT}stale-token", f"subject: {token.claims['sub']}, seconds after warning threshold: {late}")
 
     def _implicit(self, audiences: Sequence[str]) -> tuple[str, ...]:
         """Return those of the audiences that a token without any is valid for: the API server's own. Raises TokenRejected."""
@@ -180,21 +197,21 @@ class ServiceAccountTokens:
         context.warnings.append(AUTO_GENERATED_WARNING)
         context.annotate(f"{AUDIT}legacy-token-autogenerated-secret", name)
 
-    def _claims(self, token: str) -> Mapping[str, Any] | None:
-        """Return the claims of a token of this cluster, or None; the signature is verified once, the times at each use."""
+    def _verified(self, token: str) -> VerifiedToken | None:
+        """Return a token of this cluster, or None; the signature is verified once, the times at each use."""
         known = self._kept.get(token)
         if known is None:
             try:
-                known = self._signer.verify(token)
+                claims = self._signer.verify(token)
             except ExpiredToken:
                 raise TokenRejected("service account token has expired") from None
             except InvalidToken:
                 try:
-                    known = self._signer.verify_legacy(token)
+                    claims = self._signer.verify_legacy(token)
                 except InvalidToken:
                     return None
-            self._kept[token] = known
-        if "exp" in known and known["exp"] + LEEWAY <= time.time():
+            known = self._kept[token] = VerifiedToken(claims)
+        if "exp" in known.claims and known.claims["exp"] + LEEWAY <= time.time():
             raise TokenRejected("service account token has expired")
         return known
 

@@ -33,6 +33,8 @@ from moorings_core.ports.objects import Object
 from .policy import is_confidential
 from .request_stages import TRUNCATED, Entry, Trail
 
+Extra = tuple[tuple[str, tuple[str, ...]], ...]
+"""The extra fields of a user, such as the pod of a service account's token"""
 BODY_METHODS = ("POST", "PUT", "PATCH", "DELETE")
 PATCHES = "PATCH"
 QUOTES_NOTHING = ("AlreadyExists", "Conflict", "Expired", "NotFound", "TooManyRequests", "Unauthorized")
@@ -43,7 +45,6 @@ def line(entry: Entry) -> bytes:
     """Return the event of an entry as one line of JSON."""
     trail = entry.trail
     plain = trail.audit_config.level == METADATA and not entry.body and trail.impersonated_user is None and not trail.annotations
-    plain = plain and not trail.attributes.user.extra
     if plain and trail.decision is not None and entry.status and "x-forwarded-for" not in trail.request.headers:
         return _plain_line(entry, trail, trail.decision)
     made = event(entry)
@@ -60,7 +61,7 @@ def _plain_line(entry: Entry, trail: Trail, decision: Decision) -> bytes:
     request, asked = trail.request, trail.attributes
     agent = _agent(request)
     user = asked.user
-    about = _about(asked.verb, user.name, user.uid, user.groups, request.remote, agent)
+    about = _about(asked.verb, user.name, user.uid, user.groups, tuple(user.extra.items()), request.remote, agent)
     reference = _text_reference(asked, trail.target.version, asked.name or trail.created_name) if trail.target is not None else ""
     text = (
         f'{{"kind":"Event","apiVersion":"audit.k8s.io/v1","level":"Metadata","auditID":{_text(trail.id)},"stage":"{entry.stage}",'
@@ -71,8 +72,10 @@ def _plain_line(entry: Entry, trail: Trail, decision: Decision) -> bytes:
 
 
 @memoize(4096)
-def _about(verb: str, name: str, uid: str, groups: tuple[str, ...], remote: str, agent: str) -> str:
-    made: Object = {"verb": verb, "user": _plain_user(name, uid, groups), "sourceIPs": [remote]} | ({"userAgent": agent} if agent else {})
+def _about(verb: str, name: str, uid: str, groups: tuple[str, ...], extra: Extra, remote: str, agent: str) -> str:
+    made: Object = {"verb": verb, "user": _user(User(name, groups, uid, dict(extra))), "sourceIPs": [remote]} | (
+        {"userAgent": agent} if agent else {}
+    )
     return orjson.dumps(made)[1:-1].decode()
 
 
