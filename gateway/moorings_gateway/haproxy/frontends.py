@@ -28,6 +28,7 @@ HTTP = """\
 {late}\
   http-request set-var(txn.entry) str(|{id}),map(hosts.map) if !{{ var(txn.entry) -m found }} !{{ stopping }}{same_name}
   http-request set-var(txn.entry) var(txn.entry),concat(,txn.path,/?),map_beg(paths.map) if by_path !{{ path -m reg /[./]|% }}
+{bounded}\
   http-request lua.route {id} {scheme} unless plain
   http-request track-sc0 var(txn.entry),field(2,|) table routes
   http-request allow unless {{ var(req.lua) -m found }}
@@ -38,7 +39,7 @@ HTTP = """\
   http-request wait-for-body time 1m if {{ var(req.mirrors) -m found }} {{ req.hdr(content-length) -m found }}
   http-request lua.mirror if {{ var(req.mirrors) -m found }}
 {count}\
-  use_backend %[var(txn.entry),field(1,|)]
+  use_backend %[var(txn.entry),field(1,|),ltrim(+)]
 
 backend next{id} from slot
   server next unix@/{id} send-proxy-v2
@@ -47,11 +48,27 @@ backend auth{id} from ruled
   option http-server-close
   server next unix@/{id} send-proxy-v2
 """
-"""txn.entry gets the values of maps.py's maps, and ends as SLOT|ROUTE.
+"""txn.entry gets the values of maps.py's maps, and ends as SLOT|ROUTE unless BOUNDED lets the request pass.
 
 A replaced process answers one more request on an idle HTTP/1 connection. It gets no changes, so it passes that to its successor.
 That socket is named after the frontend, whose port may change; processes that earlier releases started use the other one.
 """
+BOUNDED = """\
+  acl bounded var(txn.entry) -m beg +
+  acl http2 req.ver 2.0
+  acl has_length req.fhdr(content-length) -m found
+  acl chunked req.fhdr(transfer-encoding) -m found
+  acl upgrade req.fhdr(upgrade) -m found
+  http-request track-sc0 var(txn.entry),field(2,|) table routes if bounded
+  http-request set-var(txn.timeout,ifnotempty) var(txn.entry),field(3,|) if bounded
+  http-request allow if bounded !http2 !has_length !chunked
+  http-request set-var(req.bytes,ifnotempty) var(txn.entry),field(4,|) if bounded
+  http-request allow if bounded !{ var(req.bytes) -m found }
+  http-request allow if bounded !chunked { req.fhdr(content-length),sub(req.bytes) -m int le 0 }
+  http-request wait-for-body time 1m at-least 1 if bounded http2 !has_length METH_GET !upgrade
+  http-request allow if bounded http2 !has_length METH_GET !upgrade { req.body_len eq 0 }
+"""
+"""The most common annotations, a timeout and a body size, without Lua. A body that is not known to fit is left to actions.lua"""
 HOST = "req.fhdr(host),host_only,lower,rtrim(.)"
 VARIABLES = f"  http-request set-var(txn.host) {HOST}\n  http-request set-var(txn.path) path\n"
 """A request that hosts.map decides needs them only for the log and for SAME_NAME"""
@@ -117,4 +134,6 @@ def _http(frontend: Frontend, jail: Path, log: bool, clients: ClientPolicy, *, s
     about = {"id": frontend_id(frontend["name"]), "port": frontend["nodePort"], "scheme": scheme}
     rules = clients.request_rules(frontend, scheme)
     early, late, host = (VARIABLES, "", "var(txn.host)") if log or same_name else ("", VARIABLES, HOST)
-    return HTTP.format(**about, jail=jail, clients=rules, same_name=same_name, early=early, late=late, host=host, count=COUNT)
+    return HTTP.format(
+        **about, jail=jail, clients=rules, same_name=same_name, early=early, late=late, host=host, bounded=BOUNDED, count=COUNT
+    )

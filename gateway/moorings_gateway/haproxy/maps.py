@@ -3,6 +3,8 @@
 hosts.map   HOST|FRONTEND        SLOT|ROUTE where one rule forwards all paths; "@"+HOST|FRONTEND where paths.map decides; else "-"
 paths.map   @HOST|FRONTEND+PATH  by longest prefix: SLOT|ROUTE where the first rule only forwards, else "-"
 rules.map   HOST|FRONTEND+PATH   the rules with the ids of their slots, for Lua; and under "@"+FRONTEND its listeners
+
+A rule that forwards with only a timeout or a body size is "+"+SLOT|ROUTE|MILLISECONDS|BYTES in the first two; either may be empty.
 """
 
 from __future__ import annotations
@@ -156,8 +158,15 @@ class Maps:
 
     def _shortcut(self, rule: dict[str, Any]) -> str:
         backends = rule["backends"]
-        only_forwards = len(backends) == 1 and backends[0].keys() == {"weight", "slot"} and not (rule["conditions"] or rule["actions"])
-        return f"{self._slots.by_id[backends[0]['slot']].name}|{word(rule['route'])}" if only_forwards else LUA
+        actions = rule["actions"]
+        if len(backends) != 1 or backends[0].keys() != {"weight", "slot"} or rule["conditions"]:
+            return LUA
+        entry = f"{self._slots.by_id[backends[0]['slot']].name}|{word(rule['route'])}"
+        if not actions:
+            return entry
+        if all(name in ("timeout", "maxBody") and value > 0 for name, value in actions.items()):
+            return f"+{entry}|{actions.get('timeout', '')}|{actions.get('maxBody', '')}"
+        return LUA
 
 
 def _hosts(locations: Collection[Location]) -> set[Host]:

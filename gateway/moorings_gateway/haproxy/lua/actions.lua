@@ -21,6 +21,7 @@ end
 
 -- HAProxy's list of groups ends before the first that took no part in the match.
 local function substituted(txn, request, template, unsafe)
+  if not template:find("$", 1, true) then return template end
   local rule = request.rule
   local groups = rule.compiled and select(2, rule.compiled:match(request.path)) or {}
   return (template:gsub("%$(%d)", function(digit)

@@ -14,7 +14,7 @@ local function route(txn, id, protocol)
   local frontend, host, raw_path = rules.get("@" .. id), txn:get_var("txn.host") or "", txn:get_var("txn.path") or "/"
   local request = { id = id, frontend = frontend, host = host, raw_path = raw_path, scheme = scheme }
   local listener, server_name = matching.listener(frontend, host), txn.sf:ssl_fc_sni():lower()
-  if listener and server_name ~= "" and listener ~= matching.listener(frontend, server_name) then
+  if listener and server_name ~= "" and server_name ~= host and listener ~= matching.listener(frontend, server_name) then
     request.status = 421
   elseif listener and listener.valid and listener.protocol == protocol:upper() then
     request.path = matching.normalized(raw_path)

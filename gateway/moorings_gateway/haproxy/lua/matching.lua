@@ -4,8 +4,8 @@ local M = {}
 local MAX_HOST, MAX_KEY = 253, 3 * 1024 + 2
 local NONE = {}
 
-function M.host_patterns(host, one_label)
-  if #host > MAX_HOST or not host:find("^[%w._-]+$") then return { "" } end
+local function patterns_of(host, one_label)
+  if not host:find("^[%w._-]+$") then return { "" } end
   local found = { host }
   for start in host:gmatch("()%.") do
     found[#found + 1] = "*" .. host:sub(start)
@@ -13,6 +13,18 @@ function M.host_patterns(host, one_label)
   end
   found[#found + 1] = ""
   return found
+end
+
+-- A request needs its host's patterns twice, and building them costs more than the lookups. Clients choose hosts, so the cache is bounded.
+local MAX_CACHED_HOSTS = 10000
+local by_labels, cached = { one = {}, all = {} }, 0
+
+function M.host_patterns(host, one_label)
+  if #host > MAX_HOST then return { "" } end
+  if cached >= MAX_CACHED_HOSTS then by_labels, cached = { one = {}, all = {} }, 0 end
+  local cache = one_label and by_labels.one or by_labels.all
+  if not cache[host] then cache[host], cached = patterns_of(host, one_label), cached + 1 end
+  return cache[host]
 end
 
 function M.listener(frontend, host)
