@@ -54,14 +54,15 @@ lint:  ## ruff, mypy --strict, import-linter
 	@mypy
 	@lint-imports --no-cache --no-logo
 
-bench: setup  ## print the figures of README's table, measured here
+bench: setup  ## measure the published figures, and write them to the performance page and the README
 	@scripts/setup.sh tests
-	@python -m tests.bench
+	@scripts/upstream.sh kube-apiserver etcd kwok
+	@python -m tests.bench --publish
 
-bench-peers: setup  ## the same beside upstream's own programs, in one run
+bench-peers: setup  ## print further comparisons with upstream's programs
 	@scripts/setup.sh tests
 	@scripts/upstream.sh kube-apiserver etcd kube-controller-manager kube-scheduler coredns kwok
-	@python -m tests.bench --peers
+	@python -m tests.bench --peers api_scale dns replicas
 
 bench-growth: setup  ## what one change costs each component, at three sizes of a cluster
 	@python -m tests.bench.growth

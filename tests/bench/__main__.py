@@ -1,59 +1,72 @@
-"""`make bench`: runs the benchmarks, prints the figures, and writes them and the machine into docs/reference/performance.md.
-
-`--peers` (`make bench-peers`) measures upstream's programs in the same run, beside ours.
-"""
+"""Runs benchmarks by name, or all published ones. With --publish it writes their figures to the performance page and the README."""
 
 from __future__ import annotations
 
+import argparse
 import json
 import os
 import platform
 import re
 import subprocess
 import sys
+import tempfile
+import time
 from datetime import UTC, datetime
 from pathlib import Path
 
-from .report import FILE, PEERS
+from .published import PAGE, PUBLISHED, README, ROOT, Benchmark, NotPublishable, with_figures, with_headlines
+from .report import PEERS
+from .rounds import RESULTS, Comparison
 
-ROOT = Path(__file__).parents[2]
-BEGIN, END = "<!-- figures: written by make bench -->", "<!-- end of figures -->"
-HEADLINES = (
-    "10,000 replicas on 5,000 nodes, apply to all Ready",
-    "from nothing to a pod answering across nodes",
-    "one pod, POST to Ready, p50",
-    "API gets of 2 KB, 32 connections, TLS",
-    "server, idle, three nodes, RSS",
-    "agent, idle, PSS",
-)
-"""What README shows of them"""
-BY_NAME = ("ceph", "clouds", "moves", "real_nodes", "watches", "scheduler_perf", "soak")
-"""These run only when named: they need the vendors' programs, 40 GB of disk, or many minutes"""
+BUSY_SHARE = 0.25
+"""If other programs use more of the CPUs than this before a benchmark, its figures say so"""
 
 
 def main() -> None:
-    """Run the benchmarks named on the command line (the usual ones without names).
-
-    A run of the usual ones writes the documents' tables; with --update, named ones replace their own rows there.
-    """
-    known = sorted(p.stem.removeprefix("bench_") for p in Path(__file__).parent.glob("bench_*.py"))
-    usual = [name for name in known if name not in BY_NAME]
-    names = [name for name in sys.argv[1:] if name not in ("--peers", "--update")] or usual
-    if unknown := set(names) - set(known):
-        sys.exit(f"no benchmark {', '.join(sorted(unknown))}; there are {', '.join(known)}")
-    results = ROOT / "build" / "bench.json"
-    results.parent.mkdir(exist_ok=True)
-    results.unlink(missing_ok=True)
-    environment = {**os.environ, FILE: str(results)} | ({PEERS: "yes"} if "--peers" in sys.argv else {})
-    environment.pop("PYTHONDONTWRITEBYTECODE", None)  # programs that compile their modules anew at each start are not what users run
+    """Run the benchmarks of the command line. One that fails does not stop the others."""
+    published = {benchmark.name: benchmark for benchmark in PUBLISHED}
+    others = sorted({path.stem.removeprefix("bench_") for path in Path(__file__).parent.glob("bench_*.py")} - _modules())
+    listed = ", ".join(f"{benchmark.name} ({benchmark.seconds} s)" for benchmark in PUBLISHED)
+    parser = argparse.ArgumentParser("python -m tests.bench", description=__doc__)
+    parser.add_argument("names", nargs="*", metavar="NAME", help=f"published: {listed}. Others: {', '.join(others)}")
+    parser.add_argument("--publish", action="store_true", help="write the figures to the documentation")
+    parser.add_argument("--peers", action="store_true", help="let the unpublished benchmarks measure upstream's programs too")
+    given = parser.parse_args()
+    if unknown := set(given.names) - {*published, *(() if given.publish else others)}:
+        parser.error(f"no {'published ' * given.publish}benchmark is named {', '.join(sorted(unknown))}; --help lists them")
+    os.environ["MOORINGS_LAB_EGRESS"] = "closed"
+    os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # users' programs don't compile their modules at each start
+    if given.peers:
+        os.environ[PEERS] = "yes"
     print(machine(), flush=True)
-    for name in names:
-        print(f"\n{name}", flush=True)
-        subprocess.run([sys.executable, "-m", f"tests.bench.bench_{name}"], cwd=ROOT, env=environment, check=True)
-    if names == usual or "--update" in sys.argv:
-        figures, save = [json.loads(line) for line in results.read_text().splitlines()], write if names == usual else update
-        save(ROOT / "docs/reference/performance.md", figures)
-        save(ROOT / "README.md", [figure for figure in figures if figure["name"] in HEADLINES])
+    failed = []
+    for name in given.names or published:
+        try:
+            run(published.get(name) or Benchmark(name, name, 0), publish=given.publish)
+        except (subprocess.CalledProcessError, NotPublishable, FileNotFoundError) as error:
+            print(f"{name} failed: {error}", file=sys.stderr, flush=True)
+            failed.append(name)
+    if failed:
+        sys.exit(f"failed: {' '.join(failed)}")
+
+
+def run(benchmark: Benchmark, *, publish: bool) -> None:
+    """Run one benchmark. Raises CalledProcessError, FileNotFoundError, NotPublishable."""
+    print(f"\n{benchmark.name}", flush=True)
+    if missing := [program for program in benchmark.upstream if not (ROOT / "build" / "upstream" / program).exists()]:
+        raise FileNotFoundError(f"its peer is not built: run scripts/upstream.sh {' '.join(missing)}")
+    description = f"{machine()}." + (" Other programs kept it busy." if _is_busy() else "")
+    module, *arguments = benchmark.command.split()
+    started = time.monotonic()
+    with tempfile.NamedTemporaryFile("r") as results:
+        command = [sys.executable, "-m", f"tests.bench.bench_{module}", *arguments]
+        subprocess.run(command, cwd=ROOT, env={**os.environ, RESULTS: results.name}, check=True)
+        comparisons = [Comparison(**json.loads(line)) for line in results]
+    print(f"{benchmark.name} took {time.monotonic() - started:.0f} s", flush=True)
+    if publish:
+        page = with_figures(PAGE.read_text(), benchmark, comparisons, datetime.now(UTC).date().isoformat(), description)
+        PAGE.write_text(page)
+        README.write_text(with_headlines(README.read_text(), page))
 
 
 def machine() -> str:
@@ -67,45 +80,16 @@ def machine() -> str:
     return f"{os.cpu_count()} cores of {processor}, {memory:.0f} GiB, {system}, kernel {platform.release()}, Python {python}"
 
 
-def shown(value: object) -> str:
-    """Return a figure with three digits that mean something."""
-    number = float(str(value))
-    return f"{number:,.0f}" if number >= 100 else f"{number:.3g}"
+def _modules() -> set[str]:
+    return {benchmark.command.split()[0] for benchmark in PUBLISHED}
 
 
-def rows_of(figures: list[dict[str, object]]) -> dict[str, str]:
-    """Return the rows of what has a budget, by name; the rest is on the screen."""
-    beside = {str(f["name"]): f"{shown(f['value'])} {f['unit']}" for f in figures if f["peer"]}
-    ours = {str(f["name"]): f for f in figures if f["budget"]}
-    return {name: f"| {name} | {shown(f['value'])} {f['unit']} | {beside.get(name, '')} | {f['budget']} |" for name, f in ours.items()}
-
-
-def update(document: Path, figures: list[dict[str, object]]) -> None:
-    """Replace or add rows of the table, which has to be of this machine."""
-    table, _, after = document.read_text().partition(END)
-    if machine() not in table.partition(BEGIN)[2]:
-        sys.exit(f"the table of {document.name} is of another machine: `make bench` writes it anew")
-    before, _, lines = table.partition(BEGIN)
-    rows = {line.split(" | ")[0].removeprefix("| "): line for line in lines.strip().split("\n")} | rows_of(figures)
-    document.write_text(before + "\n".join((BEGIN, *rows.values(), END)) + after)
-
-
-def write(document: Path, figures: list[dict[str, object]]) -> None:
-    """Replace the table between the marks."""
-    day = datetime.now(UTC).date().isoformat()
-    lines = [
-        BEGIN,
-        f"Measured {day} by `make bench` on {machine()}.",
-        "",
-        "| what | measured | upstream 1.37.2, same run | budget |",
-        "| --- | ---: | ---: | --- |",
-        *rows_of(figures).values(),
-        END,
-    ]
-    text = document.read_text()
-    before, _, rest = text.partition(BEGIN)
-    after = rest.partition(END)[2]
-    document.write_text(before + "\n".join(lines) + after)
+def _is_busy() -> bool:
+    """Source: proc_uptime(5); the second number is the idle time of all CPUs."""
+    start, idle_before = map(float, Path("/proc/uptime").read_text().split())
+    time.sleep(1)
+    end, idle_after = map(float, Path("/proc/uptime").read_text().split())
+    return (idle_after - idle_before) / (end - start) / (os.cpu_count() or 1) < 1 - BUSY_SHARE
 
 
 if __name__ == "__main__":

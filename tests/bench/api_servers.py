@@ -19,7 +19,7 @@ from tests.differential.peers import TOKENS, free_port
 
 UPSTREAM = Path(__file__).parents[2] / "build" / "upstream"
 PROGRAMS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
-START_SECONDS, STOP_SECONDS = 60.0, 20.0
+START_SECONDS, STOP_SECONDS = 300.0, 20.0
 
 
 @dataclass(slots=True)
@@ -82,13 +82,18 @@ def built() -> bool:
 
 
 @contextmanager
-def moorings(folder: Path, settings: str = "", lab: str = "{profile: fast}", run: str = "api, controllers, scheduler") -> Iterator[Server]:
-    """Run ours: one process with API, controllers and scheduler, on SQLite. settings: more lines of its cluster file."""
+def moorings(
+    folder: Path, settings: str = "", lab: str = "{profile: fast}", run: str = "api, controllers, scheduler", python: str = sys.executable
+) -> Iterator[Server]:
+    """Run ours: one process with API, controllers and scheduler, on SQLite.
+
+    settings: more lines of its cluster file. python: that of another release's environment.
+    """
     server = _prepared("", folder)
     (folder / "cluster.yaml").write_text(f"server: {{port: {server.port}, run: [{run}]}}\nlab: {lab}\n{settings}")
     command = ["server", "--config", str(folder / "cluster.yaml"), "--data", str(folder), "--advertise", "127.0.0.1", "--bind", "127.0.0.1"]
     try:
-        server.start(sys.executable, "-m", "moorings_core.cli", *command)
+        server.start(python, "-m", "moorings_core.cli", *command)
         server.wait_ready()
         yield server
     finally:
@@ -96,10 +101,10 @@ def moorings(folder: Path, settings: str = "", lab: str = "{profile: fast}", run
 
 
 @contextmanager
-def upstream(folder: Path, qps: int = 0) -> Iterator[Server]:
+def upstream(folder: Path, qps: int = 0, *, api_only: bool = False) -> Iterator[Server]:
     """Run upstream's: etcd, kube-apiserver, kube-controller-manager, kube-scheduler. Ready is counted from the start of the API server.
 
-    qps: in place of the limits of 20 and 50 requests a second that the last two give themselves.
+    qps: in place of the limits of 20 and 50 requests a second that the last two give themselves. api_only: without these two.
     """
     limits = (f"--kube-api-qps={qps}", f"--kube-api-burst={qps}") if qps else ()
     server = _prepared("upstream 1.37.2", folder)
@@ -122,6 +127,9 @@ def upstream(folder: Path, qps: int = 0) -> Iterator[Server]:
             "--anonymous-auth=true",
         )  # fmt: skip
         server.wait_ready()
+        if api_only:
+            yield server
+            return
         server.start(
             UPSTREAM / "kube-controller-manager", f"--kubeconfig={folder}/kubeconfig", "--secure-port=0", f"--root-ca-file={pki}/ca.crt",
             f"--service-account-private-key-file={pki}/sa.key", "--use-service-account-credentials=true", *limits,

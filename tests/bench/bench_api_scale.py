@@ -1,6 +1,6 @@
-"""The API server under load: ready time, memory, writes, reads, fan-out. Run with `python -m tests.bench.bench_api`.
+"""The API server with many objects and watchers: start, memory, a large list, fan-out, many Services.
 
-With MOORINGS_BENCH_PEERS set (`make bench-peers`) the same is done to upstream's control plane in the same run, one after the other.
+With MOORINGS_BENCH_PEERS set (`--peers`) the same is done to upstream's control plane in the same run, one after the other.
 All of API, store, controllers and scheduler run on both; the clients are on the same cores: figures are of both together.
 """
 
@@ -13,12 +13,10 @@ import tempfile
 import time
 from pathlib import Path
 
-from . import wrk
 from .api_load import MANY
 from .api_servers import Server, built, moorings, upstream
 from .report import PEER, PEERS, figure
 
-MAPS = "/api/v1/namespaces/default/configmaps"
 SETTLE_SECONDS = 10.0
 
 
@@ -43,26 +41,11 @@ def measure(server: Server) -> None:
     figure("server, from its start to ready", server.ready, "s", "<= 1")
     time.sleep(SETTLE_SECONDS)
     figure("server, idle, no node, RSS", server.resident(), "MB", "<= 120")
-    spent = server.cpu_seconds()
-    created = tell("API creates of 2 KB, 64 connections", wrk.creates(server.port, MAPS, 64, "a"), ">= 1.5 x upstream")
-    figure("API creates of 2 KB, 64 connections, CPU of the server for one", (server.cpu_seconds() - spent) / created * 1e6, "us")
-    tell("API creates of 2 KB, 1 connection", wrk.creates(server.port, MAPS, 1, "b"))
-    spent = server.cpu_seconds()
-    read = tell("API gets of 2 KB, 32 connections, TLS", wrk.gets(server.port, f"{MAPS}/a-10", 32), ">= 3 x upstream")
-    figure("API gets of 2 KB, 32 connections, TLS, CPU of the server for one", (server.cpu_seconds() - spent) / read * 1e6, "us")
     for part in ("lists", "fan-out", "services"):
         work(server, part)
     before = server.resident()
     work(server, "many")
     figure(f"server, RSS for {MANY} objects of 2 KB more", server.resident() - before, "MB", "<= 1000")
-
-
-def tell(name: str, rate: wrk.Rate, budget: str = "") -> float:
-    """Print a rate and its latencies; return the number of requests."""
-    figure(name, rate.rate, "/s", budget)
-    figure(f"{name}, p50", rate.p50, "ms")
-    figure(f"{name}, p99", rate.p99, "ms")
-    return rate.rate * wrk.SECONDS
 
 
 def work(server: Server, part: str) -> None:

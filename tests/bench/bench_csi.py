@@ -111,12 +111,12 @@ def against(raw: Path, inside: Path, *, again: bool) -> float:
     return sum(volume for volume, _ in turns) / sum(own for _, own in turns)
 
 
-def synced_writes(file: Path, *, again: bool) -> float:
+def synced_writes(file: Path, *, again: bool, seconds: int = SYNC_SECONDS) -> float:
     """Return how many blocks a second fio writes and syncs one after the other into reserved blocks.
 
     again: into blocks that hold data, as databases do that use their logs anew; the file system's own log then says nothing of it.
     """
-    options = [f"--size={SYNC_BYTES}", f"--bs={BLOCK}", f"--runtime={SYNC_SECONDS}", f"--overwrite={int(again)}", *FIO]
+    options = [f"--size={SYNC_BYTES}", f"--bs={BLOCK}", f"--runtime={seconds}", f"--overwrite={int(again)}", *FIO]
     try:
         done = subprocess.run(["fio", f"--filename={file}", *options], capture_output=True, text=True, check=True, timeout=60)
     finally:

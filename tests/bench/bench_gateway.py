@@ -1,4 +1,4 @@
-"""The gateway: requests a second beside HAProxy and nginx configured by hand, and how soon it follows the API.
+"""The gateway: requests per second against HAProxy configured by hand, and how soon it follows the API.
 
 Run: python -m tests.bench.bench_gateway [rates | endpoints | routes] [ROUTES]. Needs root; each part has namespaces of its own for
 network and processes, so nothing outlives it.

@@ -55,21 +55,22 @@ def main() -> None:
 def measure(program: list[str], options: list[str]) -> Start:
     """Start a lab and take it down."""
     name = f"start{os.getpid()}"
-    cpu = _cpu_of_commands()
+    cpu = cpu_of_commands()
     started = time.monotonic()
     try:
         run([*program, "up", "--name", name, "--no-merge", "--wait", "300", *options], timeout=600)
-        return Start(time.monotonic() - started, _cpu_of_commands() - cpu + _cpu_of_cgroup(Layout(name, 0).cgroup))
+        return Start(time.monotonic() - started, cpu_of_commands() - cpu + cpu_of_cgroup(Layout(name, 0).cgroup))
     finally:
         run([*program, "down", name], check=False, timeout=300)
 
 
-def _cpu_of_commands() -> float:
+def cpu_of_commands() -> float:
+    """Return the CPU time of the commands that this process has waited for."""
     times = os.times()
     return times.children_user + times.children_system
 
 
-def _cpu_of_cgroup(name: str) -> float:
+def cpu_of_cgroup(name: str) -> float:
     """Source: the kernel's admin-guide, cgroup-v1/cpuacct.rst and cgroup-v2.rst."""
     usage = ROOT / "cpuacct" / name / "cpuacct.usage"
     if usage.exists():

@@ -11,6 +11,8 @@ import statistics
 import subprocess
 import sys
 import time
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from pathlib import Path
 
 from moorings_core.client.http import HttpClient
@@ -57,6 +59,18 @@ class Watcher:
             await self._client.create(PERSISTENT_VOLUME_CLAIMS, claim)
         await self._client.create(PODS, wanted)
         return await asyncio.wait_for(ready, WAIT_SECONDS) - start
+
+
+@asynccontextmanager
+async def watching(client: HttpClient) -> AsyncIterator[Watcher]:
+    """Yield a running watcher, and close the client in the end."""
+    watcher = Watcher(client)
+    following = asyncio.create_task(watcher.run((await client.list(PODS, NAMESPACE)).version))
+    try:
+        yield watcher
+    finally:
+        following.cancel()
+        await client.close()
 
 
 async def remove(client: HttpClient, names: list[str]) -> None:

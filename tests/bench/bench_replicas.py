@@ -4,7 +4,7 @@
     upstream    kwok's nodes under upstream's       held      150,000 pods: memory, a list in pages, a restart
     scheduler-apart, api-apart: as `simulated`, in two processes
 
-Without a case: the first, and with MOORINGS_BENCH_PEERS set (`make bench-peers`) the next two. All programs share the machine's cores.
+Without a case: the first, and with MOORINGS_BENCH_PEERS set (`--peers`) the next two. All programs share the machine's cores.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ def main() -> None:
 
 
 @contextmanager
-def control_plane(case: str, folder: Path, nodes: int) -> Iterator[Server]:
+def control_plane(case: str, folder: Path, nodes: int, python: str = sys.executable) -> Iterator[Server]:
     """Run the control plane of a case, and kwok where it has the nodes. The timers are upstream's in all."""
     if case in APART:
         lab = f"{{profile: default, nodes: [{{count: {nodes}, runtime: simulated, zones: [a, b, c]}}]}}"
@@ -62,7 +62,9 @@ def control_plane(case: str, folder: Path, nodes: int) -> Iterator[Server]:
                 server.start(sys.executable, "-m", "tests.bench.apart", folder, *APART[case])
             yield server
         return
-    with {"upstream": lambda: upstream(folder, qps=5000), "kwok": lambda: moorings(folder, lab="{profile: default}")}[case]() as server:
+    with {"upstream": lambda: upstream(folder, qps=5000), "kwok": lambda: moorings(folder, lab="{profile: default}", python=python)}[
+        case
+    ]() as server:
         stages = [f"--config={UPSTREAM}/kwok-stages/{stage}.yaml" for stage in STAGES]
         flags = ("--manage-all-nodes", "--node-lease-duration-seconds=40", "--cidr=240.0.0.1/8", "--node-ip=192.0.2.1")
         server.start(UPSTREAM / "kwok", f"--kubeconfig={folder}/kubeconfig", *flags, *stages)

@@ -1,4 +1,4 @@
-"""What stands behind and beside the gateway in its benchmark: endpoints, and HAProxy and nginx configured by hand.
+"""What stands behind and beside the gateway in its benchmark: endpoints, and HAProxy configured by hand.
 
 All are daemons that end with the benchmark's namespace.
 """
@@ -7,6 +7,12 @@ from __future__ import annotations
 
 import subprocess
 from pathlib import Path
+
+from moorings_gateway.haproxy.access_log import AccessLog
+from moorings_gateway.haproxy.client_rules import ClientPolicy
+from moorings_gateway.haproxy.configuration import HTTP_FIELDS, LOG_FIELDS
+from moorings_gateway.haproxy.process import LOG_AS_3
+from moorings_gateway.model import Frontend
 
 ENDPOINTS, PORT = ("10.9.0.1", "10.9.0.2"), 8080
 HOST = "r%d.bench.example"
@@ -19,43 +25,21 @@ global
 {DEFAULTS}
 frontend endpoints
   bind :{PORT}
-  http-request return content-type text/plain lf-string "%[dst] %[hdr(x-forwarded-proto)] %[hdr(x-forwarded-for)] %[hdr(x-more)]"
+  http-request return content-type text/plain lf-string "%[dst] %[hdr(x-forwarded-proto)] %[hdr(x-forwarded-for)] %[path]"
 """
 HAPROXY = """\
 global
   maxconn {connections}
+  tune.bufsize 32768
 {defaults}
 frontend web
   bind 127.0.0.1:{port} ssl crt {pem} alpn h2,http/1.1
-  http-request set-header X-Forwarded-For %[src]
-  http-request set-header X-Forwarded-Proto https
-  use_backend %[req.hdr(host),host_only,lower,map({folder}/bare.map)]
-"""
-NGINX = """\
-user root;
-worker_processes auto;
-worker_rlimit_nofile {files};
-pid {folder}/nginx.pid;
-events {{ worker_connections {connections}; }}
-http {{
-  access_log off;
-  client_body_temp_path {folder}; proxy_temp_path {folder}; fastcgi_temp_path {folder}; uwsgi_temp_path {folder}; scgi_temp_path {folder};
-  server_names_hash_max_size 65536;
-  server_names_hash_bucket_size 128;
-  keepalive_requests 100000000;
-  ssl_protocols TLSv1.2 TLSv1.3;
-  ssl_certificate {pem};
-  ssl_certificate_key {pem};
-  proxy_http_version 1.1;
-  proxy_set_header Connection "";
-  proxy_set_header Host $http_host;
-  proxy_set_header X-Forwarded-For $remote_addr;
-  proxy_set_header X-Forwarded-Proto https;
-{routes}}}
-"""
-NGINX_ROUTE = """\
-  upstream r{number} {{ server {endpoint}; keepalive 8; }}
-  server {{ listen 127.0.0.1:{port} ssl; server_name {host}; location / {{ proxy_pass http://r{number}; }} }}
+  log fd@3 len 8192 format raw local0
+  log-format '{{{fields}}}'
+  http-request set-var(txn.host) req.fhdr(host),host_only,lower
+  http-request set-var(txn.path) path
+{client_rules}\
+  use_backend %[var(txn.host),map({folder}/hosts.map)]
 """
 
 
@@ -64,30 +48,38 @@ def endpoints(folder: Path) -> None:
     _haproxy(folder / "endpoints.cfg", ANSWER)
 
 
-def bare_haproxy(folder: Path, port: int, pem: Path, routes: int) -> Path:
-    """Start HAProxy with one map from hosts to backends; return the file that names its process."""
-    (folder / "bare.map").write_text("".join(f"{HOST % n} r{n}\n" for n in range(routes)))
-    head = HAPROXY.format(connections=CONNECTIONS, defaults=DEFAULTS, port=port, pem=pem, folder=folder)
-    return _haproxy(folder / "bare.cfg", head + "".join(f"backend r{n}\n  server one {ENDPOINTS[0]}:{PORT}\n" for n in range(routes)))
+def by_hand(folder: Path, frontend: Frontend, pem: Path, routes: int, rules: str) -> Path:
+    """Start HAProxy with a map of hosts and one backend per route, which has the rules; return the file that names its process.
+
+    Its checks of a request, its forwarded headers and its access log are the gateway's.
+    """
+    folder.mkdir()
+    (folder / "hosts.map").write_text("".join(f"{HOST % n} r{n}\n" for n in range(routes)))
+    head = HAPROXY.format(
+        connections=CONNECTIONS,
+        defaults=DEFAULTS,
+        port=frontend["nodePort"],
+        pem=pem,
+        folder=folder,
+        fields=f"{LOG_FIELDS},{HTTP_FIELDS}".replace("%[var(txn.entry),field(2,|)]", "%b"),
+        client_rules=ClientPolicy().request_rules(frontend, "https"),
+    )
+    backends = "".join(f"backend r{n}\n{rules}  server one {ENDPOINTS[0]}:{PORT}\n" for n in range(routes))
+    with access_log(folder).opened() as log:
+        return _haproxy(folder / "haproxy.cfg", head + backends, log)
 
 
-def nginx(folder: Path, port: int, pem: Path, routes: int) -> Path:
-    """Start nginx with a server and an upstream for each route; return the file that names its master process."""
-    servers = "".join(NGINX_ROUTE.format(number=n, endpoint=f"{ENDPOINTS[0]}:{PORT}", port=port, host=HOST % n) for n in range(routes))
-    text = NGINX.format(folder=folder, files=4 * CONNECTIONS, connections=2 * CONNECTIONS, pem=pem, routes=servers)
-    (folder / "nginx.conf").write_text(text)
-    subprocess.run(["nginx", "-e", str(folder / "nginx.log"), "-c", str(folder / "nginx.conf")], check=True)
-    return folder / "nginx.pid"
+def access_log(folder: Path) -> AccessLog:
+    """Return an access log that is never rotated."""
+    return AccessLog(folder / "access.log", 1 << 40, 2)
 
 
 def cpu_seconds(pid_file: Path) -> float:
-    """Return the CPU time of a process and its children. Source: the kernel's scheduler/sched-stats.rst"""
-    pid = int(pid_file.read_text())
-    family = [pid, *(each.parent.name for each in Path("/proc").glob("[0-9]*/status") if f"\nPPid:\t{pid}\n" in each.read_text())]
-    return sum(int(task.read_text().split()[0]) for each in family for task in Path(f"/proc/{each}/task").glob("*/schedstat")) / 1e9
+    """Return the CPU time of a process. Source: the kernel's scheduler/sched-stats.rst"""
+    return sum(int(task.read_text().split()[0]) for task in Path(f"/proc/{int(pid_file.read_text())}/task").glob("*/schedstat")) / 1e9
 
 
-def _haproxy(file: Path, text: str) -> Path:
+def _haproxy(file: Path, text: str, log: int = subprocess.DEVNULL) -> Path:
     file.write_text(text)
-    subprocess.run(["haproxy", "-D", "-f", str(file), "-p", str(file.with_suffix(".pid"))], check=True)
+    subprocess.run([*LOG_AS_3, "haproxy", "-D", "-f", str(file), "-p", str(file.with_suffix(".pid"))], stdin=log, check=True)
     return file.with_suffix(".pid")

@@ -1,23 +1,21 @@
-"""Requests a second through the gateway's HAProxy, as its driver configures it, and through its peers.
+"""Requests per second through the gateway with default settings, against HAProxy configured by hand for the same behaviour and log.
 
-They take turns in short rounds, so that other load on the machine meets all alike. Generator, proxy and endpoints share the cores.
+Load generator, proxy and endpoints share the cores.
 """
 
 from __future__ import annotations
 
 import http.client
 import ssl
-import statistics
-from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from pathlib import Path
+from typing import NamedTuple
 
 from moorings_core.pki.authority import Authority
 from moorings_core.ports.objects import Key
-from moorings_gateway.haproxy.access_log import AccessLog
 from moorings_gateway.haproxy.configuration import Settings
 from moorings_gateway.haproxy.driver import Haproxy
-from moorings_gateway.model import Actions, Fragment, Rule
+from moorings_gateway.model import HTTPS, Actions, Frontend, Rule
 from moorings_gateway.node.endpoints import Endpoints, trim_slice
 from moorings_gateway.parameters import IDLE_SECONDS
 from moorings_gateway.routing_table import Changes, RoutingTable
@@ -25,99 +23,135 @@ from moorings_gateway.routing_table import Changes, RoutingTable
 from . import gateway_peers as peers
 from . import wrk
 from .gateway_changes import endpoint_slice
-from .report import figure
+from .rounds import alternate, compare
 
-ROUNDS, SECONDS, CONNECTIONS = 5, 3, 64
-FRONTEND, BARE, OURS = "default/bench:443", "bare HAProxy", "gateway"
-MODIFIER: Actions = {"requestHeaders": {"set": [{"name": "x-more", "value": "set"}]}}
+SECONDS = 2
+CONNECTIONS = 32
+PEER = "HAProxy by hand"
+ORIGIN = "https://shop.example"
 
 
-@dataclass
+class Case(NamedTuple):
+    """One behaviour, as the gateway's actions and as a backend's rules. arrives: the path that the endpoint gets for /api/items."""
+
+    name: str
+    actions: Actions
+    by_hand: str
+    regex: str = ""
+    arrives: str = "/api/items"
+
+
+CASES = (
+    Case("no annotations", {}, ""),
+    Case(
+        "body size and timeout",
+        {"maxBody": 8 << 20, "timeout": 120_000},
+        f"  timeout server 120s\n  http-request deny deny_status 413 if {{ req.hdr_val(content-length) gt {8 << 20} }}\n",
+    ),
+    Case(
+        "allowlist, CORS and rewrite",
+        {
+            "allow": ["10.0.0.0/8", "127.0.0.0/8"],
+            "cors": {"allowOrigins": [ORIGIN], "allowMethods": ["GET", "POST"]},
+            "rewrite": {"template": "/$2"},
+        },
+        f"""\
+  http-request deny unless {{ src 10.0.0.0/8 127.0.0.0/8 }}
+  http-request deny deny_status 404 unless {{ path,url_dec -m reg -i ^/api(/|$) }}
+  http-request set-var(txn.origin) req.fhdr(origin) if {{ req.fhdr(origin) -m str {ORIGIN} }}
+  http-request return status 204 if METH_OPTIONS {{ req.fhdr(access-control-request-method) -m found }}
+  http-request replace-path (?i)^/api(/|$)(.*) /\\2
+  http-response add-header vary Origin
+  http-response set-header access-control-allow-origin %[var(txn.origin)] if {{ var(txn.origin) -m found }}
+  http-response set-header access-control-allow-methods "GET, POST" if {{ var(txn.origin) -m found }}
+""",
+        regex="(?i)^(?:/api(/|$)(.*))",
+        arrives="/items",
+    ),
+)
+
+
+class Round(NamedTuple):
+    """Requests per second, and the proxy's CPU time per request."""
+
+    rate: float
+    microseconds: float
+
+
+@dataclass(frozen=True)
 class Proxy:
-    """A running proxy, and its rounds. more: the header that it should add."""
+    """A running proxy."""
 
     port: int
     pid_file: Path
-    more: str = ""
-    rates: list[float] = field(default_factory=list)
-    microseconds: list[float] = field(default_factory=list)
+    routes: int
 
-    def check(self, tls: ssl.SSLContext, routes: int) -> None:
-        """Fail unless a request arrives with the headers that all have to add; then open the connections to endpoints."""
+    def check(self, tls: ssl.SSLContext, case: Case) -> None:
+        """Fail unless a request and its response are changed as the case says; then open the connections to the endpoints."""
         connection = http.client.HTTPSConnection("127.0.0.1", self.port, context=tls, timeout=30)
-        connection.request("GET", "/", headers={"Host": peers.HOST % (routes - 1)})
-        answer = connection.getresponse().read().decode()
+        connection.request("GET", "/api/items", headers={"Host": peers.HOST % (self.routes - 1), "Origin": ORIGIN})
+        response = connection.getresponse()
+        answer = response.read().decode()
         connection.close()
-        assert answer == f"{peers.ENDPOINTS[0]} https 127.0.0.1 {self.more}", answer
-        wrk.hosts(self.port, CONNECTIONS, peers.HOST, routes, 1)
+        assert answer == f"{peers.ENDPOINTS[0]} https 127.0.0.1 {case.arrives}", answer
+        assert response.getheader("access-control-allow-origin") == (ORIGIN if "cors" in case.actions else None)
+        self.round()
+        assert b'"status":200' in self.pid_file.with_name("access.log").read_bytes()
 
-    def round(self, routes: int) -> None:
+    def round(self) -> Round:
         """Measure once."""
         before = peers.cpu_seconds(self.pid_file)
-        rate = wrk.hosts(self.port, CONNECTIONS, peers.HOST, routes, SECONDS)
-        self.rates.append(rate.rate)
-        self.microseconds.append((peers.cpu_seconds(self.pid_file) - before) * 1e6 / rate.requests)
+        result = wrk.hosts(self.port, CONNECTIONS, peers.HOST, self.routes, SECONDS)
+        return Round(result.rate, (peers.cpu_seconds(self.pid_file) - before) * 1e6 / result.requests)
 
 
 async def measure(folder: Path, routes: int) -> None:
     """Measure and print."""
-    authority, pem = Authority.load_or_create(folder, "bench"), folder / "site.pem"
+    authority = Authority.load_or_create(folder, "bench")
     issued = authority.issue("site", hosts=["127.0.0.1", "*.bench.example"])
+    pem = folder / "site.pem"
     pem.write_bytes(issued.cert_pem + issued.key_pem)
-    proxies = {
-        BARE: Proxy(9000, peers.bare_haproxy(folder, 9000, pem, routes)),
-        OURS: await _ours(folder, 9001, pem, routes, {}),
-        "nginx": Proxy(9002, peers.nginx(folder, 9002, pem, routes)),
-        "gateway with access log": await _ours(folder, 9003, pem, routes, {}, AccessLog(folder / "access.log", 1 << 30, 2)),
-        "gateway with two paths a host": await _ours(folder, 9005, pem, routes, {}, paths=("/", "/api")),
-        "gateway with header modifier": await _ours(folder, 9004, pem, routes, MODIFIER),
-    }
-    for proxy in proxies.values():
-        proxy.check(ssl.create_default_context(cadata=authority.cert_pem.decode()), routes)
-    for number in range(ROUNDS):
-        for proxy in list(proxies.values())[:: -1 if number % 2 else 1]:
-            proxy.round(routes)
-    _report(proxies, f"{routes} routes, TLS")
+    for number, case in enumerate(CASES):
+        port = 9000 + 2 * number
+        pid_file = peers.by_hand(folder / str(port), _frontend(port), pem, routes, case.by_hand)
+        proxies = {"gateway": await _gateway(folder / str(port + 1), port + 1, pem, routes, case), PEER: Proxy(port, pid_file, routes)}
+        for proxy in proxies.values():
+            proxy.check(ssl.create_default_context(cadata=authority.cert_pem.decode()), case)
+        own, other = alternate({name: proxy.round for name, proxy in proxies.items()}).values()
+        name = f"Gateway, {case.name}"
+        compare(name, "/s", [each.rate for each in own], PEER, [each.rate for each in other], budget=">= 0.9 x")
+        compare(f"{name}, CPU per request", "µs", [each.microseconds for each in own], PEER, [each.microseconds for each in other])
 
 
-def _report(proxies: dict[str, Proxy], what: str) -> None:
-    for name, proxy in proxies.items():
-        figure(f"{name}, {what}, {CONNECTIONS} connections", statistics.median(proxy.rates), "/s")
-        figure(f"{name}, {what}, CPU a request", statistics.median(proxy.microseconds), "us")
-    ratios = [ours / bare for ours, bare in zip(proxies[OURS].rates, proxies[BARE].rates, strict=True)]
-    figure(f"gateway, {what}, requests a second to bare HAProxy's", statistics.median(ratios), "x", ">= 0.95")
-
-
-async def _ours(
-    folder: Path, port: int, pem: Path, routes: int, actions: Actions, log: AccessLog | None = None, paths: Sequence[str] = ("/",)
-) -> Proxy:
-    table, endpoints, changes, services = RoutingTable(), Endpoints(), Changes(), set[str]()
-    table.update("gateway", _gateway(port, pem.read_text()), changes)
+async def _gateway(folder: Path, port: int, pem: Path, routes: int, case: Case) -> Proxy:
+    table = RoutingTable()
+    endpoints = Endpoints()
+    changes = Changes()
+    services: set[str] = set()
+    certificate = {"frontend": HTTPS, "hostname": "", "pems": [pem.read_text()], "order": [0]}
+    table.update("class", {"frontends": [_frontend(port)], "certificates": [certificate]}, changes)
     for number in range(routes):
-        table.update(f"r{number}", {"rules": [_rule(number, path, actions) for path in paths]}, changes)
+        table.update(f"r{number}", {"rules": [_rule(number, case)]}, changes)
         services |= endpoints.update(Key("default", f"r{number}"), trim_slice(endpoint_slice(number, peers.ENDPOINTS[0])))
-    haproxy = Haproxy(Settings(folder / str(port), ("127.0.0.1",), IDLE_SECONDS, peers.CONNECTIONS), log)
+    haproxy = Haproxy(Settings(folder, ("127.0.0.1",), IDLE_SECONDS, peers.CONNECTIONS), peers.access_log(folder))
     await haproxy.sync(table, endpoints, changes, services)
     await haproxy.close()
-    return Proxy(port, folder / str(port) / "haproxy.pid", "set" if actions else "")
+    return Proxy(port, folder / "haproxy.pid", routes)
 
 
-def _gateway(port: int, pem: str) -> Fragment:
+def _frontend(port: int) -> Frontend:
     listener = {"name": "web", "hostname": "", "protocol": "HTTPS", "valid": True}
-    return {
-        "frontends": [{"name": FRONTEND, "port": 443, "nodePort": port, "listeners": [listener]}],
-        "certificates": [{"frontend": FRONTEND, "hostname": "", "pems": [pem], "order": [0]}],
-    }
+    return {"name": HTTPS, "port": 443, "nodePort": port, "listeners": [listener], "ingress": True}
 
 
-def _rule(number: int, path: str, actions: Actions) -> Rule:
+def _rule(number: int, case: Case) -> Rule:
     return {
-        "route": f"HTTPRoute/default/r{number}",
-        "field": "spec.rules[0]",
-        "hosts": [(FRONTEND, peers.HOST % number)],
-        "pathType": "Prefix",
-        "path": path,
+        "route": f"Ingress/default/r{number}",
+        "field": "spec.rules[0].http.paths[0]",
+        "hosts": [(HTTPS, peers.HOST % number)],
+        "pathType": "Regex" if case.regex else "Prefix",
+        "path": case.regex or "/",
         "order": [0],
         "backends": [{"weight": 1, "target": {"service": f"default/r{number}", "port": "", "protocol": "http"}}],
-        "actions": actions,
+        "actions": case.actions,
     }

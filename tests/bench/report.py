@@ -1,14 +1,11 @@
-"""How benchmarks say their figures: one aligned line each, and one JSON line each in the file that MOORINGS_BENCH_JSON names."""
+"""Prints the figures of single runs, one aligned line each. These are never published: see rounds.py."""
 
 from __future__ import annotations
 
-import json
 import os
 import statistics
 from collections.abc import Sequence
-from pathlib import Path
 
-FILE = "MOORINGS_BENCH_JSON"
 PEERS = "MOORINGS_BENCH_PEERS"
 """Set: upstream's programs are measured in the same run"""
 PEER = "MOORINGS_BENCH_PEER"
@@ -16,12 +13,9 @@ PEER = "MOORINGS_BENCH_PEER"
 
 
 def figure(name: str, value: float, unit: str, budget: str = "") -> None:
-    """Print a figure and collect it. budget: what it is held against, as the design words it ("<= 20", "" for none)."""
+    """Print a figure. budget: what it is held against, as the design words it ("<= 20", "" for none)."""
     peer = os.environ.get(PEER, "")
     print(f"{name:64} {value:12.3f}  {unit:8} {peer or budget}", flush=True)
-    if file := os.environ.get(FILE):
-        with Path(file).open("a") as out:
-            out.write(json.dumps({"name": name, "value": value, "unit": unit, "budget": "" if peer else budget, "peer": peer}) + "\n")
 
 
 def spread(name: str, values: Sequence[float], unit: str, budget: str = "") -> None:

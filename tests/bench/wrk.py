@@ -7,24 +7,27 @@ import subprocess
 import tempfile
 from pathlib import Path
 from typing import NamedTuple
+from uuid import uuid4
 
-from tests.differential.peers import TOKEN
-
-SECONDS = 6
+MIN_REQUESTS_PER_CONNECTION = 10
+"""With fewer, as on a busy machine, a run has measured TLS handshakes. It is repeated for twice as long, up to MAX_SECONDS"""
+MAX_SECONDS = 30
 UNITS = {"us": 0.001, "ms": 1.0, "s": 1000.0, "m": 60_000.0}
-HEAD = f'wrk.headers["Authorization"] = "Bearer {TOKEN}"\nwrk.headers["Content-Type"] = "application/json"\n'
+API_HEADERS = 'wrk.headers["Authorization"] = "Bearer TOKEN"\nwrk.headers["Content-Type"] = "application/json"\n'
 CREATES = """
 local number, filler = 0, string.rep("x", 1900)
 request = function()
   number = number + 1
-  local body = string.format('{"metadata":{"name":"%s-%d"},"data":{"v":"%s"}}', "PREFIX", number, filler)
+  local body = string.format('{"metadata":{"name":"%s-%d"},"data":{"v":"%s"}}', "RUN_ID", number, filler)
   return wrk.format("POST", nil, nil, body)
 end
 """
 HOSTS = """
 local requests, number = {}, 0
 init = function()
-  for each = 1, COUNT do requests[each] = wrk.format(nil, nil, {Host = string.format("PATTERN", each - 1)}) end
+  for each = 1, COUNT do
+    requests[each] = wrk.format(nil, nil, {Host = string.format("PATTERN", each - 1), Origin = "https://shop.example"})
+  end
 end
 request = function()
   number = number % COUNT + 1
@@ -42,32 +45,44 @@ class Rate(NamedTuple):
     requests: int
 
 
-def creates(port: int, path: str, connections: int, prefix: str) -> Rate:
-    """Create ConfigMaps of 2 KB, named PREFIX-1, PREFIX-2, ..."""
-    return _run(port, path, connections, CREATES.replace("PREFIX", prefix))
+def creates(port: int, path: str, connections: int, token: str, seconds: int) -> Rate:
+    """Create ConfigMaps of 2 KB."""
+    return _run(port, path, connections, API_HEADERS.replace("TOKEN", token) + CREATES, seconds)
 
 
-def gets(port: int, path: str, connections: int) -> Rate:
+def gets(port: int, path: str, connections: int, token: str, seconds: int) -> Rate:
     """Read one object."""
-    return _run(port, path, connections, "")
+    return _run(port, path, connections, API_HEADERS.replace("TOKEN", token), seconds)
 
 
 def hosts(port: int, connections: int, pattern: str, count: int, seconds: int) -> Rate:
     """Ask some hosts in turn; pattern has %d for their numbers, from 0."""
-    return _run(port, "/", connections, HOSTS.replace("COUNT", str(count)).replace("PATTERN", pattern), seconds)
+    return _run(port, "/api/items", connections, HOSTS.replace("COUNT", str(count)).replace("PATTERN", pattern), seconds)
 
 
-def _run(port: int, path: str, connections: int, script: str, seconds: int = SECONDS) -> Rate:
+def _run(port: int, path: str, connections: int, script: str, seconds: int) -> Rate:
     with tempfile.TemporaryDirectory() as directory:
         lua = Path(directory) / "load.lua"
-        lua.write_text(HEAD + script)
-        command = ["wrk", "--latency", "-t1", f"-c{connections}", f"-d{seconds}s", "-s", str(lua), f"https://127.0.0.1:{port}{path}"]
+        lua.write_text(script.replace("RUN_ID", uuid4().hex[:8]))
+        command = [
+            "wrk",
+            "--latency",
+            "--timeout=30s",
+            "-t1",
+            f"-c{connections}",
+            f"-d{seconds}s",
+            "-s",
+            str(lua),
+            f"https://127.0.0.1:{port}{path}",
+        ]
         told = subprocess.run(command, capture_output=True, text=True, check=True, timeout=seconds + 60).stdout
     if refused := re.search(r"Non-2xx or 3xx responses: \d+|Socket errors: .*", told):
         raise SystemExit(f"{' '.join(command)}: {refused[0]}")
     rate = re.search(r"Requests/sec:\s+([\d.]+)", told)
     requests = re.search(r"(\d+) requests in", told)
     assert rate is not None and requests is not None, told
+    if int(requests[1]) < MIN_REQUESTS_PER_CONNECTION * connections and seconds < MAX_SECONDS:
+        return _run(port, path, connections, script, 2 * seconds)
     return Rate(float(rate[1]), _latency(told, 50), _latency(told, 99), int(requests[1]))
 
 
