@@ -21,6 +21,7 @@ PER_NODE = 250
 BURST_SECONDS = 2
 FAMILIES = {4: ("ip", "ipv4_addr", 4), 6: ("ip6", "ipv6_addr", 16)}
 POD_ADDRESS = {"in": "daddr", "out": "saddr"}
+PEER_ADDRESS = {"in": "saddr", "out": "daddr"}
 Chains = dict[str, list[str]]
 
 
@@ -56,7 +57,10 @@ def declarations(table: str) -> list[str]:
 
 
 def report_chains(verdict: str) -> Chains:
-    """Return the chains report_in and report_out, which log with the prefix "VERDICT SIDE" and return."""
+    """Return the chains report_in and report_out, which log with the prefix "VERDICT SIDE" and return.
+
+    The prefix ends with " node" where the other end is the node itself, to which most policies do not apply.
+    """
     chains: Chains = {"note_translation": []}
     for version, (ip, _, _) in FAMILIES.items():
         for protocol in ("tcp", "udp", "sctp"):
@@ -71,6 +75,8 @@ def report_chains(verdict: str) -> Chains:
             rules.append(f"update @per_conversation_{side}{version} {{ {conversation} limit {_rate(PER_CONVERSATION)} }} goto {left_out}")
             rules.append(f"update @per_pod_{side}{version} {{ {ip} {pod} limit {_rate(PER_POD)} }} goto {left_out}")
         rules += [f'limit name "per_node" goto {left_out}', "ct status dnat jump note_translation"]
+        if verdict == "allowed":
+            rules.append(f'fib {PEER_ADDRESS[side]} type local log group {GROUP} prefix "{verdict} {side} node" return')
         chains[f"report_{side}"] = [*rules, f'log group {GROUP} prefix "{verdict} {side}"']
     return chains
 

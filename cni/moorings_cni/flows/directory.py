@@ -4,13 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from moorings_cni.network_policy.cluster_model import Node, node_of
 from moorings_cni.network_policy.model import Pod, pod_of
 from moorings_core.addresses import parse_address
 from moorings_core.client.informer import Informer
 from moorings_core.client.paging import PAGE
-from moorings_core.client.resources import NAMESPACES, PODS, SERVICES
+from moorings_core.client.resources import NAMESPACES, NODES, PODS, SERVICES
+from moorings_core.client.shared_informer import SharedInformer
 from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.simulation import REAL_NODES
 
 IDENTITY = ("namespace", "name", "resourceVersion")
 
@@ -22,10 +25,19 @@ class Directory:
         self._pods = Informer(client, PODS, transform=_trimmed_pod, page=PAGE)
         self._services = Informer(client, SERVICES, transform=_trimmed_service, page=PAGE)
         self._namespaces = Informer(client, NAMESPACES)
-        self.informers = (self._pods, self._services, self._namespaces)
+        self._node_informer = SharedInformer(client, NODES, labels=REAL_NODES)
+        self._node_informer.on_change(self._on_node)
+        self.nodes: dict[Key, Node] = {}
+        self.informers = (self._pods, self._services, self._namespaces, self._node_informer)
         self._pods.add_index("address", lambda obj: obj["pod"].addresses if obj["pod"] else ())
         self._services.add_index("frontend", _frontends)
         self._services.add_index("selector", _first_selector_term)
+
+    def _on_node(self, old: Object | None, new: Object | None) -> None:
+        if new:
+            self.nodes[key_of(new)] = node_of(new)
+        elif old:
+            self.nodes.pop(key_of(old), None)
 
     def pod(self, key: Key) -> Pod | None:
         """Return a pod by its name."""

@@ -29,12 +29,15 @@ SYNC_SECONDS = 20.0
 DETACHED_SECONDS = 3.0
 """For how long an address stays a deleted pod's, so that its last packets and counts are attributed"""
 DIRECTIONS = {"in": INGRESS, "out": EGRESS}
-PREFIXES: dict[str, tuple[Verdict, str]] = {
-    "allowed in": ("allowed", INGRESS),
-    "allowed out": ("allowed", EGRESS),
-    "dropped in": ("dropped", INGRESS),
-    "dropped out": ("dropped", EGRESS),
+PREFIXES: dict[str, tuple[Verdict, str, bool]] = {
+    "allowed in": ("allowed", INGRESS, False),
+    "allowed out": ("allowed", EGRESS, False),
+    "allowed in node": ("allowed", INGRESS, True),
+    "allowed out node": ("allowed", EGRESS, True),
+    "dropped in": ("dropped", INGRESS, False),
+    "dropped out": ("dropped", EGRESS, False),
 }
+"""The verdict, the direction, and whether the other end is this node"""
 PROTOCOL_NAMES = {number: name for name, number in PROTOCOLS.items()} | {socket.IPPROTO_ICMP: "ICMP", socket.IPPROTO_ICMPV6: "ICMPv6"}
 Publish = Callable[[Sequence[Flow | LeftOut]], None]
 
@@ -46,7 +49,7 @@ class Recorder:
         self._node = context.name
         self._ipam = ipam
         self._directory = Directory(context.client)
-        self._judge = Judge(enforcer, self._directory.namespace_labels)
+        self._judge = Judge(enforcer, self._directory)
         self._decisions: dict[tuple[str, str, str, str, int], Decision] = {}
         self._local: dict[str, Key] = {}
         self._last_attached: dict[str, float] = {}
@@ -107,7 +110,7 @@ class Recorder:
         """Return None for another program's packet, and for the node's own addresses in the pod range."""
         if packet.prefix not in PREFIXES:
             return None
-        verdict, direction = PREFIXES[packet.prefix]
+        verdict, direction, is_with_node = PREFIXES[packet.prefix]
         header = packet.header
         if (header.source if direction == EGRESS else header.destination) not in self._local:
             return None
@@ -117,7 +120,7 @@ class Recorder:
         conversation = (packet.prefix, header.source, header.destination, protocol, header.destination_port)
         if conversation not in self._decisions:
             self._decisions[conversation] = self._judge.decide(
-                verdict, Question(direction, source, target, protocol, header.destination_port)
+                verdict, Question(direction, source, target, protocol, header.destination_port, is_with_node)
             )
         decision = self._decisions[conversation]
         if target.pod and (services := self._directory.services_of(target.pod, protocol, header.destination_port)):

@@ -9,16 +9,18 @@ from contextlib import closing, contextmanager
 import pytest
 from cni_support import until
 from policy_world import World
-from tests.traffic import ask_tcp, ask_udp
+from tests.policy_objects import ALL, cluster_policy, namespaces, rule
+from tests.traffic import Echo, ask_tcp, ask_udp
 
 from moorings_cni import flow_rules
 from moorings_cni.flows import flow_log
+from moorings_cni.network_policy.cluster_model import CLUSTER_POLICIES
 from moorings_core.client.flows import sources
 from moorings_core.client.resources import NETWORK_POLICIES, SERVICES
 from moorings_core.http.message import Request
 from moorings_core.kernel.nflog import LogGroup
 
-pytestmark = pytest.mark.netns
+pytestmark = [pytest.mark.netns, pytest.mark.slow]
 DENY = {"podSelector": {}, "policyTypes": ["Ingress"]}
 ALLOW_ALL = DENY | {"ingress": [{}]}
 
@@ -137,8 +139,8 @@ def test_allowed_and_dropped_flows_name_the_service_that_was_addressed(world, si
     spec = {"clusterIPs": [virtual], "selector": {"pod": "a"}, "ports": [{"port": 53, "protocol": "UDP", "targetPort": "serve-80"}]}
     world.client.put(SERVICES, {"metadata": {"name": "names", "namespace": "y"}, "spec": spec})
     backend = world.addresses("y/a")[six]
-    rule = f"{family} daddr {virtual} udp dport 53 dnat {family} to {f'[{backend}]' if six else backend}:80"
-    world.fabric.nodes[0].sh("nft", f"table inet proxy {{ chain services {{ type nat hook prerouting priority dstnat; {rule}; }}; }}")
+    dnat = f"{family} daddr {virtual} udp dport 53 dnat {family} to {f'[{backend}]' if six else backend}:80"
+    world.fabric.nodes[0].sh("nft", f"table inet proxy {{ chain services {{ type nat hook prerouting priority dstnat; {dnat}; }}; }}")
     world.obey(("y", DENY | {"ingress": [{"from": [{"podSelector": {}}]}]}))
     with watching(world, "service=y/names") as records:
         assert ask_udp(world.pods["y/b"].path, virtual, 53)
@@ -148,3 +150,26 @@ def test_allowed_and_dropped_flows_name_the_service_that_was_addressed(world, si
         until(lambda: len(flows(records)) == 5, 20, "both sides of two connections, and a drop")
     services = {(flow["verdict"], flow["source"]["pod"], flow.get("service")) for flow in records[1:]}
     assert services == {("allowed", "b", "y/names"), ("allowed", "c", None), ("dropped", "a", "y/names")}
+
+
+def test_cluster_policies_are_named_and_audited_and_the_own_node_is_exempt(world):
+    node = world.fabric.nodes[0]
+    world.obey_cluster(("Admin", 5, namespaces("y"), {"ingress": [rule("Deny", "from", ALL)]}))
+    for name, subject, action in (("open", "y", "Accept"), ("closed", "z", "Deny")):
+        policy = cluster_policy(name, "Admin", 1, namespaces(subject), {"ingress": [rule(action, "from", ALL)]})
+        policy["metadata"]["annotations"] = {"moorings.dev/audit": "true"}
+        world.client.put(CLUSTER_POLICIES, policy)
+    put_policy(world, "x", "closed", {"podSelector": {}, "policyTypes": ["Ingress", "Egress"]}, "true")
+    with watching(world) as records, closing(Echo(node.path, 7070)):
+        send(world, "z/b", "y/a", [90])
+        assert ask_udp(world.pods["y/b"].path, world.addresses("z/a")[0], 81)
+        assert ask_udp(node.path, world.addresses("x/a")[0], 80)
+        assert ask_udp(world.pods["x/a"].path, node.address, 7070)
+        until(lambda: len(flows(records)) == 5, 20, "all flows")
+    assert flows(records) == [
+        ("dropped", "Ingress", "b", 90, "c0"),
+        ("allowed", "Egress", "b", 81),
+        ("audit", "Ingress", "b", 81, "closed"),
+        ("allowed", "Ingress", None, 80),
+        ("allowed", "Egress", "a", 7070),
+    ]
