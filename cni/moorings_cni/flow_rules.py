@@ -101,7 +101,7 @@ def connections_table(pod_ranges: Sequence[str]) -> str:
     lines += [f"add chain inet {TABLE} {name}" for name in chains]
     for hook, priority in (("postrouting", 90), ("input", 200)):
         lines.append(f"add chain inet {TABLE} {hook} {{ type filter hook {hook} priority {priority}; policy accept; }}")
-        chains[hook] = ["ct status & confirmed == 0 jump first_packet"]
+        chains[hook] = ["ct status & confirmed == 0 ct direction original jump first_packet"]  # a reject answers an unconfirmed flow
     return "\n".join(lines + [f"add rule inet {TABLE} {name} {rule}" for name, rules in chains.items() for rule in rules])
 
 

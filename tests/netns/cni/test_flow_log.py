@@ -173,3 +173,14 @@ def test_cluster_policies_are_named_and_audited_and_the_own_node_is_exempt(world
         ("allowed", "Ingress", None, 80),
         ("allowed", "Egress", "a", 7070),
     ]
+
+
+def test_a_rejection_is_not_reported_as_a_connection(world):
+    table = "table inet proxy { chain refuse { type filter hook forward priority 0; tcp dport 81 reject with tcp reset; }; }"
+    world.fabric.nodes[0].sh("nft", table)
+    with watching(world) as records:
+        with pytest.raises(ConnectionRefusedError):
+            ask_tcp(world.pods["x/a"].path, world.addresses("x/b")[0], 81)
+        send(world, "x/a", "x/b", [90])
+        until(lambda: ("allowed", "Ingress", "a", 90) in flows(records), 20, "the later flow")
+    assert len(flows(records)) == 2

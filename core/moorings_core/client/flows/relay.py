@@ -104,7 +104,9 @@ class _Merge:
             try:
                 await self._copy(node)
                 problem = "the node ended the stream"
-            except (ApiError, OSError, EOFError, ValueError) as error:
+            except (EOFError, ValueError):
+                problem = "the connection broke off"
+            except (ApiError, OSError) as error:
                 problem = str(error) or type(error).__name__
             delay = RETRY.after(delay if self._problems.get(node) else 0.0)
             await self._report(node, problem)
