@@ -10,16 +10,16 @@ from dataclasses import dataclass, replace
 from ipaddress import ip_network
 
 from moorings_core.addresses import parse_address, parse_network
+from moorings_core.client.resources import CLUSTER_NETWORK_POLICIES
 from moorings_core.pod_network import peers
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object
 from moorings_core.scheme.selectors import LabelSelector
 
 from .model import INGRESS, LAST_PORT, PROTOCOLS, UNREADABLE, IpBlock, Port, Selector, label_selector_of, require_known
 
-GROUP = "policy.networking.k8s.io"
-VERSIONS = tuple(Resource(GROUP, version, "clusternetworkpolicies", "ClusterNetworkPolicy", False) for version in ("v1beta1", "v1alpha2"))
-"""The preferred one first. Both have the same schema"""
+VERSIONS = CLUSTER_NETWORK_POLICIES
 CLUSTER_POLICIES = VERSIONS[0]
+GROUP = CLUSTER_POLICIES.group
 ADMIN, BASELINE = "Admin", "Baseline"
 ACCEPT, DENY, PASS = "Accept", "Deny", "Pass"
 ALL_PODS = Selector("", LabelSelector(), LabelSelector())

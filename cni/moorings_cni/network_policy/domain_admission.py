@@ -34,11 +34,18 @@ class DomainAdmission:
         self._pods: dict[str, Attachment] = {}
         self._clients: set[str] = set()
         self._sweep_at = 0.0
+        self._is_starting = False
 
     @property
     def problems(self) -> list[str]:
         """Why no address can be admitted."""
         return [NO_SERVER] if self._clients and not dns_answers.servers else []
+
+    def hold_answers(self, attachments: Iterable[Attachment]) -> None:
+        """On a node that has had such rules, let all answers wait until they are known again: DNS may be ready sooner."""
+        if self.names.has_file:
+            self._is_starting = True
+            self._listen_to({address for attachment in attachments for address in attachment.addresses})
 
     def restore(self, attachments: Iterable[Attachment]) -> None:
         """Take over the pods of an earlier process, and what they had resolved."""
@@ -59,6 +66,9 @@ class DomainAdmission:
 
     def listen(self) -> None:
         """Receive the answers to those pods whose rules have domain names."""
+        if self._compiler.domain_names and not self._clients:
+            self.names.create_file()
+        self._is_starting = False
         self._listen_to(set(self._compiler.domain_names))
 
     def close(self) -> None:
@@ -85,13 +95,16 @@ class DomainAdmission:
         self._clients = clients
 
     async def _admit(self, answer: DnsAnswer) -> None:
-        if not patterns_of(answer.name).isdisjoint(self._compiler.domain_names.get(answer.client, ())):
+        if self._is_starting or self._is_wanted(answer):
             await self._enforce(lambda: self.names.add(self._resolutions(answer)))
+
+    def _is_wanted(self, answer: DnsAnswer) -> bool:
+        return not patterns_of(answer.name).isdisjoint(self._compiler.domain_names.get(answer.client, ()))
 
     def _resolutions(self, answer: DnsAnswer) -> list[Resolution]:
         """A pod may ask over one IP family and connect over the other."""
         pod = self._pods.get(answer.client)
-        if pod is None:
+        if pod is None or not self._is_wanted(answer):
             return []
         start = time.monotonic() + GRACE
         return [

@@ -49,13 +49,22 @@ class DomainNames:
         self._next_expiry = math.inf
         self._lines = 0
 
+    @property
+    def has_file(self) -> bool:
+        """Whether this process or an earlier one has created the file."""
+        return self._path is not None and self._path.exists()
+
+    def create_file(self) -> None:
+        """Leave a sign that pods of this node have rules with domain names."""
+        self._save((), "a")
+
     def names_of(self, pod: str, address: str) -> frozenset[str]:
         """Return the names by which a pod may open a connection to an address."""
         return frozenset(name for name, is_fresh in self._names.get((pod, address), {}).items() if is_fresh)
 
     def restore(self, uids: Mapping[str, str]) -> None:
         """Read the file. uids: of the pods of this node, by address."""
-        for line in self._path.read_text(errors="replace").splitlines() if self._path and self._path.exists() else ():
+        for line in self._path.read_text(errors="replace").splitlines() if self._path and self.has_file else ():
             with suppress(ValueError, TypeError):  # a crash can cut the last line
                 version, *fields = json.loads(line)
                 if version == VERSION and uids.get((resolution := Resolution(*fields)).pod) == resolution.uid:
@@ -130,7 +139,7 @@ class DomainNames:
     def _rewrite(self) -> None:
         resolutions = self._all()
         self._lines = len(resolutions)
-        if self._path and (resolutions or self._path.exists()):
+        if self.has_file:
             self._save(resolutions, "w")
 
     def _save(self, resolutions: Iterable[Resolution], mode: str) -> None:

@@ -118,6 +118,7 @@ class PolicyEnforcer:
 
     async def run(self) -> None:
         """Enforce until cancelled."""
+        self._domains.hold_answers(self._attachments())
         try:
             with metrics.register_source(self._measures):
                 async with asyncio.TaskGroup() as tasks:
@@ -178,6 +179,7 @@ class PolicyEnforcer:
         await asyncio.wait([done], timeout=PATIENCE)  # not cancelled: a commit must not stop halfway
 
     async def _change(self, change: Callable[[], None]) -> None:
+        await self._started.wait()
         try:
             async with self._turn:
                 change()

@@ -39,6 +39,10 @@ INGRESSES = Resource("networking.k8s.io", "v1", "ingresses", "Ingress", True)
 INGRESS_CLASSES = Resource("networking.k8s.io", "v1", "ingressclasses", "IngressClass", False)
 IP_ADDRESSES = Resource("networking.k8s.io", "v1", "ipaddresses", "IPAddress", False)
 NETWORK_POLICIES = Resource("networking.k8s.io", "v1", "networkpolicies", "NetworkPolicy", True)
+CLUSTER_NETWORK_POLICIES = tuple(
+    Resource("policy.networking.k8s.io", name, "clusternetworkpolicies", "ClusterNetworkPolicy", False) for name in ("v1beta1", "v1alpha2")
+)
+"""Its versions, the preferred one first. They have the same schema"""
 SERVICE_CIDRS = Resource("networking.k8s.io", "v1", "servicecidrs", "ServiceCIDR", False)
 POD_DISRUPTION_BUDGETS = Resource("policy", "v1", "poddisruptionbudgets", "PodDisruptionBudget", True)
 CLUSTER_ROLES = Resource("rbac.authorization.k8s.io", "v1", "clusterroles", "ClusterRole", False)

@@ -1,6 +1,9 @@
 """Egress by domain name with the real DNS server and real packets. Names lead to addresses of the host outside the cluster."""
 
+import asyncio
 import socket
+import threading
+from concurrent.futures import ThreadPoolExecutor, wait
 from ipaddress import ip_address
 
 import dns.message
@@ -156,6 +159,27 @@ def test_an_open_connection_outlasts_the_ttl_and_a_restart_of_the_agent(site, mo
         assert echoes(connection, b"restarted") and site.is_open(DOCS, timeout=LONG) and not site.is_open(BRIEF)
         assert "DNS server does not run" in problems.current()["network-policy"]
     until(lambda: BRIEF not in site.node.sh("nft", "list", "table", "inet", "moorings_policy"))
+
+
+def test_an_answer_during_a_restart_waits_for_the_rules(site, monkeypatch):
+    gate = threading.Event()
+    list_now = site.world.client.list
+
+    async def list_late(resource, *arguments, **options):
+        if resource == CLUSTER_POLICIES:
+            await asyncio.to_thread(gate.wait, 60)
+        return await list_now(resource, *arguments, **options)
+
+    site.stop_dns()
+    site.node.stop()
+    monkeypatch.setattr(site.world.client, "list", list_late)
+    site.node.start()
+    site.start_dns()
+    with ThreadPoolExecutor(1) as thread:
+        answer = thread.submit(site.resolve, "www.example.test")
+        assert not wait([answer], timeout=0.5).done
+        gate.set()
+        assert site.is_open(answer.result(), timeout=LONG)
 
 
 def test_the_next_pod_with_an_address_inherits_no_names(site):

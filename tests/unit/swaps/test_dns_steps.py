@@ -1,8 +1,9 @@
 """What a swap to an external DNS refuses or points out before it changes anything."""
 
 import pytest
+from tests.policy_objects import ALL, cluster_policy, rule
 
-from moorings_core.client.resources import BACKEND_SWAPS, NETWORK_POLICIES, SERVICES
+from moorings_core.client.resources import BACKEND_SWAPS, CLUSTER_NETWORK_POLICIES, CUSTOM_RESOURCE_DEFINITIONS, NETWORK_POLICIES, SERVICES
 from moorings_core.ports import dns
 from moorings_core.swaps.dns.egress_policies import blocked_pods
 from moorings_core.swaps.dns.kube_dns import KubeDns
@@ -57,13 +58,26 @@ async def test_pods_that_would_lose_dns_refuse_the_swap_unless_it_is_forced(worl
     await run_swap(world.client, SWAP | {"options": {"force": True}})
 
 
+async def test_rules_by_domain_name_refuse_the_swap(world):
+    resource = CLUSTER_NETWORK_POLICIES[0]
+    schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+    versions = [{"name": resource.version, "served": True, "storage": True, "schema": schema}]
+    spec = {"group": resource.group, "scope": "Cluster", "names": {"plural": resource.plural, "kind": resource.kind}, "versions": versions}
+    metadata = {"name": f"{resource.plural}.{resource.group}", "annotations": {"api-approved.kubernetes.io": "unapproved, a test"}}
+    await world.client.create(CUSTOM_RESOURCE_DEFINITIONS, {"metadata": metadata, "spec": spec})
+    egress = [rule("Accept", "to", {"domainNames": ["example.test"]})]
+    await world.client.create(resource, cluster_policy("sites", "Admin", 1, ALL, {"egress": egress}))
+    with pytest.raises(SwapRefused, match="domainNames of ClusterNetworkPolicy sites"):
+        await run_swap(world.client, SWAP)
+
+
 async def test_one_rule_has_to_allow_both_port_and_peer(world):
     servers = await KubeDns(world.client).pod_servers()
     await isolate(world, "deny", *BLOCKING)
     assert await blocked_pods(world.client, servers) == ["default/shop"]
-    for rule in ALLOWING:
-        await isolate(world, "allow", rule)
-        assert await blocked_pods(world.client, servers) == [], rule
+    for allowing in ALLOWING:
+        await isolate(world, "allow", allowing)
+        assert await blocked_pods(world.client, servers) == [], allowing
         await world.client.delete(NETWORK_POLICIES, "allow", "default")
 
 

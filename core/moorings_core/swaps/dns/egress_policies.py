@@ -6,12 +6,14 @@ The nodes' probes can't show this. Source: k8s.io/api/networking/v1, NetworkPoli
 from __future__ import annotations
 
 from collections.abc import Collection
+from contextlib import suppress
 from ipaddress import ip_address, ip_network
 
 from moorings_core.client.paging import pages_of
-from moorings_core.client.resources import NAMESPACES, NETWORK_POLICIES, PODS
+from moorings_core.client.resources import CLUSTER_NETWORK_POLICIES, NAMESPACES, NETWORK_POLICIES, PODS
 from moorings_core.ports.client import Client
 from moorings_core.ports.dns import NAMESPACE
+from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object, key_of
 from moorings_core.scheme.selectors import from_label_selector
 
@@ -36,6 +38,18 @@ async def blocked_pods(client: Client, servers: Collection[PodServer]) -> list[s
             if isolating and not all(any(_allows(policy, server, dns_namespace) for policy in isolating) for server in servers):
                 names.append(str(key_of(pod)))
     return names
+
+
+async def policies_by_name(client: Client) -> list[str]:
+    """Return the ClusterNetworkPolicies with `domainNames`, which admit nothing under another DNS server."""
+    for resource in CLUSTER_NETWORK_POLICIES:
+        with suppress(NotFound):
+            return [key_of(policy).name async for policy in pages_of(client, resource) if _has_domain_names(policy)]
+    return []
+
+
+def _has_domain_names(policy: Object) -> bool:
+    return any("domainNames" in peer for rule in policy["spec"].get("egress") or () for peer in rule.get("to") or ())
 
 
 def _allows(policy: Object, server: PodServer, dns_namespace: Object) -> bool:

@@ -13,7 +13,7 @@ from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import Steps
 
-from .egress_policies import blocked_pods
+from .egress_policies import blocked_pods, policies_by_name
 from .kube_dns import KubeDns
 
 MAX_PROBED = 8
@@ -99,6 +99,11 @@ async def _check_external(run: SwapRun) -> None:
         problem = f"NetworkPolicies keep {some(pods)} from the external DNS"
         if not run.options.get("force"):
             raise SwapFailed(f"{problem}: allow egress to its pods as docs/guides/services.md shows, or force the swap")
+        await run.note(problem)
+    if _is_handover(run) and (policies := await policies_by_name(run.client)):
+        problem = f"the domainNames of ClusterNetworkPolicy {some(policies)} admit nothing with an external DNS"
+        if not run.options.get("force"):
+            raise SwapFailed(f"{problem}: replace them by networks, or force the swap")
         await run.note(problem)
     # resolvConf stays in effect, for pods with dnsPolicy Default.
     if ignored := [f"services.dns.{name}" for name, value in run.target.settings.items() if value and name != "resolvConf"]:
