@@ -8,6 +8,7 @@ from socket import IPPROTO_TCP, IPPROTO_UDP
 
 from moorings_cni.network_policy import static_rules, trace_verdict
 from moorings_cni.network_policy.audit import is_audited
+from moorings_cni.network_policy.cluster_model import VERSIONS, cluster_policy_of, node_of
 from moorings_cni.network_policy.model import pod_of, policy_of
 from moorings_cni.network_policy.size_limits import within_limits
 from moorings_core.client import resources
@@ -25,7 +26,12 @@ from .result import Drop
 API_SECONDS = 5.0
 PROXY_TABLES = ("moorings_proxy", "moorings_ebpf", "moorings_ipvs")
 PROTOCOL_NAMES: dict[int, str] = {IPPROTO_TCP: "TCP", IPPROTO_UDP: "UDP"}
-POLICY_SIDES = {f"{static_rules.CHAIN_OF[side]}{version}": index for index, side in enumerate(("out", "in")) for version in (4, 6)}
+POLICY_SIDES = {
+    f"{prefix}{static_rules.CHAIN_OF[side]}{version}": index
+    for index, side in enumerate(("out", "in"))
+    for version in (4, 6)
+    for prefix in ("", static_rules.CLUSTER)
+}
 
 
 class RuleCauses:
@@ -48,8 +54,8 @@ class RuleCauses:
         device = str(hit.place)
         if event.table == static_rules.TABLE and (checks := [earlier for earlier in hits[: position + 1] if _is_policy_check(earlier)]):
             verdict = self._verdict(checks[-1])  # the drop itself is in a chain that all checks share
-            names = tuple(map(str, verdict.isolating))
-            reason = f"{verdict.direction.lower()} denied by NetworkPolicy {', '.join(names)}".rstrip()
+            names = verdict.deciding if verdict.rule else tuple(map(str, verdict.isolating))
+            reason = f"{verdict.direction.lower()} denied by {verdict.rule or 'NetworkPolicy ' + ', '.join(names)}".rstrip()
             lag = "; the policies allow it, but the node has not applied them" if verdict.allowed and not self.gaps else ""
             return Drop(device, "policy", reason + lag, names)
         if event.table in PROXY_TABLES:
@@ -60,11 +66,11 @@ class RuleCauses:
         return Drop(device, "firewall", f"`{rule}` in chain {event.chain} of table {event.family} {event.table}", (event.table,))
 
     def permissions(self, hits: Sequence[RuleHit]) -> list[str]:
-        """Return which NetworkPolicies have let a packet pass."""
-        last_hits = {hit.event.chain: hit for hit in hits if _is_policy_check(hit)}
+        """Return which policies have let a packet pass."""
+        last_hits = {POLICY_SIDES[hit.event.chain]: hit for hit in hits if _is_policy_check(hit)}
         is_denied = any(hit.event.is_drop and hit.event.table == static_rules.TABLE for hit in hits)
         verdicts = [self._verdict(hit) for hit in list(last_hits.values())[: -1 if is_denied else None]]
-        return [f"{verdict.direction.lower()} {verdict.reason()}" for verdict in verdicts if verdict.allowing]
+        return [f"{verdict.direction.lower()} {verdict.reason()}" for verdict in verdicts if verdict.allowed and verdict.deciding]
 
     def _verdict(self, hit: RuleHit) -> trace_verdict.Verdict:
         packet = hit.packet
@@ -73,8 +79,18 @@ class RuleCauses:
         target = trace_verdict.Endpoint(packet.destination_ip, pods.get(packet.destination_ip))
         policies = list(within_limits(policy_of(obj) for obj in self._list(resources.NETWORK_POLICIES) if not is_audited(obj)))
         labels = {item["metadata"]["name"]: item["metadata"].get("labels") or {} for item in self._list(resources.NAMESPACES)}
-        verdicts = trace_verdict.evaluate(source, target, PROTOCOL_NAMES.get(packet.protocol, ""), packet.ports[1], policies, labels)
+        protocol = PROTOCOL_NAMES.get(packet.protocol, "")
+        verdicts = trace_verdict.evaluate(source, target, protocol, packet.ports[1], policies, labels, self._cluster_rules())
         return verdicts[POLICY_SIDES[hit.event.chain]]
+
+    def _cluster_rules(self) -> trace_verdict.ClusterRules:
+        crds = (crd["spec"] for crd in self._list(resources.CUSTOM_RESOURCE_DEFINITIONS))
+        served = {f"{crd['group']}/{version['name']}/{crd['names']['plural']}" for crd in crds for version in crd["versions"]}
+        resource = next((resource for resource in VERSIONS if f"{resource.api_version}/{resource.plural}" in served), None)
+        if resource is None:
+            return trace_verdict.NO_CLUSTER_RULES
+        policies = [cluster_policy_of(obj) for obj in self._list(resource) if not is_audited(obj)]
+        return trace_verdict.ClusterRules(policies, [node_of(obj) for obj in self._list(resources.NODES)])
 
     def _service_drop(self, hit: RuleHit) -> Drop:
         device = str(hit.place)
