@@ -20,6 +20,7 @@ LIBVIRT_TESTS += " contracts/cloud/test_libvirt_provisioner.py contracts/cloud/d
 LIBVIRT_AMONG_OTHERS = "tests/unit/cloud/test_libvirt_documents.py tests/contracts/cloud/test_cloud.py"
 STORAGE_IN_VM = ("lvm", "encryption", "nfs", "contract", "csi_sanity", "copier", "lab", "speed", "used_host")
 DIFFERENTIAL_CASES = ("mutated", "mixed", "gangs", "mutated updates", "populated", "published", "drawn")
+CLUSTER_POLICY_TESTS = "cni/test_cluster_policy_on_upstream.py cni/test_cluster_policy_in_lab.py"
 
 API_SERVER = "etcd kube-apiserver"
 CONTROL_PLANE = f"{API_SERVER} kube-controller-manager kube-scheduler"
@@ -109,6 +110,7 @@ SUITES = (
     _chart("chart", "test_chart.py", f"{CONTROL_PLANE} kubelet csi-provisioner"),
     _chart("chart-migration", "test_migration.py", f"{CONTROL_PLANE} kubelet flannel"),
     _upstream("control-plane", "control_plane clients/test_http2.py", CONTROL_PLANE),
+    _upstream("cluster-policy", CLUSTER_POLICY_TESTS, f"{API_SERVER} policy-conformance.test"),
     _upstream("backends", "cni proxy", CONTROL_PLANE),
     Suite("upstream", "scheduler", "upstream/scheduler e2e/cli/test_what_if.py", setup="go", programs=CONTROL_PLANE),
     _upstream("simulated-nodes", "simulated_nodes", f"{CONTROL_PLANE} kwok"),

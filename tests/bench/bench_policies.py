@@ -1,0 +1,97 @@
+"""What 1,000 policies cost: TCP throughput and new connections per second between pods on two nodes, against no policy.
+
+Every policy selects both pods, and has an ingress and an egress rule with a peer and a port of its own. Half of the
+ClusterNetworkPolicies are in each tier, and the last one decides. Run: python -m tests.bench.bench_policies
+"""
+
+from __future__ import annotations
+
+import socket
+import statistics
+import sys
+import tempfile
+from collections.abc import Callable
+from contextlib import ExitStack, closing
+from functools import partial
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).parents[1] / "netns/cni"))
+
+from cni_support import Fabric
+from policy_world import World
+
+from moorings_core import problems
+from moorings_core.client.resources import NAMESPACES, PODS
+from tests.bench import bench_flows
+from tests.bench.bench_flows import PORT, connections, throughput
+from tests.bench.rounds import ROUNDS, alternate, compare
+from tests.policy_objects import ALL, namespaces, rule, tcp
+
+POLICIES = 1000
+SLICES, SECONDS = 10, 0.1
+"""A round is the median of short slices that alternate, since a few percent are less than a machine's drift within a second"""
+
+
+def with_tenants(world: World) -> None:
+    """Give each policy's peer a namespace and a pod on another node."""
+    for number in range(POLICIES):
+        world.client.put(NAMESPACES, {"metadata": {"name": f"t{number}", "labels": {"ns": f"t{number}"}}})
+        status = {"podIPs": [{"ip": f"10.64.{100 + number // 250}.{1 + number % 250}"}]}
+        world.client.put(PODS, {"metadata": {"name": "peer", "namespace": f"t{number}"}, "status": status})
+
+
+def cluster_wide(world: World) -> None:
+    with_tenants(world)
+    specs = []
+    for number in range(POLICIES - 1):
+        sides = {"ingress": "from", "egress": "to"}
+        rules = {field: [rule("Deny", side, namespaces(f"t{number}"), tcp(10_000 + number))] for field, side in sides.items()}
+        specs.append(("Admin" if number % 2 else "Baseline", number, namespaces("x"), rules))
+    last = {field: [rule("Accept", side, namespaces("x"), tcp(PORT)), rule("Deny", side, ALL)] for field, side in sides.items()}
+    world.obey_cluster(*specs, ("Baseline", POLICIES, namespaces("x"), last))
+
+
+def namespaced(world: World) -> None:
+    with_tenants(world)
+    specs = []
+    for name, port in (*((f"t{number}", 10_000 + number) for number in range(POLICIES - 1)), ("x", PORT)):
+        peers = [{"namespaceSelector": {"matchLabels": {"ns": name}}}]
+        ports = [{"port": port}]
+        specs.append(("x", {"podSelector": {}, "ingress": [{"from": peers, "ports": ports}], "egress": [{"to": peers, "ports": ports}]}))
+    world.obey(*specs)
+
+
+def side(stack: ExitStack, prepare: Callable[[World], None] | None) -> Callable[[], tuple[float, float]]:
+    """Build a cluster, and return what measures one slice. Its agents are stopped, as the rules need none."""
+    fabric = stack.enter_context(closing(Fabric(Path(stack.enter_context(tempfile.TemporaryDirectory())))))
+    world = stack.enter_context(closing(World(fabric)))
+    client, server = world.pods["x/a"], world.pods["x/b"]
+    if prepare:
+        prepare(world)
+        assert "network-policy" not in problems.current()
+        with world.pods["y/a"].run(socket.socket) as stranger:
+            stranger.settimeout(0.3)
+            assert stranger.connect_ex((server.ip, 80)), "the policies are not in force"
+    for node in fabric.nodes:
+        node.stop()
+    listener = stack.enter_context(server.run(lambda: socket.create_server(("", PORT))))
+    return partial(client.run, lambda: (throughput(listener, server.ip), connections(listener, server.ip)))
+
+
+def main() -> None:
+    """Print the four comparisons."""
+    bench_flows.SECONDS = SECONDS
+    kinds = {"ClusterNetworkPolicies": cluster_wide, "NetworkPolicies": namespaced, "no policy": None}
+    with ExitStack() as stack:
+        samples = alternate({kind: side(stack, prepare) for kind, prepare in kinds.items()}, ROUNDS * SLICES)
+    for index, (name, unit) in enumerate((("TCP throughput", "Gbit per CPU second"), ("New connections", "per CPU second"))):
+        rounds = {
+            kind: [statistics.median(sample[index] for sample in slices[at : at + SLICES]) for at in range(0, len(slices), SLICES)]
+            for kind, slices in samples.items()
+        }
+        for kind in list(kinds)[:2]:
+            compare(f"{name} with 1,000 {kind}", unit, rounds[kind], "no policy", rounds["no policy"], budget=">= 0.95 x")
+
+
+if __name__ == "__main__":
+    main()
