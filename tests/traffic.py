@@ -48,7 +48,8 @@ class Echo:
     def _answer(self, sock: socket.socket, wanted: selectors.BaseSelector) -> None:
         if sock is self.udp:
             data, peer = self.udp.recvfrom(65535)
-            self.udp.sendto(peer[0].encode() + self._suffix + b" " + data, peer)
+            with suppress(OSError):  # the way back may be closed
+                self.udp.sendto(peer[0].encode() + self._suffix + b" " + data, peer)
         elif sock is self.tcp:
             connection, peer = self.tcp.accept()
             with suppress(ConnectionError):  # the client has reset it already

@@ -18,6 +18,8 @@ from moorings_core.ports.network import TRIAL_PROTOCOL, NetworkError
 from . import firewall_watch, forward_chain, install, nat_rules, routes, tunnel_device, veth
 from .network_policy import static_rules
 from .transports.underlay import pod_proxies
+from .transports.wireguard import keys
+from .transports.wireguard import links as wireguard_links
 
 if TYPE_CHECKING:
     from .standalone import Options
@@ -40,7 +42,8 @@ def run(options: Options, *, dry_run: bool) -> Iterator[str]:
     require_no_server(options)
     if links := veth.orphans(known=()):
         raise NetworkError(f"{len(links)} pod(s) are still connected, one by {links[0]}: drain the node or stop them first")
-    for removal in plan(options.conf_dir, options.bin_dir):
+    key = options.root / keys.FILE
+    for removal in [*plan(options.conf_dir, options.bin_dir), *([Removal(f"delete file {key}", key.unlink)] if key.exists() else [])]:
         if not dry_run:
             removal.apply()
         yield removal.description
@@ -87,7 +90,11 @@ def _requests() -> list[Request]:
             *(rtnetlink.delete_proxy(link.index, address) for link in links for address in pod_proxies(node, link.index, own_ranges)),
             *routes.plan(routes.State(), routes.actual(node)),
             *(rtnetlink.delete_route(route) for family in (2, 10) for route in node.routes(family, TRIAL_PROTOCOL)),
-            *(rtnetlink.delete_link(link.index, link.name) for link in links if tunnel_device.is_ours(link)),
+            *(
+                rtnetlink.delete_link(link.index, link.name)
+                for link in links
+                if tunnel_device.is_ours(link) or wireguard_links.is_ours(link)
+            ),
             *map(rtnetlink.delete_route, own_routes),
         ]
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import click
 
-from moorings_core.cli.options import FROM_CLUSTER, STATUS_ADDRESS, refuse_with_from_cluster
+from moorings_core.cli.options import DRY_RUN, FROM_CLUSTER, STATUS_ADDRESS, WAIT, refuse_with_from_cluster
 
 KUBECONFIG = click.option(
     "--kubeconfig", type=click.Path(path_type=Path), envvar="KUBECONFIG", default=Path("~/.kube/config"), show_default=True
@@ -164,3 +164,37 @@ def trace(
     lines, allowed = asyncio.run(run(kubeconfig.expanduser(), source, target, port, namespace, protocol.upper(), domain_name))
     click.echo("\n".join(lines))
     raise SystemExit(0 if allowed else 1)
+
+
+@click.group()
+def wireguard() -> None:
+    """Manage the keys of the encrypted pod network."""
+
+
+@wireguard.command("rotate-key")
+@click.argument("nodes", nargs=-1)
+@KUBECONFIG
+@click.option("--name", metavar="LAB", help="use this lab instead of the kubeconfig")
+@WAIT
+@DRY_RUN
+def rotate_key(nodes: tuple[str, ...], kubeconfig: Path, name: str | None, wait: float, dry_run: bool) -> None:
+    """Have NODES, or all nodes, replace their WireGuard keys, one node at a time. Open connections continue.
+
+    Example: moorings wireguard rotate-key node-1
+    """
+    import asyncio
+
+    from moorings_core.client.http import HttpClient
+    from moorings_core.config.kubeconfig_choice import kubeconfig_of
+
+    from .transports.wireguard.rotation import rotate
+
+    async def run() -> None:
+        client = HttpClient.from_kubeconfig(kubeconfig.expanduser() if name is None else kubeconfig_of(name, None))
+        try:
+            async for line in rotate(client, nodes, wait=wait, dry_run=dry_run):
+                click.echo(line)
+        finally:
+            await client.close()
+
+    asyncio.run(run())

@@ -26,6 +26,7 @@ from moorings_core.kernel.namespaces import identity, own
 from moorings_core.kernel.rtnetlink import Monitor, RtnetlinkError
 from moorings_core.kernel.rtnetlink.monitor import is_of_peer
 from moorings_core.log import get_logger
+from moorings_core.pod_network.announcements import view_of
 from moorings_core.pod_network.peers import facts, read, spec_ranges
 from moorings_core.ports.cluster import NetworkConfig
 from moorings_core.ports.errors import ApiError, MooringsError
@@ -35,6 +36,7 @@ from moorings_core.ports.objects import Object, key_of
 from moorings_core.ports.simulation import REAL_NODES
 
 from . import egress_addresses, firewall_watch, guest_agent_routes, install, nat_report, routes, tunnel_device, uplink
+from .cleartext_guard import Guard, guard_of, other_machines
 from .flows.flow_log import FlowLog
 from .ipam import Ipam
 from .journal import Journal
@@ -46,6 +48,7 @@ from .pod_cidr_blocks import BlockPool, NodeBlocks, needs_block
 from .pod_mtu import IPV6_MINIMUM, PodMtu
 from .pod_network import PodNetwork
 from .server import Server
+from .transports.wireguard import links as wireguard_links
 
 log = get_logger(__name__)
 SHADOWED = "another plugin's list"
@@ -170,6 +173,8 @@ class CniComponent:
             tunnel_device.require_name(str(config.parameters.get("device", tunnel_device.DEVICE)))
             over_ipv6 = ":" in uplink.find(self._addresses).local[0]
             tunnel_device.require_free(tunnel_device.configured(config.parameters), over_ipv6=over_ipv6)
+        if config.backend == "wireguard":
+            wireguard_links.require_free(wireguard_links.port_of(config.parameters))
 
     def check_change(self, source: NetworkConfig, target: NetworkConfig) -> None:
         """Raise NetworkError if running pods can't follow a change."""
@@ -303,7 +308,7 @@ class CniComponent:
                 await self._peers.update()
                 zones = self._zones(cidrs, self._addresses, await self._sources())
                 self._sampled_peers = list(islice(self._peers.of_nodes, uplink.SAMPLED_PEERS))
-                mtu = await asyncio.to_thread(self._prepare_node, network, zones)
+                mtu = await asyncio.to_thread(self._prepare_node, network, zones, self._guard(mine, cidrs))
                 if self._is_configured:
                     await network.resize(mtu)
                     network.cluster_ranges = self._cluster_ranges(cidrs) if mine and not self._is_shared else ()
@@ -317,17 +322,28 @@ class CniComponent:
             return []
         return self._peers.of_nodes.ranges_of_pods_only(cidrs, [*self._context.addresses, *self._parameters.get("noMasquerade", ())])
 
+    def _guard(self, mine: Object | None, cidrs: Sequence[str]) -> Guard | None:
+        """Return the guard while wireguard is the only transport in use. Until `configure` has told that, the Node does."""
+        sends = view_of(mine).sends if mine else frozenset()
+        configured = {config.backend for config in self._configs}
+        in_use = (sends | configured) if self._is_configured else (sends or configured)
+        if in_use != {"wireguard"} or self._is_shared:
+            return None
+        exempt = other_machines(self._configs[0].pod_cidrs, self._parameters.get("noMasquerade", ()))
+        exclusive = self._peers.of_nodes.ranges_of_pods_only(cidrs, [*self._context.addresses, *exempt])
+        return guard_of(cidrs, self._configs[0].pod_cidrs, exclusive, exempt)
+
     def _zones(self, cidrs: Sequence[str], addresses: Sequence[str], sources: egress_addresses.Sources) -> Zones:
         barred = () if self._parameters.get("cloudMetadata") else METADATA
         inside = [*self._context.addresses, *addresses, *self._parameters.get("noMasquerade", ())]
         return zones_of(cidrs, self._context.config.network.pod_cidrs, inside, sources, barred=barred)
 
-    def _prepare_node(self, network: PodNetwork, zones: Zones) -> PodMtu:
+    def _prepare_node(self, network: PodNetwork, zones: Zones, guard: Guard | None) -> PodMtu:
         """Enable forwarding and write the rules; return the MTU for pods. Raises NetworkError, OSError."""
         guest_agent_routes.check(zones.own if any(_is_in_effect(config, "outside") for config in self._configs) else ())
         uplink.enable_forwarding({ip_network(cidr).version for cidr in zones.own})
         tunnels = tunnel_device.to_guard(config.parameters for config in self._configs if config.backend == "vxlan")
-        self._masquerade.ensure(replace(zones, tunnels=tunnels, relays=self._relays()), network.ipam.attachments.values())
+        self._masquerade.ensure(replace(zones, tunnels=tunnels, relays=self._relays(), guard=guard), network.ipam.attachments.values())
         sizes = {self.pod_mtu(config) for config in self._configs}
         if min(sizes) < IPV6_MINIMUM and max(sizes) != network.mtu:
             log.warning("MTU for pods is below 1280 bytes, the minimum of IPv6", mtu=min(sizes))
@@ -336,7 +352,8 @@ class CniComponent:
     def _needed_traffic(self) -> tuple[firewall_watch.Traffic, ...]:
         tunnels = tunnel_device.to_guard(config.parameters for config in self._configs if config.backend == "vxlan")
         own = self.network.ipam.cidrs if self.network else ()
-        return firewall_watch.needed_traffic(own, self._configs[0].pod_cidrs, {tunnel.port for tunnel in tunnels})
+        ports = {wireguard_links.port_of(config.parameters) for config in self._configs if config.backend == "wireguard"}
+        return firewall_watch.needed_traffic(own, self._configs[0].pod_cidrs, ports | {tunnel.port for tunnel in tunnels})
 
     def _relays(self) -> tuple[tuple[str, str], ...]:
         """Another package's transport may carry only the source addresses of its own interface."""

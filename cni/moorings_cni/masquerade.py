@@ -57,7 +57,7 @@ class Masquerade:
             before, wired = self._zones, self._wired.values()
             whole = (
                 before is None
-                or (before.tunnels, before.relays) != (zones.tunnels, zones.relays)
+                or (before.tunnels, before.relays, before.guard) != (zones.tunnels, zones.relays, zones.guard)
                 or self._state(connection) != self._wanted
             )
             if whole or zones != before:
@@ -134,6 +134,7 @@ class Masquerade:
         whole = nat_rules.text(
             {**now, **{name: frozenset(addresses) for name, addresses in self._peers.items()}}, zones.tunnels, zones.relays
         )
+        whole += zones.guard.rules(TABLE) if zones.guard else ""
         ways = [whole, f"add table inet {TABLE}\ndelete table inet {TABLE}\n{whole}"]
         if before is not None:
             ways.insert(0, nat_rules.changes(before, now))

@@ -20,6 +20,8 @@ from moorings_core.kernel.rtnetlink.monitor import POD_LINKS
 from moorings_core.ports.network import Attachment, NetworkError, PortMapping
 from moorings_core.ports.proxy import IPVS_MARK, SNAT_MARK
 
+from .cleartext_guard import Guard
+
 TABLE = "moorings_net"
 INET = 1
 PROTOCOLS = {"tcp": socket.IPPROTO_TCP, "udp": socket.IPPROTO_UDP, "sctp": 132}
@@ -217,6 +219,7 @@ class Zones:
     sources: namespaces and the addresses that their pods have outside, where these are not the node's.
     barred: what pods do not reach by TCP, but for DNS.
     relays: each pod CIDR with this node's address of its family.
+    guard: set while all pod traffic between nodes has to be encrypted.
     """
 
     own: tuple[str, ...] = ()
@@ -225,6 +228,7 @@ class Zones:
     barred: tuple[str, ...] = ()
     tunnels: frozenset[Tunnel] = frozenset()
     relays: tuple[tuple[str, str], ...] = ()
+    guard: Guard | None = None
 
 
 Element = tuple[SetSpec, bytes, bytes]

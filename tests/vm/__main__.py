@@ -7,6 +7,7 @@ cluster: `moorings cluster create` and `delete` over SSH, under systemd.
 disks: the disks of a lab's nodes and their faults, on cgroup v2.
 links: rate, delay and loss by netem, in namespaces without a cluster.
 sctp: ClusterNetworkPolicy with SCTP sockets, in namespaces. policy [FOCUS]: the tests of its conformance suite that use SCTP, on a lab.
+wireguard: that transport with the kernel's module, and with IPVS.
 storage: tests/contracts/storage_vm/test_FILE.py, for LVM, encryption and NFS.
 """
 
@@ -35,6 +36,13 @@ QUICK = f"flow_limit_of or ipvs and ({SERVICES})"
 WITH_CGROUP_V2 = ["sh", "-c", 'mount -t cgroup2 cgroup2 /sys/fs/cgroup && exec "$@"', "sh"]
 WITH_LOOP = ["sh", "-c", 'modprobe loop && exec "$@"', "sh"]
 WITH_SCTP = ["sh", "-c", 'modprobe sctp && exec "$@"', "sh"]
+WITH_TUN = ["sh", "-c", 'modprobe tun && exec "$@"', "sh"]
+WIREGUARD = [
+    "-k",
+    "kernel or (TestWireguard and not other_transport)",
+    "tests/netns/cni/test_wireguard.py",
+    "tests/contracts/network/test_transport.py",
+]
 EVICTION = [
     "-k",
     "memory_pressure or pid_pressure or memory_limits",
@@ -50,6 +58,8 @@ def main() -> None:
     command = words if chosen is None else [*PYTEST, "-k", chosen, *PLACES]
     if words == ["links"]:
         command = [*PYTEST, "-vv", "--tb=short", "tests/netns/test_link_shaping.py"]
+    if words == ["wireguard"]:
+        command = [*WITH_TUN, *PYTEST, "--timeout=900", "--tb=short", "-v", *WIREGUARD]
     if words == ["disks"]:
         command = [*WITH_CGROUP_V2, *WITH_LOOP, *PYTEST, "tests/e2e/netlab/test_disks_on_the_machine.py"]
     memory = 1024

@@ -23,15 +23,12 @@ from moorings_core.ports.server import ServerContext
 from .provider import GceProvider
 from .settings import read_settings
 
-VXLAN_PORT = 8472
-
 
 def create(context: NodeContext | ServerContext, parameters: Mapping[str, Any]) -> Component | None:
     """Return the controllers beside the API server, None on a node. Raises MooringsError for a wrong parameter."""
     if isinstance(context, ServerContext):
         network = context.config.network
-        tunnel_port = network.parameters.get("port", VXLAN_PORT) if network.backend == "vxlan" else 0
-        parameters = {"podRanges": network.pod_cidrs, "tunnelPort": tunnel_port, **parameters}
+        parameters = {"podRanges": network.pod_cidrs, "tunnelPort": network.tunnel_port, **parameters}
     return controller.create(context, parameters, create_provider, GCE)
 
 

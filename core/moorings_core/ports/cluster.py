@@ -131,6 +131,12 @@ class NetworkConfig:
     swap_to: tuple[str, ...] = ("vxlan", "routed")
     parameters: Mapping[str, Any] = field(default_factory=dict)
 
+    @property
+    def tunnel_port(self) -> int:
+        """The UDP port that has to be open between nodes; 0 for a backend without a tunnel of ours."""
+        parameter, default = {"vxlan": ("port", 8472), "wireguard": ("listenPort", 51820)}.get(self.backend, ("", 0))
+        return int(self.parameters.get(parameter, default))
+
 
 @dataclass(frozen=True, slots=True)
 class DnsConfig:

@@ -228,6 +228,11 @@ def _libpcap() -> str:
     return "" if packet_filter.is_available() else "libpcap is not installed"
 
 
+def _wireguard() -> str:
+    """The kernel's module is enough, and so is wireguard-go."""
+    return (program("wireguard-go", "wireguard-go") or _path("/dev/net/tun")) if link("wireguard") else ""
+
+
 def _shaping() -> str:
     try:
         return shaper.missing()
@@ -320,6 +325,7 @@ OPTIONAL = (
         "overlayfs for containers, whose files are copied instead (MOORINGS_LAB_ROOT moves labs elsewhere)",
     ),
     Check("vxlan", partial(link, "vxlan", "id", "1", "dstport", "4789"), "network backend vxlan (routed works without)"),
+    Check("wireguard", _wireguard, "network backend wireguard", packages=lambda: ["wireguard-go"]),
     Check("loop", lambda: _path("/dev/loop-control") and _module("loop"), "storage backend image, nodes with a disk"),
     _file_system_check("ext4", "mkfs.ext4", "e2fsprogs", "volumes with fsType ext4, nodes with a disk"),
     _file_system_check("xfs", "mkfs.xfs", "xfsprogs", "volumes with fsType xfs"),

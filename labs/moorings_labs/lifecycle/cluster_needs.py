@@ -20,6 +20,7 @@ from . import lab_needs, preflight
 
 BACKEND_CHECKS = {
     "vxlan": ("vxlan",),
+    "wireguard": ("wireguard",),
     "ipvs": ("ip_vs",),
     "ebpf": ("ebpf",),
     "image": ("loop",),

@@ -2,4 +2,5 @@
 
 peers: Nodes as WireGuard peers (pure)      peer_plan: the changes that a device needs (pure)      routing: routes and rules
 keys: the node's key      links: the kernel's device or wireguard-go's      device: keeps its settings      transport: joins them
+rotation: the client's side of a key rotation
 """

@@ -8,9 +8,10 @@ from collections.abc import Sequence
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.rtnetlink import Link
 from moorings_core.kernel.wireguard import module
-from moorings_core.kernel.wireguard.control import Control
+from moorings_core.kernel.wireguard.control import PATIENCE, Control
 from moorings_core.kernel.wireguard.settings import PeerSettings, Settings
 from moorings_core.log import get_logger
+from moorings_core.ports.network import NetworkError
 
 from . import links, peer_plan
 from .peers import TunnelPeer
@@ -35,10 +36,8 @@ class Device:
             return
         self._written = None
         with links.control(link) as control:
-            actual = control.read()
+            actual = control.read() if link.up else _set_up(link, control)
             _write_own(control, own, actual)
-            with rtnetlink.connect() as connection:
-                connection.apply([] if link.up else [rtnetlink.set_link(link.index, up=True)])
             _write_peers(control, peers, actual.peers)
         self._written = wanted
         self._compared_at = time.monotonic()
@@ -50,6 +49,18 @@ class Device:
             self._written = None
             with links.control(link) as control:
                 _write_peers(control, after, assumed)
+
+
+def _set_up(link: Link, control: Control) -> Settings:
+    """Return the settings once the device has a port. wireguard-go needs a moment for that, and greets no peer before."""
+    with rtnetlink.connect() as connection:
+        connection.apply([rtnetlink.set_link(link.index, up=True)])
+    deadline = time.monotonic() + PATIENCE
+    while not (actual := control.read()).port:
+        if time.monotonic() > deadline:
+            raise NetworkError(f"{link.name} is up, but has opened no UDP port")
+        time.sleep(0.01)
+    return actual
 
 
 def _write_own(control: Control, own: Settings, actual: Settings) -> None:

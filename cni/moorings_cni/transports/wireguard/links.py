@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import socket
+from collections.abc import Mapping
 from contextlib import AbstractContextManager
 from pathlib import Path
+from typing import Any
 
 from moorings_core import programs
 from moorings_core.kernel import rtnetlink
@@ -15,12 +17,15 @@ from moorings_core.kernel.wireguard.control import Control
 from moorings_core.log import get_logger
 from moorings_core.ports.network import NetworkError
 
+from .peers import PORT
+
 log = get_logger(__name__)
 DEVICE = "moorings.wg"
 NAMES = (DEVICE, *(f"{DEVICE}{number}" for number in range(1, 256)))
 """The numbered ones are for wireguard-go in several network namespaces that share one /run"""
 KINDS = {"auto": (module.KIND, userspace.KIND), "kernel": (module.KIND,), "userspace": (userspace.KIND,)}
 """The kinds of link that each value of the parameter `implementation` allows"""
+ADVICE = "choose another network.parameters.listenPort"
 TUN = Path("/dev/net/tun")
 
 
@@ -79,6 +84,11 @@ def _program(implementation: str) -> str:
     return program
 
 
+def port_of(parameters: Mapping[str, Any]) -> int:
+    """Return the UDP port that parameters ask for."""
+    return int(parameters.get("listenPort", PORT))
+
+
 def require_free(port: int) -> None:
     """Raise NetworkError if another program has the UDP port."""
     with rtnetlink.connect() as connection:
@@ -88,14 +98,9 @@ def require_free(port: int) -> None:
             trial.bind(("", port))
         except OSError as error:
             if link is None or _port_of(link) != port:
-                raise port_error(port, error) from None
+                raise NetworkError(f"UDP port {port} can't be used ({error.strerror}): {ADVICE}") from None
 
 
 def _port_of(link: Link) -> int | None:
     with control(link) as device:
         return device.read().port
-
-
-def port_error(port: int, error: OSError | RtnetlinkError) -> NetworkError:
-    """Return the error for a port that can't be bound."""
-    return NetworkError(f"UDP port {port} can't be used ({error}): choose another network.parameters.listenPort")

@@ -23,7 +23,7 @@ from moorings_core.ports.sites import WIREGUARD_ENDPOINT
 from . import keys, links, routing
 from .device import Device
 from .other_sites import OtherSites
-from .peers import NAME, PORT, TunnelPeer, node_addresses, public_key, tunnel_peers
+from .peers import NAME, TunnelPeer, node_addresses, public_key, tunnel_peers
 
 OVERHEAD4, OVERHEAD6 = 60, 80
 """IP and UDP headers, 16 bytes of WireGuard's and its tag of 16. Padding never exceeds the device's MTU"""
@@ -39,7 +39,7 @@ class Wireguard:
 
     def __init__(self, context: NodeContext, parameters: Mapping[str, Any]) -> None:
         self._context = context
-        self._port = port_of(parameters)
+        self._port = links.port_of(parameters)
         self._implementation = _implementation_of(parameters)
         self._device = Device()
         self._other_sites = OtherSites(urlsplit(getattr(context.client, "configured_server", "")).hostname or "")
@@ -163,11 +163,6 @@ def _claims(nodes: Sequence[Peer]) -> Iterator[bytes | str]:
 
 def _problems(peers: Sequence[TunnelPeer]) -> list[str]:
     return [peer.problem for peer in peers if peer.problem]
-
-
-def port_of(parameters: Mapping[str, Any]) -> int:
-    """Return the UDP port that parameters ask for."""
-    return int(parameters.get("listenPort", PORT))
 
 
 def _implementation_of(parameters: Mapping[str, Any]) -> str:

@@ -23,7 +23,6 @@ CLOCK_WARNING_SECONDS = 5
 CLOCK_ERROR_SECONDS = 300
 """Certificates that a cluster signs are valid from five minutes ago"""
 NEEDED_BYTES = 1 << 30
-VXLAN_PORT = 8472
 OWN_CNI_FILE = "10-moorings.conflist"
 FIRST_WITH_PYTHON = {"debian": 12, "ubuntu": 23}
 """The first versions whose python3 is at least 3.11"""
@@ -99,13 +98,13 @@ def _ports_of(config: ClusterConfig, role: str) -> list[str]:
         return [f"TCP {ETCD_CLIENT_PORT}", f"TCP {ETCD_PEER_PORT}"]
     proxy = [] if config.services.backend in EXTERNAL_NAMES else [f"TCP {HEALTH_PORT}"]
     dns = [] if config.services.dns.backend in EXTERNAL_NAMES else [f"TCP {DNS_PORT}", f"UDP {DNS_PORT}"]
-    return [f"TCP {AGENT_PORT}", *proxy, *dns, *([f"UDP {VXLAN_PORT}"] if config.network.backend == "vxlan" else [])]
+    return [f"TCP {AGENT_PORT}", *proxy, *dns, *([f"UDP {port}"] if (port := config.network.tunnel_port) else [])]
 
 
 def _ports(config: ClusterConfig, host: Host) -> Iterator[Finding]:
     needed = [port for role in host.units(config) if role not in host.facts.units for port in _ports_of(config, role)]
     if taken := [port for port in needed if port in host.facts.ports]:
-        advice = "find the program with `ss -lntup` and remove it; a port without one belongs to a link (ip -d link show type vxlan)"
+        advice = "find the program with `ss -lntup` and remove it; a port without one belongs to a link (ip -d link; wg show)"
         yield Finding(f"ports that moorings needs are in use ({', '.join(taken)}): {advice}")
 
 

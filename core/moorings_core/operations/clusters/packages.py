@@ -31,6 +31,7 @@ PROGRAMS = {
     "runc": "runc",
     "tar": "tar",
     "thin_check": "thin-provisioning-tools",
+    "wireguard-go": "wireguard-go",
 }
 """Debian's and Ubuntu's package of each program"""
 SERVICES = {"bird2": "bird", "etcd-server": "etcd", "haproxy": "haproxy"}
@@ -88,6 +89,8 @@ def _programs(config: ClusterConfig, roles: Collection[str]) -> Iterator[str]:
         yield {"ebpf": "clang", "haproxy": "haproxy", "btrfs": "mkfs.btrfs", "lvm": "lvm", "nfs": "mount.nfs"}.get(use.backend, "")
         if use.port in ("network", "cloud") and use.parameters.get("bgp"):
             yield "bird"
+        if use.backend == "wireguard" and use.parameters.get("implementation") == "userspace":
+            yield "wireguard-go"  # otherwise not needed: Debian's and Ubuntu's kernels have the module
         if use.port == "storage" and use.parameters.get("client") == "userspace":
             yield from {"ceph": ("qemu-storage-daemon",), "cephfs": ("ceph", "ceph-fuse")}.get(use.backend, ())
         if use.port == "storage":

@@ -1,0 +1,83 @@
+"""nftables rules that drop pod traffic between nodes unless it passes the WireGuard link. Pure.
+
+The transport's blackhole routes cover the peers that it knows. These rules are written before the first pod is wired, so they also
+cover the time after a reboot in which there are no such routes. They are part of the table of `nat_rules`, and use its sets.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from ipaddress import ip_network
+
+from moorings_core.kernel.rtnetlink.monitor import POD_LINKS
+
+LINKS = '"moorings.wg*"'
+REROUTE_MARK = 0x1000
+"""Toggled and toggled back within one hook, so any bit will do"""
+
+
+@dataclass(frozen=True, slots=True)
+class Guard:
+    """exclusive: pod CIDRs that hold only pods. shared: those that also hold machines. exempt: the ranges of those machines."""
+
+    exclusive: tuple[str, ...] = ()
+    shared: tuple[str, ...] = ()
+    exempt: tuple[str, ...] = ()
+
+    def rules(self, table: str) -> str:
+        """Return the chains as nft text.
+
+        IPVS looks up a route without the packet's source, and so misses the rule that leads pods to nodes through the tunnel.
+        A chain of type route repeats the lookup, with the source, if it changes the mark. Source: Linux nft_chain_route.c.
+        """
+        pod_to_node = [f"{ip} saddr @own{version} {ip} daddr @tunnel_ends{version}" for ip, version in (("ip", 4), ("ip6", 6))]
+        toggles = [f"{match} meta mark set meta mark ^ {REROUTE_MARK}" for match in pod_to_node]
+        leaving = [
+            f"oif >= {POD_LINKS} accept",
+            f"oifname {LINKS} accept",
+            "oif 1 accept",
+            *(f"{match} counter drop" for match in (*pod_to_node, *self._to_pods())),
+        ]
+        entering = [
+            f"iif >= {POD_LINKS} accept",
+            f"iifname {LINKS} accept",
+            *(f"oif >= {POD_LINKS} {_family(cidr)} saddr {cidr} counter drop" for cidr in self.exclusive),
+        ]
+        chains = (
+            _chain("reroute", "route hook output priority mangle", toggles),
+            _chain("rerouted", "filter hook output priority mangle + 1", toggles),
+            _chain("cleartext_out", "filter hook postrouting priority srcnat - 10", leaving),
+            _chain("cleartext_in", "filter hook forward priority filter - 10", entering),
+        )
+        return f"table inet {table} {{\n{''.join(chains)}}}\n"
+
+    def _to_pods(self) -> Iterator[str]:
+        yield from (f"{_family(cidr)} daddr {cidr}" for cidr in self.exclusive)
+        for cidr in self.shared:
+            ip = _family(cidr)
+            version = 6 if ip == "ip6" else 4
+            exemptions = "".join(f" {ip} daddr != {other}" for other in self.exempt if _family(other) == ip)
+            yield f"{ip} saddr @own{version} {ip} daddr {cidr} {ip} daddr != @nodes{version}{exemptions}"
+
+
+def other_machines(cluster: Sequence[str], unmasqueraded: Sequence[str]) -> list[str]:
+    """Return the ranges of noMasquerade that are a part of a pod CIDR, and so say that machines are there."""
+    pod_cidrs = [ip_network(cidr, strict=False) for cidr in cluster]
+    others = [ip_network(cidr, strict=False) for cidr in unmasqueraded]
+    return [str(other) for other in others if any(other[0] in pods and other.prefixlen > pods.prefixlen for pods in pod_cidrs)]
+
+
+def guard_of(own: Sequence[str], cluster: Sequence[str], exclusive: Sequence[str], exempt: Sequence[str]) -> Guard:
+    """Return the guard of a node. A standalone server's pod CIDR may be only the default, so one without an own range is left out."""
+    pod_cidrs = [ip_network(cidr, strict=False) for cidr in cluster]
+    in_use = [str(pods) for pods in pod_cidrs if any(pods.overlaps(ip_network(cidr)) for cidr in own)]
+    return Guard(tuple(exclusive), tuple(cidr for cidr in in_use if cidr not in exclusive), tuple(exempt))
+
+
+def _family(cidr: str) -> str:
+    return "ip6" if ":" in cidr else "ip"
+
+
+def _chain(name: str, hook: str, rules: list[str]) -> str:
+    return f"chain {name} {{\ntype {hook}; policy accept;\n" + "".join(f"{rule}\n" for rule in rules) + "}\n"

@@ -1,0 +1,68 @@
+"""`moorings wireguard rotate-key`: asks nodes for new keys, one at a time, through an annotation of their Nodes."""
+
+from __future__ import annotations
+
+import asyncio
+import uuid
+from collections.abc import AsyncIterator, Sequence
+
+from moorings_core.client.resources import NODES
+from moorings_core.pod_network.announcements import view_of
+from moorings_core.ports.client import Client
+from moorings_core.ports.network import ERROR, WIREGUARD_KEY, WIREGUARD_ROTATION, NetworkError
+from moorings_core.ports.objects import Object
+from moorings_core.ports.simulation import REAL_NODES
+
+POLL_SECONDS = 0.1
+
+
+async def rotate(client: Client, names: Sequence[str], *, wait: float, dry_run: bool) -> AsyncIterator[str]:
+    """Rotate the keys of some nodes, or of all that have one, and yield a line for each. Raises NetworkError, ApiError.
+
+    A node that is down is asked too, and reported at the end. One that is up and does not follow stops the rotation.
+    """
+    absent = []
+    for node in _chosen((await client.list(NODES, labels=REAL_NODES)).items, names):
+        name = node["metadata"]["name"]
+        if dry_run:
+            yield f"would replace the key of {name}, {_annotation(node, WIREGUARD_KEY)}"
+            continue
+        asked = await client.patch(NODES, name, "", {"metadata": {"annotations": {WIREGUARD_ROTATION: str(uuid.uuid4())}}})
+        if view_of(asked).live:
+            yield f"{name}: new public key {await _new_key(client, asked, wait)}"
+        else:
+            absent.append(name)
+    if absent:
+        raise NetworkError(f"these nodes are down, and keep their keys until they return: {', '.join(absent)}")
+
+
+def _chosen(nodes: Sequence[Object], names: Sequence[str]) -> list[Object]:
+    by_name = {node["metadata"]["name"]: node for node in nodes}
+    with_key = {name: node for name, node in by_name.items() if _annotation(node, WIREGUARD_KEY)}
+    for name in names:
+        if name not in by_name:
+            raise NetworkError(f"there is no node {name}: `kubectl get nodes` lists them")
+        if name not in with_key:
+            raise NetworkError(f"node {name} has no WireGuard key: it does not run the network backend wireguard")
+    if not with_key:
+        raise NetworkError("no node has a WireGuard key: `moorings swap network wireguard` turns encryption on")
+    return [with_key[name] for name in dict.fromkeys(names or sorted(with_key))]
+
+
+async def _new_key(client: Client, node: Object, wait: float) -> str:
+    """A node announces a key only once it is on its disk and in its device."""
+    name = node["metadata"]["name"]
+    old = _annotation(node, WIREGUARD_KEY)
+    try:
+        async with asyncio.timeout(wait):
+            while _annotation(node, WIREGUARD_KEY) in (old, ""):
+                await asyncio.sleep(POLL_SECONDS)
+                node = await client.get(NODES, name)
+    except TimeoutError:
+        reason = _annotation(node, ERROR) or "is its agent running?"
+        raise NetworkError(f"node {name} has announced no new key within {wait:g} s, and the request stays open: {reason}") from None
+    return _annotation(node, WIREGUARD_KEY)
+
+
+def _annotation(node: Object, key: str) -> str:
+    return str((node["metadata"].get("annotations") or {}).get(key, ""))

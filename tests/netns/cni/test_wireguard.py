@@ -1,0 +1,261 @@
+"""The transport wireguard with real traffic. The cases named `kernel` need the module: `python -m tests.vm wireguard` runs them."""
+
+import asyncio
+import json
+import socket
+import stat
+import time
+from base64 import b64decode
+from contextlib import ExitStack
+
+import pytest
+from cni_support import sh, until
+from test_exchange import Pinger, Stream
+from tests.traffic import Echo, ask_tcp, ask_udp
+from wireguard_world import SECRET, World, addresses, answers, daemons_of, destroy_device, link_of, pod_addresses
+
+from moorings_cni import cleanup
+from moorings_cni.transports.wireguard import keys, links
+from moorings_cni.transports.wireguard.rotation import rotate
+from moorings_core.client.resources import NODES
+from moorings_core.kernel.namespaces import call_in, call_in_new
+from moorings_core.kernel.wireguard import module
+from moorings_core.ports.network import ACCEPTS, ERROR, SENDS, WIREGUARD_KEY, WIREGUARD_PORT, NetworkError
+from moorings_proxy.ipvs import IpvsProxy
+from moorings_proxy.nftables import NftablesProxy
+
+pytestmark = [pytest.mark.netns, pytest.mark.slow]
+USERSPACE = ("userspace", "userspace")
+KERNEL = ("auto", "auto")
+MIXED = ("kernel", "userspace")
+
+
+@pytest.fixture
+def make_world(fabric):
+    with ExitStack() as stack:
+
+        def make(implementations=USERSPACE, backend="wireguard"):
+            if implementations != USERSPACE and not call_in_new(lambda: module.create("probe")):
+                pytest.skip("this kernel has no WireGuard module; `python -m tests.vm wireguard` runs this in a machine that has it")
+            return World(fabric, stack, backend, implementations)
+
+        yield make
+
+
+def assert_only_ciphertext(world):
+    encrypted, clear = world.wire.take()
+    assert clear == []
+    assert encrypted > 0
+
+
+@pytest.mark.parametrize(
+    ("implementations", "proxy", "kind"), [(USERSPACE, NftablesProxy, "tun"), (KERNEL, IpvsProxy, "wireguard")], ids=["userspace", "kernel"]
+)
+def test_nothing_passes_in_the_clear_whatever_fails(make_world, implementations, proxy, kind):
+    world = make_world(implementations)
+    one, two = world.one, world.two
+    world.serve_services(proxy)
+    paths = world.paths(services=True)
+    more_rounds = world.send_secrets(paths, 0.02 if kind == "tun" else 0.3)
+    world.await_paths(paths)
+    assert link_of(one).kind == kind
+    for address, own in zip(addresses(two), pod_addresses(world.client), strict=True):
+        assert ask_udp(world.client.path, address, timeout=30).removeprefix("::ffff:") == own
+    key = one.annotations()[WIREGUARD_KEY]
+    assert_only_ciphertext(world)
+
+    for node in (one, two):
+        destroy_device(node)
+        world.await_paths(paths)
+    assert_only_ciphertext(world)
+
+    index = link_of(one).index
+    one.stop()
+    world.await_paths(paths)
+    world.start(one)
+    one.stop()
+    assert link_of(one).index == index
+    destroy_device(one)
+    more_rounds()
+    if proxy is not IpvsProxy:  # which needs the rules to lead pods to nodes through the tunnel
+        one.sh("nft", "delete table inet moorings_net")  # the routes alone must do
+        more_rounds()
+    assert not answers(*paths[0])
+    world.start(one)
+    world.await_paths(paths)
+    assert one.annotations()[WIREGUARD_KEY] == key
+    assert_only_ciphertext(world)
+
+    one.stop()
+    world.forget_transport(one)  # the rules alone must do
+    for cidr in world.net.config.network.pod_cidrs:
+        one.sh("ip", "-6" if ":" in cidr else "-4", "route", "flush", "exact", cidr)
+    more_rounds()
+    assert_only_ciphertext(world)
+
+
+def test_a_node_whose_transport_fails_from_the_start_sends_nothing(make_world):
+    world = make_world()
+    one = world.one
+    one.stop()
+    world.forget_transport(one)
+    one.sh("nft", "flush ruleset")
+    world.register(one)
+    with call_in(one.path, lambda: socket.socket(socket.AF_INET, socket.SOCK_DGRAM)) as squatter:
+        squatter.bind(("", 51820))
+        world.start(one)
+        more_rounds = world.send_secrets(world.paths())
+        assert "UDP port 51820 can't be used" in until(lambda: one.annotations().get(ERROR))
+        more_rounds()
+        assert not any(SECRET in frame for frame in world.wire.take()[1])
+    world.await_paths(world.paths())
+
+
+def test_a_peer_without_a_key_gets_nothing_and_causes_no_fallback(make_world):
+    world = make_world()
+    one, two = world.one, world.two
+    paths = world.paths()
+    more_rounds = world.send_secrets(paths)
+    world.await_paths(paths)
+    two.stop()
+    world.annotate(two, {WIREGUARD_KEY: "nonsense"})
+    assert "node node2 has no valid key" in until(lambda: one.annotations().get(ERROR))
+    assert not answers(*paths[0])
+    one.stop()
+    world.annotate(two, {WIREGUARD_KEY: None, ACCEPTS: "vxlan", SENDS: "vxlan"})
+    world.start(one)
+    until(lambda: one.annotations()[ACCEPTS] == "vxlan,wireguard" and ERROR not in one.annotations())
+    more_rounds()
+    assert one.annotations()[SENDS] == "wireguard"
+    assert_only_ciphertext(world)
+
+
+def test_a_forged_pod_address_from_the_network_is_dropped(make_world):
+    world = make_world()
+    world.await_paths(world.paths())
+    outside = world.net.outside
+    for words in (f"address add {world.client.ip} dev lo", f"route add {world.server.ip} via {world.two.address}"):
+        sh("nsenter", f"--net={outside}", "ip", *words.split())
+    with ExitStack() as stack:
+        listener, forged, honest = (
+            stack.enter_context(call_in(path, lambda: socket.socket(socket.AF_INET, socket.SOCK_DGRAM)))
+            for path in (world.server.path, outside, outside)
+        )
+        listener.bind(("", 9))
+        listener.settimeout(30)
+        forged.bind((world.client.ip, 0))
+        forged.sendto(b"forged", (world.server.ip, 9))
+        honest.sendto(b"honest", (world.server.ip, 9))
+        assert listener.recv(99) == b"honest"
+
+
+@pytest.mark.parametrize("implementations", [USERSPACE, MIXED], ids=["userspace", "kernel_with_userspace"])
+def test_keys_and_port_change_under_an_open_connection(make_world, implementations):
+    world = make_world(implementations)
+    net = world.net
+    world.await_paths(world.paths())
+    assert json.loads(sh("ip", "-n", world.client.name, "-j", "link", "show", "eth0"))[0]["mtu"] == 1440
+    assert ask_udp(world.client.path, world.server.ip, size=1440 - 28, df=True, timeout=30)
+    assert ask_tcp(world.client.path, pod_addresses(world.server)[1], size=100_000, timeout=60)
+    stream = Stream(world.client.path, world.server.ip)
+    stream.sock.settimeout(120)
+    world.stack.callback(stream.close)
+
+    def goes_on():
+        enough = stream.rounds + 3
+        until(lambda: stream.rounds > enough or stream.error, 120)
+        assert not stream.error
+
+    async def rotate_all():
+        return [line async for line in rotate(net.client, (), wait=120, dry_run=False)]
+
+    for _ in range(2):
+        before = {node.annotations()[WIREGUARD_KEY] for node in net.nodes}
+        started = time.monotonic()
+        lines = asyncio.run(rotate_all())
+        goes_on()
+        print(f"rotation: {time.monotonic() - started:.2f} s")
+        assert lines == [f"{node.name}: new public key {node.annotations()[WIREGUARD_KEY]}" for node in net.nodes]
+        assert not before & {node.annotations()[WIREGUARD_KEY] for node in net.nodes}
+    assert_only_ciphertext(world)
+
+    def settings(link):
+        with links.control(link) as device:
+            return device.read()
+
+    for node, other in (net.nodes, reversed(net.nodes)):
+        file = node.root / keys.FILE
+        private = json.loads(file.read_text())["privateKey"]
+        device = call_in(node.path, lambda node=node: settings(link_of(node)))
+        assert device.private_key == b64decode(private)
+        assert [keys.encode(peer.public_key) for peer in device.peers] == [other.annotations()[WIREGUARD_KEY]]
+        assert stat.S_IMODE(file.stat().st_mode) == 0o600
+        assert private not in json.dumps(net.client.read(NODES, node.name))
+
+    key = world.one.annotations()[WIREGUARD_KEY]
+    world.one.stop()
+    world.start(world.one, listenPort=51999)
+    until(lambda: world.one.annotations()[WIREGUARD_PORT] == "51999", 120)
+    goes_on()
+    assert world.one.annotations()[WIREGUARD_KEY] == key
+
+
+def test_swaps_to_and_from_every_transport_lose_nothing(make_world):
+    world = make_world(backend="vxlan")
+    net = world.net
+    world.await_paths(world.paths()[:3])
+    more_rounds = world.send_secrets(world.paths()[:3])
+    world.stack.callback(Echo(world.client.path).close)
+    stream = Stream(world.client.path, world.server.ip)
+    pingers = [Pinger(world.client.path, world.server.ip), Pinger(world.client.path, world.two.address)]
+    pingers += [Pinger(world.two.path, world.client.ip)]
+    try:
+        for backend in ("wireguard", "routed", "wireguard", "underlay", "wireguard", "vxlan"):
+            net.swap(backend)
+            net.settled(backend)
+            for node in net.nodes:
+                until(lambda node=node, backend=backend: bool(link_of(node)) == (backend == "wireguard"))
+                until(lambda node=node, backend=backend: ("moorings.vx" in node.sh("ip", "link")) == (backend == "vxlan"))
+            world.wire.take()
+            more_rounds()
+            if backend == "wireguard":
+                assert_only_ciphertext(world)
+            else:
+                assert any(SECRET in frame for frame in world.wire.take()[1])
+    finally:
+        for traffic in (stream, *pingers):
+            traffic.close()
+    assert stream.error == ""
+    assert [pinger.sent - len(pinger.got) for pinger in pingers] == [0, 0, 0]
+    until(lambda: WIREGUARD_KEY not in world.one.annotations())
+    assert "blackhole" not in world.one.sh("ip", "route", "show", "table", "all")
+
+
+def test_cleanup_removes_the_link_and_ends_the_daemon(make_world):
+    world = make_world()
+    one = world.one
+    assert daemons_of(one)
+    world.client.cni("DEL")
+    one.stop()
+    directories = one.root / "cni/conf.d", one.root / "cni/bin"
+    call_in(one.path, lambda: [removal.apply() for removal in cleanup.plan(*directories)])
+    assert call_in(one.path, lambda: cleanup.plan(*directories)) == []
+    assert link_of(one) is None
+    assert "proto 77" not in one.sh("ip", "route", "show", "table", "all") + one.sh("ip", "-6", "route", "show", "table", "all")
+    until(lambda: not daemons_of(one))
+
+
+def test_rotation_names_what_is_in_its_way(make_world):
+    world = make_world()
+
+    async def run(*names):
+        return [line async for line in rotate(world.net.client, names, wait=0.3, dry_run=False)]
+
+    with pytest.raises(NetworkError, match="there is no node node9"):
+        asyncio.run(run("node9"))
+    key = world.one.annotations()[WIREGUARD_KEY]
+    world.one.stop()
+    with pytest.raises(NetworkError, match="node1 has announced no new key"):
+        asyncio.run(run("node1"))
+    world.start(world.one)
+    until(lambda: world.one.annotations()[WIREGUARD_KEY] != key)
