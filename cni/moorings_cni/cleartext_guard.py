@@ -19,8 +19,9 @@ REROUTE_MARK = 0x1000
 
 @dataclass(frozen=True, slots=True)
 class Guard:
-    """exclusive: pod CIDRs that hold only pods. shared: those that also hold machines. exempt: the ranges of those machines."""
+    """own: the node's pod ranges. exclusive: pod CIDRs that hold only pods. shared: those that also hold the machines of exempt."""
 
+    own: tuple[str, ...] = ()
     exclusive: tuple[str, ...] = ()
     shared: tuple[str, ...] = ()
     exempt: tuple[str, ...] = ()
@@ -45,12 +46,24 @@ class Guard:
             *(f"oif >= {POD_LINKS} {_family(cidr)} saddr {cidr} counter drop" for cidr in self.exclusive),
         ]
         chains = (
-            _chain("reroute", "route hook output priority mangle", toggles),
+            _chain("reroute", "route hook output priority mangle", [*self._errors(), *toggles]),
             _chain("rerouted", "filter hook output priority mangle + 1", toggles),
             _chain("cleartext_out", "filter hook postrouting priority srcnat - 10", leaving),
             _chain("cleartext_in", "filter hook forward priority filter - 10", entering),
         )
         return f"table inet {table} {{\n{''.join(chains)}}}\n"
+
+    def _errors(self) -> Iterator[str]:
+        """An ICMP error quotes the packet that caused it. One about a packet for a pod gets a source that leads it into the tunnel.
+
+        The quoted destination follows 8 bytes of ICMP header, and 16 or 24 of the quoted IP header. Source: RFC 792, RFC 4443.
+        """
+        for pods in map(ip_network, (*self.exclusive, *self.shared)):
+            ip = _family(str(pods))
+            field = "icmp type { 3, 5, 11, 12 } @th,192,32" if ip == "ip" else "icmpv6 type { 1, 2, 3, 4 } @th,256,128"
+            match = f"{field} & {int(pods.netmask):#x} == {int(pods.network_address):#x} {ip} daddr @tunnel_ends{pods.version}"
+            sources = [ip_network(cidr).network_address for cidr in self.own if _family(cidr) == ip]
+            yield from (f"{match} {ip} saddr set {source}" for source in sources[:1])
 
     def _to_pods(self) -> Iterator[str]:
         yield from (f"{_family(cidr)} daddr {cidr}" for cidr in self.exclusive)
@@ -72,7 +85,7 @@ def guard_of(own: Sequence[str], cluster: Sequence[str], exclusive: Sequence[str
     """Return the guard of a node. A standalone server's pod CIDR may be only the default, so one without an own range is left out."""
     pod_cidrs = [ip_network(cidr, strict=False) for cidr in cluster]
     in_use = [str(pods) for pods in pod_cidrs if any(pods.overlaps(ip_network(cidr)) for cidr in own)]
-    return Guard(tuple(exclusive), tuple(cidr for cidr in in_use if cidr not in exclusive), tuple(exempt))
+    return Guard(tuple(own), tuple(exclusive), tuple(cidr for cidr in in_use if cidr not in exclusive), tuple(exempt))
 
 
 def _family(cidr: str) -> str:

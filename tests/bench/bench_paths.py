@@ -38,7 +38,7 @@ from moorings_testing import netlab
 from tests.bench import report
 from tests.traffic import Echo
 
-MODES = ("vxlan", "routed", "underlay")
+MODES = ("vxlan", "wireguard", "routed", "underlay")
 SECONDS, TRIPS, FIRSTS, PORT, IPERF = 3, 5000, 500, 7777, 5201
 VIRTUAL, OTHERS = "10.96.200.1", 10_000
 UNITS = {"TCP": "Gbit/s", "UDP of 1,400 bytes": "Gbit/s", "round trip, p50": "us", "first packet and its answer, p50": "us"}

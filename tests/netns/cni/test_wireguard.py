@@ -61,6 +61,9 @@ def test_nothing_passes_in_the_clear_whatever_fails(make_world, implementations,
     assert link_of(one).kind == kind
     for address, own in zip(addresses(two), pod_addresses(world.client), strict=True):
         assert ask_udp(world.client.path, address, timeout=30).removeprefix("::ffff:") == own
+    for unassigned in ("10.64.2.99", "fd00:64:0:2::99"):
+        with pytest.raises(OSError, match=r"No route to host|unreachable"):  # the ICMP error quotes the packet
+            ask_tcp(one.path, unassigned, timeout=30)
     key = one.annotations()[WIREGUARD_KEY]
     assert_only_ciphertext(world)
 

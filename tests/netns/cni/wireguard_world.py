@@ -72,7 +72,10 @@ class Wire:
 
 
 def _is_wireguard(frame, port):
+    """While a node has no device, it answers with ICMP errors that quote WireGuard's packets."""
     protocol, start = (frame[23], 34) if frame[12:14] == b"\x08\x00" else (frame[20], 54)
+    if protocol == socket.IPPROTO_ICMP and frame[start] == 3:
+        protocol, start = frame[start + 17], start + 28
     return protocol == socket.IPPROTO_UDP and port in struct.unpack_from("!HH", frame, start)
 
 

@@ -1,0 +1,124 @@
+"""Throughput and new connections through a Service to another node, beside the reference CNI plugins with kube-proxy.
+
+Run: python -m tests.bench.bench_reference [TRANSPORT ...] [--plugin ptp] [--cpu]; `scripts/upstream.sh kube-proxy` builds the peer.
+Each transport takes about 25 s. --cpu counts by seconds of the client's and server's CPU, for a busy machine; it misses wireguard's work.
+"""
+
+from __future__ import annotations
+
+import argparse
+import asyncio
+import json
+import socket
+import struct
+import subprocess
+import sys
+import tempfile
+import time
+from contextlib import ExitStack
+from functools import partial
+from pathlib import Path
+
+from moorings_core.kernel.namespaces import call_in
+from moorings_core.ports.objects import Key
+from moorings_core.ports.proxy import Endpoint, ProxySettings, ServiceEntry, ServicePort
+from moorings_proxy.nftables import NftablesProxy
+from tests.bench import reference_network
+from tests.bench.bench_kube_proxy import KUBE_PROXY
+from tests.bench.bench_paths import IPERF, MODES, PORT, VIRTUAL, Fabric, serving
+from tests.bench.rounds import alternate, compare
+from tests.netns.cni.cni_support import until
+from tests.traffic import ask_tcp
+
+SECONDS = 1
+ACCEPTING = 7778
+PORTS = (PORT, IPERF, ACCEPTING)
+RESET_ON_CLOSE = struct.pack("ii", 1, 0)
+
+
+def build_ours(stack: ExitStack, directory: Path, transport: str) -> tuple[str, str, int]:
+    """Return the namespaces of a pod on each node, and their MTU. The agents are stopped: they would share this process's lock."""
+    fabric = Fabric(directory, backend=transport)
+    stack.callback(fabric.close)
+    client, server = (node.pod().add() for node in fabric.nodes)
+    for node in fabric.nodes:
+        node.stop()
+        ports = tuple(ServicePort("TCP", port, 0, (Endpoint(server.ip, port, node is server.node),)) for port in PORTS)
+        proxy = NftablesProxy(ProxySettings(("10.64.0.0/16",), ("10.96.0.0/12",), (node.address,), node.path))
+        asyncio.run(proxy.sync({Key("default", "measured"): ServiceEntry(ports, (VIRTUAL,))}))
+        asyncio.run(proxy.close())
+    return client.path, server.path, _mtu(client.path)
+
+
+def _mtu(netns: str) -> int:
+    return int(json.loads(subprocess.check_output(["nsenter", f"--net={netns}", "ip", "-j", "link", "show", "eth0"]))[0]["mtu"])
+
+
+def throughput(client: str, *, by_cpu: bool) -> float:
+    """Return the Gbit/s of one TCP stream."""
+    command = ["nsenter", f"--net={client}", "iperf3", "-c", VIRTUAL, "-p", str(IPERF), "-t", str(SECONDS), "-J"]
+
+    def attempt() -> dict | None:  # the server listens again only a moment after each run
+        result = json.loads(subprocess.run(command, capture_output=True, timeout=60, check=False).stdout)
+        return None if "error" in result else result["end"]
+
+    end = until(attempt, 30, "iperf3")
+    cores = (end["cpu_utilization_percent"]["host_total"] + end["cpu_utilization_percent"]["remote_total"]) / 100
+    return float(end["sum_received"]["bits_per_second"]) / 1e9 / (cores if by_cpu else 1)
+
+
+def connections(client: str, listener: socket.socket, *, by_cpu: bool) -> float:
+    """Return the connections a second that are opened, accepted and reset, one after the other. A reset leaves no TIME_WAIT behind."""
+    clock = time.thread_time if by_cpu else time.perf_counter
+
+    def work() -> float:
+        count = 0
+        start = clock()
+        deadline = time.monotonic() + SECONDS
+        while time.monotonic() < deadline:
+            with socket.socket() as connection:
+                connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, RESET_ON_CLOSE)
+                connection.connect((VIRTUAL, ACCEPTING))
+                accepted, _ = listener.accept()
+            accepted.close()
+            count += 1
+        return count / (clock() - start)
+
+    return call_in(client, work)
+
+
+def measure(transport: str, plugin: str, table: str, *, by_cpu: bool) -> None:
+    """Print both figures of a transport."""
+    with ExitStack() as stack:
+        *ours, mtu = build_ours(stack, Path(stack.enter_context(tempfile.TemporaryDirectory())), transport)
+        sides = {"ours": ours, "peer": reference_network.build(stack, transport, plugin, mtu, table)}
+        streams, rates = {}, {}
+        for name, (client, server) in sides.items():
+            stack.enter_context(serving(server))
+            listener = stack.enter_context(call_in(server, partial(socket.create_server, ("", ACCEPTING))))
+            ask_tcp(client, VIRTUAL, PORT, timeout=30)
+            streams[name] = partial(throughput, client, by_cpu=by_cpu)
+            rates[name] = partial(connections, client, listener, by_cpu=by_cpu)
+        for what, unit, work in (("TCP", "Gbit/s", streams), ("new connections", "/s", rates)):
+            samples = alternate(work)
+            name = f"{what} through a Service to another node, `{transport}`{', per CPU second' if by_cpu else ''}"
+            compare(name, unit, samples["ours"], f"{plugin} plugin and kube-proxy", samples["peer"], budget=">= 1.0 x")
+
+
+def main() -> None:
+    """Measure and print."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("transports", nargs="*", default=MODES, help=", ".join(MODES))
+    parser.add_argument("--plugin", choices=("bridge", "ptp"), default="bridge")
+    parser.add_argument("--cpu", action="store_true")
+    arguments = parser.parse_args()
+    if not KUBE_PROXY.exists():
+        sys.exit(f"bench_reference: no {KUBE_PROXY} (scripts/upstream.sh kube-proxy builds it)")
+    with tempfile.TemporaryDirectory() as directory:
+        table = reference_network.kube_proxy_table(Path(directory), VIRTUAL, PORTS)
+    for transport in arguments.transports:
+        measure(transport, arguments.plugin, table, by_cpu=arguments.cpu)
+
+
+if __name__ == "__main__":
+    main()
