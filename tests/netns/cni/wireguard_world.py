@@ -47,13 +47,13 @@ class Repeater:
 class Wire:
     """What nodes send to the switch."""
 
-    def __init__(self, netns, stack):
+    def __init__(self, netns, stack, pause=0.05):
         self._socket = PacketSocket(netns)
         stack.callback(self._socket.close)
         self._socket.set_filter(packet_filter.EVERYTHING)
         self._frames = []
         self._lock = threading.Lock()
-        stack.callback(Repeater(self._drain, 0.05).close)
+        stack.callback(Repeater(self._drain, pause).close)
 
     def _drain(self):
         with self._lock:

@@ -33,7 +33,8 @@ def _routes(link: int, local: Sequence[str], peer: TunnelPeer) -> Iterator[Route
     for cidr in peer.ranges:
         yield device_route(cidr, link, routes.same_family(local, cidr), MAIN)
     for address in peer.addresses:
-        yield device_route(address, link, "", routes.NODES)
+        if routes.same_family(peer.ranges, address):  # else no pod has that family, and the device may be without it
+            yield device_route(address, link, "", routes.NODES)
 
 
 def device_route(destination: str, link: int, source: str, table: int) -> Route:

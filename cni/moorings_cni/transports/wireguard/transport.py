@@ -10,6 +10,7 @@ from urllib.parse import urlsplit
 
 from moorings_cni import routes, uplink
 from moorings_cni.backend import Backend
+from moorings_cni.pod_mtu import IPV6_MINIMUM
 from moorings_cni.transports import tunnels
 from moorings_cni.transports.unreachable import Problems
 from moorings_core.kernel import rtnetlink
@@ -85,6 +86,8 @@ class Wireguard:
         under = uplink.find(own.addresses)
         carriers = uplink.links_to(under, (address for peer in peers for address in peer.addresses))
         mtu = uplink.smallest_mtu(carriers) - self.overhead(under.local)
+        if limit := self._context.config.network.mtu:  # the device pads packets up to its MTU, which a narrower path would not carry
+            mtu = min(mtu, max(limit, IPV6_MINIMUM))
         key = keys.ensure(self._context.root / keys.FILE, own.name, own.annotations.get(WIREGUARD_ROTATION, ""))
         with rtnetlink.connect() as connection:
             link = links.ensure(connection, self._implementation)
