@@ -21,6 +21,21 @@ def _pools(value: Any) -> str:
     return ""
 
 
+def _egress_addresses(value: Any) -> str:
+    from .metal.pools import PoolError, parse_ranges
+
+    try:
+        parse_ranges("", value)
+    except PoolError as error:
+        return str(error).removeprefix(": ")
+    return ""
+
+
+def _labels(value: Any) -> str:
+    is_valid = isinstance(value, Mapping) and all(isinstance(text, str) for pair in value.items() for text in pair)
+    return "" if is_valid else f'expected labels with strings as values, such as {{egress: "true"}}, got {value!r}'
+
+
 def _bgp(value: Any) -> str:
     from moorings_core.ports.network import NetworkError
 
@@ -54,6 +69,14 @@ METAL = Declaration(
             "layer2", parameter_types.TRUE_OR_FALSE, "nodes answer for the addresses on their own links", "true", parameter_types.flag
         ),
         Parameter("metallb", parameter_types.TRUE_OR_FALSE, "serve MetalLB's kinds (metallb.io)", "false", parameter_types.flag),
+        Parameter(
+            "egressAddresses",
+            'list of ranges or "first-last"',
+            "egress addresses of namespaces that nodes announce and fail over; they must be in a subnet of the nodes and in no pool",
+            "",
+            _egress_addresses,
+        ),
+        Parameter("egressNodeSelector", "labels", "only nodes with these labels hold egress addresses", "all nodes", _labels),
     ),
     meaning="addresses for LoadBalancer Services, announced by ARP, neighbour discovery and BGP",
     address_pools="pools",

@@ -15,7 +15,7 @@ from moorings_core.kernel.rtnetlink.link_removal import remove_link
 from moorings_core.ports.cleanup import CleanupContext, Removal
 from moorings_core.ports.network import TRIAL_PROTOCOL, NetworkError
 
-from . import firewall_watch, forward_chain, install, nat_rules, routes, tunnel_device, veth
+from . import egress_tunnel, firewall_watch, forward_chain, install, nat_rules, routes, tunnel_device, veth
 from .network_policy import static_rules
 from .transports.underlay import pod_proxies
 from .transports.wireguard import keys
@@ -88,6 +88,7 @@ def _requests() -> list[Request]:
         own_ranges = [route.destination for route in own_routes if route.metric != veth.LAST_METRIC]
         return [
             *(rtnetlink.delete_proxy(link.index, address) for link in links for address in pod_proxies(node, link.index, own_ranges)),
+            *egress_tunnel.link_removals(node),
             *routes.plan(routes.State(), routes.actual(node)),
             *(rtnetlink.delete_route(route) for family in (2, 10) for route in node.routes(family, TRIAL_PROTOCOL)),
             *(
@@ -108,4 +109,5 @@ def _nft_commands() -> list[str]:
     with closing(nftables.connect()) as connection:
         tables = connection.tables(nat_rules.INET) & {nat_rules.TABLE, static_rules.TABLE, firewall_watch.TABLE}
         rules = [command for family in forward_chain.FAMILIES for command in forward_chain.deletions(connection, family)]
+        rules += egress_tunnel.table_removals(connection)
     return [*rules, *(f"delete table inet {table}" for table in sorted(tables))]

@@ -12,6 +12,8 @@ from ipaddress import ip_network
 
 from moorings_core.kernel.rtnetlink.monitor import POD_LINKS
 
+from . import egress_rules
+
 LINKS = '"moorings.wg*"'
 REROUTE_MARK = 0x1000
 """Toggled and toggled back within one hook, so any bit will do"""
@@ -37,6 +39,7 @@ class Guard:
         leaving = [
             f"oif >= {POD_LINKS} accept",
             f"oifname {LINKS} accept",
+            f'oifname "{egress_rules.DEVICE}" accept',  # its outer packet passes this chain too
             "oif 1 accept",
             *(f"{match} counter drop" for match in (*pod_to_node, *self._to_pods())),
         ]

@@ -17,8 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from moorings_core import problems
-from moorings_core.client.informer import Informer
-from moorings_core.client.resources import NAMESPACES, NODES
+from moorings_core.client.resources import NODES
 from moorings_core.client.shared_informer import SharedInformer
 from moorings_core.config import backends
 from moorings_core.kernel import nftables
@@ -35,8 +34,10 @@ from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object, key_of
 from moorings_core.ports.simulation import REAL_NODES
 
-from . import egress_addresses, firewall_watch, guest_agent_routes, install, nat_report, routes, tunnel_device, uplink
+from . import firewall_watch, guest_agent_routes, install, nat_report, routes, tunnel_device, uplink
 from .cleartext_guard import Guard, guard_of, other_machines
+from .egress_controller import TOPIC as EGRESS_TOPIC
+from .egress_controller import EgressController
 from .flows.flow_log import FlowLog
 from .ipam import Ipam
 from .journal import Journal
@@ -82,15 +83,14 @@ class CniComponent:
         self._is_serving = False
         self._socket, self._spool = context.run / "cni.sock", context.root / "cni/spool"
         self._nodes = SharedInformer(context.client, NODES, labels=REAL_NODES)
-        self._namespaces = Informer(context.client, NAMESPACES, transform=_trimmed)
         self._wake = asyncio.Event()
         self._masquerade = Masquerade()
         self._peers = PeerAddresses(context, self._nodes, self._masquerade, self._transport)
         self.policies = PolicyEnforcer(context.client, self._attachments, context.run / "resolved-names.jsonl")
+        self._egress = EgressController(context, self._nodes, self._masquerade, lambda: self.network.mtu if self.network else 0)
         self.network: PodNetwork | None = None
         self._pool: BlockPool | None = None
         self._nodes.on_change(self._on_node)
-        self._namespaces.on_change(self._on_namespace)
 
     async def run(self) -> None:
         """Recover, then serve and repair until cancelled. Raises OSError when the socket or the journal cannot be opened.
@@ -102,7 +102,7 @@ class CniComponent:
         # After a reboot the runtime must not think that pods can be wired already, nor fall back on a plugin that we have replaced.
         if ipam.fresh and not (install.is_first(self._conf) and install.foreign_configuration(self._conf)):
             install.remove_configuration(self._conf)
-        self.network = network = PodNetwork(ipam, self._masquerade, self.policies)
+        self.network = network = PodNetwork(ipam, self._masquerade, self.policies, self._egress)
         network.on_reserve = self._wake_if_low
         server = Server(network, self._socket, self._spool)
         monitor, rules = Monitor(ignore=partial(is_of_peer, routes.PROTOCOL)), nftables.Monitor(elements=False)
@@ -111,7 +111,7 @@ class CniComponent:
             await network.recover()
             async with asyncio.TaskGroup() as tasks:
                 tasks.create_task(self._nodes.run())
-                tasks.create_task(self._namespaces.run())
+                tasks.create_task(self._egress.run())
                 tasks.create_task(self.policies.run())
                 tasks.create_task(FlowLog(self._context, ipam, self.policies).run())
                 tasks.create_task(self._peers.run())
@@ -119,8 +119,7 @@ class CniComponent:
                 tasks.create_task(firewall.run(firewall_watch.PERIOD * self._context.config.timing.polling))
                 tasks.create_task(self._listen(monitor))
                 tasks.create_task(self._listen_to_rules(rules))
-                with suppress(TimeoutError):  # what the kernel has is right until more is known
-                    await self._namespaces.synced(PERIOD)
+                await self._egress.recover(self._attachments())
                 self._recovered.set()
                 await self._until_ready(network, blocks)
                 install.executables(self._bin, self._socket, self._spool)
@@ -133,6 +132,7 @@ class CniComponent:
             problems.clear("network")
             problems.clear("network", SHADOWED)
             problems.clear("network", nat_report.TOPIC)
+            problems.clear("network", EGRESS_TOPIC)
             await server.close()
             monitor.close()
             rules.close()
@@ -306,7 +306,7 @@ class CniComponent:
             if cidrs := network.ipam.cidrs:
                 self._addresses = read(mine, self._context.addresses).peer.addresses if mine else self._context.addresses
                 await self._peers.update()
-                zones = self._zones(cidrs, self._addresses, await self._sources())
+                zones = self._zones(cidrs, self._addresses)
                 self._sampled_peers = list(islice(self._peers.of_nodes, uplink.SAMPLED_PEERS))
                 mtu = await asyncio.to_thread(self._prepare_node, network, zones, self._guard(mine, cidrs))
                 if self._is_configured:
@@ -314,6 +314,7 @@ class CniComponent:
                     network.cluster_ranges = self._cluster_ranges(cidrs) if mine and not self._is_shared else ()
                 else:  # a swap may be under way, so running pods stay as they are
                     network.mtu = mtu.link
+            self._egress.wake()
             await network.repair()
 
     def _cluster_ranges(self, cidrs: Sequence[str]) -> list[str]:
@@ -333,10 +334,10 @@ class CniComponent:
         exclusive = self._peers.of_nodes.ranges_of_pods_only(cidrs, [*self._context.addresses, *exempt])
         return guard_of(cidrs, self._configs[0].pod_cidrs, exclusive, exempt)
 
-    def _zones(self, cidrs: Sequence[str], addresses: Sequence[str], sources: egress_addresses.Sources) -> Zones:
+    def _zones(self, cidrs: Sequence[str], addresses: Sequence[str]) -> Zones:
         barred = () if self._parameters.get("cloudMetadata") else METADATA
         inside = [*self._context.addresses, *addresses, *self._parameters.get("noMasquerade", ())]
-        return zones_of(cidrs, self._context.config.network.pod_cidrs, inside, sources, barred=barred)
+        return zones_of(cidrs, self._context.config.network.pod_cidrs, inside, barred=barred)
 
     def _prepare_node(self, network: PodNetwork, zones: Zones, guard: Guard | None) -> PodMtu:
         """Enable forwarding and write the rules; return the MTU for pods. Raises NetworkError, OSError."""
@@ -361,16 +362,8 @@ class CniComponent:
             return ()
         return tuple((cidr, node) for cidr in self._configs[0].pod_cidrs if (node := routes.same_family(self._addresses, cidr)))
 
-    async def _sources(self) -> egress_addresses.Sources:
-        asking = [namespace for namespace in self._namespaces.items.values() if egress_addresses.requested(namespace)]
-        return egress_addresses.sources(asking, await asyncio.to_thread(egress_addresses.own_addresses)) if asking else {}
-
     def _on_node(self, old: Object | None, new: Object | None) -> None:
         if key_of(new or old or {}).name == self._context.name and facts(old) != facts(new):
-            self._wake.set()
-
-    def _on_namespace(self, old: Object | None, new: Object | None) -> None:
-        if any(egress_addresses.requested(namespace) for namespace in (old, new) if namespace):
             self._wake.set()
 
     def _transport(self, name: str, parameters: Mapping[str, Any] | None = None) -> Transport | None:
@@ -386,12 +379,6 @@ def _is_in_effect(config: NetworkConfig, parameter: str) -> bool:
     """A swap keeps the parameters of the transport before, which our other transports ignore."""
     owner = {"bgp": "routed", "outside": "underlay"}.get(parameter, config.backend)
     return bool(config.parameters.get(parameter)) and (owner == config.backend or config.backend not in ROUTING_TRANSPORTS)
-
-
-def _trimmed(namespace: Object) -> Object:
-    """Informer transform: reduce a Namespace to the fields used here."""
-    metadata, annotations = namespace["metadata"], {egress_addresses.ANNOTATION: egress_addresses.requested(namespace)}
-    return {"metadata": {"name": metadata["name"], "resourceVersion": metadata["resourceVersion"], "annotations": annotations}}
 
 
 def boot_id() -> str:

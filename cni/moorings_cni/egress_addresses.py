@@ -1,67 +1,95 @@
-"""Egress addresses: the source address that a namespace's pods have outside of the cluster, where a node has that address.
+"""Egress addresses: which source address a namespace's pods have outside the cluster, and which node they leave through. Pure.
 
-A Namespace's annotation `moorings.dev/egress-addresses` lists addresses, which an administrator has assigned to nodes, one
-to a node and IP version: a firewall outside then knows the namespace by them. A node takes the first in the list that is on one
-of its links. On a node without any, pods leave with the node's address, as all others do, and a warning is logged.
-Connections that exist keep the address that they began with. IPv6 addresses have to be deprecated ones (`ip address add ...
-preferred_lft 0`): the kernel could choose them as source address for other traffic otherwise.
+A Namespace's annotation `moorings.dev/egress-addresses` lists addresses. A node holds one if it is on one of the node's interfaces, or if
+a cloud backend's Lease names the node. Pods whose addresses have no holder are cut off from the outside: they never get the node's address.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass
 from ipaddress import ip_address
+from typing import NamedTuple
 
-from moorings_core.bounded_cache import memoize
-from moorings_core.kernel import rtnetlink
-from moorings_core.log import get_logger
-from moorings_core.ports.network import EGRESS_ADDRESSES
-from moorings_core.ports.objects import Object
+from moorings_core.client.events import EventType
+from moorings_core.component_helpers.egress_addresses import EgressRequest, parse
+from moorings_core.ports.network import EGRESS_ADDRESSES, EGRESS_HELD, Peer
 
-log = get_logger(__name__)
 ANNOTATION = EGRESS_ADDRESSES
-Sources = dict[str, tuple[str, ...]]
-"""Namespace -> at most one address of each IP version."""
 
 
-def sources(namespaces: Iterable[Object], have: Collection[str]) -> Sources:
-    """Return the namespaces' egress addresses on a node with these addresses. Pure, except for warnings, which are logged once."""
-    found: Sources = {}
-    for namespace in namespaces:
-        name, text = namespace["metadata"]["name"], requested(namespace)
-        if text:
-            mine = {ip_address(a).version: a for a in reversed(_addresses(name, text)) if a in have}
-            if mine:
-                found[name] = tuple(mine[version] for version in sorted(mine))
-            else:
-                _warn_once(name, "this node has none of the namespace's egress addresses: pods leave with the node's address")
-    return found
+@dataclass(frozen=True, slots=True)
+class Gateway:
+    """An egress address and the node that holds it. is_floating: a Lease says so, and the cloud backend moves it when the node fails."""
+
+    address: str
+    node: Peer
+    is_local: bool = False
+    is_floating: bool = False
 
 
-def requested(namespace: Object) -> str:
-    """Return a namespace's annotation with egress addresses; "" without."""
-    return str((namespace["metadata"].get("annotations") or {}).get(ANNOTATION) or "")
+class Notice(NamedTuple):
+    """An Event about a Namespace."""
+
+    namespace: str
+    type: EventType
+    reason: str
+    message: str
 
 
-def own_addresses() -> set[str]:
-    """Return the global addresses of this network namespace's links."""
-    with rtnetlink.connect() as connection:
-        return {str(entry.address.ip) for entry in connection.addresses() if not entry.scope}
+def find_gateways(own: Peer, on_interfaces: Iterable[str], peers: Iterable[Peer], leases: Mapping[str, str]) -> dict[str, Gateway]:
+    """Return the holder of each address. An interface counts before a Lease, and this node before others.
+
+    on_interfaces: this node's egress addresses. peers: live ones first. leases: node names by address.
+    """
+    nodes = {peer.name: peer for peer in peers if not peer.foreign}
+    gateways = {address: Gateway(address, own, is_local=True) for address in on_interfaces}
+    for peer in nodes.values():
+        for address in peer.annotations.get(EGRESS_HELD, "").split(","):
+            if address and parse(address).addresses == (address,):
+                gateways.setdefault(address, Gateway(address, peer))
+    nodes[own.name] = own
+    for address, name in leases.items():
+        if name in nodes:
+            gateways.setdefault(address, Gateway(address, nodes[name], is_local=name == own.name, is_floating=True))
+    return gateways
 
 
-def _addresses(name: str, text: str) -> list[str]:
-    found = []
-    invalid = ""
-    for part in filter(None, (part.strip() for part in text.split(","))):
-        try:
-            found.append(str(ip_address(part)))
-        except ValueError:
-            invalid = invalid or part
-    if invalid:
-        _warn_once(name, f"{ANNOTATION}: {invalid[:60]!r} is not an IP address; expected addresses separated by commas")
-    return found
+def applies(request: EgressRequest, version: int) -> bool:
+    """Whether a request covers an IP version. An invalid entry may have been meant for either."""
+    return bool(request.problem) or any(ip_address(address).version == version for address in request.addresses)
 
 
-@memoize(4096)
-def _warn_once(namespace: str, problem: str) -> None:
-    log.warning("egress address not used", namespace=namespace, problem=problem)
+def choose(request: EgressRequest, version: int, gateways: Mapping[str, Gateway]) -> Gateway | None:
+    """Return the first address on this node's interfaces, else the first whose node is alive, else the first that has a node."""
+    held = [gateways[address] for address in request.addresses if address in gateways and ip_address(address).version == version]
+    return min(held, key=lambda gateway: (not gateway.is_local or gateway.is_floating, not gateway.node.live), default=None)
+
+
+def pod_notices(namespace: str, request: EgressRequest, version: int, gateway: Gateway | None) -> Iterator[Notice]:
+    """Yield the warnings for a namespace that has pods of an IP version on this node."""
+    if request.problem:
+        yield Notice(namespace, "Warning", "InvalidEgressAddress", f"annotation {ANNOTATION}: {request.problem}")
+    if not applies(request, version):
+        message = f"no IPv{version} egress address is listed, so IPv{version} traffic leaves with the address of each pod's node"
+        yield Notice(namespace, "Warning", "EgressAddressMissing", message)
+    elif gateway is None:
+        message = (
+            f"no node holds one of the IPv{version} egress addresses, so traffic that leaves the cluster is dropped: "
+            "add an address to a node's interface, or on metal to cloud.parameters.egressAddresses"
+        )
+        yield Notice(namespace, "Warning", "EgressAddressUnavailable", message)
+    elif not gateway.node.live:
+        message = f"node {gateway.node.name} holds {gateway.address} and is not ready; no other node has an egress address of the namespace"
+        yield Notice(namespace, "Warning", "EgressAddressUnavailable", message)
+
+
+def holder_notice(namespace: str, gateway: Gateway, cloud: str) -> Notice:
+    """Return what the holder of an address says about it. cloud: the name of the cloud backend."""
+    if gateway.is_floating:
+        outlook = "it moves to another node if this one fails"
+    elif cloud in ("", "none", "metal"):
+        outlook = "it is configured on the node's interface and does not fail over"
+    else:
+        outlook = f"it does not fail over on {cloud}, and the cloud must have assigned it to this machine"
+    return Notice(namespace, "Normal", "EgressAddressAssigned", f"node {gateway.node.name} holds {gateway.address}; {outlook}")

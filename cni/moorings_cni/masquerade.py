@@ -30,9 +30,11 @@ class Masquerade:
     """Keeps the table in its desired state. Methods block for milliseconds: call them in a thread; they are serialized."""
 
     def __init__(self) -> None:
-        self._lock = threading.Lock()
+        self._lock = threading.RLock()
         self._connection: Connection | None = None
         self._zones: Zones | None = None
+        self._asked: Zones | None = None
+        self._egress: Contents = {}
         self._seen = -1
         self._wanted: State | None = None
         self._wired: dict[AttachmentKey, Attachment] | None = None
@@ -45,6 +47,8 @@ class Masquerade:
         """
         with self._lock:
             connection = self._connect()
+            self._asked = zones
+            zones = replace(zones, egress=tuple(self._egress.items()))
             if self._wired is None:
                 self._inherit_peers(connection)
                 self._wired = {attachment.key: attachment for attachment in attachments}
@@ -58,6 +62,7 @@ class Masquerade:
             whole = (
                 before is None
                 or (before.tunnels, before.relays, before.guard) != (zones.tunnels, zones.relays, zones.guard)
+                or bool(before.egress) != bool(zones.egress)
                 or self._state(connection) != self._wanted
             )
             if whole or zones != before:
@@ -67,6 +72,20 @@ class Masquerade:
                 self._zones = zones
             self._seen = generation  # not read again: that would skip what another program has changed meanwhile
             return whole or zones != before
+
+    def set_egress(self, elements: Contents) -> None:
+        """Write the sets of `egress_rules`, or keep them for the first `ensure`. Empty: no rules either. Raises NetworkError."""
+        with self._lock:
+            self._egress = elements
+            if self._asked is not None:
+                self.ensure(self._asked, ())
+
+    def has_egress_elements(self) -> bool:
+        """Whether the kernel's table has egress addresses, as an earlier process may have left it."""
+        with self._lock:
+            connection = self._connect()
+            names = connection.sets(INET, TABLE).intersection(nat_rules.EGRESS_NAMES)
+            return any(connection.dump(nat_rules.address_set(name)) for name in names)
 
     def _inherit_peers(self, connection: Connection) -> None:
         """Keep the nodes that an earlier process has written until the API answers."""
@@ -111,7 +130,7 @@ class Masquerade:
             return self._wanted is not None and self._state(self._connect()) == self._wanted
 
     def open_ports(self, attachment: Attachment) -> None:
-        """Add a pod's host ports and egress address. Raises NetworkError when a host port is taken."""
+        """Add a pod's host ports. Raises NetworkError when a host port is taken."""
         self._change(attachment, add=True)
 
     def close_ports(self, attachment: Attachment) -> None:
@@ -153,7 +172,7 @@ class Masquerade:
             wired = {} if self._wired is None else self._wired
             wired.pop(attachment.key, None)
             pod = [other for other in wired.values() if other.key.container_id == attachment.key.container_id]
-            wanted = nat_rules.grouped(nat_rules.elements(attachment, self._zones or Zones(), pod))
+            wanted = nat_rules.grouped(nat_rules.elements(attachment, pod))
             if wanted:
                 self._move(attachment, wanted, add=add)
             if add:

@@ -1,6 +1,6 @@
 """nftables rules for a node's pods: masquerade, host ports, source checks; and the elements of their sets and maps. Pure.
 
-Masquerade to the outside, or a namespace's egress address; host ports; a pod may only send packets from the pod's
+Masquerade to the outside, or `egress_rules`; host ports; a pod may only send packets from the pod's
 own addresses, that is those which the node routes back to that link, so that nothing has to be kept for each pod. Only a pod with
 several links has elements (`other`), as it may answer by any of them. With a source of 127.0.0.1 translated for host ports,
 nothing from a pod may name that address as its destination: this is what CVE-2020-8558 was about.
@@ -20,6 +20,7 @@ from moorings_core.kernel.rtnetlink.monitor import POD_LINKS
 from moorings_core.ports.network import Attachment, NetworkError, PortMapping
 from moorings_core.ports.proxy import IPVS_MARK, SNAT_MARK
 
+from . import egress_rules
 from .cleartext_guard import Guard
 
 TABLE = "moorings_net"
@@ -50,8 +51,7 @@ table inet TABLE {
     set other6 { type iface_index . ipv6_addr; }
     set barred4 { type ipv4_addr; flags interval; }
     set barred6 { type ipv6_addr; flags interval; }
-    map source4 { type ipv4_addr : ipv4_addr; }
-    map source6 { type ipv6_addr : ipv6_addr; }
+    EGRESS_SETS
     map port4 { type inet_proto . inet_service : ipv4_addr . inet_service; }
     map port6 { type inet_proto . inet_service : ipv6_addr . inet_service; }
     map address4 { type ipv4_addr . inet_proto . inet_service : ipv4_addr . inet_service; }
@@ -123,13 +123,12 @@ table inet TABLE {
         ip6 saddr @own6 ip6 daddr @tunnel_ends6 jump untunnelled
         ip daddr @peers4 return
         ip6 daddr @peers6 return
-        ip daddr != @inside4 ip daddr != 224.0.0.0/4 snat ip to ip saddr map @source4 fully-random
-        ip6 daddr != @inside6 ip6 daddr != { ff00::/8, fe80::/10 } snat ip6 to ip6 saddr map @source6 fully-random
         ip saddr @own4 ip daddr != @inside4 ip daddr != 224.0.0.0/4 masquerade fully-random
         ip6 saddr @own6 ip6 daddr != @inside6 ip6 daddr != { ff00::/8, fe80::/10 } masquerade fully-random
     }
 }
 """.replace("TABLE", TABLE)
+    .replace("EGRESS_SETS", egress_rules.DECLARATIONS)
     .replace("POD_LINKS", str(POD_LINKS))
     .replace("FORWARD_MARK", str(FORWARD_MARK))
 )
@@ -216,7 +215,7 @@ class Tunnel:
 class Zones:
     """own: the node's pod ranges; inside: what pods reach under their own address besides other nodes (all pod ranges, this node).
 
-    sources: namespaces and the addresses that their pods have outside, where these are not the node's.
+    egress: the contents of the sets of `egress_rules`; empty while no namespace has an egress address.
     barred: what pods do not reach by TCP, but for DNS.
     relays: each pod CIDR with this node's address of its family.
     guard: set while all pod traffic between nodes has to be encrypted.
@@ -224,7 +223,7 @@ class Zones:
 
     own: tuple[str, ...] = ()
     inside: tuple[str, ...] = ()
-    sources: tuple[tuple[str, tuple[str, ...]], ...] = ()
+    egress: tuple[tuple[str, frozenset[str]], ...] = ()
     barred: tuple[str, ...] = ()
     tunnels: frozenset[Tunnel] = frozenset()
     relays: tuple[tuple[str, str], ...] = ()
@@ -232,9 +231,13 @@ class Zones:
 
 
 Element = tuple[SetSpec, bytes, bytes]
-FIELDS = {"other": ("ia", ""), "hairpin": ("aa", ""), "source": ("a", "a"), "port": ("ps", "as"), "address": ("aps", "as")}
+FIELDS = {"other": ("ia", ""), "hairpin": ("aa", ""), "port": ("ps", "as"), "address": ("aps", "as")}
 """Of keys and data: i(nterface), a(ddress), p(rotocol), s(ervice: a port)."""
-NAMES = tuple(f"{name}{version}" for name in ("own", "inside", "barred", "peers", "tunnel_ends", "nodes", *FIELDS) for version in (4, 6))
+EGRESS_NAMES = tuple(f"{name}{version}" for name in (*egress_rules.SETS, *egress_rules.MAPS) for version in (4, 6))
+MAPS = {*egress_rules.MAPS, *(name for name, (_, data) in FIELDS.items() if data)}
+NAMES = EGRESS_NAMES + tuple(
+    f"{name}{version}" for name in ("own", "inside", "barred", "peers", "tunnel_ends", "nodes", *FIELDS) for version in (4, 6)
+)
 READ: Mapping[str, Callable[[bytes], str]] = {
     "i": lambda part: str(struct.unpack("=I", part)[0]),
     "a": lambda part: str(ip_address(part)),
@@ -247,8 +250,10 @@ Contents = Mapping[str, frozenset[str]]
 
 def text(now: Contents, tunnels: Collection[Tunnel] = (), relays: Iterable[tuple[str, str]] = ()) -> str:
     """Return the table with all that it holds as nft text: safe to run over itself, one transaction. Pure."""
-    emptied = "".join(f"flush {'map' if FIELDS.get(name[:-1], ('', ''))[1] else 'set'} inet {TABLE} {name}\n" for name in NAMES)
+    emptied = "".join(f"flush {'map' if name[:-1] in MAPS else 'set'} inet {TABLE} {name}\n" for name in NAMES)
     guards = TUNNEL_CHAINS + "".join(tunnel.rules() for tunnel in sorted(tunnels)) if tunnels else ""
+    if now.keys() & EGRESS_NAMES:
+        guards += f"table inet {TABLE} {{{egress_rules.chains(FORWARD_MARK)}\n}}\n"
     return RULES + guards + "".join(_relay_rule(*relay) for relay in relays) + emptied + changes({}, now)
 
 
@@ -273,9 +278,9 @@ def contents(zones: Zones, attachments: Iterable[Attachment] = ()) -> Contents:
     by_pod: dict[str, list[Attachment]] = {}
     for attachment in attachments:
         by_pod.setdefault(attachment.key.container_id, []).append(attachment)
-    for spec, items in grouped(part for pod in by_pod.values() for a in pod for part in elements(a, zones, pod)).items():
+    for spec, items in grouped(part for pod in by_pod.values() for a in pod for part in elements(a, pod)).items():
         found[spec.name] = frozenset(_literal(spec.name, *item) for item in items.items())
-    return found
+    return found | dict(zones.egress)
 
 
 def peer_contents(reached: Collection[str], tunnelled: Collection[str] = ()) -> Contents:
@@ -318,12 +323,12 @@ def _range(text: str) -> Network:
     return network
 
 
-def elements(attachment: Attachment, zones: Zones, pod: Iterable[Attachment] = ()) -> list[Element]:
+def elements(attachment: Attachment, pod: Iterable[Attachment] = ()) -> list[Element]:
     """Return what the maps and sets have to hold for an attachment; pod: all of its pod's. Pure.
 
     Raises NetworkError for an invalid host IP.
     """
-    return _sources(attachment, zones) + _ports(attachment) + _others(attachment, pod)
+    return _ports(attachment) + _others(attachment, pod)
 
 
 def _others(attachment: Attachment, pod: Iterable[Attachment]) -> list[Element]:
@@ -332,15 +337,6 @@ def _others(attachment: Attachment, pod: Iterable[Attachment]) -> list[Element]:
     pairs = [pair for other in linked for pair in ((attachment, other), (other, attachment))]
     found = [(one.index, ip_address(text)) for one, other in pairs for text in other.addresses]
     return [(_spec(f"other{ip.version}", 4 + len(ip.packed)), struct.pack("=I", index) + ip.packed, b"") for index, ip in found]
-
-
-def _sources(attachment: Attachment, zones: Zones) -> list[Element]:
-    mine = dict(zones.sources).get(attachment.pod.partition("/")[0], ())
-    sources = {(source := ip_address(text)).version: source.packed for text in mine}
-    return [
-        (_spec(f"source{ip.version}", len(ip.packed), len(ip.packed)), ip.packed, sources[ip.version])
-        for ip in map(ip_address, attachment.addresses) if ip.version in sources
-    ]  # fmt: skip
 
 
 def _ports(attachment: Attachment) -> list[Element]:
@@ -402,10 +398,9 @@ def zones_of(
     own: Sequence[str],
     cluster: Sequence[str],
     nodes: Iterable[str],
-    sources: Mapping[str, tuple[str, ...]] | None = None,
     *,
     barred: Sequence[str] = (),
 ) -> Zones:
-    """Return the zones of a node: its ranges, the cluster's ranges, nodes' addresses, namespaces' addresses; the rest see `Zones`. Pure."""
+    """Return the zones of a node: its ranges, the cluster's ranges, nodes' addresses; the rest see `Zones`. Pure."""
     inside = tuple(sorted({*cluster, *own, *nodes}))
-    return Zones(tuple(own), inside, tuple(sorted((sources or {}).items())), tuple(barred))
+    return Zones(tuple(own), inside, barred=tuple(barred))

@@ -38,9 +38,9 @@ class PolicyGate(Protocol):
 class PodNetwork:
     """The attachments of this node. Work on the kernel is done in threads; one key is handled by one caller at a time."""
 
-    def __init__(self, ipam: Ipam, masquerade: Masquerade, gate: PolicyGate | None = None) -> None:
+    def __init__(self, ipam: Ipam, masquerade: Masquerade, gate: PolicyGate | None = None, *more_gates: PolicyGate) -> None:
         self.ipam, self.masquerade = ipam, masquerade
-        self._gate = gate
+        self._gates = [gate, *more_gates] if gate else []
         self.on_reserve: Callable[[], None] = lambda: None
         """Called after each allocation of an address, successful or not."""
         self.mtu = 0
@@ -177,15 +177,14 @@ class PodNetwork:
 
     async def _wire(self, attachment: Attachment) -> None:
         """Wire a pod while its policies are found out: it runs, and sends, only when both are done. Raises what either does."""
-        admitted = asyncio.create_task(self._gate.admit(attachment)) if self._gate else None
+        admissions = [asyncio.create_task(gate.admit(attachment)) for gate in self._gates]
         try:
             await asyncio.to_thread(self._attach, attachment)
+            await asyncio.gather(*admissions)
         except BaseException:
-            if admitted:
-                admitted.cancel()
+            for admission in admissions:
+                admission.cancel()
             raise
-        if admitted:
-            await admitted
 
     def _attach(self, attachment: Attachment) -> None:
         position = self.ipam.record(attachment)
@@ -208,8 +207,8 @@ class PodNetwork:
     async def _remove(self, attachment: Attachment) -> None:
         """The address is released last, so that its next pod inherits neither flows nor policies."""
         await asyncio.to_thread(self._unwire, attachment)
-        if self._gate:
-            await self._gate.forget(attachment)
+        for gate in self._gates:
+            await gate.forget(attachment)
         await asyncio.to_thread(self.ipam.release, attachment.key)
 
     def _unwire(self, attachment: Attachment) -> None:

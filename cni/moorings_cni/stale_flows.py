@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import socket
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import closing, contextmanager
 from ipaddress import ip_address
 
@@ -13,6 +13,8 @@ from moorings_core.kernel.conntrack import Conntrack, Flow
 from moorings_core.kernel.rtnetlink.objects import LOCAL
 from moorings_core.log import get_logger
 from moorings_core.ports.network import Attachment, PortMapping
+
+from .egress_rules import MARK
 
 log = get_logger(__name__)
 
@@ -34,6 +36,20 @@ def delete_to_host_ports(attachment: Attachment) -> None:
             for address in attachment.addresses:
                 flows = conntrack.flows(socket.AF_INET6 if ":" in address else socket.AF_INET, socket.IPPROTO_UDP, port=port.host_port)
                 conntrack.delete(flow for flow in flows if flow.reply.source != address and _is_for(port, flow, node))
+
+
+def delete_with_former_egress(sources: Mapping[str, str], held: Collection[str]) -> None:
+    """Delete flows whose source translation no longer fits: the rules drop them, and a UDP client would never get a new one.
+
+    sources: with which address each pod of this node leaves it. held: the egress addresses for pods of other nodes.
+    """
+
+    def fits(flow: Flow) -> bool:
+        source = sources.get(flow.original.source)
+        return flow.reply.destination == source if source else flow.reply.destination in held
+
+    with _conntrack() as conntrack:
+        conntrack.delete(flow for flow in conntrack.marked(MARK) if not fits(flow))
 
 
 def _is_for(port: PortMapping, flow: Flow, node: rtnetlink.Connection) -> bool:

@@ -232,3 +232,5 @@ MAX_EVENTS = 20_000
 """Events that a cluster keeps; beyond them the oldest are deleted before their hour is over."""
 MAX_SWAP_CHOICE_BYTES = 32 * 1024
 """Parameters and settings of a BackendSwap as JSON: two swaps with two choices each have to fit into annotations"""
+MAX_EGRESS_ADDRESSES = 256
+"""In one Namespace's annotation"""

@@ -12,6 +12,7 @@ from moorings_core.ports.node import NodeContext
 from moorings_core.ports.server import ServerContext
 
 from . import bgp
+from .egress import parse_settings
 from .pools import Pool, parse_pools
 from .speaker import Speaker
 
@@ -39,10 +40,13 @@ def create(context: NodeContext | ServerContext, parameters: Mapping[str, Any]) 
         from .metallb.objects import MetalLbObjects  # every agent imports this module, and few need these
 
         objects = MetalLbObjects(context.client, parse_pools(parameters), context.config)
-    return Speaker(context, bgp.parse(parameters), layer2=parameters.get("layer2") is not False, metallb=objects)
+    return Speaker(
+        context, bgp.parse(parameters), layer2=parameters.get("layer2") is not False, metallb=objects, egress=parse_settings(parameters)
+    )
 
 
 def check(parameters: Mapping[str, Any]) -> None:
     """Raise PoolError when the pools are not written as they have to be, NetworkError when BGP can't work."""
     parse_pools(parameters)
+    parse_settings(parameters)
     bgp.check(parameters)

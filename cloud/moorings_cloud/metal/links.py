@@ -25,6 +25,8 @@ PRIMARY = ""
 """Stands for the link with the node's InternalIP"""
 BY_SUBNET = "/"
 """Among interface names: the links with the address's subnet. No interface can have this name"""
+ONLY_BY_SUBNET = "//"
+"""The same without the primary link as a last resort, for an address that only one node of the whole cluster may hold"""
 NO_MAC = "00:00:00:00:00:00"
 
 
@@ -57,9 +59,11 @@ def read_links(own: Sequence[str], netns: str | None) -> dict[str, HostLink]:
 def choose_links(address: str, interfaces: Collection[str], links: Mapping[str, HostLink]) -> set[str]:
     """Return the links for an address. One that is in no link's subnet may be routed to the primary link. Pure."""
     names = links.keys() & set(interfaces)
-    if BY_SUBNET in interfaces:
+    if BY_SUBNET in interfaces or ONLY_BY_SUBNET in interfaces:
         subnets = ((name, own.network) for name, link in links.items() for own in link.addresses)
-        names |= {name for name, subnet in subnets if subnet.num_addresses > 1 and parsed(address) in subnet} or {PRIMARY}
+        names |= {name for name, subnet in subnets if subnet.num_addresses > 1 and parsed(address) in subnet} or (
+            {PRIMARY} if BY_SUBNET in interfaces else set()
+        )
     return {PRIMARY if name == PRIMARY or links[name].is_primary else name for name in names}
 
 
@@ -86,7 +90,7 @@ class Links:
         names = set() if self._links is None else choose_links(address, interfaces, self._links)
         if names:
             self._without_link.discard(address)
-        elif self._links is not None and address not in self._without_link:
+        elif self._links is not None and address not in self._without_link and ONLY_BY_SUBNET not in interfaces:
             # Not a problem of the node: the interfaces may be meant to exist only on other nodes.
             self._without_link.add(address)
             log.warning("this node has no interface of the L2Advertisement", address=address, interfaces=",".join(sorted(interfaces)))

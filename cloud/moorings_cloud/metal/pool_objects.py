@@ -11,6 +11,7 @@ from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.objects import Object
 from moorings_core.scheme.selectors import LabelSelector, from_label_selector
 
+from .egress import parse_settings
 from .pools import Pool, PoolError, Range, ServiceAllocation, parse_ranges
 
 MOST = (1 << 63) - 1
@@ -61,7 +62,9 @@ def reserved_ranges(config: ClusterConfig) -> Mapping[str, Range]:
     """Return the ranges that are the cluster's own, by what they are for."""
     own = [*(("pods", cidr) for cidr in config.network.pod_cidrs), *(("Services", cidr) for cidr in config.services.cidrs)]
     found = {f"{cidr}, the range of {what}": ip_network(cidr) for what, cidr in own}
-    return {what: Range(network[0], network[-1]) for what, network in found.items()}
+    egress = parse_settings(config.cloud.parameters).ranges if config.cloud.backend == "metal" else ()
+    reserved = {f"{part.first}-{part.last}, the egress addresses": part for part in egress}
+    return reserved | {what: Range(network[0], network[-1]) for what, network in found.items()}
 
 
 def choose_pools(

@@ -102,6 +102,12 @@ class Conntrack:
         flows = (_flow(message.body, family) for dump in dumps for message in dump if packed in message.body)
         return [flow for flow in flows if socket.inet_ntop(family, packed) in (flow.original.source, flow.reply.source)]
 
+    def marked(self, bits: int) -> list[Flow]:
+        """Return the flows whose mark has these bits set (CTA_MARK, CTA_MARK_MASK). Raises OSError."""
+        body = wire.attribute(8, struct.pack(">I", bits)) + wire.attribute(21, struct.pack(">I", bits))
+        families = (socket.AF_INET, socket.AF_INET6)
+        return [_flow(message.body, family) for family in families for message in self._ask(GET, wire.F_DUMP, family, body)]
+
     def delete(self, flows: Iterable[Flow]) -> int:
         """Delete flows; one that has gone meanwhile is as good as deleted. Return how many were there."""
         count = 0

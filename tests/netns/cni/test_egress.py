@@ -1,62 +1,190 @@
 """Egress addresses of namespaces."""
 
+import itertools
+import json
 import socket
+from contextlib import ExitStack, closing
 
 import pytest
-from cni_support import until
+from cni_support import sh, until
 from tests.traffic import Echo, ask_tcp, ask_udp
 
-from moorings_core.client.resources import NAMESPACES, NODES
-from moorings_core.ports.network import ACCEPTS
+from moorings_core.client.resources import EVENTS, LEASES, NAMESPACES, NETWORK_POLICIES, NODES, PODS
+from moorings_core.component_helpers.egress_addresses import lease_metadata
+from moorings_core.ports.network import ACCEPTS, EGRESS_HELD
 
 pytestmark = pytest.mark.netns
 OUTSIDE, OUTSIDE6 = "192.168.77.200", "fd77::200"
+EGRESS, EGRESS6 = "192.168.77.101", "fd77::101"
 SIX = 7778
 
 
-def annotate(net, value):
+@pytest.fixture
+def serve():
+    with ExitStack() as servers:
+        yield lambda *arguments: servers.enter_context(closing(Echo(*arguments)))
+
+
+def annotate(net, value, name="ns"):
     annotations = {"moorings.dev/egress-addresses": value} if value else {}
-    net.client.put(NAMESPACES, {"metadata": {"name": "ns", "annotations": annotations}})
+    return net.client.put(NAMESPACES, {"metadata": {"name": name, "uid": name, "annotations": annotations}})
 
 
-def seen(pod):
-    """Return what the outside sees; "" while it cannot answer, to an address that nobody has."""
+def hold(node, *addresses):
+    for address in addresses:
+        node.sh("ip", "address", "add", address, "dev", "eth0", *(["nodad", "preferred_lft", "0"] if ":" in address else []))
+
+
+def seen(pod, target=OUTSIDE, port=7777):
+    """Return the source address that the outside sees; "" if there is no answer."""
     try:
-        return ask_tcp(pod.path, OUTSIDE)
+        return ask_tcp(pod.path, target, port, timeout=0.5)
     except OSError:
         return ""
 
 
-def test_pods_of_a_namespace_are_seen_under_its_address_where_a_node_has_it(fabric):
+def pod_of(node, namespace):
+    pod = node.pod()
+    code, result = node.cni("ADD", pod.id, pod.path, env={"CNI_ARGS": f"K8S_POD_NAMESPACE={namespace};K8S_POD_NAME={pod.name}"})
+    assert code == 0, result
+    return pod
+
+
+def events(net, reason):
+    stored = [net.client.read(EVENTS, key.name, key.namespace) for key in net.client.versions(EVENTS)]
+    return [event["message"] for event in stored if event["reason"] == reason]
+
+
+def test_pods_on_any_node_leave_with_their_namespaces_address_or_not_at_all(fabric, serve):
     net = fabric(six=True)
+    net.check_sources()
     one, two = net.nodes
-    a, b = one.pod().add(), two.pod().add()
-    other = one.pod()
-    servers = [Echo(net.outside), Echo(net.outside, SIX, socket.AF_INET6), Echo(b.path)]
-    try:
-        assert ask_tcp(a.path, OUTSIDE) == one.address
-        one.sh("ip", "address", "add", "192.168.77.101/32", "dev", "eth0")
-        one.sh("ip", "address", "add", "fd77::101/128", "dev", "eth0", "nodad", "preferred_lft", "0")
-        annotate(net, "192.168.77.100, nonsense, 192.168.77.101, fd77::101")
-        until(lambda: ask_tcp(a.path, OUTSIDE) == "192.168.77.101", what="the namespace's address is used")
-        assert ask_tcp(a.path, OUTSIDE6, SIX) == "fd77::101" and ask_udp(a.path, OUTSIDE) == "192.168.77.101"
-        assert ask_tcp(a.path, b.ip) == a.ip, "not inside of the cluster"
-        assert ask_tcp(b.path, OUTSIDE) == two.address, "not on a node without the address"
-        new = one.pod().add()
-        assert ask_tcp(new.path, OUTSIDE) == "192.168.77.101", "from the first packet of a new pod"
-        environment = {"CNI_ARGS": f"IgnoreUnknown=1;K8S_POD_NAMESPACE=elsewhere;K8S_POD_NAME={other.name}"}
-        assert one.cni("ADD", other.id, other.path, env=environment)[0] == 0
-        assert ask_tcp(other.path, OUTSIDE) == one.address, "not in another namespace"
-        assert ask_tcp(other.path, OUTSIDE6, SIX) == "fd77::1"
-        assert new.cni("DEL")[0] == 0 and f"{new.ip} :" not in one.sh("nft", "list", "map", "inet", "moorings_net", "source4")
-        one.sh("ip", "address", "del", "192.168.77.101/32", "dev", "eth0")
-        until(lambda: seen(a) == one.address, what="an address that the node lost is not used")
-        assert ask_tcp(a.path, OUTSIDE6, SIX) == "fd77::101"
-        annotate(net, "")
-        until(lambda: ask_tcp(a.path, OUTSIDE6, SIX) == "fd77::1", what="the annotation is gone")
-    finally:
-        for server in servers:
-            server.close()
+    local, remote, other = one.pod().add(), two.pod().add(), pod_of(two, "elsewhere")
+    serve(net.outside), serve(net.outside, SIX, socket.AF_INET6), serve(local.path), serve(one.path)
+    assert ask_tcp(remote.path, OUTSIDE) == two.address
+    hold(one, EGRESS, EGRESS6)
+    annotate(net, f"192.168.77.100, nonsense, {EGRESS}, {EGRESS6}")
+    for pod in (local, remote):
+        until(lambda pod=pod: seen(pod) == EGRESS, what="the namespace's address is used")
+        assert ask_tcp(pod.path, OUTSIDE, size=300_000) == ask_udp(pod.path, OUTSIDE) == EGRESS
+        assert ask_tcp(pod.path, OUTSIDE6, SIX, size=300_000) == EGRESS6
+    assert ask_tcp(remote.path, local.ip) == ask_tcp(remote.path, one.address) == remote.ip, "not inside the cluster"
+    assert (ask_tcp(other.path, OUTSIDE), ask_tcp(other.path, OUTSIDE6, SIX)) == (two.address, "fd77::2")
+    assert "'nonsense' is not" in until(lambda: events(net, "InvalidEgressAddress"))[0]
+    assert "does not fail over" in until(lambda: events(net, "EgressAddressAssigned"))[0]
+
+    one.sh("ip", "address", "del", f"{EGRESS}/32", "dev", "eth0")
+    until(lambda: len(events(net, "EgressAddressUnavailable")) == 2, what="both nodes warn")
+    assert seen(local) == seen(remote) == ""
+    assert ask_tcp(remote.path, OUTSIDE6, SIX) == EGRESS6
+
+    annotate(net, "")
+    until(lambda: (seen(local), seen(remote)) == (one.address, two.address), what="the annotation is gone")
+    until(lambda: EGRESS_HELD not in one.annotations())
+    for node in net.nodes:
+        until(lambda node=node: "moorings.eg" not in node.sh("ip", "link") + node.sh("nft", "list", "ruleset"))
+        assert "fwmark" not in node.sh("ip", "rule") + node.sh("ip", "-6", "rule")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("backend", "only_six"), [("routed", False), ("underlay", False), ("vxlan", True)])
+def test_the_first_packet_of_a_pod_has_the_address_although_the_watch_is_behind(fabric, serve, backend, only_six):
+    net = fabric(backend=backend, only_six=only_six)
+    one, two = net.nodes
+    address, outside = (EGRESS6, OUTSIDE6) if only_six else (EGRESS, OUTSIDE)
+    serve(net.outside, 7777, socket.AF_INET6 if only_six else socket.AF_INET)
+    hold(one, address)
+    annotate(net, address, "first")
+    first = pod_of(two, "first")
+    until(lambda: seen(first, outside) == address)
+    net.client.stalled.add("namespaces")
+    annotate(net, address)
+    for node in (two, one):
+        assert ask_udp(node.pod().add().path, outside) == address
+    assert first.cni("DEL")[0] == 0
+    assert two.sh("ip", "-6" if only_six else "-4", "rule").count("fwmark") == 1
+
+
+@pytest.mark.slow
+def test_a_udp_flow_follows_its_address_from_node_to_node(fabric, serve):
+    net = fabric(nodes=3)
+    pod = net.nodes[0].pod().add()
+    serve(net.outside)
+    metadata = lease_metadata("metal-", EGRESS, annotate(net, EGRESS))
+    with pod.run(lambda: socket.socket(socket.AF_INET, socket.SOCK_DGRAM)) as client:
+        client.settimeout(0.2)
+
+        def source(mark):
+            client.sendto(mark, (OUTSIDE, 7777))
+            try:
+                return client.recv(100) == f"{EGRESS} ".encode() + mark
+            except TimeoutError:
+                return False
+
+        until(lambda: events(net, "EgressAddressUnavailable"))
+        for step, node in enumerate(net.nodes[index] for index in (1, 0, 2, 1)):
+            mac = node.sh("ip", "-brief", "link", "show", "eth0").split()[2]
+            sh("nsenter", f"--net={net.outside}", "ip", "neighbour", "replace", EGRESS, "lladdr", mac, "dev", "eth0")
+            net.client.put(LEASES, {"metadata": metadata, "spec": {"holderIdentity": node.name}})
+            until(lambda step=step: source(str(step).encode()), 20, f"answers come through {node.name}")
+
+
+@pytest.mark.slow
+def test_the_address_holds_through_swaps_restarts_and_a_strict_host_and_policies_apply(fabric, serve):
+    net = fabric()
+    one, two = net.nodes
+    pod = two.pod().add()
+    serve(net.outside), serve(net.outside, 7000)
+    hold(one, EGRESS)
+    one.sh("nft", "add table ip filter; add chain ip filter FORWARD { type filter hook forward priority 0; policy drop; }")
+    annotate(net, EGRESS)
+    until(lambda: seen(pod) == EGRESS)
+
+    one.sh("ip", "address", "add", "203.0.113.1/24", "dev", "eth0")
+    sh("nsenter", f"--net={net.outside}", "ip", "address", "add", "203.0.113.2/24", "dev", "eth0")
+    assert ask_tcp(pod.path, "203.0.113.2") == EGRESS, "only the gateway has a route there"
+
+    net.swap("routed")
+    until(lambda: ask_tcp(pod.path, OUTSIDE) != EGRESS or all(node.annotations()[ACCEPTS] == "routed" for node in net.nodes))
+    assert ask_tcp(pod.path, OUTSIDE) == EGRESS
+    two.stop()
+    assert ask_tcp(pod.path, OUTSIDE) == EGRESS
+    two.sh("ip", "link", "del", "moorings.eg")
+    assert seen(pod) == "", "without the tunnel nothing leaves"
+    two.start()
+    assert until(lambda: seen(pod)) == EGRESS
+
+    net.client.put(PODS, {"metadata": {"name": pod.id, "namespace": "ns"}, "spec": {"nodeName": two.name}, "status": {}})
+    spec = {"podSelector": {}, "policyTypes": ["Egress"], "egress": [{"ports": [{"port": 7000, "protocol": "TCP"}]}]}
+    net.client.put(NETWORK_POLICIES, {"metadata": {"name": "only", "namespace": "ns"}, "spec": spec})
+    until(lambda: seen(pod) == "", what="the policy holds")
+    assert ask_tcp(pod.path, OUTSIDE, 7000) == EGRESS
+
+
+@pytest.mark.slow
+def test_the_tunnel_takes_nothing_from_pods(fabric, serve):
+    net = fabric()
+    one, two = net.nodes
+    hold(one, EGRESS)
+    annotate(net, EGRESS)
+    serve(net.outside), serve(one.path)
+    pod = two.pod().add()
+    until(lambda: seen(pod) == EGRESS)
+
+    def received():
+        counters = json.loads(one.sh("ip", "-json", "-statistics", "link", "show", "moorings.eg"))[0]["stats64"]["rx"]
+        return counters["packets"] + counters["errors"] + counters["dropped"]
+
+    frame = bytes([8, 0, 0, 0, 0, 0, 1, 0]) + bytes.fromhex("0604c0a84d65 020000000001 88b5") + bytes(46)
+    others = [pod_of(node, "elsewhere") for node in net.nodes]
+    two.stop()
+    two.sh("ip", "link", "set", "moorings.eg", "down")
+    before = received()
+    for other, target in itertools.product(others, ("10.64.1.0", one.address)):
+        with other.run(lambda: socket.socket(socket.AF_INET, socket.SOCK_DGRAM)) as client:
+            client.sendto(frame, (target, 7949))
+        ask_udp(other.path, one.address)
+    assert received() == before
 
 
 def test_rewritten_rules_never_lack_their_elements(fabric):

@@ -92,10 +92,11 @@ def delete_link(index: int = 0, name: str = "") -> Request:
     return Request(f"delete link {name or index}", wire.DELLINK, 0, body, ABSENT)
 
 
-def add_address(index: int, address: IPv4Interface | IPv6Interface, *, scope: int = 0) -> Request:
-    """Add an address to a link, at once usable (IPv6: without duplicate address detection)."""
+def add_address(index: int, address: IPv4Interface | IPv6Interface, *, scope: int = 0, deprecated: bool = False) -> Request:
+    """Add an address to a link, at once usable (IPv6: without duplicate address detection). deprecated: with preferred_lft 0."""
     flags = u32(8, IFA_F_NODAD) if address.version == 6 else b""
     body = _address(index, address, scope) + flags
+    body += attribute(6, struct.pack("=4I", 0, 0xFFFFFFFF, 0, 0)) if deprecated else b""
     return Request(f"add address {address}", wire.NEWADDR, wire.F_CREATE | wire.F_REPLACE, body)
 
 
@@ -185,7 +186,9 @@ def _rule(rule: Rule) -> bytes:
     """Source: linux/fib_rules.h; action FR_ACT_TO_TBL."""
     source = rule.source.network_address
     body = wire.RULE.pack(family_of(source), 0, rule.source.prefixlen, 0, 0, 0, 0, 1, 0)
-    body += attribute(2, source.packed) + u32(6, rule.priority) + u32(15, rule.table)
+    body += attribute(2, source.packed) if rule.source.prefixlen else b""
+    body += u32(10, rule.mark) + u32(16, rule.mark) if rule.mark else b""
+    body += u32(6, rule.priority) + u32(15, rule.table)
     return body + attribute(21, bytes([rule.protocol]))
 
 

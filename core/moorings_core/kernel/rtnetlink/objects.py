@@ -79,15 +79,16 @@ class Route:
 
 @dataclass(frozen=True, slots=True)
 class Rule:
-    """Packets from these addresses are routed by a table, where it has a route for them."""
+    """Packets from these addresses are routed by a table, where it has a route for them. mark: only those with these bits set."""
 
     source: IPv4Network | IPv6Network
     table: int
     priority: int
     protocol: int = STATIC
+    mark: int = 0
 
     def __str__(self) -> str:
-        return f"from {self.source} lookup {self.table}"
+        return f"from {self.source}{f' fwmark {self.mark:#x}' if self.mark else ''} lookup {self.table}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -163,13 +164,14 @@ def route(body: bytes) -> Route:
 
 
 def rule(body: bytes) -> Rule | None:
-    """Parse RTM_NEWRULE; None for a rule that does not go by the source alone."""
-    _, _, length, _, table, _, _, _, _ = wire.RULE.unpack_from(body)
+    """Parse RTM_NEWRULE; None for a rule that goes by neither source nor mark."""
+    family, _, length, _, table, _, _, _, _ = wire.RULE.unpack_from(body)
     parts = attributes(body, wire.RULE.size)
-    if 2 not in parts:
+    if 2 not in parts and 10 not in parts:
         return None
     table = number(parts[15]) if 15 in parts else table
-    return Rule(ip_network((ip_of(parts[2]), length)), table, number(parts.get(6, b"")), number(parts.get(21, b"")))
+    source = ip_network((ip_of(parts.get(2) or bytes(4 if family == socket.AF_INET else 16)), length))
+    return Rule(source, table, number(parts.get(6, b"")), number(parts.get(21, b"")), number(parts.get(10, b"")))
 
 
 def neighbour(body: bytes) -> Neighbour | None:

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Mapping
 
 from moorings_core.api.access.node_view import MutableFields, NodeView
 from moorings_core.bounded_cache import memoize
+from moorings_core.component_helpers import egress_addresses
 from moorings_core.config import cluster_map
 from moorings_core.config.cluster_file import load_text
 from moorings_core.config.parameters import declarations
@@ -112,11 +113,22 @@ def election(view: NodeView, operation: str, new: Object, old: Object) -> str:
         return "may only take and release leases for itself"
     if operation == "UPDATE":
         return "" if LEASE.covers(new, old) else "may only update the spec of leases"
+    if address := egress_addresses.leased_address(new):
+        return _egress_lease(view, address, metadata)
     namespace, _, name = (metadata.get("annotations") or {}).get(ELECTED, "").partition("/")
     found = view.find("", "services", name, namespace)
     if found and metadata.get("name") in (prefix + found["metadata"]["uid"] for prefix in election_prefixes()):
         return ""
     return f"may only create leases for existing Services, named by the annotation {ELECTED}"
+
+
+def _egress_lease(view: NodeView, address: str, metadata: Object) -> str:
+    owner = view.find("", "namespaces", (metadata.get("ownerReferences") or [{}])[0].get("name"))
+    if address in egress_addresses.parse(egress_addresses.requested(owner)).addresses:
+        for prefix in election_prefixes():
+            if all(metadata.get(field) == value for field, value in egress_addresses.lease_metadata(prefix, address, owner).items()):
+                return ""
+    return "may only create leases for egress addresses that their owner, a Namespace, lists"
 
 
 def _ranges(text: str | None) -> set[str]:

@@ -1,0 +1,125 @@
+"""Floating egress addresses: elected and announced like the addresses of Services, and recorded in Leases for the pod network.
+
+The pod network does the rest on every node: it leads a namespace's traffic to the holder and translates it there.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from moorings_core.client.informer import Informer
+from moorings_core.client.keyed_worker import KeyedWorker
+from moorings_core.client.resources import LEASES, NAMESPACES
+from moorings_core.component_helpers.egress_addresses import holder_of, lease_metadata, leased_address, parse, requested, trimmed
+from moorings_core.ports.client import Client
+from moorings_core.ports.errors import AlreadyExists, Conflict
+from moorings_core.ports.objects import Object
+
+from .eligibility import addresses_of, is_usable
+from .lease_cleaner import PREFIX
+from .lease_records import record
+from .links import ONLY_BY_SUBNET, Links
+from .pools import PoolError, Range, parse_pools, parse_ranges, parsed
+
+RECHECK_SECONDS = 1.0
+"""Between a holder's looks at its Lease. Two nodes that both hold an address for a moment overwrite each other no faster than this"""
+CONFLICT_SECONDS = 0.05
+
+
+@dataclass(frozen=True, slots=True)
+class EgressSettings:
+    """The addresses that may float, and the labels of the nodes that may hold them."""
+
+    ranges: tuple[Range, ...] = ()
+    node_labels: Mapping[str, str] = field(default_factory=dict)
+
+
+def parse_settings(parameters: Mapping[str, Any]) -> EgressSettings:
+    """Return the parameters egressAddresses and egressNodeSelector. Raises PoolError."""
+    if not parameters.get("egressAddresses"):
+        return EgressSettings()
+    ranges = parse_ranges("cloud.parameters.egressAddresses", parameters["egressAddresses"])
+    if parameters.get("layer2") is False:
+        raise PoolError("cloud.parameters.egressAddresses: they are announced by ARP and neighbour discovery, so layer2 must be true")
+    for pool in parse_pools(parameters):
+        if any(ours.overlaps(theirs) for ours in ranges for theirs in pool.ranges):
+            raise PoolError(f"cloud.parameters.egressAddresses: overlaps the pool {pool.name}; use addresses that no Service can get")
+    return EgressSettings(ranges, parameters.get("egressNodeSelector") or {})
+
+
+class EgressAddresses:
+    """One node's part. leases: an informer of kube-system's, run by the caller."""
+
+    def __init__(self, client: Client, node: str, settings: EgressSettings, links: Links, leases: Informer, nodes: Informer) -> None:
+        self._client = client
+        self._node = node
+        self._settings = settings
+        self._links = links
+        self._leases = leases
+        self._nodes = nodes
+        nodes.add_index("address", addresses_of)
+        leases.add_index("egress", lambda lease: filter(None, [leased_address(lease)]))
+        self.namespaces = Informer(client, NAMESPACES, transform=trimmed)
+        self.namespaces.add_index("address", self._floating)
+        self._worker = KeyedWorker[str]("egress leases", self._write, most=lambda error: RECHECK_SECONDS)
+        self._listed: set[str] = set()
+        self._is_candidate = False
+        self.namespaces.on_change(self._namespace_changed)
+        nodes.on_change(self._node_changed)
+
+    async def run(self) -> None:
+        """Keep the Leases until cancelled. An earlier process may have left some in this node's name."""
+        for lease in self._leases.items.values():
+            if leased_address(lease) and holder_of(lease) == self._node:
+                self._worker.add(leased_address(lease))
+        await self._worker.run()
+
+    def __contains__(self, address: str) -> bool:
+        return address in self._listed
+
+    def _node_changed(self, old: Object | None, new: Object | None) -> None:
+        """A cordoned node goes on: moving an address would reset its connections, and the other candidates may lack its subnet."""
+        mine = self._nodes.get(self._node)
+        labels = (mine["metadata"].get("labels") or {}) if mine else {}
+        was_candidate = self._is_candidate
+        self._is_candidate = mine is not None and is_usable(mine) and self._settings.node_labels.items() <= labels.items()
+        changed = set(addresses_of(old or {})) ^ set(addresses_of(new or {}))
+        for address in self._listed if was_candidate != self._is_candidate else self._listed & changed:
+            self._decide(address)
+
+    def took(self, address: str) -> None:
+        """Tell the pod network that this node holds an address."""
+        self._worker.add(address)
+
+    def _floating(self, namespace: Object | None) -> list[str]:
+        addresses = parse(requested(namespace)).addresses
+        return [address for address in addresses if any(parsed(address) in allowed for allowed in self._settings.ranges)]
+
+    def _namespace_changed(self, old: Object | None, new: Object | None) -> None:
+        for address in {*self._floating(old), *self._floating(new)}:
+            (self._listed.add if self.namespaces.by_index("address", address) else self._listed.discard)(address)
+            self._decide(address)
+
+    def _decide(self, address: str) -> None:
+        if self._is_candidate and address in self._listed and not self._nodes.by_index("address", address):
+            self._links.want(address, address, (ONLY_BY_SUBNET,))
+        else:
+            self._links.unwant(address)
+
+    async def _write(self, address: str) -> float | None:
+        """Take or release a Lease; return when to look again. Raises ApiError."""
+        owner = next(iter(self.namespaces.by_index("address", address)), None)
+        is_held = owner is not None and self._links.holds(address)
+        known = next(iter(self._leases.by_index("egress", address)), None)
+        try:
+            if owner and is_held and known is None:
+                lease = {"apiVersion": LEASES.api_version, "kind": LEASES.kind, "metadata": lease_metadata(PREFIX, address, owner)}
+                await self._client.create(LEASES, lease | {"spec": record(self._node, None)})
+            elif known and is_held != (holder_of(known) == self._node):
+                spec = record(self._node, known) if is_held else known["spec"] | {"holderIdentity": ""}
+                await self._client.update(LEASES, known | {"spec": spec})
+        except (AlreadyExists, Conflict):
+            return CONFLICT_SECONDS
+        return RECHECK_SECONDS if is_held else None
