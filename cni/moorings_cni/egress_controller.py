@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import time
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 
@@ -31,6 +32,8 @@ PATIENCE = 2.0
 """Seconds to wait for the API"""
 REPEAT_SECONDS = 1800.0
 """Events expire after an hour, so those that still hold are repeated"""
+GRACE_SECONDS = 3.0
+"""A warning waits this long: a new address has no holder for a moment"""
 TOPIC = "egress addresses"
 
 
@@ -53,7 +56,7 @@ class EgressController:
         self._plan = EgressPlan()
         self._on_interfaces: list[str] = []
         self._flows_checked: object = None
-        self._told: set[Notice] = set()
+        self._due: dict[Notice, float] = {}
         self._is_idle = False
         self._turn = asyncio.Lock()
         self._woken = asyncio.Event()
@@ -200,10 +203,7 @@ class EgressController:
         """Tell other nodes and users what is in force; apart from `_keep`, which must not wait for the API."""
         while await self._applied.wait():
             self._applied.clear()
-            for notice in sorted(self._plan.notices):
-                if namespace := self._annotated.get(notice.namespace):
-                    self._events.event(namespace, *notice[1:], every=REPEAT_SECONDS if notice in self._told else 1e-9)
-            self._told = self._plan.notices
+            self._record_events(time.monotonic())
             mine = self._nodes.get(self._context.name)
             held = ",".join(self._on_interfaces)
             if mine and self._namespaces.has_synced and (mine["metadata"].get("annotations") or {}).get(EGRESS_HELD, "") != held:
@@ -214,6 +214,13 @@ class EgressController:
                 except (ApiError, OSError, TimeoutError) as error:
                     log.warning("publishing the node's egress addresses failed, retrying", error=str(error))
                     self._is_idle = False
+
+    def _record_events(self, now: float) -> None:
+        self._due = {notice: self._due.get(notice, now + GRACE_SECONDS * (notice.type == "Warning")) for notice in self._plan.notices}
+        for notice, due in self._due.items():
+            if due <= now and (namespace := self._annotated.get(notice.namespace)):
+                self._events.event(namespace, notice.type, notice.reason, notice.message)
+                self._due[notice] = now + REPEAT_SECONDS
 
 
 def _report_problem(error: Exception) -> None:
