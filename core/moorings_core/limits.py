@@ -234,3 +234,10 @@ MAX_SWAP_CHOICE_BYTES = 32 * 1024
 """Parameters and settings of a BackendSwap as JSON: two swaps with two choices each have to fit into annotations"""
 MAX_EGRESS_ADDRESSES = 256
 """In one Namespace's annotation"""
+MAX_DNS_NAMES, MAX_DNS_ADDRESSES = 500, 16
+"""Entries of services.dns.hosts and of rewrites, and addresses of one host"""
+MAX_DNS_STUB_DOMAINS, MAX_DNS_STUB_SERVERS = 64, 8
+MAX_DNS_ALIASES = 8
+"""Rewrites that lead to each other"""
+MAX_DNS_NAME_BYTES = 28 * 1024
+"""Stub domains, hosts and rewrites together as JSON: they have to fit into MAX_SWAP_CHOICE_BYTES"""

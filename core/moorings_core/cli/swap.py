@@ -94,6 +94,11 @@ def proxy(force: bool) -> Spec:
 @click.option("--resolv-conf", metavar="PATH", help="the file on each node that names such servers")
 @click.option("--allow-queries-from", multiple=True, metavar="CIDR", help="a range outside the cluster whose queries are answered")
 @click.option("--allow-metrics-from", multiple=True, metavar="CIDR", help="a range outside the cluster that may read the metrics")
+@click.option(
+    "--stub-domain", multiple=True, metavar="DOMAIN=SERVERS", help="send a domain's queries to these servers, separated by commas"
+)
+@click.option("--host", multiple=True, metavar="NAME=ADDRESSES", help="answer a name with these addresses, separated by commas")
+@click.option("--rewrite", multiple=True, metavar="NAME=TARGET", help="answer a name with the records of another")
 @click.option("--force", is_flag=True, help="don't query the new DNS server or its upstreams, and accept pods that lose DNS")
 def dns(
     upstream: tuple[str, ...],
@@ -101,8 +106,13 @@ def dns(
     allow_queries_from: tuple[str, ...],
     allow_metrics_from: tuple[str, ...],
     force: bool,
+    stub_domain: tuple[str, ...] = (),
+    host: tuple[str, ...] = (),
+    rewrite: tuple[str, ...] = (),
 ) -> Spec:
     """Swap cluster DNS or its settings. A repeated option replaces the whole list, and "" restores the default.
+
+    --stub-domain, --host and --rewrite change single entries and keep the others; NAME= removes one.
 
     Example: moorings swap dns builtin --upstream 192.0.2.53 --upstream 192.0.2.54
     """
@@ -110,7 +120,17 @@ def dns(
     settings: dict[str, object] = {name: list(filter(None, values)) or None for name, values in lists.items() if values}
     if resolv_conf is not None:
         settings["resolvConf"] = resolv_conf or None
+    for field, entries in {"stubDomains": stub_domain, "hosts": host, "rewrites": rewrite}.items():
+        if entries:
+            settings[field] = dict(_dns_entry(entry, is_list=field != "rewrites") for entry in entries if entry) or None
     return {"port": "dns", "settings": settings, "options": {"force": force}}
+
+
+def _dns_entry(entry: str, *, is_list: bool) -> tuple[str, object]:
+    name, equals, value = (part.strip() for part in entry.partition("="))
+    if not equals:
+        raise click.UsageError(f"expected NAME=VALUE, or NAME= to remove an entry, got {entry!r}")
+    return name.lower().removesuffix("."), (value.replace(",", " ").split() if is_list else value) or None
 
 
 @_swap_verb("gateway", 120.0)

@@ -40,7 +40,17 @@ from moorings_core.ports.feature_gates import FEATURE_GATES
 from moorings_core.ports.simulation import SimulatedGroup
 from moorings_core.values.quantity import to_int
 
-from . import lab_disk, lab_manifests, lab_mounts, lab_network, lab_topology, published_ports, simulation_section, topology_checks
+from . import (
+    dns_names,
+    lab_disk,
+    lab_manifests,
+    lab_mounts,
+    lab_network,
+    lab_topology,
+    published_ports,
+    simulation_section,
+    topology_checks,
+)
 from .backends import UnknownBackend, installed
 from .errors import ConfigError
 from .kubelet_section import for_lab, kubelet
@@ -291,7 +301,7 @@ _LAB_NODE: dict[str, tuple[str, Parser[Any]]] = {
 }
 with_schema(_lab_nodes, schema_of(list_of(record(dict, _LAB_NODE | simulation_section.GROUP_FIELDS))))
 _STORE = record(StoreConfig, {"backend": ("backend", text), "parameters": ("parameters", free_form)})
-_DNS = record(
+_DNS_FIELDS = record(
     DnsConfig,
     {
         "backend": ("backend", text),
@@ -300,8 +310,20 @@ _DNS = record(
         "resolvConf": ("resolv_conf", text),
         "allowQueriesFrom": ("allow_queries_from", list_of(network)),
         "allowMetricsFrom": ("allow_metrics_from", list_of(network)),
+        "stubDomains": ("stub_domains", dns_names.stub_domains),
+        "hosts": ("hosts", dns_names.hosts),
+        "rewrites": ("rewrites", dns_names.rewrites),
     },
 )
+
+
+def _dns(cursor: Cursor) -> DnsConfig:
+    config = _DNS_FIELDS(cursor)
+    dns_names.check(config, cursor)
+    return config
+
+
+with_schema(_dns, schema_of(_DNS_FIELDS))
 _OIDC_FIELDS: Parser[dict[str, Any]] = record(
     dict,
     {
@@ -423,7 +445,7 @@ _SERVICES = record(
         "backend": ("backend", text),
         "CIDRs": ("cidrs", list_of(network)),
         "nodePorts": ("node_ports", _port_range),
-        "dns": ("dns", _DNS),
+        "dns": ("dns", _dns),
         "parameters": ("parameters", free_form),
     },
 )

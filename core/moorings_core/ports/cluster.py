@@ -144,6 +144,7 @@ class DnsConfig:
 
     resolv_conf is what pods with dnsPolicy Default get, too. "": /etc/resolv.conf, or systemd-resolved's file where that names its stub.
     allow_queries_from, allow_metrics_from: ranges outside of the cluster whose clients are served on the nodes' addresses, too.
+    stub_domains: servers by domain. hosts: addresses by name. rewrites: targets by name. See `values.dns_patterns` for names.
     """
 
     backend: str = "builtin"
@@ -152,6 +153,9 @@ class DnsConfig:
     resolv_conf: str = ""
     allow_queries_from: tuple[str, ...] = ()
     allow_metrics_from: tuple[str, ...] = ()
+    stub_domains: Mapping[str, tuple[str, ...]] = field(default_factory=dict, hash=False)
+    hosts: Mapping[str, tuple[str, ...]] = field(default_factory=dict, hash=False)
+    rewrites: Mapping[str, str] = field(default_factory=dict, hash=False)
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,6 +16,7 @@ What must hold:
 - It serves UDP and TCP at one port of the node's address: `PORT`, or another one where that is taken. It is taken where a supervisor keeps
   the sockets over a restart (sd_listen_fds(3), named `SOCKETS`), as in labs: a server uses those, or listens elsewhere.
 - Other names are looked up at `upstreams` or in `resolv_conf` of `cluster.DnsConfig`.
+- `hosts`, `rewrites` and `stub_domains` of the same come first; a backend may lack them.
 - Pods, nodes and `allow_queries_from` are served, others are not: attackers misuse open resolvers (RFC 5358).
 - While the API can't be reached, it answers what it knew last.
 - `run` raises where the node's address can't be had. Called again, it serves, and writes nothing that is as it should be.
@@ -74,7 +75,7 @@ class ReconfigurableDns(Protocol):
     """A DNS component that follows a swap without a restart."""
 
     def configure(self, context: NodeContext, role: EndpointRole, /) -> None:
-        """Use the upstreams and allowed clients of this context, and publish the role. May be called before `run`."""
+        """Use the DNS settings of this context, and publish the role. May be called before `run`."""
 
 
 def cluster_dns_ip(cidr: str) -> str:

@@ -29,7 +29,7 @@ PATHS = {
 """The ports, and where the cluster file has them"""
 SETTINGS = {
     "network": ("mtu", "swapTo"),
-    "dns": ("upstreams", "resolvConf", "allowQueriesFrom", "allowMetricsFrom"),
+    "dns": ("upstreams", "resolvConf", "allowQueriesFrom", "allowMetricsFrom", "stubDomains", "hosts", "rewrites"),
     "storage": ("default",),
 }
 """The fields beside `backend` and `parameters` that a swap may change"""

@@ -29,6 +29,7 @@ from moorings_core.ports.objects import Object
 
 from . import trimmed_objects
 from .acl import ClientAcl, OpenSocket
+from .custom_names import CustomNames
 from .forward import Forwarder
 from .resolver import Resolver
 from .server import Server
@@ -117,6 +118,7 @@ class _Run:
         networks = [ipaddress.ip_network(c, strict=False) for c in (*config.services.cidrs, *config.network.pod_cidrs)]
         pod_networks = networks[len(config.services.cidrs) :]
         zone = Zone(config.services.dns.domain.rstrip(".").lower(), InformerCluster(self._services, self._slices), networks, pod_networks)
+        self._zone = zone
         self._resolver = Resolver(zone, Forwarder(upstreams))
         cluster = (*config.services.cidrs, *config.network.pod_cidrs)
         self._clients = ClientAcl("DNS", "services.dns.allowQueriesFrom", cluster, self._is_node, open_socket)
@@ -131,6 +133,10 @@ class _Run:
         """Change the settings while the sockets stay open. Other upstreams start with an empty cache."""
         self._clients.configure(config.allow_queries_from)
         self._readers.configure(config.allow_metrics_from)
+        self._resolver.use_zone(CustomNames(self._zone, config.hosts, config.rewrites) if config.hosts or config.rewrites else self._zone)
+        own = _own_addresses(self._context)
+        stubs = {domain: parse_upstreams(servers, own, loopback=True) for domain, servers in config.stub_domains.items()}
+        self._resolver.stub_domains.configure(stubs)
         if upstreams is not self._upstreams:
             self._upstreams = upstreams
             self._resolver.use_forwarder(Forwarder(upstreams))
@@ -284,9 +290,13 @@ def create(context: NodeContext, parameters: Mapping[str, Any]) -> DnsComponent:
     return DnsComponent(context, _upstreams_of(context, parameters.get("resolvConf") or ""))
 
 
+def _own_addresses(context: NodeContext) -> list[str]:
+    return [*context.addresses, cluster_dns_ip(context.config.services.cidrs[0])]
+
+
 def _upstreams_of(context: NodeContext, resolv_conf: str = "") -> Callable[[], Sequence[Upstream]]:
     config = context.config.services
-    own = [*context.addresses, cluster_dns_ip(config.cidrs[0])]
+    own = _own_addresses(context)
     if config.dns.upstreams:
         fixed = parse_upstreams(config.dns.upstreams, own, loopback=True)
         return lambda: fixed

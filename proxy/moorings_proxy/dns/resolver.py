@@ -13,6 +13,7 @@ from . import upstream_answers, wire
 from .forward import Forwarder, NoUpstreamAnswer
 from .round_robin import RotatedAddresses, RotatedTargets, addresses, rotated
 from .service_records import LookupResult
+from .stub_domains import StubDomains
 from .wire import Query, Record, WireError
 
 MAX_CACHED_ANSWERS, READY_BYTES = 8192, 4 << 20
@@ -42,11 +43,20 @@ class Resolver:
         self._zone, self._forwarder = zone, forwarder
         self._ready: dict[tuple[bytes, int | None], Ready] = {}
         self._bytes = 0
+        self.stub_domains = StubDomains()
         self.counts = dict.fromkeys(("requests", "hits", "forwarded", "failed", "refused"), 0)
 
     def use_forwarder(self, forwarder: Forwarder) -> None:
         """Send new queries to other upstreams; those on their way end with the old ones."""
         self._forwarder = forwarder
+
+    def use_zone(self, zone: Authority) -> None:
+        """Answer from another zone."""
+        self._zone = zone
+        self.changed()
+
+    def _forwarder_for(self, name: str) -> Forwarder:
+        return self.stub_domains.forwarder(name) or self._forwarder
 
     def changed(self) -> None:
         """Clear cached answers: the zone has changed."""
@@ -123,7 +133,7 @@ class Resolver:
         self.counts["forwarded"] += 1
         found = self._zone.lookup(query.name, query.type)
         if found is None:
-            answer = await self._forwarder.ask(query, client, tcp=tcp)
+            answer = await self._forwarder_for(query.name).ask(query, client, tcp=tcp)
         elif found.alias:
             answer = await self._follow(query, found, client, tcp)
         else:  # the Service came after the question
@@ -137,7 +147,7 @@ class Resolver:
         flags = query.flags & ~wire.AUTHENTIC_DATA | wire.RECURSION_DESIRED
         target = replace(query, name=found.alias, question=wire.pack_name(found.alias) + query.question[-4:], flags=flags)
         try:
-            answer, age = await self._forwarder.look_up(target, client)
+            answer, age = await self._forwarder_for(target.name).look_up(target, client)
             beyond, authority = (
                 [_aged(r, age) for r in upstream_answers.records(answer, part)]
                 for part in (upstream_answers.ANSWER, upstream_answers.AUTHORITY)
