@@ -31,6 +31,7 @@ ROOT = Path("/var/lib/moorings/proxy")
     "--root", type=click.Path(path_type=Path), default=ROOT, show_default=True, help="with --from-cluster: directory for persistent state"
 )
 @STATUS_ADDRESS
+@click.option("--dns-config", type=PATH, help="also serve cluster DNS, with services.dns of this cluster file; edits apply at once")
 def proxy(
     kubeconfig: Path | None,
     backend: str,
@@ -47,6 +48,7 @@ def proxy(
     from_cluster: bool = False,
     root: Path = ROOT,
     status_address: str = "",
+    dns_config: Path | None = None,
 ) -> None:
     """Serve the Services of any Kubernetes cluster on this node, in place of kube-proxy.
 
@@ -71,7 +73,7 @@ def proxy(
     open_file_limit.raise_limit()
     cidrs = tuple(filter(None, cluster_cidr.split(",")))
     options = Options(
-        kubeconfig, backend, node.lower(), cidrs, metrics_bind_address, healthz_bind_address, bind_address, cgroup, pod_sockets
+        kubeconfig, backend, node.lower(), cidrs, metrics_bind_address, healthz_bind_address, bind_address, cgroup, pod_sockets, dns_config
     )
     if cleanup:
         click.echo("\n".join(asyncio.run(remove(options, dry_run=dry_run))))

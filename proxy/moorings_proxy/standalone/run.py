@@ -25,6 +25,7 @@ from moorings_core.supervise import until_stopped
 from moorings_proxy.component import ProxyComponent, ProxyObserver
 
 from .cleanup import clean_up
+from .dns import StandaloneDns
 from .metrics import Metrics
 
 log = get_logger(__name__)
@@ -40,7 +41,7 @@ class NotStandalone(MooringsError):
 class Options:
     """Options of `moorings proxy`. pod_cidrs empty: the Node's; addresses of servers are "ADDRESS:PORT", "" for none.
 
-    cgroup, pod_sockets: see ProxySettings.
+    cgroup, pod_sockets: see ProxySettings. dns_config: a cluster file whose `services.dns` is served; None: no DNS.
     """
 
     kubeconfig: Path | None
@@ -52,6 +53,7 @@ class Options:
     address: str = ""
     cgroup: str = ""
     pod_sockets: bool = False
+    dns_config: Path | None = None
 
 
 async def serve(options: Options) -> None:
@@ -62,6 +64,7 @@ async def serve(options: Options) -> None:
 async def _serve(options: Options) -> None:
     """Serve until cancelled."""
     await asyncio.to_thread(check, "proxy", options.backend, {})
+    dns = await asyncio.to_thread(StandaloneDns, options.dns_config) if options.dns_config else None
     client = connect(options.kubeconfig, "moorings-proxy")
     metrics = Metrics()
     try:
@@ -71,6 +74,8 @@ async def _serve(options: Options) -> None:
             for address, routes in _pages(options, metrics, lambda: nodes.get(options.node)):
                 await servers.enter_async_context(await listen(routes, address))
             tasks.create_task(nodes.run())
+            if dns:
+                tasks.create_task(dns.run(context))
             tasks.create_task(_follower(options, context, metrics).run())
     finally:
         await client.close()
