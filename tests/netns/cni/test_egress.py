@@ -2,8 +2,9 @@
 
 import itertools
 import json
+import re
 import socket
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, suppress
 
 import pytest
 from cni_support import sh, until
@@ -11,6 +12,7 @@ from tests.traffic import Echo, ask_tcp, ask_udp
 
 from moorings_core.client.resources import EVENTS, LEASES, NAMESPACES, NETWORK_POLICIES, NODES, PODS
 from moorings_core.component_helpers.egress_addresses import lease_metadata
+from moorings_core.kernel.namespaces import call_in
 from moorings_core.ports.network import ACCEPTS, EGRESS_HELD
 
 pytestmark = pytest.mark.netns
@@ -209,3 +211,38 @@ def test_rewritten_rules_never_lack_their_elements(fabric):
             until(lambda address=address: written(address), what="the table is rewritten")
     finally:
         server.close()
+
+
+@pytest.mark.slow
+def test_no_pod_byte_crosses_between_nodes_in_the_clear_with_wireguard(fabric, serve):
+    net = fabric(backend="wireguard", start=False)
+    for node in net.nodes:
+        node.register()
+        node.start()
+    one, two = net.nodes
+    pod = two.pod().add()
+    serve(net.outside)
+    hold(one, EGRESS)
+    annotate(net, EGRESS)
+    until(lambda: seen(pod) == EGRESS)
+    secret = b"a pod's secret"
+    wire = call_in(two.path, lambda: socket.socket(socket.AF_PACKET, socket.SOCK_RAW, 0))
+    with wire, pod.run(lambda: socket.socket(socket.AF_INET, socket.SOCK_DGRAM)) as client:
+        wire.bind(("eth0", 3))
+        client.settimeout(10)
+        client.sendto(secret, (OUTSIDE, 7777))
+        assert client.recv(100) == f"{EGRESS} ".encode() + secret
+        two.stop()
+        two.sh("ip", "route", "add", "default", "via", OUTSIDE)
+        for device in (re.findall(r"moorings\.wg\d*", two.sh("ip", "link"))[0], "moorings.eg"):
+            two.sh("ip", "link", "del", device)
+            client.sendto(secret, (OUTSIDE, 7777))
+        wire.settimeout(0.5)
+        frames = []
+        with suppress(TimeoutError):
+            while True:
+                frames.append(wire.recv(2048))
+    assert frames and not any(secret in frame for frame in frames)
+    two.start()
+    until(lambda: seen(pod))
+    assert ask_tcp(pod.path, OUTSIDE, size=300_000, timeout=30) == EGRESS
