@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import shutil
 from contextlib import suppress
 from pathlib import Path
@@ -12,6 +13,7 @@ from moorings_core.supervise import until_stopped
 from moorings_core.swaps.services.node import ProxySwap
 from moorings_proxy.component import ProxyComponent
 
+from .dns import StandaloneDns
 from .metrics import Metrics
 from .run import Options
 
@@ -21,14 +23,20 @@ class ServicesPort(NodePort):
 
     name = "services"
 
-    def __init__(self, metrics: Metrics) -> None:
+    def __init__(self, metrics: Metrics, dns: StandaloneDns | None = None) -> None:
         self._metrics = metrics
+        self._dns = dns
         self._proxies: ProxySwap | None = None
 
     async def run(self, context: NodeContext) -> None:
         """Serve and follow swaps until cancelled."""
         self._proxies = ProxySwap(context, on_start=self._observe)
-        await self._proxies.run()
+        if self._dns is None:
+            await self._proxies.run()
+            return
+        async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(self._dns.run(context))
+            await self._proxies.run()
 
     def obstacle(self) -> str:
         """Return why Services are not served, or ""."""
@@ -48,5 +56,6 @@ class ServicesPort(NodePort):
 async def serve(options: Options, root: Path, status_address: str) -> None:
     """Serve until SIGTERM or SIGINT; the kernel's rules stay in force after that. Raises MooringsError."""
     metrics = Metrics()
+    dns = await asyncio.to_thread(StandaloneDns, options.dns_config) if options.dns_config else None
     host = Host(options.node, root, root, options.cgroup)
-    await until_stopped(serve_node(options.kubeconfig, host, ServicesPort(metrics), status_address, metrics.registry))
+    await until_stopped(serve_node(options.kubeconfig, host, ServicesPort(metrics, dns), status_address, metrics.registry))

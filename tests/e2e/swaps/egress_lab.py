@@ -87,7 +87,12 @@ class EgressLab:
 def egress_lab(directory: Path) -> Iterator[EgressLab]:
     with services_lab(directory, json.dumps({"lab": LAB})) as cluster, places.outside(cluster) as outside, places.echoing([outside]):
         address = places.layout(cluster).address(239)
-        cluster.moorings("swap", "cloud", "metal", "-p", f"egressAddresses=[{address}]", "-p", 'egressNodeSelector={egress: "yes"}')
+        parameters = [
+            f"pools=[{places.layout(cluster).address(238)}]",
+            f"egressAddresses=[{address}]",
+            'egressNodeSelector={egress: "yes"}',
+        ]
+        cluster.moorings("swap", "cloud", "metal", *(f"-p{parameter}" for parameter in parameters))
         cluster.kubectl("annotate", "namespace", "default", f"moorings.dev/egress-addresses={address}")
         cluster.apply(places.web("client", client="server"))
         lab = EgressLab(cluster, address, places.pods(cluster, "default", "client")[0], outside)
