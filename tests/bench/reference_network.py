@@ -1,6 +1,6 @@
 """Two nodes as an administrator builds them without moorings: the reference plugins, routes or tunnels made by hand, and kube-proxy.
 
-Addresses and MTUs are those of `cni_support.Fabric`. kube-proxy is not in the path of packets, so each node gets the table that it wrote.
+Addresses, MTUs and sysctls are those of `cni_support.Fabric`. kube-proxy is not in the path of packets, so each node gets the table that it wrote.
 """
 
 from __future__ import annotations
@@ -64,7 +64,7 @@ def build(stack: ExitStack, transport: str, plugin: str, mtu: int, table: str) -
         net.add(node)
         net.ip("switch", f"link add {node} master br0 up type veth peer name eth0 netns {net.prefix}-{node}")
         net.ip(node, f"address add 192.168.77.{own}/24 dev eth0", "link set eth0 up")
-        net.sysctl(node, "net.ipv4.ip_forward=1")
+        net.sysctl(node, "net.ipv4.ip_forward=1", "net.ipv4.conf.all.rp_filter=1")
         net.run(node, "nft", "-f", str(rules))
         {"vxlan": _vxlan, "wireguard": _wireguard}.get(transport, _routes)(net, own, other)
         _add_pod(net, own, plugin, mtu)
