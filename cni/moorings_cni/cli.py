@@ -51,6 +51,9 @@ def cni() -> None:
     help="with --from-cluster: the CRI socket, used only in a swap to or from another CNI plugin",
 )
 @STATUS_ADDRESS
+@click.option(
+    "--flow-certificates", type=PATH, help="in a cluster: serve `moorings flows` with tls.crt, tls.key and ca.crt of this directory"
+)
 def serve(
     bin_dir: Path,
     conf_dir: Path,
@@ -72,6 +75,7 @@ def serve(
     from_cluster: bool = False,
     runtime_socket: Path = RUNTIME_SOCKET,
     status_address: str = "",
+    flow_certificates: Path | None = None,
 ) -> None:
     """Install the CNI plugin and a configuration list, and serve CNI calls until stopped; pods stay connected after that.
 
@@ -79,6 +83,7 @@ def serve(
     """
     import asyncio
     import socket
+    from dataclasses import replace
 
     from moorings_core.kernel import open_file_limit
     from moorings_core.log import setup_logging
@@ -100,10 +105,13 @@ def serve(
         raise click.UsageError("--block-size goes with --kubeconfig and --pod-cidr, the range that nodes claim blocks from")
     elif bool(cidrs) == bool(kubeconfig) and not block_size:
         raise click.UsageError("either --pod-cidr (this machine alone) or --kubeconfig (a node of a cluster) is required")
+    if flow_certificates and not (kubeconfig or from_cluster):
+        raise click.UsageError("--flow-certificates goes with --kubeconfig or --from-cluster")
     setup_logging(log_level)
     open_file_limit.raise_limit()
     ours = ranges(cidrs)
     options = standalone.Options(bin_dir, conf_dir, root, run_directory, ours, inside, mtu, sticky_addresses, block_size, cloud_metadata)
+    options = replace(options, flow_certificates=flow_certificates)
     require_no_server(options)
     name = (node_name or socket.gethostname()).lower()
     if from_cluster:

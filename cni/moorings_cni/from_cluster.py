@@ -14,6 +14,7 @@ from moorings_core.standalone.network import KubeletNetwork, forget_foreign_plug
 from moorings_core.standalone.node import Host, NodePort, serve_node
 
 from . import cleanup, install, pod_hold, status
+from .flows import aggregated_api
 from .standalone import Options
 
 log = get_logger(__name__)
@@ -41,7 +42,7 @@ class NetworkPort(NodePort):
             if foreign and foreign.name < install.CONFIG_NAME:
                 advice = "migrate by way of network.backend: external, or delete the file if its plugin is gone"
                 raise NetworkError(f"{foreign} gives this node's pods to another CNI plugin: {advice}")
-        await network.run()
+        await aggregated_api.beside(network.run(), context, self._options.flow_certificates)
 
     def obstacle(self) -> str:
         """Return why new pods would not be connected, or ""."""

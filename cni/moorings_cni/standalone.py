@@ -23,6 +23,7 @@ from moorings_core.standalone.connection import wait_for_addresses
 
 from . import install, uplink
 from .component import boot_id
+from .flows import aggregated_api
 from .ipam import Ipam
 from .journal import Journal
 from .masquerade import Masquerade
@@ -52,6 +53,7 @@ class Options:
     sticky: bool = False
     block_size: int = 0
     cloud_metadata: bool = False
+    flow_certificates: Path | None = None
 
 
 async def serve(options: Options) -> None:
@@ -134,6 +136,6 @@ async def serve_cluster(options: Options, kubeconfig: Path, name: str, addresses
     try:
         addresses = addresses or await wait_for_addresses(client, name)
         context = NodeContext(name, addresses, client, replace(config, network=network), options.root, options.run)
-        await NetworkSwap(context, parameters).run()
+        await aggregated_api.beside(NetworkSwap(context, parameters).run(), context, options.flow_certificates)
     finally:
         await client.close()

@@ -35,6 +35,7 @@ cni:
   binDir: /opt/cni/bin
   runtimeSocket: /run/containerd/containerd.sock # CRI-O: /run/crio/crio.sock
   statusPort: 9641
+  flows: false # serve `moorings flows` as an aggregated API, on the nodes' ports 9648 and 9649
   resources: {requests: {cpu: 50m, memory: 96Mi}}
 
 proxy:

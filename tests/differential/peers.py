@@ -12,6 +12,7 @@ import time
 import urllib.error
 import urllib.parse
 import urllib.request
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from email.message import Message
 from pathlib import Path
@@ -132,8 +133,8 @@ class Peer:
             process.wait(timeout=30)
 
 
-def upstream(directory: Path, services: str = RANGE, bind: str = "127.0.0.1", *, gangs: bool = False) -> Peer:
-    """Start etcd and kube-apiserver. gangs: with the feature gate GenericWorkload."""
+def upstream(directory: Path, services: str = RANGE, bind: str = "127.0.0.1", *, gangs: bool = False, more: Sequence[str] = ()) -> Peer:
+    """Start etcd and kube-apiserver. gangs: with the feature gate GenericWorkload. more: further flags."""
     peer = Peer("upstream", directory)
     client, member = free_port(), free_port()
     to_client, to_member = f"http://127.0.0.1:{client}", f"http://127.0.0.1:{member}"
@@ -148,7 +149,7 @@ def upstream(directory: Path, services: str = RANGE, bind: str = "127.0.0.1", *,
         f"--cert-dir={directory}/certs", f"--token-auth-file={directory}/tokens.csv", "--authorization-mode=Node,RBAC",
         "--service-account-issuer=https://kubernetes.default.svc.cluster.local", f"--service-account-key-file={key}",
         f"--service-account-signing-key-file={key}", f"--service-cluster-ip-range={services}", "--advertise-address=192.0.2.1",
-        "--allow-privileged=true", *(GANG_FLAGS if gangs else ()),
+        "--allow-privileged=true", *(GANG_FLAGS if gangs else ()), *more,
     )  # fmt: skip
     peer.wait_ready()
     return peer

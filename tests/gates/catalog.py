@@ -108,6 +108,7 @@ SUITES = (
     Suite("upstream", "postgresql", "upstream/clients/charts/test_cloudnative_pg.py", programs="cloudnative-pg"),
     _chart("sidecars", "test_csi_pools.py test_csi_disks.py", "csi-provisioner csi-attacher csi-resizer"),
     _chart("chart-templates", "test_templates.py", ""),
+    _chart("chart-flows", "test_flows.py", "etcd kube-apiserver"),
     _chart("chart", "test_chart.py", f"{CONTROL_PLANE} kubelet csi-provisioner"),
     _chart("chart-migration", "test_migration.py", f"{CONTROL_PLANE} kubelet flannel"),
     _upstream("control-plane", "control_plane clients/test_http2.py", CONTROL_PLANE),

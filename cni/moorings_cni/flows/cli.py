@@ -8,7 +8,9 @@ import click
 
 
 @click.command()
-@click.option("-n", "--namespace", default="", show_default="all that you may see", help="only flows from or to this namespace")
+@click.option(
+    "-n", "--namespace", default="", show_default="all if you may, else your context's", help="only flows from or to this namespace"
+)
 @click.option("--pod", default="", metavar="[NAMESPACE/]NAME", help="only flows from or to this pod")
 @click.option("--service", default="", metavar="[NAMESPACE/]NAME", help="only flows to this Service or its pods")
 @click.option("--policy", default="", metavar="[NAMESPACE/]NAME", help="only flows that this policy decided")

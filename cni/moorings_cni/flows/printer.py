@@ -35,23 +35,21 @@ class Printer:
         self._remaining = count or -1
         self._seconds = seconds
         self._has_started = False
+        self._needs_heading = not as_json
         self._failing: set[str] = set()
 
     async def run(self, client: HttpClient, selection: Selection) -> None:
         """Print until the count or the time is reached. Raises MooringsError."""
         try:
-            if selection.namespace and not await _may_watch_all(client):
-                selection = replace(selection, scope=selection.namespace)
+            if not await _may_watch_all(client):
+                selection = replace(selection, scope=selection.namespace or client.credentials.namespace)
             with suppress(TimeoutError):
                 async with asyncio.timeout(None) as deadline:
                     await self._follow(client, selection, deadline)
         except NotFound:
-            raise MooringsError(
-                "this cluster does not serve flows: upgrade its server, or set cni.flows.enabled in the Helm chart"
-            ) from None
+            raise MooringsError("this cluster does not serve flows: upgrade its server, or set cni.flows=true in the Helm chart") from None
         except Forbidden as error:
-            advice = f"ask for the role {flows.VIEWER_ROLE} in that namespace" if selection.scope else "choose your namespace with -n"
-            raise MooringsError(f"{error}; {advice}") from None
+            raise MooringsError(f"{error}; choose your namespace with -n, or ask for the role {flows.VIEWER_ROLE}") from None
         finally:
             await client.close()
 
@@ -85,6 +83,7 @@ class Printer:
         elif record["kind"] == "LeftOut":
             _note(reader.describe_gap(record))
         elif record["kind"] == "Flow":
+            self._print_heading()
             print(_row(record), flush=True)
         if record["kind"] == "Flow":
             self._remaining -= 1
@@ -96,9 +95,14 @@ class Printer:
             if self._seconds:
                 deadline.reschedule(asyncio.get_running_loop().time() + self._seconds)
         _note(f"watching {nodes} node{'' if nodes == 1 else 's'}")
-        if not self._has_started and not self._as_json:
-            print(COLUMNS.format(*HEADINGS), flush=True)
+        self._print_heading()
         self._has_started = True
+
+    def _print_heading(self) -> None:
+        """The flows of one node may come before another node has answered."""
+        if self._needs_heading:
+            print(COLUMNS.format(*HEADINGS), flush=True)
+        self._needs_heading = False
 
     def _report_node(self, node: str, problem: str) -> None:
         if problem:

@@ -13,6 +13,9 @@ rules:
 - {apiGroups: [""], resources: [events], verbs: [create, patch]}
 - {apiGroups: [networking.k8s.io], resources: [networkpolicies], verbs: [list, watch]}
 - {apiGroups: [policy.networking.k8s.io], resources: [clusternetworkpolicies], verbs: [get, list, watch]}
+{{- if $cni.flows }}
+- {apiGroups: [""], resources: [services], verbs: [list, watch]}
+{{- end }}
 {{- include "moorings.items" $cni.extraRules }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -20,6 +23,9 @@ kind: Role
 metadata: {name: moorings-cni, namespace: kube-system}
 rules:
 {{ include "moorings.readClusterFile" . }}
+{{- if $cni.flows }}
+- {apiGroups: [""], resources: [configmaps], resourceNames: [extension-apiserver-authentication], verbs: [list, watch]}
+{{- end }}
 - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [list, watch]} # egress addresses
 {{- if (.Values.network.parameters | default dict).blockSize }}
 - {apiGroups: [""], resources: [configmaps], resourceNames: [moorings-pod-blocks], verbs: [get, update]}
@@ -52,6 +58,9 @@ spec:
         - {{ printf "--conf-dir=%s" $cni.confDir | quote }}
         - {{ printf "--bin-dir=%s" $cni.binDir | quote }}
         - {{ printf "--runtime-socket=%s" $cni.runtimeSocket | quote }}
+        {{- if $cni.flows }}
+        - --flow-certificates=/etc/moorings-flows
+        {{- end }}
         {{- include "moorings.status" $cni | nindent 8 }}
         securityContext: {privileged: true} # it enters pods' namespaces, and sets sysctls
         # The plugin on the host uses the same paths as the server in this container.
@@ -62,6 +71,9 @@ spec:
         - {name: run, mountPath: /run/moorings-cni}
         - {name: netns, mountPath: /run/netns, mountPropagation: HostToContainer}
         - {name: runtime, mountPath: {{ dir $cni.runtimeSocket | quote }}, mountPropagation: HostToContainer}
+        {{- if $cni.flows }}
+        - {name: flows, mountPath: /etc/moorings-flows, readOnly: true}
+        {{- end }}
         {{- include "moorings.items" $cni.extraVolumeMounts | indent 8 }}
       volumes:
       - {name: conf, hostPath: {path: {{ quote $cni.confDir }}, type: DirectoryOrCreate}}
@@ -71,5 +83,8 @@ spec:
       - {name: netns, hostPath: {path: /run/netns, type: DirectoryOrCreate}}
       # containerd may keep pods' namespaces here, too: netns_mounts_under_state_dir.
       - {name: runtime, hostPath: {path: {{ dir $cni.runtimeSocket | quote }}, type: Directory}}
+      {{- if $cni.flows }}
+      - {name: flows, secret: {secretName: moorings-flows, optional: true}} # the pod network starts without it
+      {{- end }}
       {{- include "moorings.items" $cni.extraVolumes | indent 6 }}
 {{- end }}

@@ -80,7 +80,9 @@ def test_filters(name, matching, other):
     assert not Selection.parse("", {name: other}).apply(flow())
 
 
-@pytest.mark.parametrize(("name", "value"), [("port", "0"), ("port", "http"), ("verdict", "drop"), ("address", "db"), ("pod", "x" * 513)])
+@pytest.mark.parametrize(
+    ("name", "value"), [("namespace", "a/b"), ("port", "0"), ("port", "http"), ("verdict", "drop"), ("address", "db"), ("pod", "x" * 513)]
+)
 def test_an_invalid_filter_is_named(name, value):
     with pytest.raises(BadRequest, match=f"^{name}: expected"):
         Selection.parse("", {name: value})

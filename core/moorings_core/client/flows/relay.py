@@ -80,7 +80,8 @@ class _Merge:
         self._pieces = asyncio.Queue[bytes](MAX_QUEUED_PIECES)
         self._tasks: dict[str, asyncio.Task[None]] = {}
         self._problems: dict[str, str] = {}
-        self._is_ready = False
+        self._until_ready: int | None = None
+        """How many queued pieces come before the record Ready; None while a node has yet to answer"""
 
     def follow(self, nodes: set[str]) -> None:
         for node in self._tasks.keys() - nodes:
@@ -90,8 +91,11 @@ class _Merge:
             self._tasks[node] = asyncio.create_task(self._follow_node(node))
 
     async def next_piece(self, timeout: float) -> bytes:
-        if not self._is_ready and self._pieces.empty() and len(self._problems) == len(self._tasks):
-            self._is_ready = True
+        if self._until_ready is not None:
+            self._until_ready -= 1
+        elif len(self._problems) == len(self._tasks):
+            self._until_ready = self._pieces.qsize()
+        if self._until_ready == 0:
             return encode({"kind": "Ready", "nodes": sum(not problem for problem in self._problems.values())})
         with suppress(TimeoutError):
             async with asyncio.timeout(timeout):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, fields
 from functools import cached_property
@@ -38,6 +39,8 @@ class Selection:
             if len(value) > MAX_FILTER_LENGTH:
                 raise BadRequest(f"{name}: expected at most {MAX_FILTER_LENGTH} characters")
         selection = cls(scope, **filters)
+        if not re.fullmatch(r"[a-z0-9-]{0,63}", selection.namespace):
+            raise BadRequest(f"namespace: expected lower-case letters, digits and hyphens, got {selection.namespace!r}")
         if selection.verdict and not set(selection.verdict.split(",")) <= set(VERDICTS):
             raise BadRequest(f"verdict: expected {', '.join(VERDICTS)}, got {selection.verdict!r}")
         if selection.port and not (selection.port.isdecimal() and 0 < int(selection.port) <= LAST_PORT):
