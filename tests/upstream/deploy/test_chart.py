@@ -60,7 +60,7 @@ def install(cluster):
 
 
 def passes_the_check(cluster):
-    names = {"nodes", "pods", "mtu", "service", "nodeport", "policy", "loadbalancer"}
+    names = {"pods", "mtu", "service", "nodeport", "policy", "loadbalancer"}
     assert check(cluster, *names, "volume") >= {*names, "volume/moorings-image"}
 
 

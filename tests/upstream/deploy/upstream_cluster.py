@@ -110,7 +110,6 @@ def start(name: str, directory: Path) -> UpstreamCluster:
     _start_unit(cluster, "host-1", "kube-controller-manager", f"{common} {keys} {ranges}", {"admin": _kubeconfig("admin")})
     _start_unit(cluster, "host-1", "kube-scheduler", common)
     for host, address in HOSTS.items():
-        cluster.shell(host, "mount --make-rshared /")  # as systemd does
         flags = f"--config={DIRECTORY}/kubelet.yaml --kubeconfig={DIRECTORY}/node --node-ip={address} --housekeeping-interval=60s"
         _start_unit(cluster, host, "kubelet", flags, {"kubelet.yaml": json.dumps(KUBELET), "node": _kubeconfig(f"system:node:{host}")})
     cluster.wait_for("both Nodes", lambda: sum("podCIDR" in node["spec"] for node in cluster.get("nodes")["items"]) == 2, timeout=300)

@@ -6,12 +6,12 @@ from .upstream_cluster import HOSTS, NAMESPACE
 
 WEB = """
 apiVersion: apps/v1
-kind: {kind}
-metadata: {{name: {name}}}
+kind: DaemonSet
+metadata: {name: web}
 spec:
-  selector: {{matchLabels: {{app: {name}}}}}
+  selector: {matchLabels: {app: web}}
   template:
-    metadata: {{labels: {{app: {name}}}}}
+    metadata: {labels: {app: web}}
     spec:
       terminationGracePeriodSeconds: 1
       containers:
@@ -21,9 +21,9 @@ spec:
 """
 
 
-def start_web(cluster, name="web", kind="DaemonSet"):
-    cluster.apply(WEB.format(name=name, kind=kind))
-    cluster.kubectl("rollout", "status", f"{kind}/{name}", "--timeout=300s", timeout=320)
+def start_web(cluster):
+    cluster.apply(WEB)
+    cluster.kubectl("wait", "daemonset/web", "--for=jsonpath={.status.numberReady}=2", "--timeout=300s", timeout=320)
 
 
 def web_pods(cluster):
