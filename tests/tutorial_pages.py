@@ -1,7 +1,8 @@
 """Reads a tutorial as its reader does: files to save, commands to type, and the output to expect.
 
 A code block whose first line is `# FILE` is saved as that file. In a `console` block, `$ ` starts a command and the other lines are its
-output, stdout and stderr together. A command must succeed, unless the next one is `echo $?`. A line `...` stands for any lines.
+output, stdout and stderr together. A command must succeed, unless the next one is `echo $?`. `...` stands for any text
+within a line, or for any lines if it is alone on its line.
 """
 
 import re
@@ -17,6 +18,7 @@ VARYING = {
     r"\b(\d+(\.\d+)? ?(ms|s|m)(?![a-z]))+( \(\d+:\d\d:\d\d\))?": "DURATION",
     r"\b\d+ sent\b": "COUNT sent",
     r"(?<![0-9a-z])[0-9a-f]{8,}(-[0-9a-f]{4,})*\b": "ID",
+    r"/\S+/moorings/clusters/": "CLUSTERS/",
     r"={3,}": "===",
     r"[ \t]+": " ",
 }
@@ -58,7 +60,9 @@ def outputs_of(transcript):
 
 def matches(shown, printed):
     """Whether a command printed what the page shows, apart from addresses, durations, IDs, request counts and alignment."""
-    pattern = "".join(r"(.*\n)*" if line == "..." else re.escape(line) + r"\n" for line in _normalized(shown))
+    pattern = "".join(
+        r"(.*\n)*" if line == "..." else re.escape(line).replace(re.escape("..."), ".*") + r"\n" for line in _normalized(shown)
+    )
     return re.fullmatch(pattern, "".join(f"{line}\n" for line in _normalized(printed))) is not None
 
 

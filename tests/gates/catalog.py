@@ -73,6 +73,7 @@ SUITES = (
     Suite("e2e", "clusters", "e2e/clusters", parts=3),
     Suite("e2e", "egress", "e2e/egress"),
     Suite("e2e", "check", "e2e/check"),
+    Suite("e2e", "tutorials", "e2e/tutorials"),
     Suite("install", "all", "e2e/install", parts=2),
     Suite("e2e", "others", "e2e", parts=3),
     Suite("upgrades", "lab", command="python -m tests.upgrades", setup="quick"),

@@ -15,6 +15,7 @@ from tests.tutorial_pages import matches, outputs_of, script_of, steps_of
         ("network-7cda6379   10.0.0.1  35s\n", "network-12345678 192.0.2.77 2m3s\n", True),
         ("a\n...\nd\n", "a\nb\nc\nd\n", True),
         ("...\nb\n...\na\n", "a\nb\n", False),
+        ("0 failed, ...\n", "0 failed, p50 1 ms, 1 TCP retransmits\n", True),
         ("", "a warning\n", False),
         ("3/3\n", "2/3\n", False),
     ],
