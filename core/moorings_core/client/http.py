@@ -280,6 +280,7 @@ class HttpClient:
 
         Raises ApiError with the server's answer if it is not 101. The caller owns and closes the writer.
         """
+        headers = {"Accept": "*/*", **headers}  # upstream's kubelet answers 406 to a stream that asks for JSON
         with _as_api_errors(method, path):
             async with asyncio.timeout(self._timeout):
                 connection = await self._pool.take(fresh=True)
