@@ -38,8 +38,8 @@ BUILT_IN = {
 GROUP = "moorings.command"
 DAEMONS = ("server", "agent")
 """Their errors go to a log, where a traceback is useful"""
-START_THRESHOLD = 50_000
-"""Of the garbage collector, until a daemon sets its own: imports make little garbage, and a tenth of their time went into looking for it"""
+START_THRESHOLDS = dict.fromkeys((*DAEMONS, "what-if"), 50_000) | dict.fromkeys(("server", "up"), 500_000)
+"""Of the garbage collector, by verb, until a daemon sets its own: imports leave almost no garbage, and looking for it is slow"""
 HINTS = {
     errno.EACCES: "try sudo",
     errno.EPERM: "try sudo",
@@ -123,8 +123,8 @@ def main() -> None:
     from moorings_core.ports.errors import MooringsError, first_cause
 
     _add_sbin_to_path()
-    if sys.argv[1:2] in ([verb] for verb in (*DAEMONS, "up", "what-if")):
-        gc.set_threshold(START_THRESHOLD)
+    if sys.argv[1:] and sys.argv[1] in START_THRESHOLDS:
+        gc.set_threshold(START_THRESHOLDS[sys.argv[1]])
     if sys.argv[1:2] == ["agent"]:
         import_shutil_without_archives()
     try:

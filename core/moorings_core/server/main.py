@@ -324,8 +324,7 @@ def tune_interpreter() -> None:
     """
     sys.setswitchinterval(SWITCH_SECONDS)
     malloc_trim.unmap_large_blocks()
-    gc.collect()
-    gc.freeze()
+    gc.freeze()  # without a collection first: the start leaves almost no cycles, and the API would stall
     gc.set_threshold(10_000, 5, 1_000_000)
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 import os
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -97,6 +98,7 @@ def up(
         _say_how_to_reach_ingresses(lab)
     if lab.platform:
         like_options.say_how_to_use(lab, file)
+    gc.freeze()  # the process is about to end, and its last collections would visit every imported object
 
 
 def _start_network_builder() -> None:
