@@ -71,7 +71,7 @@ def measure(program: list[str]) -> Round:
         run([*program, "up", "--name", name, "--no-merge", "--wait", "300"], timeout=600)
         lab = layout.find(name)
         address = asyncio.run(_start_servers(lab))
-        answer = Cluster(name).exec("on-node-3", "sh", "-c", f"until wget -qO- -T 1 http://{address}/; do sleep 0.01; done").stdout
+        answer = Cluster(name).exec("on-node-3", "sh", "-c", f"until wget -qO- http://{address}/; do sleep 0.01; done").stdout
         assert answer == "here\n", answer
         result.answer = time.monotonic() - started
         result.cpu = cpu_of_commands() - cpu + cpu_of_cgroup(lab.cgroup)
