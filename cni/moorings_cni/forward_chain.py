@@ -20,17 +20,24 @@ OWNER = "moorings: "
 """The start of our rules' comments"""
 
 
-def ensure(connection: nftables.Connection, own: Sequence[str]) -> None:
-    """Accept packets of this node's pod ranges and of Services. A failure is reported, not raised."""
+def ensure(connection: nftables.Connection, own: Sequence[str]) -> bool:
+    """Accept packets of this node's pod ranges and of Services; return whether a chain drops. A failure is reported, not raised."""
+    drops = False
     for family, number in FAMILIES.items():
         cidrs = [cidr for cidr in own if (":" in cidr) == (family == "ip6")]
         try:
-            if cidrs and "FORWARD" in connection.chains(number, "filter"):
+            if cidrs and "FORWARD" in connection.chains(number, "filter") and _has_policy_drop(family):
+                drops = True
                 _ensure_family(connection, family, cidrs)
             problems.clear("network", ("forward", family))
         except nftables.NftablesError as error:
             log.warning("the FORWARD chain may drop pod packets", family=family, error=str(error).replace("\n", " "))
             problems.report("network", f"the chain {family} filter FORWARD may drop pod packets: {error}", ("forward", family))
+    return drops
+
+
+def _has_policy_drop(family: str) -> bool:
+    return "policy drop" in nftables.run_sync(f"list chain {family} filter FORWARD")
 
 
 def deletions(connection: nftables.Connection, family: str) -> dict[str, str]:
@@ -42,8 +49,6 @@ def deletions(connection: nftables.Connection, family: str) -> dict[str, str]:
 
 def _ensure_family(connection: nftables.Connection, family: str, cidrs: Sequence[str]) -> None:
     chain = f"{family} filter FORWARD"
-    if "policy drop" not in nftables.run_sync(f"list chain {chain}"):
-        return
     wanted = {f"{side} {cidr}": f"insert rule {chain} {family} {side} {cidr}" for cidr in cidrs for side in ("saddr", "daddr")}
     # Appended, so that it overrules the policy but none of the administrator's rules.
     wanted["services"] = f"add rule {chain} meta mark & {FORWARD_MARK} == {FORWARD_MARK}"

@@ -36,6 +36,7 @@ class Masquerade:
         self._asked: Zones | None = None
         self._egress: Contents = {}
         self._seen = -1
+        self._marks_services = False
         self._wanted: State | None = None
         self._wired: dict[AttachmentKey, Attachment] | None = None
         self._peers: dict[str, set[str]] = {}
@@ -57,11 +58,13 @@ class Masquerade:
             generation = connection.generation()
             if zones == self._zones and generation == self._seen:
                 return False
-            forward_chain.ensure(connection, zones.own)
+            had_marks = self._marks_services
+            self._marks_services = forward_chain.ensure(connection, zones.own)
             before, wired = self._zones, self._wired.values()
             whole = (
                 before is None
                 or (before.tunnels, before.relays, before.guard) != (zones.tunnels, zones.relays, zones.guard)
+                or had_marks != self._marks_services
                 or bool(before.egress) != bool(zones.egress)
                 or self._state(connection) != self._wanted
             )
@@ -153,6 +156,7 @@ class Masquerade:
         whole = nat_rules.text(
             {**now, **{name: frozenset(addresses) for name, addresses in self._peers.items()}}, zones.tunnels, zones.relays
         )
+        whole += nat_rules.SERVICE_MARKS if self._marks_services else ""
         whole += zones.guard.rules(TABLE) if zones.guard else ""
         ways = [whole, f"add table inet {TABLE}\ndelete table inet {TABLE}\n{whole}"]
         if before is not None:

@@ -57,11 +57,12 @@ table inet TABLE {
     map address4 { type ipv4_addr . inet_proto . inet_service : ipv4_addr . inet_service; }
     map address6 { type ipv6_addr . inet_proto . inet_service : ipv6_addr . inet_service; }
     chain pods {
+        ip daddr != 127.0.0.0/8 fib saddr . iif oif exists accept
         ip daddr 127.0.0.0/8 drop
         icmpv6 type { nd-router-advert, nd-redirect } drop
         ip6 saddr { ::, fe80::/10 } ip6 daddr { fe80::/10, ff00::/8 } accept
         ip6 saddr fe80::/10 drop
-        fib saddr . iif oif exists accept
+        meta nfproto ipv6 fib saddr . iif oif exists accept
         iif . ip saddr @other4 accept
         iif . ip6 saddr @other6 accept
         drop
@@ -70,22 +71,9 @@ table inet TABLE {
         type filter hook prerouting priority raw; policy accept;
         iif >= POD_LINKS jump pods
     }
-    chain mark_service {
-        ct reply ip saddr @inside4 meta mark set meta mark | FORWARD_MARK return
-        ct reply ip6 saddr @inside6 meta mark set meta mark | FORWARD_MARK return
-        ct reply ip saddr @nodes4 meta mark set meta mark | FORWARD_MARK return
-        ct reply ip6 saddr @nodes6 meta mark set meta mark | FORWARD_MARK return
-    }
-    chain before_forward {
-        type filter hook forward priority filter - 1; policy accept;
-        ct status dnat jump mark_service
-    }
-    chain after_forward {
-        type filter hook forward priority filter + 1; policy accept;
-        ct status dnat meta mark & FORWARD_MARK != 0 meta mark set meta mark ^ FORWARD_MARK
-    }
     chain forward {
         type filter hook forward priority filter; policy accept;
+        ct state established accept
         ct state invalid ip saddr @own4 ip daddr != @inside4 ip daddr != @peers4 drop
         ct state invalid ip6 saddr @own6 ip6 daddr != @inside6 ip6 daddr != @peers6 drop
         iif >= POD_LINKS ip daddr @barred4 tcp dport != 53 reject with icmpx admin-prohibited
@@ -113,12 +101,15 @@ table inet TABLE {
     }
     chain relayed {
         type nat hook postrouting priority srcnat - 1; policy accept;
+        oif >= POD_LINKS return
+        iif >= POD_LINKS meta mark 0 return
     }
     chain postrouting {
         type nat hook postrouting priority srcnat; policy accept;
         ip saddr 127.0.0.0/8 oif >= POD_LINKS masquerade fully-random
         ip saddr . ip daddr @hairpin4 masquerade fully-random
         ip6 saddr . ip6 daddr @hairpin6 masquerade fully-random
+        oif >= POD_LINKS return
         ip saddr @own4 ip daddr @tunnel_ends4 jump untunnelled
         ip6 saddr @own6 ip6 daddr @tunnel_ends6 jump untunnelled
         ip daddr @peers4 return
@@ -130,8 +121,26 @@ table inet TABLE {
 """.replace("TABLE", TABLE)
     .replace("EGRESS_SETS", egress_rules.DECLARATIONS)
     .replace("POD_LINKS", str(POD_LINKS))
-    .replace("FORWARD_MARK", str(FORWARD_MARK))
 )
+SERVICE_MARKS = """
+table inet TABLE {
+    chain mark_service {
+        ct reply ip saddr @inside4 meta mark set meta mark | FORWARD_MARK return
+        ct reply ip6 saddr @inside6 meta mark set meta mark | FORWARD_MARK return
+        ct reply ip saddr @nodes4 meta mark set meta mark | FORWARD_MARK return
+        ct reply ip6 saddr @nodes6 meta mark set meta mark | FORWARD_MARK return
+    }
+    chain before_forward {
+        type filter hook forward priority filter - 1; policy accept;
+        ct status dnat jump mark_service
+    }
+    chain after_forward {
+        type filter hook forward priority filter + 1; policy accept;
+        ct status dnat meta mark & FORWARD_MARK != 0 meta mark set meta mark ^ FORWARD_MARK
+    }
+}
+""".replace("TABLE", TABLE).replace("FORWARD_MARK", str(FORWARD_MARK))
+"""Every packet of a Service pays for these, so they are written only where `forward_chain` needs them"""
 TUNNEL_CHAINS = """
 table inet TABLE {
     chain from_node {
