@@ -29,6 +29,8 @@ MARK = "machine ends with "
 WORD = "moorings.machine"
 """Stands on the kernel's command line in the machine, and nowhere else."""
 SOCKET_SECONDS = 20.0
+PROCESSOR = ("-accel", "tcg,thread=single", "-cpu", "Westmere,+rdrand", "-smp", "1")
+"""Emulating AVX or a second CPU costs more than it gains. With `norandmaps`, QEMU also reuses its translation of a program's code."""
 INIT = """#!/bin/busybox sh
 export PATH=/bin
 /bin/busybox --install -s /bin
@@ -106,9 +108,9 @@ def _file_server(scratch: Path) -> Iterator[Path]:
 def _boot(initramfs: Path, socket: Path, memory: int, seconds: float, *, network: bool) -> int:
     kernel = next((KERNEL / "boot").glob("vmlinuz-*"))
     arguments = [
-        "qemu-system-x86_64", "-accel", "tcg,thread=multi", "-cpu", "max", "-smp", "2", "-m", str(memory), "-nodefaults", "-no-reboot",
+        "qemu-system-x86_64", *PROCESSOR, "-m", str(memory), "-nodefaults", "-no-reboot",
         "-display", "none", "-serial", "stdio", "-kernel", str(kernel), "-initrd", str(initramfs),
-        "-append", f"console=ttyS0 quiet panic=-1 mitigations=off random.trust_cpu=on no_timer_check {WORD}",
+        "-append", f"console=ttyS0 quiet panic=-1 mitigations=off random.trust_cpu=on no_timer_check norandmaps {WORD}",
         "-object", f"memory-backend-memfd,id=memory,size={memory}M,share=on", "-numa", "node,memdev=memory",
         "-chardev", f"socket,id=files,path={socket}", "-device", "vhost-user-fs-pci,chardev=files,tag=host",
     ]  # fmt: skip

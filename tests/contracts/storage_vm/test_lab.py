@@ -2,6 +2,7 @@
 
 import os
 import tempfile
+import time
 from pathlib import Path
 
 import pytest
@@ -26,11 +27,19 @@ lab:
 """
 """The NFS server is this machine, which a closed lab reaches at .254"""
 SECONDS = 600
+POLL_SECONDS = 5
+"""The usual ten polls per second would keep the emulated server busy"""
 
 
 class PatientCluster(Cluster):
     def wait_for(self, what, look, timeout=0):
-        return super().wait_for(what, look, SECONDS)
+        def look_and_pause():
+            result = look()
+            if not result:
+                time.sleep(POLL_SECONDS)
+            return result
+
+        return super().wait_for(what, look_and_pause, SECONDS)
 
 
 class SlowWriters(Writers):

@@ -22,7 +22,7 @@ IMAGE = Path(__file__).parents[3] / "build" / "cloud-image"
 PROGRAMS = Path(sys.executable).parent
 MACHINE = "shop-main-1"
 CHECKS = ("nodes", "service", "dns", "loadbalancer")
-KERNEL_OPTIONS = "root=LABEL=root rw console=ttyS0 mitigations=off random.trust_cpu=on"
+KERNEL_OPTIONS = "root=LABEL=root rw console=ttyS0 mitigations=off random.trust_cpu=on norandmaps"
 
 
 class Hypervisor:
