@@ -40,6 +40,7 @@ cni:
 
 proxy:
   enabled: false
+  dns: false # also replace CoreDNS, with the settings in services.dns
   statusPort: 9642
   resources: {requests: {cpu: 50m, memory: 96Mi}}
 

@@ -32,13 +32,15 @@ def command() -> None:
 @KUBECONFIG
 @CONFIG
 @PORTS
+@click.option("--migration", is_flag=True, help="the account may evict and create pods, as a swap to or from another CNI plugin does")
 @STATUS_ADDRESS
-def controller(kubeconfig: Path | None, config: Path, ports: tuple[str, ...], status_address: str) -> None:
+def controller(kubeconfig: Path | None, config: Path, ports: tuple[str, ...], migration: bool, status_address: str) -> None:
     """Store the cluster file if there is none, and carry out swaps until stopped."""
-    from moorings_core.standalone.controller import serve
+    from moorings_core.standalone.controller import port_steps, serve
     from moorings_core.supervise import until_stopped
 
-    _run(kubeconfig, lambda client: until_stopped(serve(client, config.read_text(), ports, status_address)))
+    steps = port_steps(ports, migration=migration)
+    _run(kubeconfig, lambda client: until_stopped(serve(client, config.read_text(), steps, status_address)))
 
 
 @command.command()

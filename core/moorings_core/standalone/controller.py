@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import socket
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from functools import partial
 
 from moorings_core.api.apiextensions.backend_swap_crd import PORTS
@@ -13,8 +13,10 @@ from moorings_core.client.leader_election import LeaderElector
 from moorings_core.ports.client import Client
 from moorings_core.supervise import run_all, supervise
 from moorings_core.swaps.backend_swap import SwapFailed
+from moorings_core.swaps.choice import Choice
 from moorings_core.swaps.controller import SwapController
-from moorings_core.swaps.network.dispatch import AnyNetworkSteps
+from moorings_core.swaps.network.dispatch import AnyNetworkSteps, ChainSteps
+from moorings_core.swaps.network.handover_steps import HandoverSteps
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.services.steps import ServicesSteps
 from moorings_core.swaps.steps import Steps
@@ -26,17 +28,35 @@ LEASE = "moorings-swap-controller"
 
 
 class _Refusal(Steps):
+    def __init__(self, reason: str) -> None:
+        self._reason = reason
+
     async def check(self, run: SwapRun) -> None:
-        if switch := SWITCHES.get(run.section.port):
-            raise SwapFailed(f"the chart is installed without {switch}.enabled")
-        raise SwapFailed(f"under the chart only the network and the proxy can be swapped, not {run.section}: use `helm upgrade`")
+        raise SwapFailed(self._reason)
 
 
-async def serve(client: Client, text: str, ports: Collection[str], address: str) -> None:
-    """Store the first cluster file, then lead the swaps of some ports until cancelled. Raises MooringsError."""
+class _WithoutPods(AnyNetworkSteps):
+    """Refuses what would otherwise fail for lack of rights, with a node cordoned."""
+
+    def between(self, source: Choice, target: Choice) -> Steps:
+        steps = super().between(source, target)
+        if isinstance(steps, HandoverSteps | ChainSteps):
+            return _Refusal("this swap evicts or creates pods: set the chart's value controller.migration to true first")
+        return steps
+
+
+def port_steps(ports: Collection[str], *, migration: bool) -> dict[str, Steps]:
+    """Return the steps of every port; only those of `ports` do anything."""
+    steps: dict[str, Steps] = {port: _Refusal(f"the chart swaps only the network and the proxy, not {port}") for port in PORTS}
+    own = {"network": AnyNetworkSteps() if migration else _WithoutPods(), "services": ServicesSteps()}
+    for port, switch in SWITCHES.items():
+        steps[port] = own[port] if port in ports else _Refusal(f"the chart is installed without {switch}.enabled")
+    return steps
+
+
+async def serve(client: Client, text: str, steps: Mapping[str, Steps], address: str) -> None:
+    """Store the first cluster file, then lead swaps until cancelled. Raises MooringsError."""
     await store_first(client, text)
-    own = {"network": AnyNetworkSteps(), "services": ServicesSteps()}
-    steps = {port: own[port] if port in ports else _Refusal() for port in PORTS}
     events = EventRecorder(client, "moorings-controller")
     election = LeaderElector(client, LEASE, f"{socket.gethostname()}_{os.getpid()}")
     lead = partial(supervise, "swaps", SwapController(client, steps, events).run)

@@ -29,6 +29,7 @@ OWN_ANNOTATIONS = (
     "moorings.dev/swap-",
     "moorings.dev/network-",
     network.RANGES,
+    network.EGRESS_HELD,
     network.WIREGUARD_KEY,
     network.WIREGUARD_PORT,
     proxy.BACKEND,

@@ -15,7 +15,7 @@
 {{- if not .Values.cni.enabled }}{{ $network = dict "backend" "external" "podCIDRs" $network.podCIDRs }}{{ end -}}
 {{- if not .Values.proxy.enabled }}{{ $services = dict "backend" "external" "CIDRs" $services.CIDRs }}{{ end -}}
 {{- if not $services.CIDRs }}{{ $_ := unset $services "CIDRs" }}{{ end -}}
-{{- $_ := set $services "dns" (dict "backend" "external") -}}
+{{- if not (and .Values.proxy.enabled .Values.proxy.dns) }}{{ $_ := set $services "dns" (dict "backend" "external") }}{{ end -}}
 {{- $cloud := ternary .Values.cloud (dict "backend" "none") .Values.cloudController.enabled -}}
 {{- toJson (dict "metadata" (dict "name" .Values.clusterName) "network" $network "services" $services "cloud" $cloud "storage" list) -}}
 {{- end }}

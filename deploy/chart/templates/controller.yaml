@@ -64,6 +64,9 @@ spec:
         - chart
         - controller
         {{- include "moorings.controllerArgs" . | nindent 8 }}
+        {{- if include "moorings.migrates" . }}
+        - --migration
+        {{- end }}
         {{- include "moorings.status" $controller | nindent 8 }}
         {{- include "moorings.unprivileged" . | nindent 8 }}
         volumeMounts:

@@ -20,6 +20,10 @@ kind: Role
 metadata: {name: moorings-proxy, namespace: kube-system}
 rules:
 {{ include "moorings.readClusterFile" . }}
+{{- if $proxy.dns }}
+- {apiGroups: [""], resources: [services], verbs: [create]} # kube-dns
+- {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [create, update, delete]}
+{{- end }}
 ---
 apiVersion: apps/v1
 kind: DaemonSet
@@ -40,17 +44,26 @@ spec:
         - proxy
         - --from-cluster
         - --hostname-override=$(NODE_NAME)
+        {{- if $proxy.dns }}
+        - --dns-config=/etc/moorings/cluster.yaml
+        {{- end }}
         {{- include "moorings.status" $proxy | nindent 8 }}
         securityContext: {privileged: true} # it sets sysctls, and loads BPF programs
         volumeMounts:
         - {name: state, mountPath: /var/lib/moorings/proxy}
         - {name: cgroups, mountPath: /sys/fs/cgroup}
         - {name: bpf, mountPath: /sys/fs/bpf, mountPropagation: Bidirectional}
+        {{- if $proxy.dns }}
+        - {name: values, mountPath: /etc/moorings, readOnly: true}
+        {{- end }}
         {{- include "moorings.items" $proxy.extraVolumeMounts | indent 8 }}
       volumes:
       - {name: state, hostPath: {path: /var/lib/moorings/proxy, type: DirectoryOrCreate}}
       # For `ebpf`: its programs are attached to the host's root cgroup, and pinned so that they outlive this pod.
       - {name: cgroups, hostPath: {path: /sys/fs/cgroup, type: Directory}}
       - {name: bpf, hostPath: {path: /sys/fs/bpf, type: Directory}}
+      {{- if $proxy.dns }}
+      - {name: values, secret: {secretName: moorings-values}}
+      {{- end }}
       {{- include "moorings.items" $proxy.extraVolumes | indent 6 }}
 {{- end }}

@@ -10,7 +10,7 @@ kind: ClusterRole
 metadata: {name: moorings-speaker}
 rules:
 - {apiGroups: [""], resources: [nodes], verbs: [list, watch, patch]}
-- {apiGroups: [""], resources: [services], verbs: [list, watch]}
+- {apiGroups: [""], resources: [services, namespaces], verbs: [list, watch]} # namespaces: egress addresses
 - {apiGroups: [""], resources: [events], verbs: [create, patch]}
 - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list, watch]}
 {{- include "moorings.items" $speaker.extraRules }}

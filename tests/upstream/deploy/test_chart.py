@@ -8,6 +8,8 @@ import json
 
 import pytest
 
+from moorings_labs.cluster import CommandFailed
+
 from .images import sidecar_image
 from .upstream_cluster import HOSTS, NAMESPACE, PODS, SERVER
 from .workloads import check, hook_log, node_annotations, reach_each_other, start_web, web_pods
@@ -17,8 +19,8 @@ VALUES = {
     "apiServer": {"host": SERVER},
     "network": {"podCIDRs": [PODS], "parameters": {"vni": 42}},
     "cloud": {"backend": "metal", "parameters": {"pools": ["192.168.77.200-192.168.77.210"]}},
-    "cni": {"binDir": "/usr/lib/cni"},
-    "proxy": {"enabled": True},
+    "cni": {"binDir": "/usr/lib/cni", "flows": True},
+    "proxy": {"enabled": True, "dns": True},
     "cloudController": {"enabled": True, "nodeSelector": None},
     "csi": {"enabled": True, "parameters": {"poolSize": "2Gi"}},
 }
@@ -60,7 +62,7 @@ def install(cluster):
 
 
 def passes_the_check(cluster):
-    names = {"pods", "mtu", "service", "nodeport", "policy", "loadbalancer"}
+    names = {"pods", "mtu", "service", "nodeport", "dns", "policy", "loadbalancer"}
     assert check(cluster, *names, "volume") >= {*names, "volume/moorings-image"}
 
 
@@ -91,6 +93,8 @@ def changes_only_its_own_node(cluster):
 
 def swaps_by_command(cluster):
     pods = web_pods(cluster)
+    with pytest.raises(CommandFailed, match=r"controller\.migration"):
+        cluster.command("swap", "network", "external")
     assert "probes passed on 2 paths" in cluster.command("swap", "network", "routed", "--timeout=300").stderr
     assert f"via {HOSTS['host-2']}" in cluster.shell("host-1", f"ip route get {pods['host-2'][1]}")
     cluster.command("swap", "proxy", "ebpf", "--timeout=300")
@@ -127,7 +131,7 @@ def uninstall(cluster, before):
     assert reach_each_other(cluster)
     cluster.kubectl("delete", "daemonset/web", "--cascade=foreground", timeout=200)
     cluster.helm("uninstall", "moorings", "--wait")
-    cluster.kubectl("wait", "--for=delete", "pods", "-n", NAMESPACE, "-l", "app.kubernetes.io/name", "--timeout=200s", timeout=220)
+    cluster.wait_for("the pods' end", lambda: not cluster.get("pods", "-n", NAMESPACE, "-l", "app.kubernetes.io/name")["items"], 200)
     assert {host: cluster.shell(host, HOST_STATE) for host in HOSTS} == before
     assert "moorings.dev/" not in json.dumps([node["metadata"]["annotations"] for node in cluster.get("nodes")["items"]]).replace(
         "image.csi.moorings.dev", ""

@@ -35,6 +35,8 @@ KUBELET = {
     "authentication": {"anonymous": {"enabled": True}, "webhook": {"enabled": False}},
     "authorization": {"mode": "AlwaysAllow"},
     "resolvConf": "",
+    "clusterDNS": ["10.111.0.10"],
+    "clusterDomain": "cluster.local",
     "evictionHard": {"memory.available": "1Mi"},
     "imageGCHighThresholdPercent": 100,
     "localStorageCapacityIsolation": False,
