@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 import os
 import socket
+import time
+from contextlib import suppress
 from urllib.parse import quote
 
 from moorings_core import problems
@@ -17,9 +19,11 @@ from moorings_core.ports.errors import ApiError
 from moorings_core.ports.sites import CONNECTED, PING_SECONDS, TUNNEL_PROTOCOL, TUNNELS
 
 log = get_logger(__name__)
-IDLE_TUNNELS = 4
+IDLE_TUNNELS, MAX_SPARE = 4, 24
+"""Spare ones are added while tunnels are in demand: opening one takes several round trips"""
 RETRY = Backoff(0.2, 4.0)
 CONNECT_SECONDS = 2.0
+BURST_SECONDS = 0.5
 
 
 class ReverseTunnels:
@@ -30,6 +34,8 @@ class ReverseTunnels:
         self._path = f"{TUNNELS}/{quote(node)}"
         self._address = address
         self._warn = RepeatFilter(log.warning)
+        self._spare = 0
+        self._used_at = 0.0
 
     async def run(self) -> None:
         """Serve until cancelled."""
@@ -53,9 +59,26 @@ class ReverseTunnels:
                 problems.clear("tunnel")
                 delay = RETRY.first
                 if port := await _requested_port(stream):
-                    tasks.create_task(self._carry(stream, port))
+                    self._use(tasks, stream, port)
                     continue
             await asyncio.sleep(delay)
+
+    async def _keep_spare(self, tasks: asyncio.TaskGroup) -> None:
+        """Replace a tunnel until one ends unused."""
+        try:
+            with suppress(ApiError, OSError):
+                while port := await _requested_port(stream := await self._open()):
+                    self._use(tasks, stream, port)
+        finally:
+            self._spare -= 1
+
+    def _use(self, tasks: asyncio.TaskGroup, stream: WebSocketStream, port: int) -> None:
+        tasks.create_task(self._carry(stream, port))
+        now = time.monotonic()
+        if self._spare < MAX_SPARE and now - self._used_at < BURST_SECONDS:
+            self._spare += 1
+            tasks.create_task(self._keep_spare(tasks))
+        self._used_at = now
 
     async def _open(self) -> WebSocketStream:
         upgraded = await self._client.upgrade(self._path, upgrade_headers(TUNNEL_PROTOCOL), method="GET")

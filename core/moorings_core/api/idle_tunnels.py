@@ -10,7 +10,7 @@ from moorings_core.http import websocket
 from moorings_core.http.websocket_stream import WebSocketStream
 from moorings_core.ports.sites import CONNECTED, PING_SECONDS
 
-MAX_IDLE = 16
+MAX_IDLE = 32
 """For each node; the oldest is closed"""
 SILENCE_SECONDS = 3 * PING_SECONDS
 LIFETIME_SECONDS = 600.0

@@ -7,9 +7,12 @@ import base64
 import os
 import socket
 from collections import deque
+from contextlib import suppress
 
 from . import websocket
 from .duplex import CHUNK, run_until_first_ends
+
+CLOSE_SECONDS = 60.0
 
 
 def upgrade_headers(protocol: str) -> dict[str, str]:
@@ -32,10 +35,12 @@ class WebSocketStream:
         self._frame = websocket.masked_frame if is_client else websocket.frame
         self._frames = websocket.Reader(masked=not is_client)
         self._messages = deque[websocket.Message]()
+        self._has_sent_close = False
+        self._has_received_close = False
 
     def send(self, data: bytes, kind: int = websocket.BINARY) -> None:
         """Queue a message."""
-        if not self._writer.is_closing():
+        if not (self._has_sent_close or self._writer.is_closing()):
             self._writer.write(self._frame(data, kind))
 
     async def receive(self) -> websocket.Message:
@@ -50,6 +55,7 @@ class WebSocketStream:
                 raise ConnectionAbortedError(str(error)) from error
         message = self._messages.popleft()
         if message.kind == websocket.CLOSE:
+            self._has_received_close = True
             raise ConnectionResetError("the tunnel was closed")
         if message.kind == websocket.PING:
             self.send(message.data, websocket.PONG)
@@ -64,14 +70,26 @@ class WebSocketStream:
                 await run_until_first_ends(self._send_from(reader), self._receive_into(writer))
             finally:
                 writer.close()
+            await self._finish()
         finally:
             self.close()
 
     def close(self) -> None:
-        """Close the connection after what is queued."""
-        if not self._writer.is_closing():
-            self.send(websocket.NORMAL, websocket.CLOSE)
-            self._writer.close()
+        """Close the connection."""
+        self._send_close()
+        self._writer.close()
+
+    def _send_close(self) -> None:
+        self.send(websocket.NORMAL, websocket.CLOSE)
+        self._has_sent_close = True
+
+    async def _finish(self) -> None:
+        """Wait for the peer's close, which shows that it has read everything: closing TLS earlier may discard the last data."""
+        self._send_close()
+        with suppress(OSError):
+            async with asyncio.timeout(CLOSE_SECONDS):
+                while not self._has_received_close:
+                    await self.receive()
 
     async def _send_from(self, reader: asyncio.StreamReader) -> None:
         while data := await reader.read(CHUNK):
