@@ -37,7 +37,7 @@ from .watch_cache import WatchCache
 
 WAIT_SECONDS = 8.0
 """For a tunnel; less than callers wait for a connection, so that they learn the reason"""
-DIAL_BACK_SECONDS = 3.0
+DIAL_BACK_SECONDS = 5.0
 REFUSED = 502
 
 
@@ -57,6 +57,7 @@ class ReverseTunnels:
                 self._node(name)
                 return _upgraded(_key(request), partial(self._idle.serve, name))
             case [name, "source"] if node_of(user) == name:
+                await self._cache.catch_up()  # the node may have registered at another server
                 return await self._source(request, self._node(name))
             case [name, port] if MASTERS in user.groups and port.isdecimal() and len(port) <= 5:
                 return await self._for_server(_key(request), name, int(port))
