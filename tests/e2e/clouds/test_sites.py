@@ -14,7 +14,7 @@ pytestmark = [pytest.mark.lab, pytest.mark.cloud_labs, pytest.mark.timeout(600)]
 OFFICE = ("office-1", "office-2")
 NODES = ("cloud-1", *OFFICE)
 SECTIONS = {
-    "network": {"backend": "vxlan", "mtu": 1380},
+    "network": {"backend": "vxlan"},
     "storage": [{"name": "disks", "backend": "gce", "default": True}, {"name": "local", "backend": "image"}],
     "lab": {
         "profile": "default",

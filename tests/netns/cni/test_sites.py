@@ -10,7 +10,7 @@ from tests.traffic import Echo, ask_tcp
 
 from moorings_core import problems
 from moorings_core.client.resources import NODES
-from moorings_core.ports.network import ERROR
+from moorings_core.ports.network import ERROR, SENDS
 from moorings_core.ports.sites import BEHIND_NAT, SITE, WIREGUARD_ENDPOINT
 
 pytestmark = [pytest.mark.netns, pytest.mark.slow]
@@ -54,7 +54,7 @@ def start(net, backend, hidden=()):
         describe(node, {SITE: f"site-{number}"}, **{BEHIND_NAT: f"192.168.77.{number}"})
     for node in net.nodes:
         node.start(wait=False)
-    net.settled(backend)
+    until(lambda: all(node.annotations().get(SENDS) == backend and node.conflist.exists() for node in net.nodes), what="all nodes send")
     return [node.pod().add() for node in net.nodes]
 
 
@@ -100,6 +100,7 @@ def test_two_nodes_behind_one_nat_reach_a_public_one_and_are_reached(fabric):
     net = fabric(nodes=3, backend="wireguard", start=False)
     public, first, second = net.nodes
     add_subnet(net, 101, first, second, nat=True)
+    public.sh("ip", "link", "set", "eth0", "mtu", "1460")  # larger packets are dropped without ICMP
     pods = start(net, "wireguard", [(first, 101), (second, 101)])
     with echoes(*pods, *net.nodes):
         for (node, pod), (other_node, other_pod) in itertools.permutations(zip(net.nodes, pods, strict=True), 2):

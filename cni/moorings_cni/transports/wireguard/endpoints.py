@@ -6,10 +6,11 @@ from dataclasses import dataclass
 from ipaddress import ip_address
 
 from moorings_cni import routes
+from moorings_cni.pod_mtu import IPV6_MINIMUM
 from moorings_core.addresses import parse_address
 from moorings_core.kernel.wireguard.settings import Endpoint
 from moorings_core.ports.network import WIREGUARD_PORT, Peer
-from moorings_core.ports.sites import BEHIND_NAT, WIREGUARD_ENDPOINT
+from moorings_core.ports.sites import BEHIND_NAT, WIREGUARD_ENDPOINT, WIREGUARD_MTU
 
 PORT = 51820
 KEEPALIVE = 25
@@ -29,7 +30,7 @@ class Contact:
 def contact(own: Peer, peer: Peer) -> Contact:
     """Return how to reach a peer. The family is that of this node's first address, for which the MTU is chosen."""
     family = own.addresses[0] if own.addresses else ""
-    port = _port(peer.annotations.get(WIREGUARD_PORT, "")) or PORT
+    port = _uint16(peer.annotations.get(WIREGUARD_PORT, "")) or PORT
     internal = routes.same_family(peer.addresses, family) if family else ""
     if peer.site != own.site:
         if WIREGUARD_ENDPOINT in peer.annotations:
@@ -48,6 +49,12 @@ def contact(own: Peer, peer: Peer) -> Contact:
     return Contact(Endpoint(internal, port), roams=not ip_address(internal).is_global, keepalive=KEEPALIVE)
 
 
+def remote_mtu(own: Peer, peer: Peer) -> int:
+    """Return the MTU that a node of another site announces, 0 without one."""
+    mtu = _uint16(peer.annotations.get(WIREGUARD_MTU, "")) if peer.site != own.site else 0
+    return max(mtu, IPV6_MINIMUM) if mtu else 0
+
+
 def _is_hidden(node: Peer) -> bool:
     return node.behind_nat and not node.external_addresses and WIREGUARD_ENDPOINT not in node.annotations
 
@@ -64,10 +71,10 @@ def _forwarded(peer: Peer) -> Endpoint | None:
     if not separator or (":" in host and not host.startswith("[")):
         return None
     address = parse_address(host.strip("[]") or peer.annotations.get(BEHIND_NAT, ""))
-    port = _port(digits)
+    port = _uint16(digits)
     return Endpoint(str(address), port) if address and port else None
 
 
-def _port(text: str) -> int:
+def _uint16(text: str) -> int:
     """Return 0 for an invalid one."""
     return int(text) if text.isascii() and text.isdigit() and len(text) <= 5 and int(text) < 1 << 16 else 0

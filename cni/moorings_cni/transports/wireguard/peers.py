@@ -14,7 +14,7 @@ from moorings_core.ports.network import ACCEPTS, WIREGUARD_KEY, Peer
 
 from . import keys
 from .endpoints import PORT as PORT
-from .endpoints import contact
+from .endpoints import contact, remote_mtu
 
 NAME = "wireguard"
 
@@ -36,6 +36,8 @@ class TunnelPeer:
     problem: str = ""
     is_remote: bool = False
     """It is in another site"""
+    mtu: int = 0
+    """What its link can carry, if it is in another site; 0: unknown"""
     is_expected: bool = False
     """It is in another site, is live and accepts this transport, so it should answer"""
 
@@ -67,6 +69,7 @@ def tunnel_peers(own: Peer, peers: Sequence[Peer]) -> list[TunnelPeer]:
                 keepalive=way.keepalive,
                 problem=(problem or way.problem) if is_expected else "",
                 is_remote=peer.site != own.site,
+                mtu=remote_mtu(own, peer),
                 is_expected=is_expected and peer.site != own.site,
             )
         )

@@ -19,7 +19,7 @@ from moorings_core.kernel.rtnetlink.objects import BLACKHOLE
 from moorings_core.kernel.wireguard.settings import Settings
 from moorings_core.ports.network import WIREGUARD_KEY, WIREGUARD_PORT, WIREGUARD_ROTATION, NetworkError, Peer, PeerChange
 from moorings_core.ports.node import NodeContext
-from moorings_core.ports.sites import WIREGUARD_ENDPOINT
+from moorings_core.ports.sites import WIREGUARD_ENDPOINT, WIREGUARD_MTU
 
 from . import keys, links, routing
 from .device import Device
@@ -85,7 +85,9 @@ class Wireguard:
         self._accepted = None
         under = uplink.find(own.addresses)
         carriers = uplink.links_to(under, (address for peer in peers for address in peer.addresses))
-        mtu = uplink.smallest_mtu(carriers) - self.overhead(under.local)
+        others = tunnel_peers(own, peers)
+        own_mtu = uplink.smallest_mtu(carriers) - self.overhead(under.local)
+        mtu = min([own_mtu, *(peer.mtu for peer in others if peer.mtu)])
         if limit := self._context.config.network.mtu:  # the device pads packets up to its MTU, which a narrower path would not carry
             mtu = min(mtu, max(limit, IPV6_MINIMUM))
         key = keys.ensure(self._context.root / keys.FILE, own.name, own.annotations.get(WIREGUARD_ROTATION, ""))
@@ -95,10 +97,10 @@ class Wireguard:
             connection.apply(tunnels.address_requests(connection, link, own))
         for receiver in (link, *carriers):
             uplink.loosen_reverse_path_filter(receiver.name)
-        others = tunnel_peers(own, peers)
         self._device.ensure(link, Settings(key.private, self._port), others)
         self._other_sites.watch(link, others)
-        self.announcements = {WIREGUARD_KEY: keys.encode(key.public), WIREGUARD_PORT: str(self._port)}
+        announced_mtu = str(own_mtu) if any(peer.is_remote for peer in others) else None
+        self.announcements = {WIREGUARD_KEY: keys.encode(key.public), WIREGUARD_PORT: str(self._port), WIREGUARD_MTU: announced_mtu}
         self._claims = Counter(_claims([own, *peers]))
         self._accepted = link, own, under.local
 
@@ -155,7 +157,7 @@ class Wireguard:
             tunnels.delete_unused_rules(connection)
         self._accepted = None
         self._other_sites.forget()
-        self.announcements = {WIREGUARD_KEY: None, WIREGUARD_PORT: None}
+        self.announcements = {WIREGUARD_KEY: None, WIREGUARD_PORT: None, WIREGUARD_MTU: None}
 
 
 def _claims(nodes: Sequence[Peer]) -> Iterator[bytes | str]:
