@@ -63,7 +63,7 @@ NOT_OFFERED_BY_THE_BACKEND = (
 RUN_BY_ANOTHER_AREA = (
     Skip(r"[Ii]pvs", "this kernel has no IP virtual servers", _without_ipvs),
     Skip(r"test_cluster_policy.py::", "this kernel has no SCTP sockets", _outside_vm),
-    Skip(r"test_wireguard.py::.*\[kernel", "this kernel has no WireGuard module", _outside_vm),
+    Skip(r"test_wireguard_module.py::", "this kernel has no WireGuard module", _outside_vm),
     Skip(r"/storage_vm/", "make test-all AREA=vm", _outside_vm),
     Skip(r"test_(systemd|nfs|conntrack_limit).py::", "make test-vm", _outside_vm),
     Skip(r"test_io_limits.py::", "`python -m tests.vm` has one", _outside_vm),

@@ -37,12 +37,6 @@ WITH_CGROUP_V2 = ["sh", "-c", 'mount -t cgroup2 cgroup2 /sys/fs/cgroup && exec "
 WITH_LOOP = ["sh", "-c", 'modprobe loop && exec "$@"', "sh"]
 WITH_SCTP = ["sh", "-c", 'modprobe sctp && exec "$@"', "sh"]
 WITH_TUN = ["sh", "-c", 'modprobe tun && exec "$@"', "sh"]
-WIREGUARD = [
-    "-k",
-    "kernel or (TestWireguard and not other_transport)",
-    "tests/netns/cni/test_wireguard.py",
-    "tests/contracts/network/test_transport.py",
-]
 EVICTION = [
     "-k",
     "memory_pressure or pid_pressure or memory_limits",
@@ -59,7 +53,7 @@ def main() -> None:
     if words == ["links"]:
         command = [*PYTEST, "-vv", "--tb=short", "tests/netns/test_link_shaping.py"]
     if words == ["wireguard"]:
-        command = [*WITH_TUN, *PYTEST, "--timeout=900", "--tb=short", "-v", *WIREGUARD]
+        command = [*WITH_TUN, *PYTEST, "--timeout=900", "--tb=short", "tests/netns/cni/test_wireguard_module.py"]
     if words == ["disks"]:
         command = [*WITH_CGROUP_V2, *WITH_LOOP, *PYTEST, "tests/e2e/netlab/test_disks_on_the_machine.py"]
     memory = 1024

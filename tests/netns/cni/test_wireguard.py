@@ -1,45 +1,34 @@
-"""The transport wireguard with real traffic. The cases named `kernel` need the module: `python -m tests.vm wireguard` runs them."""
+"""The transport wireguard with real traffic. They use wireguard-go; test_wireguard_module.py has the kernel's module."""
 
 import asyncio
 import json
 import socket
 import stat
-import time
 from base64 import b64decode
 from contextlib import ExitStack
+from functools import partial
 
 import pytest
 from cni_support import sh, until
 from test_exchange import Pinger, Stream
 from tests.traffic import Echo, ask_tcp, ask_udp
-from wireguard_world import SECRET, World, addresses, answers, daemons_of, destroy_device, link_of, pod_addresses
+from wireguard_world import SECRET, World, addresses, answers, daemons_of, kill_daemon, link_of, pod_addresses
 
 from moorings_cni import cleanup
 from moorings_cni.transports.wireguard import keys, links
 from moorings_cni.transports.wireguard.rotation import rotate
 from moorings_core.client.resources import NODES
-from moorings_core.kernel.namespaces import call_in, call_in_new
-from moorings_core.kernel.wireguard import module
+from moorings_core.kernel.namespaces import call_in
 from moorings_core.ports.network import ACCEPTS, ERROR, SENDS, WIREGUARD_KEY, WIREGUARD_PORT, NetworkError
-from moorings_proxy.ipvs import IpvsProxy
 from moorings_proxy.nftables import NftablesProxy
 
 pytestmark = [pytest.mark.netns, pytest.mark.slow]
-USERSPACE = ("userspace", "userspace")
-KERNEL = ("auto", "auto")
-MIXED = ("kernel", "userspace")
 
 
 @pytest.fixture
 def make_world(fabric):
     with ExitStack() as stack:
-
-        def make(implementations=USERSPACE, backend="wireguard"):
-            if implementations != USERSPACE and not call_in_new(lambda: module.create("probe")):
-                pytest.skip("this kernel has no WireGuard module; `python -m tests.vm wireguard` runs this in a machine that has it")
-            return World(fabric, stack, backend, implementations)
-
-        yield make
+        yield partial(World, fabric, stack)
 
 
 def assert_only_ciphertext(world):
@@ -48,17 +37,13 @@ def assert_only_ciphertext(world):
     assert encrypted > 0
 
 
-@pytest.mark.parametrize(
-    ("implementations", "proxy", "kind"), [(USERSPACE, NftablesProxy, "tun"), (KERNEL, IpvsProxy, "wireguard")], ids=["userspace", "kernel"]
-)
-def test_nothing_passes_in_the_clear_whatever_fails(make_world, implementations, proxy, kind):
-    world = make_world(implementations)
+def test_nothing_passes_in_the_clear_whatever_fails(make_world):
+    world = make_world()
     one, two = world.one, world.two
-    world.serve_services(proxy)
+    world.serve_services(NftablesProxy)
     paths = world.paths(services=True)
-    more_rounds = world.send_secrets(paths, 0.02 if kind == "tun" else 0.3)
+    more_rounds = world.send_secrets(paths)
     world.await_paths(paths)
-    assert link_of(one).kind == kind
     for address, own in zip(addresses(two), pod_addresses(world.client), strict=True):
         assert ask_udp(world.client.path, address, timeout=30).removeprefix("::ffff:") == own
     for unassigned in ("10.64.2.99", "fd00:64:0:2::99"):
@@ -68,7 +53,7 @@ def test_nothing_passes_in_the_clear_whatever_fails(make_world, implementations,
     assert_only_ciphertext(world)
 
     for node in (one, two):
-        destroy_device(node)
+        kill_daemon(node)
         world.await_paths(paths)
     assert_only_ciphertext(world)
 
@@ -78,11 +63,10 @@ def test_nothing_passes_in_the_clear_whatever_fails(make_world, implementations,
     world.start(one)
     one.stop()
     assert link_of(one).index == index
-    destroy_device(one)
+    kill_daemon(one)
     more_rounds()
-    if proxy is not IpvsProxy:  # which needs the rules to lead pods to nodes through the tunnel
-        one.sh("nft", "delete table inet moorings_net")  # the routes alone must do
-        more_rounds()
+    one.sh("nft", "delete table inet moorings_net")  # the routes alone must do
+    more_rounds()
     assert not answers(*paths[0])
     world.start(one)
     world.await_paths(paths)
@@ -152,9 +136,8 @@ def test_a_forged_pod_address_from_the_network_is_dropped(make_world):
         assert listener.recv(99) == b"honest"
 
 
-@pytest.mark.parametrize("implementations", [USERSPACE, MIXED], ids=["userspace", "kernel_with_userspace"])
-def test_keys_and_port_change_under_an_open_connection(make_world, implementations):
-    world = make_world(implementations)
+def test_keys_and_port_change_under_an_open_connection(make_world):
+    world = make_world()
     net = world.net
     world.await_paths(world.paths())
     assert json.loads(sh("ip", "-n", world.client.name, "-j", "link", "show", "eth0"))[0]["mtu"] == 1440
@@ -174,10 +157,8 @@ def test_keys_and_port_change_under_an_open_connection(make_world, implementatio
 
     for _ in range(2):
         before = {node.annotations()[WIREGUARD_KEY] for node in net.nodes}
-        started = time.monotonic()
         lines = asyncio.run(rotate_all())
         goes_on()
-        print(f"rotation: {time.monotonic() - started:.2f} s")
         assert lines == [f"{node.name}: new public key {node.annotations()[WIREGUARD_KEY]}" for node in net.nodes]
         assert not before & {node.annotations()[WIREGUARD_KEY] for node in net.nodes}
     assert_only_ciphertext(world)

@@ -106,12 +106,7 @@ def daemons_of(node):
     return daemons
 
 
-def destroy_device(node):
-    """Kill wireguard-go, or delete the kernel's device."""
-    link = link_of(node)
-    if link.kind == "wireguard":
-        node.sh("ip", "link", "delete", link.name)
-        return
+def kill_daemon(node):
     (daemon,) = daemons_of(node)
     process = os.pidfd_open(daemon)
     signal.pidfd_send_signal(process, signal.SIGKILL)
@@ -126,11 +121,10 @@ def answers(netns, address, port=PORT):
 
 
 class World:
-    def __init__(self, fabric, stack: ExitStack, backend="wireguard", implementations=("auto", "auto")):
+    def __init__(self, fabric, stack: ExitStack, backend="wireguard"):
         self.stack = stack
         self.net = net = fabric(backend=backend, six=True, start=False)
         self.wire = Wire(f"/run/netns/{net.switch}", stack)
-        self.implementations = dict(zip(net.nodes, implementations, strict=True))
         for node in net.nodes:
             for router in ("192.168.77.200", "fd77::200"):
                 node.sh("ip", "route", "add", "default", "via", router)
@@ -150,7 +144,7 @@ class World:
         self.net.client.put(NODES, registered | {"status": registered["status"] | {"addresses": internal}})
 
     def start(self, node, **parameters):
-        self.net.with_config(parameters={"implementation": self.implementations[node], **parameters})
+        self.net.with_config(parameters={"implementation": "userspace", **parameters})
         node.start(wait=False)
         until(node.serves, 300, "the node serves")
 
