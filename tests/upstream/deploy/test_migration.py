@@ -7,7 +7,6 @@ import pytest
 
 from moorings_labs.image.image_archive import Image, write_archive
 from tests.conformance.images import _program, _with_libraries
-from tests.e2e.swaps.reference_cni import PLUGINS
 
 from .images import UPSTREAM, require
 from .upstream_cluster import HOSTS, PODS, SERVER
@@ -51,7 +50,10 @@ def test_a_cluster_on_flannel_migrates_node_by_node(cluster):
 
 
 def install_flannel(cluster):
-    """By its own manifest. Its image is made here and lacks iptables' extensions, and there is no kube-proxy."""
+    """By its own manifest. Its image is made here and lacks iptables' extensions, and there is no kube-proxy.
+
+    The hosts have Debian's reference plugins.
+    """
     require("flannel")
     manifest = (FLANNEL / "kube-flannel.yml").read_text().replace('"EnableNFTables": false', '"EnableNFTables": true')
     api = f'- {{name: KUBERNETES_SERVICE_HOST, value: {SERVER}}}\n        - {{name: KUBERNETES_SERVICE_PORT, value: "6443"}}\n        '
@@ -60,9 +62,6 @@ def install_flannel(cluster):
     files = _with_libraries({"opt/bin/flanneld": FLANNEL / "flanneld", **tools}) | {"flannel": FLANNEL / "flannel"}
     write_archive(cluster.directory / "flannel.tar", Image(tuple(set(re.findall(r"image: (\S+)", manifest))), files=files))
     cluster.load_image(cluster.directory / "flannel.tar")
-    for host in HOSTS:
-        plugins = " ".join(str(PLUGINS / name) for name in ("bridge", "host-local", "loopback", "portmap"))
-        cluster.shell(host, f"mkdir -p /tmp/cni /usr/lib/cni; cp {plugins} /tmp/cni; mv /tmp/cni/* /usr/lib/cni")
     cluster.apply(manifest, "kube-flannel")
     cluster.apply(PINNED)
     start_web(cluster)
