@@ -17,15 +17,16 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "netns/cni"))
 
-from cni_support import Fabric
+from cni_support import Fabric, until
 from policy_world import World
 
+from moorings_cni.network_policy.cluster_model import CLUSTER_POLICIES
 from moorings_core import problems
-from moorings_core.client.resources import NAMESPACES, PODS
+from moorings_core.client.resources import NAMESPACES, NETWORK_POLICIES, PODS
 from tests.bench import bench_flows
 from tests.bench.bench_flows import PORT, connections, throughput
 from tests.bench.rounds import ROUNDS, alternate, compare
-from tests.policy_objects import ALL, namespaces, rule, tcp
+from tests.policy_objects import ALL, cluster_policy, namespaces, rule, tcp
 
 POLICIES = 1000
 SLICES, SECONDS = 10, 0.1
@@ -48,7 +49,8 @@ def cluster_wide(world: World) -> None:
         rules = {field: [rule("Deny", side, namespaces(f"t{number}"), tcp(10_000 + number))] for field, side in sides.items()}
         specs.append(("Admin" if number % 2 else "Baseline", number, namespaces("x"), rules))
     last = {field: [rule("Accept", side, namespaces("x"), tcp(PORT)), rule("Deny", side, ALL)] for field, side in sides.items()}
-    world.obey_cluster(*specs, ("Baseline", POLICIES, namespaces("x"), last))
+    for number, spec in enumerate([*specs, ("Baseline", POLICIES, namespaces("x"), last)]):
+        world.client.put(CLUSTER_POLICIES, cluster_policy(f"p{number}", *spec))
 
 
 def namespaced(world: World) -> None:
@@ -58,7 +60,8 @@ def namespaced(world: World) -> None:
         peers = [{"namespaceSelector": {"matchLabels": {"ns": name}}}]
         ports = [{"port": port}]
         specs.append(("x", {"podSelector": {}, "ingress": [{"from": peers, "ports": ports}], "egress": [{"to": peers, "ports": ports}]}))
-    world.obey(*specs)
+    for number, (namespace, spec) in enumerate(specs):
+        world.client.put(NETWORK_POLICIES, {"metadata": {"name": f"p{number}", "namespace": namespace}, "spec": spec})
 
 
 def side(stack: ExitStack, prepare: Callable[[World], None] | None) -> Callable[[], tuple[float, float]]:
@@ -66,14 +69,18 @@ def side(stack: ExitStack, prepare: Callable[[World], None] | None) -> Callable[
     fabric = stack.enter_context(closing(Fabric(Path(stack.enter_context(tempfile.TemporaryDirectory())))))
     world = stack.enter_context(closing(World(fabric)))
     client, server = world.pods["x/a"], world.pods["x/b"]
+    for node in fabric.nodes:
+        node.stop()
     if prepare:
         prepare(world)
-        assert "network-policy" not in problems.current()
+        for node in fabric.nodes:
+            node.start()
+            until(lambda node=node: not node.exchange.component.policies.busy, 300, "the policies are in the kernel")
+            assert "network-policy" not in problems.current()
+            node.stop()
         with world.pods["y/a"].run(socket.socket) as stranger:
             stranger.settimeout(0.3)
             assert stranger.connect_ex((server.ip, 80)), "the policies are not in force"
-    for node in fabric.nodes:
-        node.stop()
     listener = stack.enter_context(server.run(lambda: socket.create_server(("", PORT))))
     return partial(client.run, lambda: (throughput(listener, server.ip), connections(listener, server.ip)))
 

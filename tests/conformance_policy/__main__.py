@@ -28,6 +28,7 @@ LAB = Path(__file__).with_name("lab.yaml")
 PROGRAM = UPSTREAM / "policy-conformance.test"
 CRD = UPSTREAM / "policy-conformance.test-crds/experimental/policy.networking.k8s.io_clusternetworkpolicies.yaml"
 LOG = UPSTREAM.parent / "conformance-policy/log"
+IMAGE = f"{TESTS}/agnhost:2.45"
 WITH_SCTP = "SCTP|Gress|InlineCIDR|NodePeers|PortRange"
 LONGEST = "Gress|InlineCIDR|SCTP"
 PARTS = ((f"Admin.*({LONGEST})", ""), (f"Baseline.*({LONGEST})", ""), ("Admin", LONGEST), ("Baseline", LONGEST))
@@ -41,7 +42,8 @@ def main() -> None:
     """Run the tests and report. Exit code 1 unless all passed: a skipped one counts as failed."""
     options = _options()
     with _lab(options) as lab:
-        _load_image(lab)
+        if not all(IMAGE in str(node["status"].get("images")) for node in lab.get("nodes")["items"]):
+            _load_image(lab)
         lab.kubectl("apply", "--server-side", "-f", str(CRD))
         lab.kubectl("wait", "--for=condition=Established", "--timeout=120s", "-f", str(CRD))
         ended = {}
@@ -105,7 +107,7 @@ def _load_image(lab: Cluster) -> None:
         bash.write_text(BASH)
         bash.chmod(0o755)
         archive = Path(directory) / "image.tar"
-        write_archive(archive, Image((f"{TESTS}/agnhost:2.45",), ("pause",), ("/agnhost",), files | {"bin/bash": bash}))
+        write_archive(archive, Image((IMAGE,), ("pause",), ("/agnhost",), files | {"bin/bash": bash}))
         lab.moorings("load", str(archive), timeout=LOAD_SECONDS)
 
 

@@ -93,7 +93,7 @@ class World:
 
     def _heard(self, informers: Iterable[Informer]) -> bool:
         """Whether informers that run at all have all that the API has."""
-        pairs = [({key: obj["metadata"]["resourceVersion"] for key, obj in i.items.items()}, i) for i in informers if i.has_synced]
+        pairs = [({key: obj["metadata"]["resourceVersion"] for key, obj in i.items.copy().items()}, i) for i in informers if i.has_synced]
         return all(have == self.client.versions(informer.resource) for have, informer in pairs)
 
     def addresses(self, name: str) -> list[str]:
