@@ -56,7 +56,7 @@ lint:  ## ruff, mypy --strict, import-linter
 
 bench: setup  ## measure the published figures, and write them to the performance page and the README
 	@scripts/setup.sh tests
-	@scripts/upstream.sh kube-apiserver etcd kwok
+	@scripts/upstream.sh kube-apiserver etcd kwok kube-proxy
 	@python -m tests.bench --publish
 
 bench-peers: setup  ## print further comparisons with upstream's programs
