@@ -169,6 +169,19 @@ async def test_timeouts(world):
     assert found == ["a", 504, 504, "a"]
 
 
+@pytest.mark.parametrize("http2", [False, True])
+async def test_a_body_size_holds_for_its_own_paths_and_each_request_counts_once(world, http2):
+    name = f"part-{http2:d}"
+    small = ingress(name, rule(f"{name}.test", ("Prefix", "/small", "a")), annotations={"proxy-body-size": "1k"})
+    patient = ingress(f"{name}-rest", rule(f"{name}.test"), annotations={"proxy-read-timeout": "90"})
+    await world.apply(small, patient)
+    requests = [("/small", 1024), ("/small", 1025), ("/x/%2e%2e/small", 1025), ("/other", 1025)]
+    answers = [await world.who(f"https://{name}.test{path}", method="POST", content=bytes(size), http2=http2) for path, size in requests]
+    assert answers == ["a", 413, 413, "a"]
+    counted = [each for each in world.haproxy.metrics() if each.name == "moorings_gateway_requests" and ("name", name) in each.labels]
+    assert [each.value for each in counted] == [3]
+
+
 async def test_grpc_over_tls_on_both_sides(world):
     authority = Authority.create("grpcs")
     inner, outer = (authority.issue(each, hosts=[f"{each}.test"]) for each in ("inner", "grpcs"))

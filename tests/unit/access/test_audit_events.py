@@ -17,7 +17,8 @@ from moorings_core.http.message import Request, Response
 from moorings_core.limits import MAX_AUDIT_CAUSES, MAX_AUDIT_EVENT_BYTES, MAX_AUDIT_MESSAGE_LENGTH
 
 words = st.text(st.characters(codec="utf-8"), max_size=12) | st.sampled_from(["", "pods", 'a"b', "\\", "\n", "ä", "default"])
-users = st.builds(User, words, st.lists(words, max_size=3).map(tuple), words)
+word_tuples = st.lists(words, max_size=3).map(tuple)
+users = st.builds(User, words, word_tuples, words, st.dictionaries(words, word_tuples, max_size=2))
 targets = st.none() | st.builds(RequestInfo, words, words, words, words, words, words)
 
 

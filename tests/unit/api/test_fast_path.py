@@ -34,9 +34,9 @@ async def both(api, *args, **kwargs):
     return api.fast_path(asked(*args, **kwargs)), await api.handler(asked(*args, **kwargs))
 
 
-@pytest.mark.parametrize("path", ["", "/services/kubernetes"])
-async def test_both_paths_return_the_same(api, path):
-    quick, whole = await both(api, f"/api/v1/namespaces/default{path}")
+@pytest.mark.parametrize(("path", "accept"), [("", ""), ("/services/kubernetes", "application/vnd.kubernetes.protobuf,application/json")])
+async def test_both_paths_return_the_same(api, path, accept):
+    quick, whole = await both(api, f"/api/v1/namespaces/default{path}", accept=accept)
     assert quick is not None
     assert (quick.status, quick.body, quick.headers) == (whole.status, whole.body, whole.headers)
 
