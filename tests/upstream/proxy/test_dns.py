@@ -5,14 +5,17 @@ import os
 import socketserver
 import subprocess
 import threading
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 
 import dns.message
 import dns.rrset
 import pytest
 
 from moorings_core.kernel.namespaces import call_in
-from tests.upstream.proxy.test_on_upstream import NODE, World, world  # noqa: F401
+from moorings_testing import netlab
+from tests.differential import peers
+from tests.token_kubeconfig import KUBECONFIG
+from tests.upstream.proxy.test_on_upstream import NODE, World
 
 pytestmark = [pytest.mark.netns, pytest.mark.oracle, pytest.mark.timeout(400)]
 C_CLIENT = r"""
@@ -43,6 +46,14 @@ services:
       "*.old.example": "*.corp.example"
       moved.example: www.example
 """
+
+
+@pytest.fixture
+def world(tmp_path):
+    """The API server alone: nothing here needs a controller."""
+    with netlab.lab() as lab, closing(call_in(lab.node, lambda: peers.upstream(tmp_path / "peer"))) as peer:
+        (tmp_path / "kubeconfig").write_text(KUBECONFIG % (peer.port, peers.TOKEN))
+        yield World(lab, tmp_path, tmp_path / "kubeconfig")
 
 
 def build_clients(directory):
@@ -85,7 +96,7 @@ def with_documented_rights(cluster):
     return World(cluster.lab, cluster.directory, cluster.directory / "proxy.conf")
 
 
-def test_three_resolvers_accept_the_answers_and_the_file_is_followed(world):  # noqa: F811
+def test_three_resolvers_accept_the_answers_and_the_file_is_followed(world):
     clients = build_clients(world.directory)
     world.lab.pod()
     world.kubectl("create", "-f", "-", given={"apiVersion": "v1", "kind": "Node", "metadata": {"name": NODE}})
