@@ -24,7 +24,7 @@ from .links import ONLY_BY_SUBNET, Links
 from .pools import PoolError, Range, parse_pools, parse_ranges, parsed
 
 RECHECK_SECONDS = 1.0
-"""Between a holder's looks at its Lease. Two nodes that both hold an address for a moment overwrite each other no faster than this"""
+"""Between a holder's looks at its Lease and its link"""
 CONFLICT_SECONDS = 0.05
 
 
@@ -65,6 +65,7 @@ class EgressAddresses:
         self.namespaces.add_index("address", self._floating)
         self._worker = KeyedWorker[str]("egress leases", self._write, most=lambda error: RECHECK_SECONDS)
         self._listed: set[str] = set()
+        self._newly_won: set[str] = set()
         self._is_candidate = False
         self.namespaces.on_change(self._namespace_changed)
         nodes.on_change(self._node_changed)
@@ -91,6 +92,7 @@ class EgressAddresses:
 
     def took(self, address: str) -> None:
         """Tell the pod network that this node holds an address."""
+        self._newly_won.add(address)
         self._worker.add(address)
 
     def _floating(self, namespace: Object | None) -> list[str]:
@@ -111,8 +113,13 @@ class EgressAddresses:
     async def _write(self, address: str) -> float | None:
         """Take or release a Lease; return when to look again. Raises ApiError."""
         owner = next(iter(self.namespaces.by_index("address", address)), None)
-        is_held = owner is not None and self._links.holds(address)
+        is_elected = owner is not None and self._links.holds(address)
+        is_held = is_elected and await self._links.has_carrier(address)
         known = next(iter(self._leases.by_index("egress", address)), None)
+        if not is_held or holder_of(known) == self._node:
+            self._newly_won.discard(address)
+        elif address not in self._newly_won and self._is_alive(holder_of(known)):
+            return RECHECK_SECONDS  # a successor has the Lease: this node may be cut off from the link, but not from the API
         try:
             if owner and is_held and known is None:
                 lease = {"apiVersion": LEASES.api_version, "kind": LEASES.kind, "metadata": lease_metadata(PREFIX, address, owner)}
@@ -122,4 +129,8 @@ class EgressAddresses:
                 await self._client.update(LEASES, known | {"spec": spec})
         except (AlreadyExists, Conflict):
             return CONFLICT_SECONDS
-        return RECHECK_SECONDS if is_held else None
+        return RECHECK_SECONDS if is_elected else None
+
+    def _is_alive(self, name: str) -> bool:
+        node = self._nodes.get(name)
+        return node is not None and is_usable(node)

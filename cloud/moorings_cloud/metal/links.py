@@ -56,6 +56,11 @@ def read_links(own: Sequence[str], netns: str | None) -> dict[str, HostLink]:
     }
 
 
+def _any_carrier(names: Sequence[str], netns: str | None) -> bool:
+    with rtnetlink.connect(netns) as connection:
+        return any(link and link.carrier for link in map(connection.link, names))
+
+
 def choose_links(address: str, interfaces: Collection[str], links: Mapping[str, HostLink]) -> set[str]:
     """Return the links for an address. One that is in no link's subnet may be routed to the primary link. Pure."""
     names = links.keys() & set(interfaces)
@@ -112,6 +117,13 @@ class Links:
     def holds(self, address: str) -> bool:
         """Whether this node answers for an address on any link."""
         return any(address in layer.ownership.mine for layer in self._layers.values())
+
+    async def has_carrier(self, address: str) -> bool:
+        """Whether a link in an address's subnet has a carrier. On a secondary link, a node that is cut off wins its own election."""
+        links = self._links or {}
+        names = choose_links(address, (ONLY_BY_SUBNET,), links)
+        chosen = [name for name, link in links.items() if (PRIMARY if link.is_primary else name) in names]
+        return await asyncio.to_thread(_any_carrier, chosen, self._netns)
 
     def saw(self, version: int) -> None:
         """Note the resourceVersion of an object that this node has seen."""

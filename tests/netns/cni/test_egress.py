@@ -1,16 +1,20 @@
 """Egress addresses of namespaces."""
 
+import asyncio
 import itertools
 import json
 import re
 import socket
+import time
 from contextlib import ExitStack, closing, suppress
 
 import pytest
 from cni_support import sh, until
 from tests.traffic import Echo, ask_tcp, ask_udp
 
-from moorings_core.client.resources import EVENTS, LEASES, NAMESPACES, NETWORK_POLICIES, NODES, PODS
+from moorings_cloud import metal
+from moorings_cloud.metal.egress import RECHECK_SECONDS
+from moorings_core.client.resources import CONFIG_MAPS, EVENTS, LEASES, NAMESPACES, NETWORK_POLICIES, NODES, PODS
 from moorings_core.component_helpers.egress_addresses import lease_metadata
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.ports.network import ACCEPTS, EGRESS_HELD
@@ -246,3 +250,42 @@ def test_no_pod_byte_crosses_between_nodes_in_the_clear_with_wireguard(fabric, s
     two.start()
     until(lambda: seen(pod))
     assert ask_tcp(pod.path, OUTSIDE, size=300_000, timeout=30) == EGRESS
+
+
+@pytest.mark.slow
+def test_metal_moves_the_addresses_of_a_node_that_is_cut_off(fabric, serve):
+    net = fabric(nodes=3, six=True)
+    pod = net.nodes[0].pod().add()
+    serve(net.outside), serve(net.outside, SIX, socket.AF_INET6)
+    cluster_file = net.client.read(CONFIG_MAPS, "moorings", "kube-system")
+    net.client.put(CONFIG_MAPS, cluster_file | {"metadata": cluster_file["metadata"] | {"uid": "cluster"}})
+    parameters = {"egressAddresses": [EGRESS, EGRESS6, "203.0.113.9"], "egressNodeSelector": {"egress": "yes"}}
+    for node in net.nodes:
+        node.submit(net.client.patch(NODES, node.name, "", {"metadata": {"labels": {"egress": "yes" if node.index > 1 else "no"}}}))
+        asyncio.run_coroutine_threadsafe(metal.create(node.context(), parameters).run(), node.loop)
+    annotate(net, f"203.0.113.9, {EGRESS}, {EGRESS6}")
+    until(lambda: seen(pod) == EGRESS and seen(pod, OUTSIDE6, SIX) == EGRESS6)
+    assert len(net.client.versions(LEASES)) == 2, "no node has a link for the first address"
+
+    def holder():
+        return net.client.read(LEASES, f"metal-egress-{EGRESS}", "kube-system")["spec"]["holderIdentity"]
+
+    def answers():
+        with suppress(TimeoutError):
+            return ask_udp(pod.path, OUTSIDE, timeout=0.05)
+
+    first = holder()
+    sh("ip", "-n", net.switch, "link", "set", f"n{first[-1]}", "nomaster")
+    started = time.monotonic()
+    assert until(answers) == EGRESS
+    print(f"cut off for {time.monotonic() - started:.2f} s")
+    assert {first, holder()} == {"node2", "node3"}
+    assert until(lambda: seen(pod, OUTSIDE6, SIX)) == EGRESS6
+    versions = net.client.versions(LEASES)
+    time.sleep(2 * RECHECK_SECONDS)
+    assert net.client.versions(LEASES) == versions, "the node that is cut off still reaches the API, and must not take the Leases back"
+
+    for node in net.nodes:
+        node.submit(net.client.patch(NODES, node.name, "", {"metadata": {"labels": {"egress": "no"}}}))
+    until(lambda: holder() == "" and events(net, "EgressAddressUnavailable"))
+    assert seen(pod) == ""
