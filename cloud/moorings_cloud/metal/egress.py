@@ -116,6 +116,8 @@ class EgressAddresses:
         is_elected = owner is not None and self._links.holds(address)
         is_held = is_elected and await self._links.has_carrier(address)
         known = next(iter(self._leases.by_index("egress", address)), None)
+        if holder_of(known) == self._node and self._links.is_vacant(address):
+            return RECHECK_SECONDS  # after a stall this node may win it again, and a release would reset its connections
         if not is_held or holder_of(known) == self._node:
             self._newly_won.discard(address)
         elif address not in self._newly_won and self._is_alive(holder_of(known)):

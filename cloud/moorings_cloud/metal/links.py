@@ -118,6 +118,11 @@ class Links:
         """Whether this node answers for an address on any link."""
         return any(address in layer.ownership.mine for layer in self._layers.values())
 
+    def is_vacant(self, address: str) -> bool:
+        """Whether this node competes for an address that no node claims at the moment."""
+        is_claimed = any(layer.ownership.is_claimed(address) for layer in self._layers.values())
+        return address in self._wanted and not is_claimed and not self.holds(address)
+
     async def has_carrier(self, address: str) -> bool:
         """Whether a link in an address's subnet has a carrier. On a secondary link, a node that is cut off wins its own election."""
         links = self._links or {}
