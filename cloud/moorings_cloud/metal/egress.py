@@ -120,7 +120,7 @@ class EgressAddresses:
             return RECHECK_SECONDS  # after a stall this node may win it again, and a release would reset its connections
         if not is_held or holder_of(known) == self._node:
             self._newly_won.discard(address)
-        elif address not in self._newly_won and self._is_alive(holder_of(known)):
+        elif self._is_alive(holder_of(known)) and not (address in self._newly_won and self._links.follows(address, holder_of(known))):
             return RECHECK_SECONDS  # a successor has the Lease: this node may be cut off from the link, but not from the API
         try:
             if owner and is_held and known is None:

@@ -118,6 +118,10 @@ class Links:
         """Whether this node answers for an address on any link."""
         return any(address in layer.ownership.mine for layer in self._layers.values())
 
+    def follows(self, address: str, node: str) -> bool:
+        """Whether a node is the last other one whose heartbeats claimed an address."""
+        return any(layer.ownership.predecessor(address).partition("/")[0] == node for layer in self._layers.values())
+
     def is_vacant(self, address: str) -> bool:
         """Whether this node competes for an address that no node claims at the moment."""
         is_claimed = any(layer.ownership.is_claimed(address) for layer in self._layers.values())

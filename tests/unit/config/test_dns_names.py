@@ -6,7 +6,11 @@ import dns.message
 import dns.rcode
 import pytest
 
+from moorings_core.cli.swap import _dns_entry
 from moorings_core.config.cluster_file import ConfigError, load_text
+from moorings_core.swaps.backend_swap import target_of
+from moorings_core.swaps.choice import Section
+from moorings_core.swaps.validation import checked_target
 from moorings_proxy.dns.custom_names import CustomNames
 from moorings_proxy.dns.resolver import Resolver
 from moorings_proxy.dns.service_records import Zone
@@ -90,3 +94,12 @@ def test_mistakes_are_named_with_their_line(text, message):
         settings(text)
     assert message in str(error.value)
     assert "cluster.yaml:3" in str(error.value) and "services.dns" in str(error.value)
+
+
+def test_a_swap_changes_single_entries():
+    section = Section("dns")
+    text = "services: {dns: {hosts: {a.example: [192.0.2.1], b.example: [192.0.2.2]}}}"
+    patch = dict(_dns_entry(entry, is_list=True) for entry in ("B.example.=", "c.example=192.0.2.3,2001:db8::3"))
+    target = target_of({"port": "dns", "settings": {"hosts": patch}}, section.read(text))
+    hosts = load_text(section.write(text, checked_target(section, text, target))).services.dns.hosts
+    assert hosts == {"a.example": ("192.0.2.1",), "c.example": ("192.0.2.3", "2001:db8::3")}
