@@ -1,8 +1,12 @@
 """NetworkPolicies hold for what pods reach by a Service, whichever way the proxy sends it: `make test-vm` has the backend ipvs."""
 
+from contextlib import closing
+
 import pytest
-from cni_support import sh
-from service_world import ADDRESSES, FAR, LONG, NODE, NODE_PORT, PROXIES, reached, world_with
+from cni_support import sh, until
+from service_world import ADDRESSES, FAR, LONG, NODE, NODE_PORT, OWN, PROXIES, VIPS, reached, world_with
+
+from moorings_cni.flows.kernel_tap import KernelTap
 
 pytestmark = pytest.mark.netns
 DENY_IN, DENY_OUT = {"podSelector": {}, "policyTypes": ["Ingress"]}, {"podSelector": {}, "policyTypes": ["Egress"]}
@@ -39,3 +43,21 @@ def test_a_server_on_another_node_is_reached_by_its_service_where_sources_are_ch
     sh("nsenter", f"--net={world.paths['far']}", "nft", f"{check}; add rule inet c i ip6 saddr fd00:64::/48 drop")
     world.lead_to(FAR)
     assert world.asks("a", LONG) == {True}
+
+
+def test_the_flow_log_has_the_pod_behind_a_service_and_the_address_that_was_used(world):
+    world.lead_to(ADDRESSES["b"], local=True)
+    world.obey("b", DENY_IN)
+    with closing(KernelTap(world.paths["node"])) as tap:
+        tap.report_connections(OWN)
+        for prefixes in ({"dropped in"}, {"allowed out", "allowed in"}):
+            for client, server, virtual in zip(ADDRESSES["a"], ADDRESSES["b"], VIPS, strict=True):
+                reached(world.paths["a"], virtual, 80, 0.2)
+                missing = set(prefixes)
+                while missing:
+                    for prefix, header in until(tap.receive, LONG, f"{missing} for {virtual}"):
+                        if prefix in missing and header.source == client:
+                            missing.remove(prefix)
+                            assert (header.destination, header.destination_port) == (server, 7777)
+                            assert tap.translations()[client, server, header.source_port] == (virtual, 80)
+            world.obey()
