@@ -68,7 +68,7 @@ def report_chains(verdict: str) -> Chains:
             chains["note_translation"].append(f"meta l4proto {protocol} update @translated{version} {{ {key} }}")
     for side, pod in POD_ADDRESS.items():
         left_out = f"left_out_{side}"
-        chains[left_out] = [f"update @{left_out}{version} {{ {ip} {pod} counter }}" for version, (ip, _, _) in FAMILIES.items()]
+        chains[left_out] = [f"update @{left_out}{version} {{ {ip} {pod} counter }} return" for version, (ip, _, _) in FAMILIES.items()]
         rules = []
         for version, (ip, _, _) in FAMILIES.items():
             conversation = f"{ip} saddr . {ip} daddr . meta l4proto . th dport"
