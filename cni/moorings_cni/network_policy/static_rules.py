@@ -55,13 +55,13 @@ PROTOCOLS = {4: ("ip protocol",), 6: ("ip6 nexthdr", "ct protocol")}
 """What stands for `meta l4proto` in a key that is an interval: there nft 1.0.6 swaps two bytes of its one, which Linux 7.3 refuses with
 EOPNOTSUPP. Behind IPv6's extension headers only conntrack has the protocol."""
 SIDE_RULES = (
-    "$IP saddr . $IP daddr @self$V return",
     "meta priority set 0",
-    "meta priority set $IP $OTHER map @block$V",
     "meta priority set $IP $OTHER map @peer$V",
+    "meta priority none meta priority set $IP $OTHER map @block$V",
     *ALLOWED,
     "meta priority set ff:ffff",
     *ALLOWED,
+    "$IP saddr . $IP daddr @self$V goto done",
     "$IP $MINE @$D_drop$V goto denied_$D",
     "goto denied_$D",
 )
@@ -81,8 +81,8 @@ CLUSTER_SIDE_SETS = """
 """
 CLUSTER_CLASS = (
     "meta priority set 0",
-    "meta priority set $IP $OTHER map @cluster_block$V",
     "meta priority set $IP $OTHER map @cluster_peer$V",
+    "meta priority none meta priority set $IP $OTHER map @cluster_block$V",
 )
 CLUSTER_NAMES = (
     "ct state established meta priority set $IP saddr . $IP daddr map @cluster_connected$V",
