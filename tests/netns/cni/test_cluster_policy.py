@@ -49,7 +49,7 @@ def test_pods_reach_exactly_what_the_tiers_allow_and_nothing_is_left_afterwards(
     world.obey()
     world.obey_cluster()
     for node in world.fabric.nodes:
-        assert "elements" not in node.sh("nft", "list", "table", "inet", "moorings_policy")
+        until(lambda node=node: "elements" not in node.sh("nft", "list", "table", "inet", "moorings_policy"), what="drop reports expire")
 
 
 def test_rules_hold_for_the_own_node_too_while_probes_and_neighbour_discovery_work(world, request):
