@@ -15,11 +15,10 @@ from moorings_core.kernel.rtnetlink.link_removal import remove_link
 from moorings_core.ports.cleanup import CleanupContext, Removal
 from moorings_core.ports.network import TRIAL_PROTOCOL, NetworkError
 
-from . import egress_tunnel, firewall_watch, forward_chain, install, nat_rules, routes, tunnel_device, veth
+from . import egress_tunnel, firewall_watch, forward_chain, install, nat_rules, routes, tunnel_device, veth, wireguard_links
 from .network_policy import static_rules
 from .transports.underlay import pod_proxies
 from .transports.wireguard import keys
-from .transports.wireguard import links as wireguard_links
 
 if TYPE_CHECKING:
     from .standalone import Options

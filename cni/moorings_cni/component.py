@@ -34,7 +34,7 @@ from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object, key_of
 from moorings_core.ports.simulation import REAL_NODES
 
-from . import firewall_watch, guest_agent_routes, install, nat_report, routes, tunnel_device, uplink
+from . import firewall_watch, guest_agent_routes, install, nat_report, routes, tunnel_device, uplink, wireguard_links
 from .cleartext_guard import Guard, guard_of, other_machines
 from .egress_controller import TOPIC as EGRESS_TOPIC
 from .egress_controller import EgressController
@@ -49,7 +49,6 @@ from .pod_cidr_blocks import BlockPool, NodeBlocks, needs_block
 from .pod_mtu import IPV6_MINIMUM, PodMtu
 from .pod_network import PodNetwork
 from .server import Server
-from .transports.wireguard import links as wireguard_links
 
 log = get_logger(__name__)
 SHADOWED = "another plugin's list"

@@ -1,6 +1,7 @@
 """Two nodes as an administrator builds them without moorings: the reference plugins, routes or tunnels made by hand, and kube-proxy.
 
-Addresses, MTUs and sysctls are those of `cni_support.Fabric`. kube-proxy is not in the path of packets, so each node gets the table that it wrote.
+Addresses, MTUs and sysctls are those of `cni_support.Fabric`.
+kube-proxy is not in the path of packets, so each node gets the table that it wrote.
 """
 
 from __future__ import annotations
@@ -12,7 +13,8 @@ from contextlib import ExitStack
 from ipaddress import ip_network
 from pathlib import Path
 
-from moorings_cni.transports.wireguard import keys, links
+from moorings_cni import wireguard_links
+from moorings_cni.transports.wireguard import keys
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SERVICES
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.wireguard.settings import Endpoint, PeerSettings, Settings
@@ -93,8 +95,8 @@ def _wireguard(net: Net, own: int, other: int) -> None:
 
     def configure() -> str:
         with rtnetlink.connect() as connection:
-            link = links.ensure(connection, "auto")
-        with links.control(link) as device:
+            link = wireguard_links.ensure(connection, "auto")
+        with wireguard_links.control(link) as device:
             device.write(Settings(own_key.private, 51820, peers=(peer,)))
         return link.name
 

@@ -14,8 +14,8 @@ from test_exchange import Pinger, Stream
 from tests.traffic import Echo, ask_tcp, ask_udp
 from wireguard_world import SECRET, World, addresses, answers, daemons_of, kill_daemon, link_of, pod_addresses
 
-from moorings_cni import cleanup
-from moorings_cni.transports.wireguard import keys, links
+from moorings_cni import cleanup, wireguard_links
+from moorings_cni.transports.wireguard import keys
 from moorings_cni.transports.wireguard.rotation import rotate
 from moorings_core.client.resources import NODES
 from moorings_core.kernel.namespaces import call_in
@@ -164,7 +164,7 @@ def test_keys_and_port_change_under_an_open_connection(make_world):
     assert_only_ciphertext(world)
 
     def settings(link):
-        with links.control(link) as device:
+        with wireguard_links.control(link) as device:
             return device.read()
 
     for node, other in (net.nodes, reversed(net.nodes)):

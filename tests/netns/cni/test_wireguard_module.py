@@ -10,10 +10,10 @@ from cni_support import until
 from tests.traffic import Echo
 from wireguard_world import PORT, SERVICES, TO_NODE, Wire, answers
 
-from moorings_cni import nat_rules, uplink, veth
+from moorings_cni import nat_rules, uplink, veth, wireguard_links
 from moorings_cni.cleartext_guard import Guard
 from moorings_cni.masquerade import Masquerade
-from moorings_cni.transports.wireguard import keys, links
+from moorings_cni.transports.wireguard import keys
 from moorings_cni.transports.wireguard.transport import Wireguard
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.namespaces import call_in_new
@@ -67,8 +67,8 @@ class Node:
 
     def device(self):
         with rtnetlink.connect() as connection:
-            link = links.find(connection)
-        with links.control(link) as control:
+            link = wireguard_links.find(connection)
+        with wireguard_links.control(link) as control:
             return link.kind, control.read()
 
 
@@ -126,6 +126,6 @@ def test_the_module_carries_both_families_through_rotations_and_fails_closed():
         paths += [(one.pod, address) for address in TO_NODE]
         await_paths("IPVS to a node")
 
-        net.ip(one.name, f"link delete {links.DEVICE}")
+        net.ip(one.name, f"link delete {wireguard_links.DEVICE}")
         assert not any(answers(*path) for path in paths)
         assert wire.take()[1] == []

@@ -13,7 +13,7 @@ from pathlib import Path
 from cni_support import sh, until
 from tests.traffic import Echo, ask_udp
 
-from moorings_cni.transports.wireguard import links
+from moorings_cni import wireguard_links
 from moorings_core.client.resources import NODES
 from moorings_core.kernel import packet_filter, rtnetlink
 from moorings_core.kernel.namespaces import call_in
@@ -94,7 +94,7 @@ def pod_addresses(pod):
 
 def link_of(node):
     with rtnetlink.connect(node.path) as connection:
-        return links.find(connection)
+        return wireguard_links.find(connection)
 
 
 def daemons_of(node):

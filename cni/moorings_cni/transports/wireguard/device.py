@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Sequence
 
+from moorings_cni import wireguard_links
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.rtnetlink import Link
 from moorings_core.kernel.wireguard import module
@@ -13,7 +14,7 @@ from moorings_core.kernel.wireguard.settings import PeerSettings, Settings
 from moorings_core.log import get_logger
 from moorings_core.ports.network import NetworkError
 
-from . import links, peer_plan
+from . import peer_plan
 from .peers import TunnelPeer
 
 log = get_logger(__name__)
@@ -35,7 +36,7 @@ class Device:
         if link.up and is_recent and wanted == self._written:
             return
         self._written = None
-        with links.control(link) as control:
+        with wireguard_links.control(link) as control:
             actual = control.read() if link.up else _set_up(link, control)
             _write_own(control, own, actual)
             _write_peers(control, peers, actual.peers)
@@ -47,7 +48,7 @@ class Device:
         assumed = peer_plan.as_settings(before)
         if peer_plan.plan(after, assumed):
             self._written = None
-            with links.control(link) as control:
+            with wireguard_links.control(link) as control:
                 _write_peers(control, after, assumed)
 
 
@@ -66,7 +67,7 @@ def _set_up(link: Link, control: Control) -> Settings:
 def _write_own(control: Control, own: Settings, actual: Settings) -> None:
     """Only what differs is written: wireguard-go reopens its socket for any port that it is given."""
     if own.port and own.port != actual.port:
-        links.require_free(own.port)
+        wireguard_links.require_free(own.port)
     control.write(
         Settings(
             private_key=None if own.private_key == actual.private_key else own.private_key,

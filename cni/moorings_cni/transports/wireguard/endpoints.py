@@ -7,12 +7,12 @@ from ipaddress import ip_address
 
 from moorings_cni import routes
 from moorings_cni.pod_mtu import IPV6_MINIMUM
+from moorings_cni.wireguard_links import PORT
 from moorings_core.addresses import parse_address
 from moorings_core.kernel.wireguard.settings import Endpoint
 from moorings_core.ports.network import WIREGUARD_PORT, Peer
 from moorings_core.ports.sites import BEHIND_NAT, WIREGUARD_ENDPOINT, WIREGUARD_MTU
 
-PORT = 51820
 KEEPALIVE = 25
 """Seconds; shorter than the UDP timeout of common NATs. Source: wg(8), PersistentKeepalive"""
 

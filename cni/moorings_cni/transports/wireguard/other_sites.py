@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from ipaddress import ip_network
 
-from moorings_cni import routes
+from moorings_cni import routes, wireguard_links
 from moorings_cni.transports.unreachable import MAX_NAMED
 from moorings_cni.uplink import Uplink
 from moorings_core import problems
@@ -17,7 +17,7 @@ from moorings_core.kernel.rtnetlink.objects import MAIN
 from moorings_core.kernel.wireguard.settings import PeerSettings
 from moorings_core.ports.network import Peer
 
-from . import links, routing
+from . import routing
 from .peers import TunnelPeer
 
 TOPIC = "other sites"
@@ -47,7 +47,7 @@ class OtherSites:
         expected = [peer for peer in remote if peer.is_expected and not peer.problem]
         now = time.monotonic()
         if remote and (now > self._read_at + READ_SECONDS or any(peer.public_key not in self._sessions for peer in expected)):
-            with links.control(link) as control:
+            with wireguard_links.control(link) as control:
                 actual = control.read().peers
             self._sessions = {peer.public_key: peer for peer in actual if peer.last_handshake > time.time() - SESSION_SECONDS}
             self._read_at = now

@@ -13,7 +13,6 @@ from moorings_core.pod_network.announcements import listed
 from moorings_core.ports.network import ACCEPTS, WIREGUARD_KEY, Peer
 
 from . import keys
-from .endpoints import PORT as PORT
 from .endpoints import contact, remote_mtu
 
 NAME = "wireguard"

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 from urllib.parse import urlsplit
 
-from moorings_cni import routes, uplink
+from moorings_cni import routes, uplink, wireguard_links
 from moorings_cni.backend import Backend
 from moorings_cni.pod_mtu import IPV6_MINIMUM
 from moorings_cni.transports import tunnels
@@ -21,7 +21,7 @@ from moorings_core.ports.network import WIREGUARD_KEY, WIREGUARD_PORT, WIREGUARD
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.sites import WIREGUARD_ENDPOINT, WIREGUARD_MTU
 
-from . import keys, links, routing
+from . import keys, routing
 from .device import Device
 from .other_sites import OtherSites
 from .peers import NAME, TunnelPeer, node_addresses, public_key, tunnel_peers
@@ -40,7 +40,7 @@ class Wireguard:
 
     def __init__(self, context: NodeContext, parameters: Mapping[str, Any]) -> None:
         self._context = context
-        self._port = links.port_of(parameters)
+        self._port = wireguard_links.port_of(parameters)
         self._implementation = _implementation_of(parameters)
         self._device = Device()
         self._other_sites = OtherSites(urlsplit(getattr(context.client, "configured_server", "")).hostname or "")
@@ -92,7 +92,7 @@ class Wireguard:
             mtu = min(mtu, max(limit, IPV6_MINIMUM))
         key = keys.ensure(self._context.root / keys.FILE, own.name, own.annotations.get(WIREGUARD_ROTATION, ""))
         with rtnetlink.connect() as connection:
-            link = links.ensure(connection, self._implementation)
+            link = wireguard_links.ensure(connection, self._implementation)
             connection.apply([rtnetlink.set_link(link.index, mtu=mtu)] if link.mtu != mtu else [])
             connection.apply(tunnels.address_requests(connection, link, own))
         for receiver in (link, *carriers):
@@ -108,7 +108,7 @@ class Wireguard:
         others = tunnel_peers(own, peers)
         under = uplink.find(own.addresses)
         with rtnetlink.connect() as connection:
-            link = links.find(connection)
+            link = wireguard_links.find(connection)
             index = link.index if link and link.up else 0
             outside = [entry.address for entry in connection.addresses() if entry.link != index]
             rules = tunnels.pod_rules(own, self._context.config.network.pod_cidrs, outside)
@@ -144,7 +144,7 @@ class Wireguard:
 
     def _route_probes(self, own: Peer, targets: Mapping[str, Peer]) -> None:
         with rtnetlink.connect() as connection:
-            link = links.find(connection)
+            link = wireguard_links.find(connection)
         if link is None:
             raise NetworkError("this node has no WireGuard device")
         state = routing.desired_state(link.index, uplink.find(own.addresses).local, tunnel_peers(own, list(targets.values())))
@@ -152,7 +152,7 @@ class Wireguard:
 
     def _withdraw(self) -> None:
         with rtnetlink.connect() as connection:
-            connection.apply([rtnetlink.delete_link(link.index) for link in connection.links() if links.is_ours(link)])
+            connection.apply([rtnetlink.delete_link(link.index) for link in connection.links() if wireguard_links.is_ours(link)])
             connection.apply([rtnetlink.delete_route(route) for route in routes.actual(connection).routes if route.type == BLACKHOLE])
             tunnels.delete_unused_rules(connection)
         self._accepted = None
@@ -172,9 +172,9 @@ def _problems(peers: Sequence[TunnelPeer]) -> list[str]:
 
 def _implementation_of(parameters: Mapping[str, Any]) -> str:
     implementation = str(parameters.get("implementation", "auto"))
-    if implementation not in links.KINDS:
-        raise NetworkError(f"network.parameters.implementation: expected one of {', '.join(links.KINDS)}, got {implementation!r}")
+    if implementation not in wireguard_links.KINDS:
+        raise NetworkError(f"network.parameters.implementation: expected one of {', '.join(wireguard_links.KINDS)}, got {implementation!r}")
     return implementation
 
 
-backend = Backend(Wireguard, lambda parameters: links.require_implementation(_implementation_of(parameters)))
+backend = Backend(Wireguard, lambda parameters: wireguard_links.require_implementation(_implementation_of(parameters)))

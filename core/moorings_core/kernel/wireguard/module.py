@@ -38,7 +38,8 @@ def control(name: str) -> Iterator[Control]:
     ours, theirs = socket.socketpair()
     with ours:
         with theirs:
-            process = subprocess.Popen([sys.executable, "-P", "-m", f"{__package__}.module_process", name], stdin=theirs, stdout=theirs)
+            command = [sys.executable, "-P", "-m", f"{__package__}.module_process", name]
+            process = subprocess.Popen(command, stdin=theirs.fileno(), stdout=theirs.fileno())
         try:
             yield Control(ours)
         finally:

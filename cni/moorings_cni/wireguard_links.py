@@ -17,9 +17,8 @@ from moorings_core.kernel.wireguard.control import Control
 from moorings_core.log import get_logger
 from moorings_core.ports.network import NetworkError
 
-from .peers import PORT
-
 log = get_logger(__name__)
+PORT = 51820
 DEVICE = "moorings.wg"
 NAMES = (DEVICE, *(f"{DEVICE}{number}" for number in range(1, 256)))
 """The numbered ones are for wireguard-go in several network namespaces that share one /run"""
