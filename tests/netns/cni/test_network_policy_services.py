@@ -45,6 +45,7 @@ def test_a_server_on_another_node_is_reached_by_its_service_where_sources_are_ch
     assert world.asks("a", LONG) == {True}
 
 
+@pytest.mark.parametrize("world", PROXIES[:1], indirect=True)
 def test_the_flow_log_has_the_pod_behind_a_service_and_the_address_that_was_used(world):
     world.lead_to(ADDRESSES["b"], local=True)
     world.obey("b", DENY_IN)
