@@ -23,13 +23,14 @@ from moorings_core.client.transport import Connection, Endpoint, detect_dead_pee
 from moorings_core.http import websocket
 from moorings_core.http.message import Request, Response
 from moorings_core.http.websocket_stream import WebSocketStream, upgrade_headers
+from moorings_core.pki.authority import KUBELET_CLIENT
 from moorings_core.pki.kubeconfig import SERVER_NAME
 from moorings_core.ports.errors import BadRequest, Forbidden, ServiceUnavailable
 from moorings_core.ports.objects import Key, Object
 from moorings_core.ports.sites import TUNNEL_PROTOCOL, TUNNELS
 
 from .access.node_authorizer import node_of
-from .context import MASTERS, User
+from .context import User
 from .idle_tunnels import IdleTunnels
 from .node_relay import NodeRelay, missing_node, streams_of
 from .non_resource_urls import no_page
@@ -59,7 +60,7 @@ class ReverseTunnels:
             case [name, "source"] if node_of(user) == name:
                 await self._cache.catch_up()  # the node may have registered at another server
                 return await self._source(request, self._node(name))
-            case [name, port] if MASTERS in user.groups and port.isdecimal() and len(port) <= 5:
+            case [name, port] if user.name == KUBELET_CLIENT and port.isdecimal() and len(port) <= 5:
                 return await self._for_server(_key(request), name, int(port))
             case [_] | [_, _]:
                 raise Forbidden("only a node itself may open its tunnels, and only API servers may use them")

@@ -105,6 +105,7 @@ async def test_only_a_registered_node_opens_its_tunnels_and_only_servers_use_the
         (admin, "home"),
         (monitor, "home"),
         (monitor, "home/22"),
+        (admin, "home/22"),
         (agent, "home/22"),
         (other, "home/source"),
     ):

@@ -17,6 +17,7 @@ from moorings_core.ports import flows
 from moorings_core.ports.client import Create, Delete, Update, Write
 from moorings_core.ports.network import CLAIMS
 from moorings_core.ports.objects import Object, Resource, key_of
+from moorings_core.ports.sites import TUNNELS
 
 from .attributes import RBAC
 from .policy_rules import PolicyRule, missing, parse
@@ -68,6 +69,7 @@ MOORINGS_ROLES: Object = {
             "labels": {f"{RBAC}/aggregate-to-view": "true"},
             "rules": [f"watch|{flows.GROUP}|{flows.PLURAL}"],
         },
+        "moorings:reverse-tunnels": {"rules": [f"get|{TUNNELS}/*"]},  # servers reach nodes behind NAT through each other
         "moorings:volume-backups": {  # for users, in a RoleBinding beside `edit`
             "rules": [
                 "get,list,watch,create,update,patch,delete|storage.moorings.dev|"
@@ -79,6 +81,7 @@ MOORINGS_ROLES: Object = {
         NODE_ROLE: {"role": f"ClusterRole:{NODE_ROLE}", "to": ["Group:system:nodes"]},
         ADMINISTRATORS: {"role": "ClusterRole:cluster-admin", "to": [f"Group:{ADMINISTRATORS}"]},
         "moorings:node-join": {"role": "ClusterRole:system:node-bootstrapper", "to": [f"Group:{JOINING}"]},
+        "moorings:reverse-tunnels": {"role": "ClusterRole:moorings:reverse-tunnels", "to": [f"User:{KUBELET_CLIENT}"]},
         "moorings:kubelet-api-admin": {"role": "ClusterRole:system:kubelet-api-admin", "to": [f"User:{KUBELET_CLIENT}"]},
     },
     "roles": {
