@@ -10,6 +10,7 @@ import socket
 import statistics
 import sys
 import tempfile
+import time
 from collections.abc import Callable
 from contextlib import ExitStack, closing
 from functools import partial
@@ -23,14 +24,42 @@ from policy_world import World
 from moorings_cni.network_policy.cluster_model import CLUSTER_POLICIES
 from moorings_core import problems
 from moorings_core.client.resources import NAMESPACES, NETWORK_POLICIES, PODS
-from tests.bench import bench_flows
-from tests.bench.bench_flows import PORT, connections, throughput
+from tests.bench.bench_flows import CHUNK, PORT, RESET
 from tests.bench.rounds import ROUNDS, alternate, compare
 from tests.policy_objects import ALL, cluster_policy, namespaces, rule, tcp
 
 POLICIES = 1000
 SLICES, SECONDS = 10, 0.1
 """A round is the median of short slices that alternate, since a few percent are less than a machine's drift within a second"""
+
+
+def connections(listener: socket.socket, address: str) -> float:
+    """Return new connections per second of this thread's CPU time, which includes the kernel's work on both nodes."""
+    count = 0
+    start = time.thread_time()
+    while time.thread_time() - start < SECONDS:
+        with socket.socket() as client:
+            client.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, RESET)
+            client.connect((address, PORT))
+            server = listener.accept()[0]
+        server.close()
+        count += 1
+    return count / (time.thread_time() - start)
+
+
+def throughput(listener: socket.socket, address: str) -> float:
+    """Return Gbit per second of CPU time."""
+    received = 0
+    buffer = bytearray(len(CHUNK))
+    with socket.create_connection((address, PORT)) as client, listener.accept()[0] as server:
+        client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        start = time.thread_time()
+        while time.thread_time() - start < SECONDS:
+            pending = client.send(CHUNK)
+            received += pending
+            while pending:
+                pending -= server.recv_into(buffer)
+        return 8e-9 * received / (time.thread_time() - start)
 
 
 def with_tenants(world: World) -> None:
@@ -87,7 +116,6 @@ def side(stack: ExitStack, prepare: Callable[[World], None] | None) -> Callable[
 
 def main() -> None:
     """Print the four comparisons."""
-    bench_flows.SECONDS = SECONDS
     kinds = {"ClusterNetworkPolicies": cluster_wide, "NetworkPolicies": namespaced, "no policy": None}
     with ExitStack() as stack:
         samples = alternate({kind: side(stack, prepare) for kind, prepare in kinds.items()}, ROUNDS * SLICES)

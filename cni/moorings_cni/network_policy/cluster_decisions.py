@@ -79,7 +79,9 @@ class Decisions:
         names = [port for port in rule.ports if port.name and self._profile.direction == EGRESS]
         for peer in rule.peers:
             self._steps[peer].append(step)
-            for port in names if isinstance(peer, Selector) else ():
+            if not isinstance(peer, Selector):
+                continue
+            for port in names:
                 self._steps[NamedPortPeers(peer, port.name, PROTOCOLS[port.protocol])].append(step)
         if denies_unknown_pods(rule.action, rule.peers):
             self._steps[POD_RANGES].append(step._replace(ports=(ALL_TRAFFIC,)) if names else step)
