@@ -10,6 +10,7 @@ from pathlib import Path
 from moorings_core.log import get_logger
 from moorings_core.ports.network import NetworkError
 from moorings_core.ports.node import NodeContext
+from moorings_core.ports.runtime import CniDirectories
 from moorings_core.standalone.network import KubeletNetwork, forget_foreign_plugin
 from moorings_core.standalone.node import Host, NodePort, serve_node
 
@@ -63,5 +64,5 @@ class NetworkPort(NodePort):
 
 async def serve(options: Options, kubeconfig: Path | None, name: str, runtime_socket: Path, status_address: str) -> None:
     """Serve until cancelled. Raises MooringsError."""
-    host = Host(name, options.root, options.run, cni=(options.conf_dir, options.bin_dir))
+    host = Host(name, options.root, options.run, cni=CniDirectories(options.conf_dir, options.bin_dir))
     await serve_node(kubeconfig, host, NetworkPort(options, runtime_socket), status_address, status.registry())

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 from abc import ABC, abstractmethod
-from collections.abc import Hashable
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -118,7 +117,7 @@ class StandaloneNode:
             finally:
                 await self._work.keep({})
 
-    def _facts(self, node: Object | None) -> Hashable:
+    def _facts(self, node: Object | None) -> object:
         return node and (internal_addresses(node), self._announced(node))
 
     def _announced(self, node: Object | None) -> str | None:
@@ -169,7 +168,7 @@ class StandaloneNode:
 
 def apply_removals(name: str, context: NodeContext) -> None:
     """Run one entry point of `ports.cleanup`, if there is one of that name. Blocks. Raises MooringsError, OSError."""
-    places = CleanupContext(context.root, context.run, context.cgroup, context.cni or (context.root, context.root))
+    places = CleanupContext(context.root, context.run, context.cgroup, context.cni or CniDirectories(context.root, context.root))
     for entry in entry_points(CLEANUPS):
         if (entry.group, entry.name) == (CLEANUPS, name):
             for removal in entry.load()(places):

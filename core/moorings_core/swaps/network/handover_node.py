@@ -63,7 +63,7 @@ class NodeNetwork:
         runtime: is asked whether it has read a new configuration.
         """
         self._context = context
-        self._runtime = runtime
+        self._runtime: object = runtime
         self._unwired_pods = unwired_pods
         self._marker = context.root / MARKER
         self._component: Callable[[], object] = lambda: None
