@@ -19,7 +19,7 @@ VALUES = {
     "apiServer": {"host": SERVER},
     "network": {"podCIDRs": [PODS], "parameters": {"vni": 42}},
     "cloud": {"backend": "metal", "parameters": {"pools": ["192.168.77.200-192.168.77.210"]}},
-    "cni": {"binDir": "/usr/lib/cni", "flows": True},
+    "cni": {"binDir": "/usr/lib/cni"},
     "proxy": {"enabled": True, "dns": True},
     "cloudController": {"enabled": True, "nodeSelector": None},
     "csi": {"enabled": True, "parameters": {"poolSize": "2Gi"}},
