@@ -68,7 +68,7 @@ class ReverseTunnels:
 
     async def dial(self, node: str, port: int) -> socket.socket:
         """Return a connection to a port of a node, through whichever server has a tunnel. Raises OSError."""
-        attempts = [asyncio.create_task(self._idle.connect(node, port))]
+        attempts: list[asyncio.Task[socket.socket | None]] = [asyncio.create_task(self._idle.connect(node, port))]
         if not self._idle.has(node):
             attempts += [asyncio.create_task(self._through(server, node, port)) for server in self._servers()]
         winner = None
