@@ -35,12 +35,12 @@ class Benchmark:
 PUBLISHED = (
     Benchmark("lab", "lab", 80, ("`moorings up` to an answer across nodes", "Memory of an agent (PSS)")),
     Benchmark("api", "api", 60, ("API GETs",), upstream=("kube-apiserver", "etcd")),
-    Benchmark("simulated", "rollout simulated", 90, ("10,000 replicas on 5,000 simulated nodes, all Ready",)),
+    Benchmark("simulated", "rollout simulated", 120, ("10,000 replicas on 5,000 simulated nodes, all Ready",)),
     Benchmark("kwok", "rollout kwok --nodes 500 --replicas 1000", 90, upstream=("kwok",)),
     Benchmark("gateway", "gateway rates", 80, ("Gateway, body size and timeout",)),
     Benchmark("transports", "reference vxlan wireguard routed", 75, upstream=("kube-proxy",)),
     Benchmark("policies", "policies", 45),
-    Benchmark("flows", "flows", 35),
+    Benchmark("flows", "flows", 15),
     Benchmark("egress", "egress_failover", 40),
     Benchmark("storage", "storage", 35),
 )
