@@ -157,11 +157,7 @@ async def serve(
 ) -> None:
     """Serve until SIGTERM. Raises RestartDue, if it is given the settings of its process."""
     choice = server_store.choose(paths.data, config.server.store)
-    prepare_pki(paths.pki, config, advertise, flags.certificate_names)
-    release.require_directory_format("pki", paths.pki)
-    file_set.finish(paths.pki)
-    if (":" in advertise) != (":" in config.services.cidrs[0]):
-        log.warning("pods cannot reach the API: --advertise has to be of the family of the first Services range", advertise=advertise)
+    _prepare_certificates(config, paths, advertise, flags)
     exchangeable = SwappableStore(await open_store(choice.backend, paths.data / choice.directory, choice.parameters))
     keyring = Keyring.load_or_create(paths.pki / "encryption.json")
     store = EncryptedStore(exchangeable, keyring, [stored_under(resource) for resource in config.server.encryption.resources])
@@ -221,6 +217,20 @@ async def serve(
         restarts = ServerRestarts(server.client("system:apiserver"), own_lease, config, settings)
         background["restarts"] = restarts.run
         restart_due = restarts.due
+    await _run_until_stopped(server, background, restart_due)
+
+
+def _prepare_certificates(config: ClusterConfig, paths: Paths, advertise: str, flags: Identity) -> None:
+    """Create or complete the server's certificates, and warn if pods can't reach the address that they name."""
+    prepare_pki(paths.pki, config, advertise, flags.certificate_names)
+    release.require_directory_format("pki", paths.pki)
+    file_set.finish(paths.pki)
+    if (":" in advertise) != (":" in config.services.cidrs[0]):
+        log.warning("pods cannot reach the API: --advertise has to be of the family of the first Services range", advertise=advertise)
+
+
+async def _run_until_stopped(server: ApiServer, background: dict[str, Run], restart_due: asyncio.Event) -> None:
+    """Run the background tasks until a signal arrives or a restart is due, then close the server. Raises RestartDue."""
     running = asyncio.create_task(run_all(background, server.components.note))
     stop = asyncio.Event()
     for number in (signal.SIGTERM, signal.SIGINT):

@@ -129,25 +129,31 @@ async def up(
         await ceph_host.provide(lab, storage)
         with step("nodes ready"):
             await ready(lab, {plan.node.name for plan in lab.plans if plan.is_node}, timeout)
-        is_new_file = with_pools(text, lab.layout) != lab.layout.cluster_file.read_text() or lab.layout.former_cluster_file.exists()
-        if is_new_file:
-            await _change(lab, with_pools(text, lab.layout), timeout)
-            lab = find_lab(name)
-        if lab.config.lab.simulated and "controllers" in lab.config.server.run:
-            from .simulated_nodes import wait_for_simulated
-
-            with step("simulated nodes"):
-                await wait_for_simulated(lab, timeout)
-        await convergence.of_pod_ranges(lab, starting, timeout)
-        if lab.state.incomplete and lab.config.lab.manifests:
-            from . import manifests
-
-            with step("manifests"):
-                await manifests.apply(lab, lab.config.lab.manifests, timeout)
-        await asyncio.to_thread(publish_ports, lab)
-        bytecode.compile_missing(lab.layout, dict(lab.state.nodes))
+        lab = await _complete_cluster(lab, name, text, starting, timeout)
         replace(lab.state, incomplete=False).save(lab.layout)
         return lab
+
+
+async def _complete_cluster(lab: Lab, name: str, text: str, starting: list[str], timeout: float) -> Lab:
+    """Do the steps of `up` that need Ready nodes. Return the lab, read again if its cluster file has changed."""
+    is_new_file = with_pools(text, lab.layout) != lab.layout.cluster_file.read_text() or lab.layout.former_cluster_file.exists()
+    if is_new_file:
+        await _change(lab, with_pools(text, lab.layout), timeout)
+        lab = find_lab(name)
+    if lab.config.lab.simulated and "controllers" in lab.config.server.run:
+        from .simulated_nodes import wait_for_simulated
+
+        with step("simulated nodes"):
+            await wait_for_simulated(lab, timeout)
+    await convergence.of_pod_ranges(lab, starting, timeout)
+    if lab.state.incomplete and lab.config.lab.manifests:
+        from . import manifests
+
+        with step("manifests"):
+            await manifests.apply(lab, lab.config.lab.manifests, timeout)
+    await asyncio.to_thread(publish_ports, lab)
+    bytecode.compile_missing(lab.layout, dict(lab.state.nodes))
+    return lab
 
 
 async def connect(lab: Lab, nodes: Collection[str], timeout: float) -> None:
