@@ -13,13 +13,13 @@ ALL := python -m tests.gates all
 export FOCUS
 FOCUSED = $(if $(FOCUS),--arguments='--focus "$$FOCUS"')
 
-help:  ## show these lines
+help:  ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  %-21s%s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-setup:  ## Debian packages that are missing, uv, .venv from uv.lock, kubectl
+setup:  ## install missing Debian packages, uv, .venv from uv.lock, and kubectl
 	@scripts/setup.sh
 
-demo: setup  ## the main job: a three-node cluster, real containers, unmodified kubectl
+demo: setup  ## run a three-node cluster with real containers and unmodified kubectl
 	@scripts/demo.sh
 
 python:
@@ -29,26 +29,26 @@ image:  ## build the Containerfile into build/image/moorings.tar, without a daem
 	@scripts/setup.sh image
 	@scripts/image.sh
 
-test:  ## set-up, lint, types, and the quick tests of every package; needs neither Go nor QEMU
+test:  ## set up, then run lint, type checks and every package's quick tests; needs neither Go nor QEMU
 	@scripts/setup.sh quick
 	@python -m tests.gates quick
 
-test-all: python $(if $(AREA),,lint)  ## every test, which takes hours; or AREA='e2e vm/ipvs'
+test-all: python $(if $(AREA),,lint)  ## run every test, which takes hours; or only AREA='e2e vm/ipvs'
 	@$(ALL) $(AREA)
 
-test-share: python  ## the share of test-all that .ci/share names, or SHARE=number
+test-share: python  ## run the share of test-all that .ci/share names, or SHARE=number
 	@python -m tests.gates share $(SHARE)
 
-unit: python  ## the quick unit tests: no root, no containers, no set-up but the Python environment
+unit: python  ## run the quick unit tests; needs only the Python environment, no root or containers
 	@python -m tests.gates unit
 
-test-vm: python  ## the tests that need another kernel, in QEMU
+test-vm: python  ## run the tests that need another kernel, in QEMU
 	@$(ALL) vm
 
-test-ipvs: python  ## of these, the tests of the IPVS proxy
+test-ipvs: python  ## run only the IPVS proxy's tests, in QEMU
 	@$(ALL) vm/ipvs
 
-lint:  ## ruff, mypy --strict, import-linter
+lint:  ## run ruff, mypy --strict and import-linter
 	@ruff check .
 	@ruff format --check -q .
 	@mypy
@@ -59,55 +59,55 @@ bench: setup  ## measure the published figures, and write them to the performanc
 	@scripts/upstream.sh kube-apiserver etcd kwok kube-proxy
 	@python -m tests.bench --publish
 
-bench-peers: setup  ## print further comparisons with upstream's programs
+bench-peers: setup  ## print additional comparisons with upstream's programs
 	@scripts/setup.sh tests
 	@scripts/upstream.sh kube-apiserver etcd kube-controller-manager kube-scheduler coredns kwok
 	@python -m tests.bench --peers api_scale dns replicas
 
-bench-growth: setup  ## what one change costs each component, at three sizes of a cluster
+bench-growth: setup  ## measure the cost of one change for each component, at three cluster sizes
 	@python -m tests.bench.growth
 
-differential: python  ## the same requests to upstream's kube-apiserver and to ours, compared
+differential: python  ## send the same requests to upstream's kube-apiserver and to moorings, and compare the responses
 	@$(ALL) $@
 
-conformance: python  ## upstream's conformance specs: all that are known to pass, or FOCUS='regular expression'
+conformance: python  ## run upstream's conformance specs that are known to pass, or FOCUS='regular expression'
 	@$(ALL) $@ $(FOCUSED)
 
-conformance-more: python  ## upstream's other specs that a lab can run: those known to pass, or FOCUS='regular expression'
+conformance-more: python  ## run upstream's other specs that are known to pass in a lab, or FOCUS='regular expression'
 	@$(ALL) $@ $(FOCUSED)
 
-conformance-storage: python  ## upstream's specs for CSI drivers, with the image driver
+conformance-storage: python  ## run upstream's specs for CSI drivers against the image driver
 	@$(ALL) $@ $(FOCUSED)
 
-conformance-gateway: python  ## the Gateway API's conformance tests of all claimed features, or FOCUS='regular expression'
+conformance-gateway: python  ## run the Gateway API's conformance tests for all claimed features, or FOCUS='regular expression'
 	@$(ALL) $@ $(FOCUSED)
 
-conformance-policy: python  ## ClusterNetworkPolicy's conformance tests, or FOCUS='regular expression'
+conformance-policy: python  ## run ClusterNetworkPolicy's conformance tests, or FOCUS='regular expression'
 	@$(ALL) $@ $(FOCUSED)
 
-upstream: python  ## upstream's control plane, and third-party clients, on labs; what they log beside upstream's own API server
+upstream: python  ## test upstream's control plane and third-party clients on labs, and compare their logs with upstream's API server
 	@$(ALL) $@
 
-runtimes: python  ## the runtime's contract, pods and the nodes' housekeeping with containerd 1.7 and 2, built from their modules
+runtimes: python  ## test the runtime contract, pods and node housekeeping with containerd 1.7 and 2, built from source
 	@$(ALL) $@
 
-clouds: python  ## labs on the doubles of clouds; upstream's controllers and CSI drivers against them, in a network with nothing but loopback
+clouds: python  ## test labs, upstream's controllers and CSI drivers against the cloud doubles, in a loopback-only network
 	@$(ALL) $@
 
-libvirt: python  ## machines and disks of libvirt, on an own daemon with qemu in software
+libvirt: python  ## test libvirt machines and disks on a private daemon with emulated QEMU
 	@$(ALL) $@
 
-faults: python  ## the fault matrix: every fault in a lab at work, or CELLS='agent: freeze'
+faults: python  ## inject every fault into a lab under load, or only CELLS='agent: freeze'
 	@$(ALL) $@ --arguments='$(CELLS)'
 
-fuzz: python  ## our own parsers under atheris, ten minutes each; or FUZZ='http2 --seconds 60'
+fuzz: python  ## fuzz the parsers with atheris for ten minutes each, or FUZZ='http2 --seconds 60'
 	@uv sync -q --frozen --inexact --group fuzz
 	@python -m tests.fuzz $(FUZZ)
 
-upgrades: python  ## a lab of the first release is upgraded at work, and downgraded; needs the repository's history
+upgrades: python  ## upgrade and downgrade a lab of the first release under load; needs the repository's history
 	@$(ALL) $@
 
-security: setup  ## the tests of the rows of `moorings cis`, by name
+security: setup  ## run and list the tests for the rows of `moorings cis`
 	@scripts/setup.sh tests
 	@pytest -v -m security tests/unit tests/contracts/volume_copy tests/contracts/storage tests/netns tests/e2e
 
@@ -115,13 +115,13 @@ conformance-programs:
 	@scripts/setup.sh go
 	@nice -n 19 python -m tests.conformance.programs
 
-conformance-quick: conformance-programs  ## the conformance specs that CI runs
+conformance-quick: conformance-programs  ## run the conformance specs that CI runs
 	@timeout --foreground --kill-after=60 1000 python -m tests.conformance --quick --minutes 10
 
 landing: conformance-quick
 	@$(ALL) conformance-gateway upstream/clients upstream/helm upstream/charts upstream/control-plane
 
-facts:  ## make the facts about the kinds of Kubernetes and the Gateway API again from upstream's Go modules
+facts:  ## regenerate the facts about Kubernetes and Gateway API kinds from upstream's Go modules
 	@scripts/setup.sh tests
 	@python -m moorings_core.scheme.generate
 	@python -m moorings_gateway.crds.generate
@@ -132,5 +132,5 @@ cli-reference: python  ## generate cli.md and configuration.md in docs/reference
 	@python scripts/cluster_file_reference.py > build/configuration.md
 	@mv build/cli.md build/configuration.md docs/reference/
 
-clean:  ## remove what set-up and tests made in this folder
+clean:  ## delete the files that setup and tests created in this folder
 	@rm -rf build .venv .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache

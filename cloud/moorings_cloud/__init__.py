@@ -1,4 +1,6 @@
-"""Cloud backends: none and metal (addresses for LoadBalancer Services, announced by ARP).
+"""Cloud backends: load balancers for Services, machines for Nodes, routes to pods, disks, and the provisioning of whole clusters.
 
-Imports moorings_core ports, kernel and client only. Data: Services and Nodes in; Service status and frames out.
+The backends are `aws`, `gce`, `libvirt`, `metal` and `none`. `controller` runs any of them against a cluster, `engine` plans and applies
+changes to cloud resources, `disks` has the code that cloud disks share, and `cli` is `moorings cloud`. This package imports
+moorings_core, but no other backend package.
 """

@@ -94,12 +94,14 @@ def _list(value: Any) -> str:
 
 AWS = Declaration(
     (
-        Parameter("region", "text", "the region, such as eu-west-1", "that of the environment or the profile", parameter_types.text),
-        Parameter("vpc", "text", "the VPC's id", "that of the subnets with the cluster's tag", parameter_types.text),
-        Parameter("subnets", "list of ids or names", "subnets for load balancers, one a zone", "found by tags", _list),
+        Parameter("region", "text", "the region, such as eu-west-1", "the region of the environment or the profile", parameter_types.text),
+        Parameter("vpc", "text", "the VPC's id", "the VPC of the subnets with the cluster's tag", parameter_types.text),
+        Parameter("subnets", "list of ids or names", "subnets for load balancers, one per zone", "found by tags", _list),
         Parameter("clusterName", "text", "NAME in the tags kubernetes.io/cluster/NAME", "the cluster's name", parameter_types.text),
-        Parameter("loadBalancerClass", "text", "the class of Services that are served beside those without one", "service.k8s.aws/nlb"),
-        Parameter("tags", "mapping", "tags of all that is made for Services", "", parameter_types.mapping),
+        Parameter(
+            "loadBalancerClass", "text", "the class of Services to handle, in addition to Services without a class", "service.k8s.aws/nlb"
+        ),
+        Parameter("tags", "mapping", "tags for all resources that are created for Services", "", parameter_types.mapping),
         Parameter(
             "routes",
             "auto, true, prefixes or none",
@@ -107,7 +109,7 @@ AWS = Declaration(
             "auto",
             _aws_routes,
         ),
-        Parameter("endpoint", "URL", "where the API is, such as a private endpoint", "AWS' own", parameter_types.text),
+        Parameter("endpoint", "URL", "the URL of the API, such as a private endpoint", "AWS' own", parameter_types.text),
     ),
     meaning="network load balancers, nodes and routes of AWS",
     located_by=("region",),
@@ -131,8 +133,8 @@ def _ipv4_range(longest: int, example: str) -> Check:
 AWS_VPC_RANGE = "172.20.0.0/16"
 AWS_MACHINES = Declaration(
     (
-        Parameter("vpcRange", "IPv4 range", "the machines' addresses in a new VPC", AWS_VPC_RANGE, _ipv4_range(25, AWS_VPC_RANGE)),
-        Parameter("subnets", "list of ids or names", "the machines' subnets in an existing VPC, one a zone", "its public ones", _list),
+        Parameter("vpcRange", "IPv4 range", "the address range for machines in a new VPC", AWS_VPC_RANGE, _ipv4_range(25, AWS_VPC_RANGE)),
+        Parameter("subnets", "list of ids or names", "the machines' subnets in an existing VPC, one per zone", "its public subnets", _list),
         Parameter(
             "externalAddresses",
             parameter_types.TRUE_OR_FALSE,
@@ -175,19 +177,23 @@ GCE = Declaration(
         Parameter(
             "network",
             "name, or projects/PROJECT/global/networks/NAME",
-            "the machines' network; the path names that of a shared VPC",
+            "the machines' network; use the full path for a shared VPC",
             "default",
             _matches("the name of a network, or projects/PROJECT/global/networks/NAME", GCE_NETWORK),
         ),
-        Parameter("subnetwork", "name", "where internal load balancers have addresses", "the only one", _matches("a name", GCE_NAME)),
+        Parameter(
+            "subnetwork", "name", "the subnet for the addresses of internal load balancers", "the only one", _matches("a name", GCE_NAME)
+        ),
         Parameter(
             "firewalls",
             parameter_types.TRUE_OR_FALSE,
-            "whether firewall rules are made; without them they are yours to make, as with a shared VPC that others manage",
+            "whether moorings creates firewall rules; if not, create them yourself, as in a shared VPC that others manage",
             "true",
             parameter_types.flag,
         ),
-        Parameter("nodeTags", "list of network tags", "the machines that firewall rules are for", "all of the network", _gce_tags),
+        Parameter(
+            "nodeTags", "list of network tags", "the machines to which firewall rules apply", "all machines in the network", _gce_tags
+        ),
         Parameter(
             "routes",
             "auto, true, alias or none",
@@ -195,7 +201,7 @@ GCE = Declaration(
             "auto where the pod network is `underlay` with `outside`",
             _gce_routes,
         ),
-        Parameter("podRange", "name", "a secondary range, for this cluster's pods alone", "", _matches("the name of a range", GCE_NAME)),
+        Parameter("podRange", "name", "a secondary range that only this cluster's pods use", "", _matches("the name of a range", GCE_NAME)),
         Parameter(
             "credentialsFile",
             parameter_types.PATH,
@@ -203,8 +209,10 @@ GCE = Declaration(
             "application default credentials",
             parameter_types.text,
         ),
-        Parameter("callsPerSecond", "number", "how many calls to the API are made at most", "20", _rate),
-        Parameter("endpoint", "URL", "the API's, such as a private endpoint", "Google's own", _matches("a URL", r"https?://[^\s/]+/?")),
+        Parameter("callsPerSecond", "number", "the maximum number of API calls per second", "20", _rate),
+        Parameter(
+            "endpoint", "URL", "the URL of the API, such as a private endpoint", "Google's own", _matches("a URL", r"https?://[^\s/]+/?")
+        ),
     ),
     meaning="load balancers, machines and routes of Google Compute Engine",
     located_by=("project", "region"),
@@ -223,7 +231,7 @@ def _gce_subnet_range(value: Any) -> str:
 GCE_SUBNET_RANGE = "10.10.0.0/20"
 GCE_MACHINES = Declaration(
     (
-        Parameter("subnetRange", "IPv4 range", "the machines' addresses in a new network", GCE_SUBNET_RANGE, _gce_subnet_range),
+        Parameter("subnetRange", "IPv4 range", "the address range for machines in a new network", GCE_SUBNET_RANGE, _gce_subnet_range),
         Parameter(
             "externalAddresses",
             parameter_types.TRUE_OR_FALSE,
@@ -279,8 +287,8 @@ MACHINES: Mapping[str, Check] = {
 LIBVIRT = Declaration(
     (
         Parameter("hypervisors", "list of URIs, or {name: URI}", "libvirt daemons, each a zone", "qemu:///system", _hypervisors),
-        Parameter("pool", "name", "storage pool of machines' disks and of volumes", "default", parameter_types.text),
-        Parameter("machines", "mapping", "how `moorings node add --cloud` makes machines", "", _machines),
+        Parameter("pool", "name", "the storage pool for machine disks and volumes", "default", parameter_types.text),
+        Parameter("machines", "mapping", "how `moorings node add --cloud` creates machines", "", _machines),
         *METAL.parameters,
     ),
     meaning="virtual machines of libvirt as nodes, and addresses for LoadBalancer Services from pools",
@@ -297,7 +305,7 @@ LIBVIRT_MACHINES = Declaration(
         Parameter(
             "serversCallHypervisors",
             parameter_types.TRUE_OR_FALSE,
-            "whether the cluster runs the cloud libvirt, for which its servers need access to the hypervisors",
+            "whether the cluster uses the libvirt cloud backend, for which its servers need access to the hypervisors",
             "false",
             parameter_types.flag,
         ),

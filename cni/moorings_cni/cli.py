@@ -9,7 +9,12 @@ import click
 from moorings_core.cli.options import DRY_RUN, FROM_CLUSTER, STATUS_ADDRESS, WAIT, refuse_with_from_cluster
 
 KUBECONFIG = click.option(
-    "--kubeconfig", type=click.Path(path_type=Path), envvar="KUBECONFIG", default=Path("~/.kube/config"), show_default=True
+    "--kubeconfig",
+    type=click.Path(path_type=Path),
+    envvar="KUBECONFIG",
+    default=Path("~/.kube/config"),
+    show_default=True,
+    help="the cluster's kubeconfig",
 )
 
 
@@ -26,8 +31,8 @@ def cni() -> None:
 @click.option("--bin-dir", type=PATH, default=Path("/opt/cni/bin"), show_default=True, help="directory of CNI plugins")
 @click.option("--conf-dir", type=PATH, default=Path("/etc/cni/net.d"), show_default=True, help="directory of CNI configuration lists")
 @click.option("--pod-cidr", "cidrs", multiple=True, help="range of pod addresses; one per IP family")
-@click.option("--inside", multiple=True, metavar="CIDR", help="further range that pods reach without masquerade")
-@click.option("--mtu", default=0, show_default="that of the default route's interface", help="MTU of pods")
+@click.option("--inside", multiple=True, metavar="CIDR", help="an additional range that pods reach without masquerading")
+@click.option("--mtu", default=0, show_default="the MTU of the default route's interface", help="MTU of pods")
 @click.option("--sticky-addresses", is_flag=True, help="reuse a pod's previous address when a pod of the same name returns")
 @click.option("--root", type=PATH, default=Path("/var/lib/moorings/cni"), show_default=True, help="directory for persistent state")
 @click.option("--run", "run_directory", type=PATH, default=Path("/run/moorings-cni"), show_default=True, help="directory for the socket")
@@ -35,11 +40,11 @@ def cni() -> None:
     "--kubeconfig", type=PATH, help="kubeconfig of any Kubernetes cluster: pod ranges come from the Node, and NetworkPolicies are enforced"
 )
 @click.option("--block-size", default=0, help="with --kubeconfig: claim blocks of this prefix length from --pod-cidr, such as 26")
-@click.option("--node-name", default="", show_default="the host's name")
+@click.option("--node-name", default="", show_default="the host's name", help="the name of this machine's Node")
 @click.option("--node-ip", "addresses", multiple=True, help="with --kubeconfig: the node's addresses, IPv4 first; default: the Node's")
 @click.option("--backend", default="vxlan", show_default=True, help="with --kubeconfig: the transport to other nodes")
 @click.option("--cloud-metadata", is_flag=True, help="with --kubeconfig: let pods reach the cloud's metadata service")
-@click.option("--log-level", default="INFO", show_default=True)
+@click.option("--log-level", default="INFO", show_default=True, help="the lowest level to log, such as DEBUG or INFO")
 @click.option("--cleanup", is_flag=True, help="remove the plugin, its tunnel, routes and rules from this machine, and exit")
 @click.option("--dry-run", is_flag=True, help="with --cleanup: only print what would be removed")
 @FROM_CLUSTER
@@ -52,7 +57,7 @@ def cni() -> None:
 )
 @STATUS_ADDRESS
 @click.option(
-    "--flow-certificates", type=PATH, help="in a cluster: serve `moorings flows` with tls.crt, tls.key and ca.crt of this directory"
+    "--flow-certificates", type=PATH, help="in a cluster: directory with the tls.crt, tls.key and ca.crt for serving `moorings flows`"
 )
 def serve(
     bin_dir: Path,
@@ -77,7 +82,7 @@ def serve(
     status_address: str = "",
     flow_certificates: Path | None = None,
 ) -> None:
-    """Install the CNI plugin and a configuration list, and serve CNI calls until stopped; pods stay connected after that.
+    """Install the CNI plugin and its configuration list, and serve CNI calls until stopped. Pods stay connected when it stops.
 
     Example: moorings cni serve --pod-cidr 10.64.1.0/24
     """
@@ -139,15 +144,21 @@ def ranges(cidrs: tuple[str, ...]) -> tuple[str, ...]:
 
 @click.group()
 def policy() -> None:
-    """Show what NetworkPolicies and ClusterNetworkPolicies do to a connection."""
+    """Show how NetworkPolicies and ClusterNetworkPolicies affect a connection."""
 
 
 @policy.command()
 @click.argument("source")
 @click.argument("target")
 @click.argument("port")
-@click.option("-n", "--namespace", default="default", show_default=True, help="namespace of pods given without one")
-@click.option("--protocol", type=click.Choice(["TCP", "UDP", "SCTP"], case_sensitive=False), default="TCP", show_default=True)
+@click.option("-n", "--namespace", default="default", show_default=True, help="the namespace of pods that are named without a namespace")
+@click.option(
+    "--protocol",
+    type=click.Choice(["TCP", "UDP", "SCTP"], case_sensitive=False),
+    default="TCP",
+    show_default=True,
+    help="the protocol of the connection",
+)
 @click.option("--domain-name", metavar="NAME", default="", help="assume that SOURCE has resolved NAME to TARGET")
 @KUBECONFIG
 @click.option("--name", metavar="LAB", help="use this lab instead of the kubeconfig")
@@ -186,7 +197,7 @@ def wireguard() -> None:
 @WAIT
 @DRY_RUN
 def rotate_key(nodes: tuple[str, ...], kubeconfig: Path, name: str | None, wait: float, dry_run: bool) -> None:
-    """Have NODES, or all nodes, replace their WireGuard keys, one node at a time. Open connections continue.
+    """Rotate the WireGuard keys of NODES, or of all nodes, one node at a time. Open connections keep working.
 
     Example: moorings wireguard rotate-key node-1
     """
@@ -222,10 +233,17 @@ def rotate_key(nodes: tuple[str, ...], kubeconfig: Path, name: str | None, wait:
 @click.option("--port", type=click.IntRange(1, 65535), help="only this destination port, after a Service has translated it")
 @click.option("--protocol", type=click.Choice(["TCP", "UDP", "SCTP", "ICMP", "ICMPv6"], case_sensitive=False), help="only this protocol")
 @click.option("--node", default="", help="only flows that this node sees")
-@click.option("-o", "--output", type=click.Choice(["table", "json"]), default="table", show_default=True, help="json: one object per line")
+@click.option(
+    "-o",
+    "--output",
+    type=click.Choice(["table", "json"]),
+    default="table",
+    show_default=True,
+    help="the output format; json prints one object per line",
+)
 @click.option("--count", type=click.IntRange(1), help="stop after this many flows")
 @click.option("--for", "duration", default="", metavar="DURATION", help="stop after this time, such as 30s or 5m")
-@click.option("--kubeconfig", type=click.Path(path_type=Path), help="default: $KUBECONFIG or ~/.kube/config")
+@click.option("--kubeconfig", type=click.Path(path_type=Path), help="the cluster's kubeconfig; default: $KUBECONFIG or ~/.kube/config")
 @click.option("--name", metavar="LAB", help="use this lab instead of the kubeconfig")
 def flows(
     verdicts: tuple[str, ...],
@@ -237,9 +255,9 @@ def flows(
     name: str | None,
     **filters: str | None,
 ) -> None:
-    """Show the new connections and dropped packets of pods as they happen, with the policy that decided.
+    """Stream the new connections and dropped packets of pods, with the policy that allowed or dropped each.
 
-    The verdict "audit" marks a connection that a policy in audit mode would drop. Exit code 1: the flows of a node were missing.
+    The verdict "audit" marks a connection that a policy in audit mode would drop. The exit code is 1 if a node's flows were missing.
 
     Example: moorings flows -n shop --verdict dropped
     """

@@ -66,7 +66,7 @@ COMMON = (
     Parameter(
         "stickyAddresses",
         parameter_types.TRUE_OR_FALSE,
-        "a pod gets the address that a pod of its name had on the node before",
+        "a pod reuses the address of the last pod with the same name on that node",
         "false",
         parameter_types.flag,
     ),
@@ -77,9 +77,9 @@ COMMON = (
         "[]",
         parameter_types.ranges,
     ),
-    Parameter("cloudMetadata", parameter_types.TRUE_OR_FALSE, "pods reach the cloud's metadata service", "false", parameter_types.flag),
+    Parameter("cloudMetadata", parameter_types.TRUE_OR_FALSE, "pods may reach the cloud's metadata service", "false", parameter_types.flag),
     Parameter("blockSize", "prefix length", "the size of the blocks that nodes claim if allocateNodeCIDRs is false", "", _block),
-    Parameter("chained", "[{type, ...}]", "CNI plugins that run after moorings' own", "[]", _chained),
+    Parameter("chained", "[{type, ...}]", "CNI plugins that run after the moorings plugin", "[]", _chained),
     PROBE_IMAGE,
 )
 VXLAN = Declaration(

@@ -23,15 +23,21 @@ PATH = click.Path(path_type=Path)
 
 @click.command(name="csi")
 @click.option("--endpoint", required=True, metavar="unix://PATH", help="the CSI socket")
-@click.option("--pool", required=True, help="image, btrfs, hostpath, lvm, nfs, ceph, cephfs, or the cloud of the disks: gce, aws, libvirt")
-@click.option("--root", type=PATH, help="directory of volumes and journal; nfs and disks of clouds need none")
-@click.option("--role", type=click.Choice(["controller", "node", "both"]), default="both", show_default=True)
-@click.option("--node-id", default=socket.gethostname, show_default="the host's name", help="the Node of this machine")
-@click.option("--registration-directory", type=PATH, help="the kubelet's plugins_registry; default: do not register")
-@click.option("--kubeconfig", type=PATH, help="disks of clouds: where the Node is read from; default: the pod's service account")
-@click.option("--provider-id", default="", help="disks of clouds: which machine this is; default: spec.providerID of the Node")
+@click.option(
+    "--pool",
+    required=True,
+    help="the storage backend: image, btrfs, hostpath, lvm, nfs, ceph, cephfs, or a cloud's disks (gce, aws, libvirt)",
+)
+@click.option("--root", type=PATH, help="directory for volumes and the journal; not needed for nfs and cloud disks")
+@click.option(
+    "--role", type=click.Choice(["controller", "node", "both"]), default="both", show_default=True, help="which CSI services to run"
+)
+@click.option("--node-id", default=socket.gethostname, show_default="the host's name", help="the name of this machine's Node")
+@click.option("--registration-directory", type=PATH, help="the kubelet's plugins_registry directory; default: do not register")
+@click.option("--kubeconfig", type=PATH, help="for cloud disks: the kubeconfig for reading the Node; default: the pod's service account")
+@click.option("--provider-id", default="", help="for cloud disks: the ID of this machine; default: spec.providerID of the Node")
 @click.option("--parameter", "parameters", multiple=True, metavar="NAME=VALUE", help="parameter of the pool; see docs/guides/storage.md")
-@click.option("--log-level", default="INFO", show_default=True)
+@click.option("--log-level", default="INFO", show_default=True, help="the lowest level to log, such as DEBUG or INFO")
 @STATUS_ADDRESS
 def csi(
     endpoint: str,

@@ -95,14 +95,20 @@ def _pool(shared: Check, of_class: Sequence[str] = ()) -> tuple[Parameter, ...]:
 
 
 def _file_pool(fs_types: Sequence[str]) -> tuple[Parameter, ...]:
-    own = "the pool's own file system, made in a file of poolSize"
+    own = "the pool's own file system, created in a file of size poolSize"
     return (
         Parameter(
             "fsType", " or ".join(fs_types), "file system of volumes", fs_types[0], parameter_types.one_of(*fs_types, ""), in_class=True
         ),
         Parameter("poolFsType", " or ".join(fs_types), own, "", parameter_types.one_of(*fs_types, ""), shared=True),
         Parameter(
-            "poolSize", parameter_types.AMOUNT, "size of that file", "", parameter_types.amount(SMALLEST_POOL), shared=True, live=True
+            "poolSize",
+            parameter_types.AMOUNT,
+            "size of the file that holds the pool's own file system",
+            "",
+            parameter_types.amount(SMALLEST_POOL),
+            shared=True,
+            live=True,
         ),
     )
 
@@ -132,7 +138,7 @@ EXTERNAL = Declaration(
         Parameter(
             "command",
             "list",
-            "its program; {socket}, {node} and {root} are filled in",
+            "the driver's command; {socket}, {node} and {root} are substituted",
             "",
             parameter_types.texts,
             required=True,

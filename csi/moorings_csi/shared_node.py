@@ -1,6 +1,6 @@
 """The CSI Node service for network file systems: a volume is mounted once per node, and bound to its pods.
 
-A server that does not answer blocks whoever touches its files. So mounts are looked up in the mount table, and all else runs in
+A server that does not answer blocks any access to its files. So mounts are looked up in the mount table, and all else runs in
 processes that are killed when their time is over (`kernel.remote_mounts`).
 """
 

@@ -14,15 +14,19 @@ def gateway() -> None:
 
 @gateway.command()
 @click.argument("url")
-@click.option("-X", "--request", "method", default="GET", show_default=True, help="the method")
-@click.option("-H", "--header", "headers", multiple=True, metavar="'NAME: VALUE'", help="may be repeated")
-@click.option("--name", envvar="MOORINGS_LAB_NAME", metavar="LAB", help="the lab")
-@click.option("--kubeconfig", type=click.Path(exists=True, dir_okay=False, path_type=Path), help="default: KUBECONFIG, else ~/.kube/config")
-@click.option("-o", "--output", type=click.Choice(["text", "json"]), default="text", show_default=True)
+@click.option("-X", "--request", "method", default="GET", show_default=True, help="the HTTP method")
+@click.option("-H", "--header", "headers", multiple=True, metavar="'NAME: VALUE'", help="an HTTP header of the request; may be repeated")
+@click.option("--name", envvar="MOORINGS_LAB_NAME", metavar="LAB", help="use this lab instead of the kubeconfig")
+@click.option(
+    "--kubeconfig",
+    type=click.Path(exists=True, dir_okay=False, path_type=Path),
+    help="the cluster's kubeconfig; default: $KUBECONFIG or ~/.kube/config",
+)
+@click.option("-o", "--output", type=click.Choice(["text", "json"]), default="text", show_default=True, help="the output format")
 def trace(url: str, method: str, headers: tuple[str, ...], name: str | None, kubeconfig: Path | None, output: str) -> None:
-    """Show the listener, route, rule and endpoints that a request takes, or where it ends and why. Sends no request.
+    """Show the listener, route, rule and endpoints that a request would use, or why it would fail. No request is sent.
 
-    Exit code 1: it reaches neither an endpoint nor a redirect, or no node serves its port.
+    The exit code is 1 if the request reaches neither an endpoint nor a redirect, or if no node listens on its port.
 
     Example: moorings gateway trace https://shop.example/cart -H 'X-Canary: always'
     """

@@ -87,25 +87,41 @@ NONE = Declaration(meaning="Ingresses and Gateways are left to other controllers
 HAPROXY = Declaration(
     (
         Parameter("nodeSelector", "labels", "the nodes that run the gateway and get its private keys", "all nodes", _texts_by_name),
-        Parameter("nodePorts", "range of ports", "where the nodes listen; each port of each Gateway takes one", NODE_PORTS, _ports),
-        Parameter("address", "IP address", "the address that the Ingresses' load balancer asks for", "any", _address),
+        Parameter("nodePorts", "range of ports", "the ports on which nodes listen; each port of each Gateway uses one", NODE_PORTS, _ports),
+        Parameter("address", "IP address", "the address that the Ingresses' load balancer requests", "any", _address),
         Parameter("serviceAnnotations", "annotations", "cloud annotations for the Ingresses' Service", "", _texts_by_name),
-        Parameter("defaultCertificate", "NAMESPACE/NAME", "the TLS Secret for Ingress hosts without their own", "of the local CA", _secret),
-        Parameter("issuer", "local or none", "who issues Ingresses' missing TLS Secrets", "none; in labs local", one_of("local", "none")),
+        Parameter(
+            "defaultCertificate",
+            "NAMESPACE/NAME",
+            "the TLS Secret for Ingress hosts without their own",
+            "a certificate from the local CA",
+            _secret,
+        ),
+        Parameter(
+            "issuer",
+            "local or none",
+            "the issuer of TLS Secrets that Ingresses name but that do not exist",
+            "none; in labs local",
+            one_of("local", "none"),
+        ),
         Parameter(
             "channel", "standard or experimental", "the channel of the Gateway API's CRDs", "standard", one_of("standard", "experimental")
         ),
         Parameter("accessLog", "true or false", "logs one line of JSON per request", "true", flag),
-        Parameter("idleSeconds", "number", "how long a request or stream may be silent", str(IDLE_SECONDS), whole(1, 86400)),
+        Parameter("idleSeconds", "number", "how long a request or stream may be idle", str(IDLE_SECONDS), whole(1, 86400)),
         Parameter(
-            "maxConnections", "number", "the limit on a node's client connections; others wait", str(MAX_CONNECTIONS), whole(10, 1_000_000)
+            "maxConnections",
+            "number",
+            "the maximum number of client connections per node; further connections wait",
+            str(MAX_CONNECTIONS),
+            whole(10, 1_000_000),
         ),
         Parameter("trustedProxies", "list of ranges", "proxies whose X-Forwarded-For and X-Forwarded-Proto are trusted", "none", _proxies),
         Parameter("proxyProtocolFrom", "list of ranges", "load balancers that send a PROXY protocol header", "none", _proxies),
         Parameter("hsts", "text", "the Strict-Transport-Security header of Ingresses", "none", _hsts),
         Parameter("underscoresInHeaders", "true or false", "Ingresses pass on headers with _ or . in their names", "false", flag),
         Parameter("reloadGraceSeconds", "number", "how long connections outlive a reload", str(RELOAD_GRACE_SECONDS), whole(1, 20 * 86400)),
-        Parameter("nodePortsPerNamespace", "number", "how many of nodePorts one namespace may take", "half, at least 64", whole(1, 65535)),
+        Parameter("nodePortsPerNamespace", "number", "the maximum number of nodePorts per namespace", "half, at least 64", whole(1, 65535)),
     ),
     "Ingress and the Gateway API, served by HAProxy on the nodes",
     lab_defaults={"issuer": "local"},

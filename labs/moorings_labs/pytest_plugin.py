@@ -59,8 +59,8 @@ lab:
 def pytest_addoption(parser: pytest.Parser) -> None:
     """Add the options of labs."""
     group = parser.getgroup("moorings")
-    group.addoption("--lab-reuse", metavar="NAME", help="run on this lab, which is up already, and leave it up; xdist's workers share it")
-    group.addoption("--lab-keep", action="store_true", help="leave the session's lab and those of make_lab up")
+    group.addoption("--lab-reuse", metavar="NAME", help="run on this existing lab and leave it running; xdist's workers share it")
+    group.addoption("--lab-keep", action="store_true", help="do not delete the session's lab or the labs created by make_lab")
     group.addoption("--lab-pause", action="store_true", help="when a lab test fails, wait for Enter before anything is torn down")
     group.addoption("--lab-failures", metavar="DIR", help="where failed lab tests leave their folders; default: ROOTDIR/lab-failures")
     group.addoption("--lab-file", metavar="FILE", help="the cluster file of the session's lab")

@@ -14,16 +14,18 @@ ROOT = Path("/var/lib/moorings/proxy")
 
 
 @click.command("proxy")
-@click.option("--kubeconfig", type=PATH, help="the permissions of system:kube-proxy suffice; default: the service account of the pod")
-@click.option("--backend", default="nftables", show_default=True, help="any installed proxy backend")
-@click.option("--hostname-override", "node", default=socket.gethostname, show_default="the host's name", help="the Node of this machine")
+@click.option("--kubeconfig", type=PATH, help="a kubeconfig with the permissions of system:kube-proxy; default: the pod's service account")
+@click.option("--backend", default="nftables", show_default=True, help="the proxy backend; `moorings backends` lists them")
+@click.option(
+    "--hostname-override", "node", default=socket.gethostname, show_default="the host's name", help="the name of this machine's Node"
+)
 @click.option("--cluster-cidr", default="", help="pod CIDRs, separated by commas; default: the Node's podCIDRs")
 @click.option("--metrics-bind-address", default="127.0.0.1:10249", show_default=True, help="ADDRESS:PORT of /metrics")
 @click.option("--healthz-bind-address", default="0.0.0.0:10256", show_default=True, help="ADDRESS:PORT of /healthz and /livez")
 @click.option("--bind-address", default="", help="the node's address if its Node object does not exist; default: the Node's InternalIPs")
 @click.option("--cgroup", default="", help="parent cgroup of the node's pods (backend ebpf)  [default: the root]")
 @click.option("--cleanup", is_flag=True, help="remove the backend's rules from the kernel and exit")
-@click.option("--log-level", default="INFO", show_default=True)
+@click.option("--log-level", default="INFO", show_default=True, help="the lowest level to log, such as DEBUG or INFO")
 @click.option("--dry-run", is_flag=True, help="with --cleanup: list what would be removed, and change nothing")
 @click.option("--pod-sockets", is_flag=True, help="translate TCP sockets in pods too (backend ebpf); breaks service meshes")
 @FROM_CLUSTER
@@ -50,7 +52,7 @@ def proxy(
     status_address: str = "",
     dns_config: Path | None = None,
 ) -> None:
-    """Serve the Services of any Kubernetes cluster on this node, in place of kube-proxy.
+    """Proxy the Services of any Kubernetes cluster on this node, in place of kube-proxy.
 
     Example: moorings proxy --kubeconfig /etc/kubernetes/proxy.conf --backend nftables --hostname-override node-1
     """

@@ -11,9 +11,9 @@ POD_SOCKETS = Parameter(
     parameter_types.flag,
 )
 """Every proxy accepts it, because a swap keeps `services.parameters`"""
-NFTABLES = Declaration((POD_SOCKETS,), meaning="maps of nf_tables")
+NFTABLES = Declaration((POD_SOCKETS,), meaning="nf_tables maps")
 IPVS = Declaration((POD_SOCKETS,), meaning="the kernel's IP virtual servers")
-EBPF = Declaration((POD_SOCKETS,), meaning="BPF programs connect the node's TCP sockets to endpoints; all else by nf_tables")
+EBPF = Declaration((POD_SOCKETS,), meaning="BPF programs connect the node's TCP sockets to endpoints; nf_tables handles all other traffic")
 DNS = Declaration(meaning="a DNS server on each node")
 EXTERNAL_PROXY = Declaration((POD_SOCKETS,), meaning="kube-proxy or another proxy that you run")
 EXTERNAL_DNS = Declaration(meaning="CoreDNS or another server that you run")

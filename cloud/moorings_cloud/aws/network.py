@@ -74,7 +74,7 @@ class Network:
         return found
 
     def facts(self) -> Facts:
-        """Return what building needs to know, read anew: it is also asked for because something was missing a moment ago."""
+        """Return the facts for building, without the cache: callers also ask because something was missing a moment ago."""
         for shared in (self.tables, self.groups, self.instances):
             shared.changed()
         tables = self.tables.get()

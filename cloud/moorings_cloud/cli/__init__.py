@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from moorings_cloud.engine.permissions import Role
 
 FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
-OUTPUT = click.option("-o", "--output", type=click.Choice(["table", "json"]), default="table", show_default=True)
+OUTPUT = click.option("-o", "--output", type=click.Choice(["table", "json"]), default="table", show_default=True, help="the output format")
 Verb = Callable[..., Any]
 
 
@@ -32,22 +32,22 @@ def of_cluster(verb: Verb) -> Verb:
 
         return verb(*words, kubeconfig=kubeconfig_of(lab or name, kubeconfig), **options)
 
-    found = click.option("--config", type=FILE, help="cluster file with the section `cloud`; default: the cluster's own")(called)
-    found = click.option("--kubeconfig", type=FILE, help="default: KUBECONFIG, else ~/.kube/config")(found)
-    found = click.option("--name", envvar="MOORINGS_LAB_NAME", metavar="LAB", help="the lab, as its last word")(found)
+    found = click.option("--config", type=FILE, help="a cluster file with a `cloud` section; default: the cluster's stored file")(called)
+    found = click.option("--kubeconfig", type=FILE, help="the cluster's kubeconfig; default: $KUBECONFIG or ~/.kube/config")(found)
+    found = click.option("--name", envvar="MOORINGS_LAB_NAME", metavar="LAB", help="the lab to use; the same as the LAB argument")(found)
     return click.argument("lab", required=False, metavar="[LAB]")(found)
 
 
 @click.group()
 def cloud() -> None:
-    """Show and change what the cluster has in its cloud: load balancers, routes, quotas, leftovers."""
+    """Show and change the cluster's cloud resources: load balancers, routes, quotas and orphaned resources."""
 
 
 @cloud.command()
 @of_cluster
 @OUTPUT
 def plan(kubeconfig: Path, config: Path | None, output: str) -> None:
-    """Show what would be made, changed and deleted in the cloud, and why. Changes nothing.
+    """Show what would be created, changed and deleted in the cloud, and why. Changes nothing.
 
     Example: moorings cloud plan --config cloud.yaml
     """
@@ -64,9 +64,9 @@ def plan(kubeconfig: Path, config: Path | None, output: str) -> None:
 @OUTPUT
 @DRY_RUN
 def apply(kubeconfig: Path, config: Path | None, output: str, dry_run: bool = False) -> None:
-    """Do what `plan` shows, now, and say what was done. Exit code 1: something could not be done.
+    """Make the changes that `plan` shows, and print them. The exit code is 1 if a change failed.
 
-    Where a server or `moorings cloud run` serves the cluster this happens by itself; `apply` does not wait for its back-off.
+    A running server or `moorings cloud run` makes these changes automatically. `apply` makes them now, without waiting for the next retry.
     """
     import asyncio
 
@@ -83,14 +83,16 @@ def apply(kubeconfig: Path, config: Path | None, output: str, dry_run: bool = Fa
 
 @cloud.command()
 @of_cluster
-@click.option("--delete", is_flag=True, help="delete them; without it they are only listed")
+@click.option("--delete", is_flag=True, help="delete the resources instead of only listing them")
 @click.option(
-    "--cluster", default="", metavar="UID", help="of a cluster that no longer exists: everything with its owner tag (needs --config)"
+    "--cluster", default="", metavar="UID", help="select all resources with the owner tag of this deleted cluster; needs --config"
 )
 @OUTPUT
 @click.option("--delete-disks", is_flag=True, help="with --cluster and --delete: also delete its disks and snapshots, with their data")
 @DRY_RUN
-@click.option("--force", is_flag=True, help="with --cluster: also if the kubeconfig's cluster can't be asked whether it is that one")
+@click.option(
+    "--force", is_flag=True, help="with --cluster: continue even if the kubeconfig's cluster is unreachable, so its UID can't be checked"
+)
 def sweep(
     kubeconfig: Path,
     config: Path | None,
@@ -101,7 +103,7 @@ def sweep(
     dry_run: bool = False,
     force: bool = False,
 ) -> None:
-    """List resources that have the cluster's owner tag and no Service any more, with their age.
+    """List orphaned resources and their age. These have the cluster's owner tag, but their Service no longer exists.
 
     Example: moorings cloud sweep --delete
     """
@@ -131,7 +133,7 @@ def sweep(
 @of_cluster
 @OUTPUT
 def status(kubeconfig: Path, config: Path | None, output: str) -> None:
-    """Show load balancers with their addresses, nodes with their machines, and how much of the quotas is left."""
+    """Show load balancers and their addresses, nodes and their machines, and the remaining quotas."""
     import asyncio
 
     from . import output as show
@@ -147,10 +149,10 @@ def status(kubeconfig: Path, config: Path | None, output: str) -> None:
     type=click.Choice(["creator", "server"]),
     default="server",
     show_default=True,
-    help="creator: whoever runs `moorings cluster`; server: the machines that run the server",
+    help="whose permissions to print: the user who runs `moorings cluster` (creator), or the server machines (server)",
 )
 def permissions(name: str, role: Role) -> None:
-    """Print the permissions that moorings needs in a cloud (aws or gce), as a file for the cloud's own command line. Nodes need none.
+    """Print the permissions that moorings needs in a cloud (aws or gce), as a file for the cloud's CLI. Nodes need no permissions.
 
     Example: moorings cloud permissions aws --role creator > policy.json
     """
@@ -160,10 +162,12 @@ def permissions(name: str, role: Role) -> None:
 
 
 @cloud.command()
-@click.option("--kubeconfig", type=FILE, help="default: the service account of the pod")
-@click.option("--config", type=FILE, required=True, help="cluster file with the section `cloud`")
-@click.option("--leader-elect/--no-leader-elect", default=True, show_default=True)
-@click.option("--log-level", default="INFO", show_default=True)
+@click.option("--kubeconfig", type=FILE, help="the cluster's kubeconfig; default: the pod's service account")
+@click.option("--config", type=FILE, required=True, help="a cluster file with a `cloud` section")
+@click.option(
+    "--leader-elect/--no-leader-elect", default=True, show_default=True, help="use leader election, so that only one replica is active"
+)
+@click.option("--log-level", default="INFO", show_default=True, help="the lowest level to log, such as DEBUG or INFO")
 @STATUS_ADDRESS
 def run(kubeconfig: Path | None, config: Path, leader_elect: bool, log_level: str, status_address: str = "") -> None:
     """Run the cloud's controllers for any Kubernetes cluster, in place of upstream's cloud-controller-manager, until SIGTERM.
@@ -182,9 +186,11 @@ def run(kubeconfig: Path | None, config: Path, leader_elect: bool, log_level: st
 
 
 @cloud.command()
-@click.option("--kubeconfig", type=FILE, help="default: the service account of the pod")
-@click.option("--node-name", required=True, help="the Node of this machine")
-@click.option("--run", "directory", type=click.Path(path_type=Path), default="/run/moorings-speaker", show_default=True, help="for sockets")
+@click.option("--kubeconfig", type=FILE, help="the cluster's kubeconfig; default: the pod's service account")
+@click.option("--node-name", required=True, help="the name of this machine's Node")
+@click.option(
+    "--run", "directory", type=click.Path(path_type=Path), default="/run/moorings-speaker", show_default=True, help="directory for sockets"
+)
 @STATUS_ADDRESS
 def speaker(kubeconfig: Path | None, node_name: str, directory: Path, status_address: str) -> None:
     """Announce the load balancer addresses of `metal` from this node, in a cluster with the Helm chart, until SIGTERM."""

@@ -10,7 +10,7 @@ import importlib
 from typing import Literal, Protocol, cast
 
 Role = Literal["creator", "server"]
-"""creator: whoever runs `moorings cluster create`, `upgrade` and `delete`; server: the machines that run `moorings server`"""
+"""creator: the user who runs `moorings cluster create`, `upgrade` and `delete`; server: the machines that run `moorings server`"""
 
 
 class Permissions(Protocol):

@@ -52,7 +52,7 @@ class JsonResources:
         return [each for each in map(self._observed, self.documents()) if each.owned]
 
     def documents(self) -> Sequence[Json]:
-        """Return those with such a name as ours have, whoever owns them."""
+        """Return the resources whose names match our naming scheme, regardless of their owner."""
         try:
             return self._api.list_all(self._kind.service, filter=self._names, **self._place)
         except AccessDenied:

@@ -166,7 +166,7 @@ class LibvirtMachines:
         return seed(request, str(uuid.uuid4()), str(self._settings.get("agent") or AGENT), self._settings.get("cloudConfig") or {})
 
     def _upload(self, connection: Any, name: str, kind: str, content: bytes) -> str:
-        """Make a volume of a machine anew, and return its path."""
+        """Create a machine's volume from scratch, and return its path."""
         file = self._volume(name, kind)
         self._delete_volume(connection, file, name)
         volume = connection.storagePoolLookupByName(self._pool).createXML(volume_xml(file, len(content), "raw"))

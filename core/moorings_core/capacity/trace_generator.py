@@ -78,9 +78,9 @@ def _with_outage(random: Random, machine: Row, hours: int) -> list[Row]:
 
 
 @click.command()
-@click.option("--seed", default=0, show_default=True)
-@click.option("--machines", "count", type=click.IntRange(1, 10_000), default=10, show_default=True)
-@click.option("--hours", type=click.IntRange(1, 24 * 31), default=24, show_default=True)
+@click.option("--seed", default=0, show_default=True, help="the random seed")
+@click.option("--machines", "count", type=click.IntRange(1, 10_000), default=10, show_default=True, help="the number of machines")
+@click.option("--hours", type=click.IntRange(1, 24 * 31), default=24, show_default=True, help="the length of the trace, in hours")
 def main(seed: int, count: int, hours: int) -> None:
     """Print a trace."""
     click.echo("\n".join(as_csv(trace(seed, count, hours))))

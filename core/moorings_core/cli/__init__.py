@@ -17,23 +17,23 @@ from moorings_core.entry_points import EntryPoint, entry_points
 
 BUILT_IN = {
     "server": ("moorings_core.cli.server", "Run the control plane on this machine."),
-    "backup": ("moorings_core.cli.backup", "Write all objects and keys of a server to a file."),
+    "backup": ("moorings_core.cli.backup", "Back up a server's objects and keys to a file."),
     "restore": ("moorings_core.cli.restore", "Restore a server's data from a backup."),
     "agent": ("moorings_core.cli.agent", "Run a node on this machine."),
-    "simulate-nodes": ("moorings_core.cli.simulate_nodes", "Simulate nodes under any API server."),
-    "install": ("moorings_core.cli.install", "Make this host a server or a node."),
+    "simulate-nodes": ("moorings_core.cli.simulate_nodes", "Simulate nodes against any API server."),
+    "install": ("moorings_core.cli.install", "Install a server or a node agent on this host."),
     "uninstall": ("moorings_core.cli.uninstall", "Remove the server and the agent from this host."),
-    "token": ("moorings_core.cli.token", "Create, list and delete the tokens with which nodes join."),
+    "token": ("moorings_core.cli.token", "Create, list and delete the tokens that nodes use to join."),
     "cluster": ("moorings_core.cli.cluster", "Create, upgrade or delete a cluster on hosts or in a cloud, or show its status."),
     "check": ("moorings_core.cli.check", "Test a cluster's network and storage with real pods."),
     "chart": ("moorings_core.cli.chart", "Run the controller and the hooks of the Helm chart."),
     "cis": ("moorings_core.cli.cis", "Check the security of a running cluster."),
-    "what-if": ("moorings_core.cli.what_if", "Show where pods would go if workloads or nodes were added or taken away."),
+    "what-if": ("moorings_core.cli.what_if", "Show where pods would go if workloads or nodes were added or removed."),
     "simulate": ("moorings_core.cli.simulate", "Replay a trace of jobs and machines in virtual time."),
-    "ca": ("moorings_core.cli.ca", "Rotate the cluster's CA and the key of service account tokens."),
-    "upgrade": ("moorings_core.cli.upgrade", "Show what an upgrade to this release would change, and what is in its way."),
+    "ca": ("moorings_core.cli.ca", "Rotate the cluster's CA and the key that signs service account tokens."),
+    "upgrade": ("moorings_core.cli.upgrade", "Show what an upgrade to this release would change, and what blocks it."),
     "rekey": ("moorings_core.cli.rekey", "Rotate the key that encrypts stored objects."),
-    "credentials": ("moorings_core.cli.credentials", "Create the credentials with which a node joins."),
+    "credentials": ("moorings_core.cli.credentials", "Create the credentials for a node."),
 }
 GROUP = "moorings.command"
 DAEMONS = ("server", "agent")

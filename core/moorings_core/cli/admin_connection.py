@@ -16,7 +16,7 @@ KUBECONFIG = click.option(
     type=click.Path(dir_okay=False, path_type=Path),
     default=installation.SERVER_DATA / installation.ADMIN_KUBECONFIG,
     callback=unless_given(installation.admin_kubeconfig),
-    help="an administrator's kubeconfig; default: that of the server on this host",
+    help="an administrator's kubeconfig; default: the kubeconfig of the server on this host",
 )
 
 

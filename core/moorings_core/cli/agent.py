@@ -50,22 +50,36 @@ def _taints(context: click.Context, parameter: click.Parameter, texts: tuple[str
 @click.option(
     "--credentials", type=PATH, default=Path("/etc/moorings"), show_default=True, help="directory written by `moorings credentials`"
 )
-@click.option("--node-name", callback=node_name, default=socket.gethostname, show_default="the host's name")
+@click.option(
+    "--node-name", callback=node_name, default=socket.gethostname, show_default="the host's name", help="the name of this machine's Node"
+)
 @click.option("--root", type=PATH, default=Path("/var/lib/moorings/agent"), show_default=True, help="directory for persistent state")
-@click.option("--kubelet-dir", "kubelet", type=PATH, help="where --root is mounted, too, for CSI drivers that look in /var/lib/kubelet")
+@click.option(
+    "--kubelet-dir", "kubelet", type=PATH, help="an additional mount point for --root, for CSI drivers that expect /var/lib/kubelet"
+)
 @click.option("--run", "run_directory", type=PATH, default=Path("/run/moorings"), show_default=True, help="directory for sockets")
-@click.option("--containerd-socket", type=PATH, default=Path("/run/containerd/containerd.sock"), show_default=True)
+@click.option(
+    "--containerd-socket",
+    type=PATH,
+    default=Path("/run/containerd/containerd.sock"),
+    show_default=True,
+    help="the container runtime's CRI socket",
+)
 @click.option("--node-ip", "addresses", multiple=True, required=True, help="the node's addresses, IPv4 first")
 @click.option("--cpu", type=float, default=0, help="CPU cores available to pods; 0: all")
 @click.option("--memory", type=int, default=0, help="bytes of memory available to pods; 0: all")
 @click.option("--cgroup", default="", help="parent cgroup of all pods, in every hierarchy; default: the root")
 @click.option("--label", "labels", multiple=True, metavar="KEY=VALUE", help="label of the Node; may be repeated")
 @click.option("--taint", "taints", multiple=True, callback=_taints, metavar="KEY=VALUE:EFFECT", help="taint of a new Node; may be repeated")
-@click.option("--provider-id", default="", help="the node's machine in its cloud, such as gce://PROJECT/ZONE/NAME; default: looked up")
+@click.option("--provider-id", default="", help="the ID of this machine in its cloud, such as gce://PROJECT/ZONE/NAME; default: detected")
 @click.option(
-    "--resolv-conf", type=PATH, default=RESOLV_CONF, envvar="MOORINGS_AGENT_RESOLV_CONF", help="used without services.dns.resolvConf"
+    "--resolv-conf",
+    type=PATH,
+    default=RESOLV_CONF,
+    envvar="MOORINGS_AGENT_RESOLV_CONF",
+    help="the file that lists upstream DNS servers, unless services.dns.resolvConf is set",
 )
-@click.option("--log-level", default="INFO", show_default=True)
+@click.option("--log-level", default="INFO", show_default=True, help="the lowest level to log, such as DEBUG or INFO")
 def command(
     credentials: Path,
     node_name: str,

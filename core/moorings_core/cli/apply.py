@@ -31,7 +31,7 @@ FILE = click.option("-f", "--file", "file", type=ClusterFile(), required=True, h
 @KEEP
 @TRUST_TRACKING
 @NO_WAIT
-@click.option("--restart/--no-restart", default=True, help="restart servers and agents now, or leave that for a later apply")
+@click.option("--restart/--no-restart", default=True, help="restart servers and agents now, or leave the restarts to a later apply")
 @BUNDLES
 @timeout_option(60.0, "timeout of each swap and each restart, in seconds; volumes may take longer to move")
 def apply(
@@ -46,12 +46,13 @@ def apply(
     restart: bool,
     bundles: tuple[Path, ...] = (),
 ) -> None:
-    """Make a running cluster what a cluster file says. It shows first what changes live, what restarts, and what can't change.
+    """Apply a cluster file to a running cluster. It first shows which changes apply live, which need a restart, and which are impossible.
 
-    If any check fails, nothing changes. Backends that `moorings swap` has changed follow the file, too. Safe to interrupt and repeat.
+    If any check fails, nothing changes. Backends that were changed by `moorings swap` are also set to match the file. The command is safe
+    to interrupt and repeat.
 
-    A file with `machines` finds its own cluster, and adds and removes hosts or the machines of pools. There, --force also removes nodes
-    with local volumes or pods without an owner.
+    A file with a `machines` section identifies its cluster, and the command adds and removes hosts or pool machines to match it. With such
+    a file, --force also removes nodes that have local volumes or pods without an owner.
 
     Example: moorings apply -f cluster.yaml --dry-run
     """

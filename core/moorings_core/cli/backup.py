@@ -20,7 +20,7 @@ from .options import DRY_RUN
 @click.option("--force", is_flag=True, help="replace FILE even if it is not a backup of this cluster")
 @DRY_RUN
 def command(file: Path, data: Path, config_file: Path | None, force: bool = False, dry_run: bool = False) -> None:
-    """Write all objects and keys of a server to a file that only you can read. Run it on the server, which may keep running.
+    """Back up a server's objects and keys to a file that only you can read. Run it on the server, which can keep running.
 
     Example: moorings backup /root/cluster.backup
     """

@@ -13,12 +13,17 @@ from moorings_core.operations.keys.ca_rotation_driver import CaRotationDriver
 from .host_options import DATA
 from .options import DRY_RUN
 
-WAIT = click.option("--wait", type=click.FloatRange(0), default=300, show_default=True, help="seconds for servers and nodes, in each phase")
+WAIT = click.option(
+    "--wait", type=click.FloatRange(0), default=300, show_default=True, help="seconds to wait for servers and nodes in each phase"
+)
 
 
 @click.group()
 def command() -> None:
-    """Rotate the cluster's CA and the key of service account tokens. Run it on a server. Example: moorings ca rotate"""
+    """Rotate the cluster's CA and the key that signs service account tokens. Run it on a server.
+
+    Example: moorings ca rotate
+    """
 
 
 @command.command()
@@ -26,7 +31,10 @@ def command() -> None:
 @WAIT
 @DRY_RUN
 def rotate(data: Path, wait: float, dry_run: bool = False) -> None:
-    """Make new keys, and have them trusted beside the old ones. Example: moorings ca rotate"""
+    """Create new keys. Servers and nodes then trust both the old and the new keys.
+
+    Example: moorings ca rotate
+    """
     asyncio.run(ca_rotation_steps.rotate(CaRotationDriver(data / "pki", wait), dry_run=dry_run))
     if dry_run:
         click.echo("would have all servers and nodes trust new keys beside the old ones")
@@ -41,10 +49,13 @@ def rotate(data: Path, wait: float, dry_run: bool = False) -> None:
 @command.command()
 @DATA
 @WAIT
-@click.option("--force", is_flag=True, help="in spite of pods from before the rotation, and of nodes that are not Ready")
+@click.option("--force", is_flag=True, help="continue even if some pods were started before the rotation or some nodes are not Ready")
 @DRY_RUN
 def finish(data: Path, wait: float, force: bool, dry_run: bool = False) -> None:
-    """Have servers and nodes use the new CA, and end the trust in the old keys. Example: moorings ca finish"""
+    """Switch servers and nodes to the new CA, and stop trusting the old keys.
+
+    Example: moorings ca finish
+    """
     asyncio.run(ca_rotation_steps.finish(CaRotationDriver(data / "pki", wait), force=force, dry_run=dry_run))
     if dry_run:
         click.echo("would end the trust in the old CA and in the tokens of the old key")

@@ -19,8 +19,8 @@ def _replaceable(context: click.Context, option: click.Parameter, path: Path | N
     return path
 
 
-SEED = click.option("--seed", default=0, show_default=True, help="of all that is random, such as ties between nodes")
-OUTPUT = click.option("-o", "--output", type=click.Choice(["text", "json"]), default="text", show_default=True)
+SEED = click.option("--seed", default=0, show_default=True, help="the seed for random choices, such as ties between nodes")
+OUTPUT = click.option("-o", "--output", type=click.Choice(["text", "json"]), default="text", show_default=True, help="the output format")
 SVG = click.option(
     "--svg",
     type=click.Path(dir_okay=False, writable=True, path_type=Path),
@@ -28,5 +28,5 @@ SVG = click.option(
     help="also draw the result into this file",
 )
 SCHEDULER_CONFIG = click.option(
-    "--scheduler-config", metavar="FILE", help="a KubeSchedulerConfiguration, or packing for that as the default"
+    "--scheduler-config", metavar="FILE", help="a KubeSchedulerConfiguration file, or `packing` to make that profile the default"
 )

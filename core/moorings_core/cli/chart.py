@@ -18,9 +18,11 @@ if TYPE_CHECKING:
     from moorings_core.swaps.backend_swap import Spec
 
 FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
-KUBECONFIG = click.option("--kubeconfig", type=FILE, help="default: the service account of the pod")
+KUBECONFIG = click.option("--kubeconfig", type=FILE, help="the cluster's kubeconfig; default: the pod's service account")
 CONFIG = click.option("--config", type=FILE, required=True, help="the cluster file that the chart has rendered")
-PORTS = click.option("--port", "ports", multiple=True, type=click.Choice(["network", "services"]), help="what the chart runs; repeatable")
+PORTS = click.option(
+    "--port", "ports", multiple=True, type=click.Choice(["network", "services"]), help="a backend kind that the chart runs; repeatable"
+)
 
 
 @click.group("chart")
@@ -32,10 +34,10 @@ def command() -> None:
 @KUBECONFIG
 @CONFIG
 @PORTS
-@click.option("--migration", is_flag=True, help="the account may evict and create pods, as a swap to or from another CNI plugin does")
+@click.option("--migration", is_flag=True, help="allow evicting and creating pods, which a swap to or from another CNI plugin needs")
 @STATUS_ADDRESS
 def controller(kubeconfig: Path | None, config: Path, ports: tuple[str, ...], migration: bool, status_address: str) -> None:
-    """Store the cluster file if there is none, and carry out swaps until stopped."""
+    """Store the cluster file if the cluster has none, and run swaps until stopped."""
     from moorings_core.standalone.controller import port_steps, serve
     from moorings_core.supervise import until_stopped
 
@@ -69,7 +71,7 @@ def apply(kubeconfig: Path | None, config: Path, ports: tuple[str, ...], daemon_
 @KUBECONFIG
 @timeout_option(240.0, "seconds to wait for the nodes")
 def uninstall(kubeconfig: Path | None, timeout: float) -> None:
-    """Have the chart's pods remove their rules, routes and files from all nodes. Refused while pods use the network."""
+    """Remove the chart's rules, routes and files from all nodes. The command refuses while pods use the network."""
     from moorings_core.standalone.uninstall import uninstall as run
 
     _run(kubeconfig, lambda client: run(client, timeout, say))

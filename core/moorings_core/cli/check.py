@@ -22,21 +22,21 @@ SECONDS = click.IntRange(1, 3600)
 
 @click.command("check")
 @with_cluster
-@click.option("--image", default="", help="a busybox image; default: busybox:1.37, in a lab its own")
+@click.option("--image", default="", help="the busybox image for test pods; default: busybox:1.37, or the lab's own image in a lab")
 @click.option("-n", "--namespace", default="", help="an existing namespace to work in; default: a temporary one")
 @click.option("--only", multiple=True, type=click.Choice(CHECKS), help="run only this check; repeatable")
-@click.option("--skip", multiple=True, type=click.Choice(CHECKS), help="leave out this check; repeatable")
+@click.option("--skip", multiple=True, type=click.Choice(CHECKS), help="skip this check; repeatable")
 @click.option("--node", "nodes", multiple=True, help="probe this node, even if it is cordoned or tainted; repeatable")
-@click.option("--max-nodes", type=click.IntRange(1, MAX_NODES), default=6, show_default=True, help="size of the sample of nodes")
+@click.option("--max-nodes", type=click.IntRange(1, MAX_NODES), default=6, show_default=True, help="the maximum number of nodes to probe")
 @click.option("--storage-class", "storage_classes", multiple=True, help="check only this class; repeatable")
 @click.option("--from-here", is_flag=True, help="also reach the LoadBalancer and the Ingress from this machine")
 @click.option("--timeout", type=SECONDS, default=120, show_default=True, help="seconds to wait for a pod, volume or load balancer")
 @click.option("--settle", type=SECONDS, default=10, show_default=True, help="seconds to wait for traffic inside the cluster")
-@click.option("-o", "--output", type=click.Choice(["table", "json"]), default="table", help="the format")
+@click.option("-o", "--output", type=click.Choice(["table", "json"]), default="table", help="the output format")
 def command(cluster: ChosenCluster, only: tuple[str, ...], skip: tuple[str, ...], output: str, **options: Any) -> None:
     """Test a cluster's network and storage with real pods.
 
-    Works on any Kubernetes cluster, and removes what it creates. In a cloud that includes billed load balancers and disks.
+    It works on any Kubernetes cluster, and deletes everything it creates. In a cloud it creates load balancers and disks, which are billed.
 
     Example: moorings check --kubeconfig ~/.kube/config --skip loadbalancer
     """

@@ -23,7 +23,10 @@ from .options import TEXT_OUTPUT
 @DATA
 @TEXT_OUTPUT
 def command(kubeconfig: Path, data: Path, output: str) -> None:
-    """Check the security of a running cluster; nothing is stored. The exit code is 1 if a check fails. Example: moorings cis"""
+    """Check the security of a running cluster without changing it. The exit code is 1 if a check fails.
+
+    Example: moorings cis
+    """
     rows = with_client(kubeconfig, partial(check_all, data))
     if output == "json":
         click.echo(json.dumps([row._asdict() for row in rows], indent=2))

@@ -24,7 +24,10 @@ from .options import TEXT_OUTPUT
 
 @click.group()
 def command() -> None:
-    """Create, upgrade, delete or look at a cluster. Example: moorings cluster create -f metal.yaml"""
+    """Create, upgrade or delete a cluster, or show its status.
+
+    Example: moorings cluster create -f metal.yaml
+    """
 
 
 for verb in (cluster_lifecycle.create, cluster_lifecycle.upgrade, cluster_lifecycle.delete, cluster_lifecycle.bundle):
@@ -37,9 +40,11 @@ for verb in (cluster_lifecycle.create, cluster_lifecycle.upgrade, cluster_lifecy
 @KUBECONFIG
 @TEXT_OUTPUT
 def status(kubeconfig: Path, output: str, lab: str | None = None, name: str | None = None) -> None:
-    """Show what needs attention, and the command for it; the exit code is 1 if anything does.
+    """Show a cluster's problems and the commands that fix them. The exit code is 1 if there are problems.
 
-    It reads the cluster that you name, else this server's, else the default lab. Example: moorings cluster status
+    Without --name or --kubeconfig, it reads the cluster of the server on this host, or else the default lab.
+
+    Example: moorings cluster status
     """
     lab = one_of(lab, name)
     is_lab = not is_given("kubeconfig") and (lab is not None or (not kubeconfig.exists() and bool(lab_names())))

@@ -21,23 +21,25 @@ MACHINE_SECONDS = 300
 GLIBCS = [f"2.{minor}" for minor in range(OLDEST_GLIBC, 60)]
 EXISTING_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 NEW_FILE = click.Path(dir_okay=False, path_type=Path)
-FILE = click.option("-f", "--file", type=EXISTING_FILE, required=True, help="the cluster file, with its section machines")
+FILE = click.option("-f", "--file", type=EXISTING_FILE, required=True, help="the cluster file, which must have a `machines` section")
 BUNDLES = click.option(
     "--bundle",
     "bundles",
     type=EXISTING_FILE,
     multiple=True,
     envvar="MOORINGS_BUNDLE",
-    help="install this file of `moorings cluster bundle` on hosts, not the moorings that runs here; one for each platform",
+    help="a file from `moorings cluster bundle` to install on hosts instead of this moorings; one per platform",
 )
 CHECK = click.option("--check/--no-check", default=True, help="test the cluster with real pods, as `moorings check` does")
-CHECK_IMAGE = click.option("--check-image", default="", envvar="MOORINGS_CHECK_IMAGE", help="the check's busybox; default: busybox:1.37")
+CHECK_IMAGE = click.option(
+    "--check-image", default="", envvar="MOORINGS_CHECK_IMAGE", help="the busybox image for the check; default: busybox:1.37"
+)
 TIMEOUT = click.option(
     "--timeout",
     type=click.IntRange(1, 86400),
     default=MACHINE_SECONDS,
     show_default=True,
-    help="seconds for each machine, process or pod to start",
+    help="seconds to wait for each machine, process or pod to start",
 )
 
 
@@ -89,10 +91,12 @@ def upgrade(file: Path, dry_run: bool, bundles: tuple[Path, ...], check: bool, c
 @click.command()
 @FILE
 @DRY_RUN
-@click.option("--yes", is_flag=True, allow_from_autoenv=False, help="do not ask")
-@click.option("--delete-data", is_flag=True, allow_from_autoenv=False, help="also delete volumes: those on hosts, or the cloud's disks")
+@click.option("--yes", is_flag=True, allow_from_autoenv=False, help="do not ask for confirmation")
+@click.option("--delete-data", is_flag=True, allow_from_autoenv=False, help="also delete the volumes on hosts and the disks in the cloud")
 def delete(file: Path, dry_run: bool, yes: bool, delete_data: bool) -> None:
-    """Delete a cluster: its machines and network in a cloud, or moorings on your hosts. It asks first, and keeps volumes.
+    """Delete a cluster. In a cloud it deletes the machines and the network; on your hosts it uninstalls moorings.
+
+    It asks for confirmation, and keeps volumes unless you pass --delete-data.
 
     Example: moorings cluster delete -f gce.yaml
     """
@@ -111,11 +115,19 @@ def delete(file: Path, dry_run: bool, yes: bool, delete_data: bool) -> None:
 
 @click.command()
 @click.argument("output", type=NEW_FILE)
-@click.option("-f", "--file", type=EXISTING_FILE, help="a cluster file: include the SDK of its cloud")
-@click.option("--python", type=click.Choice(PYTHONS), default=PYTHONS[0], show_default=True, help="the hosts' Python")
-@click.option("--architecture", type=click.Choice(ARCHITECTURES), default=ARCHITECTURES[0], show_default=True, help="the hosts' CPU")
-@click.option("--glibc", type=click.Choice(GLIBCS), metavar="2.N", default="2.36", show_default=True, help="the hosts' oldest C library")
-@click.option("--add", "additions", type=EXISTING_FILE, multiple=True, help="the wheel of a backend of your own; repeatable")
+@click.option("-f", "--file", type=EXISTING_FILE, help="include the SDK of the cloud that this cluster file uses")
+@click.option("--python", type=click.Choice(PYTHONS), default=PYTHONS[0], show_default=True, help="the Python version of the hosts")
+@click.option(
+    "--architecture",
+    type=click.Choice(ARCHITECTURES),
+    default=ARCHITECTURES[0],
+    show_default=True,
+    help="the CPU architecture of the hosts",
+)
+@click.option(
+    "--glibc", type=click.Choice(GLIBCS), metavar="2.N", default="2.36", show_default=True, help="the oldest glibc version on the hosts"
+)
+@click.option("--add", "additions", type=EXISTING_FILE, multiple=True, help="also include this wheel, such as your own backend; repeatable")
 def bundle(output: Path, file: Path | None, python: str, architecture: str, glibc: str, additions: tuple[Path, ...]) -> None:
     """Write this moorings and its dependencies to one file, for --bundle on a machine without a package index.
 

@@ -43,7 +43,7 @@ KUBECONFIG = click.option(
     "--kubeconfig",
     "kubeconfig_file",
     type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    help="kubeconfig of a cluster that was not created by `moorings up`; default on a server without labs: its own",
+    help="the kubeconfig of a cluster that is not a lab; default on a server without labs: that server's kubeconfig",
 )
 
 

@@ -33,7 +33,7 @@ def command(
     force: bool = False,
     dry_run: bool = False,
 ) -> None:
-    """Create the credentials of a node, to be copied to it. Run it on the server.
+    """Create the credentials for a node. Run it on the server, then copy the directory to the node.
 
     Example: moorings credentials node-1 --address 192.0.2.11 --server 192.0.2.10 --out node-1
     """

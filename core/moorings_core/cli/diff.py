@@ -17,7 +17,7 @@ from .cluster_options import ChosenCluster, with_cluster
 @FILE
 @with_cluster
 def diff(file: Path, cluster: ChosenCluster) -> None:
-    """Show what `moorings apply` would change, without writing anything. Exit code 1: something differs, as with kubectl diff.
+    """Show what `moorings apply` would change, without changing anything. As with kubectl diff, the exit code is 1 if anything differs.
 
     Example: moorings diff -f cluster.yaml
     """

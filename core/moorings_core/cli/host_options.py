@@ -26,11 +26,11 @@ DATA = click.option(
     type=click.Path(file_okay=False, path_type=Path),
     default=installation.SERVER_DATA,
     callback=unless_given(installation.server_data),
-    help=f"the server's data directory; default: the installed server's, else {installation.SERVER_DATA}",
+    help=f"the server's data directory; default: the installed server's directory, or {installation.SERVER_DATA}",
 )
 CONFIG = click.option(
     "--config",
     "config_file",
     type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    help="the server's cluster file; default: the installed server's",
+    help="the server's cluster file; default: the installed server's file",
 )

@@ -24,21 +24,28 @@ from .options import DRY_RUN
 
 ETC = installation.CLUSTER_FILE.parent
 DIRECTORY = click.Path(file_okay=False, resolve_path=True, path_type=Path)
-FOREGROUND = click.option("--foreground", is_flag=True, help="write no unit: run in the foreground, for any other init system")
-WAIT = click.option("--wait", type=click.FloatRange(0), default=120, show_default=True, help="seconds to wait until it is ready; 0: don't")
+FOREGROUND = click.option(
+    "--foreground", is_flag=True, help="run in the foreground instead of installing a systemd unit, for other init systems"
+)
+WAIT = click.option(
+    "--wait", type=click.FloatRange(0), default=120, show_default=True, help="seconds to wait until the service is ready; 0: do not wait"
+)
 MORE = click.argument("more", nargs=-1, metavar="[-- FLAGS]", type=click.UNPROCESSED)
-RESET = click.option("--reset-flags", is_flag=True, help="drop the FLAGS of earlier installations, except --root")
+RESET = click.option("--reset-flags", is_flag=True, help="discard the FLAGS of earlier installations, except --root")
 
 
 @click.group()
 def command() -> None:
-    """Make this host a server or a node. Example: moorings install server --config cluster.yaml"""
+    """Install a server or a node agent on this host.
+
+    Example: moorings install server --config cluster.yaml
+    """
 
 
 @command.command()
 @click.option("--config", type=click.Path(exists=True, dir_okay=False, path_type=Path), help=f"the cluster file; it is copied to {ETC}")
 @click.option("--data", type=DIRECTORY, default=installation.SERVER_DATA, show_default=True, help="the data directory")
-@click.option("--advertise", help="the address at which nodes and pods reach this server; default: that of the default route")
+@click.option("--advertise", help="the address at which nodes and pods reach this server; default: the default route's address")
 @FOREGROUND
 @WAIT
 @RESET
@@ -54,7 +61,9 @@ def server(
     reset_flags: bool = False,
     dry_run: bool = False,
 ) -> None:
-    """Install the control plane, or change its flags; those that you leave out are kept. FLAGS are further ones of `moorings server`.
+    """Install the control plane, or change its flags. Flags that you omit keep their values.
+
+    FLAGS are additional flags for `moorings server`.
 
     Example: moorings install server --config cluster.yaml --advertise 192.0.2.10
     """
@@ -72,11 +81,25 @@ def server(
 
 
 @command.command()
-@click.option("--join", "url", metavar="URL", help="an API server, such as https://192.0.2.10:6443; a node that has joined needs no token")
-@click.option("--token", envvar=TOKEN_VARIABLE, help="from `moorings token create`; or in MOORINGS_TOKEN, which `ps` does not show")
+@click.option(
+    "--join",
+    "url",
+    metavar="URL",
+    help="the URL of an API server, such as https://192.0.2.10:6443; a node that has already joined needs no token",
+)
+@click.option(
+    "--token", envvar=TOKEN_VARIABLE, help="a token from `moorings token create`; set MOORINGS_TOKEN instead to hide it from `ps`"
+)
 @click.option("--credentials", type=DIRECTORY, default=ETC, show_default=True, help="directory of the node's certificate and key")
-@click.option("--node-name", "node", callback=node_name, default=socket.gethostname, show_default="the host's name")
-@click.option("--node-ip", "given", multiple=True, help="the node's addresses, IPv4 first; default: the one that reaches the server")
+@click.option(
+    "--node-name",
+    "node",
+    callback=node_name,
+    default=socket.gethostname,
+    show_default="the host's name",
+    help="the name of this machine's Node",
+)
+@click.option("--node-ip", "given", multiple=True, help="the node's addresses, IPv4 first; default: the address that reaches the server")
 @FOREGROUND
 @WAIT
 @RESET
@@ -94,9 +117,9 @@ def agent(
     reset_flags: bool = False,
     dry_run: bool = False,
 ) -> None:
-    """Join a cluster and install the agent, or change its flags; those that you leave out are kept.
+    """Join a cluster and install the agent, or change its flags. Flags that you omit keep their values.
 
-    FLAGS are further ones of `moorings agent`.
+    FLAGS are additional flags for `moorings agent`.
 
     Example: moorings install agent --join https://192.0.2.10:6443 --token TOKEN -- --label disk=ssd
     """

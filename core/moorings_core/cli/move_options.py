@@ -9,11 +9,11 @@ import click
 
 from moorings_core.values.durations import seconds_of
 
-FORCE = click.option("--force", is_flag=True, help="also restart the containers of pods without an owner whose volumes move")
+FORCE = click.option("--force", is_flag=True, help="also move the volumes of pods without an owner, which restarts their containers")
 TRUST_TRACKING = click.option(
     "--trust-tracking", is_flag=True, help="shorten the pause: do not compare the blocks that changed block tracking reports as unchanged"
 )
-NO_WAIT = click.option("--wait/--no-wait", default=True, help="wait until the volumes have moved; the cluster goes on without this command")
+NO_WAIT = click.option("--wait/--no-wait", default=True, help="wait until the volumes have moved; the moves continue without this command")
 
 
 def _seconds(context: click.Context, parameter: click.Parameter, text: str | None) -> int | None:
@@ -26,7 +26,7 @@ def _seconds(context: click.Context, parameter: click.Parameter, text: str | Non
 
 
 KEEP = click.option(
-    "--keep", metavar="DURATION", callback=_seconds, help="forget old volumes this long after their move, such as 7d; default: never"
+    "--keep", metavar="DURATION", callback=_seconds, help="how long to keep old volumes after their move, such as 7d; default: forever"
 )
 
 

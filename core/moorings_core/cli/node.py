@@ -17,13 +17,13 @@ from .options import DRY_RUN, WAIT
 if TYPE_CHECKING:
     from moorings_core.ports.cluster import LabNode
 
-CLOUD = click.option("--cloud", is_flag=True, help="a node of a cluster on hosts, on a machine of its cloud; run it on the server")
+CLOUD = click.option("--cloud", is_flag=True, help="act on a cloud machine of an installed cluster instead of a lab; run it on the server")
 DATA = click.option(
     "--data",
     type=click.Path(file_okay=False, path_type=Path),
     default=Path("/var/lib/moorings/server"),
     show_default=True,
-    help="with --cloud: the server's directory",
+    help="with --cloud: the server's data directory",
 )
 
 
@@ -75,14 +75,16 @@ def node() -> None:
 @node.command()
 @click.argument("node_name", metavar="[[LAB/]NODE]", default="")
 @LAB_OPTION
-@click.option("--cpu", type=click.FloatRange(0.05), help="CPU cores; default: all")
-@click.option("--memory", default="", help="memory, such as 1Gi; default: all")
-@click.option("--disk", default="", help="in a lab: a disk of its own, such as 2Gi; default: none")
+@click.option("--cpu", type=click.FloatRange(0.05), help="the node's CPU cores; default: all")
+@click.option("--memory", default="", help="the node's memory, such as 1Gi; default: all")
+@click.option("--disk", default="", help="in a lab: the size of the node's own disk, such as 2Gi; default: no disk")
 @click.option("--label", "labels", multiple=True, metavar="NAME=VALUE", help="label of the Node; may be repeated")
-@click.option("--switch", "switches", multiple=True, metavar="NAME", help="in a lab: its switch, rack or site; repeat for more interfaces")
+@click.option(
+    "--switch", "switches", multiple=True, metavar="NAME", help="in a lab: the node's switch, rack or site; repeat for more interfaces"
+)
 @CLOUD
 @DATA
-@click.option("--zone", default="", help="with --cloud: where the machine is made, such as a hypervisor's name")
+@click.option("--zone", default="", help="with --cloud: the zone in which to create the machine, such as a hypervisor's name")
 @WAIT
 def add(
     node_name: str,

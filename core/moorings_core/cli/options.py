@@ -2,13 +2,24 @@
 
 import click
 
-OUTPUT = click.option("-o", "--output", type=click.Choice(["json", "yaml", "wide", "name", "table"]), default="table", show_default=True)
+OUTPUT = click.option(
+    "-o",
+    "--output",
+    type=click.Choice(["json", "yaml", "wide", "name", "table"]),
+    default="table",
+    show_default=True,
+    help="the output format",
+)
 WAIT = click.option("--wait", default=60.0, show_default=True, help="timeout of each step, in seconds")
-DRY_RUN = click.option("--dry-run", is_flag=True, help="say what would happen, and change nothing")
-TEXT_OUTPUT = click.option("-o", "--output", type=click.Choice(["text", "json"]), default="text", show_default=True)
-STATUS_ADDRESS = click.option("--status-address", default="", metavar="ADDRESS:PORT", help="serve /livez, /readyz and /metrics here")
+DRY_RUN = click.option("--dry-run", is_flag=True, help="show what would happen without changing anything")
+TEXT_OUTPUT = click.option(
+    "-o", "--output", type=click.Choice(["text", "json"]), default="text", show_default=True, help="the output format"
+)
+STATUS_ADDRESS = click.option(
+    "--status-address", default="", metavar="ADDRESS:PORT", help="serve /livez, /readyz and /metrics on this address"
+)
 FROM_CLUSTER = click.option(
-    "--from-cluster", is_flag=True, help="follow the cluster file that the Helm chart stores, and its swaps, instead of backend options"
+    "--from-cluster", is_flag=True, help="take the backend from the cluster file that the Helm chart stores, and follow its swaps"
 )
 
 

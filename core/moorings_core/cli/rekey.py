@@ -17,15 +17,19 @@ from .options import DRY_RUN
 @click.command()
 @DATA
 @CONFIG
-@click.option("--wait", type=click.FloatRange(0), default=300, show_default=True, help="seconds to wait for the re-encryption; 0: don't")
-@click.option("--force", is_flag=True, help="only add the key, without looking at the store or at other servers")
+@click.option(
+    "--wait", type=click.FloatRange(0), default=300, show_default=True, help="seconds to wait for the re-encryption; 0: do not wait"
+)
+@click.option("--force", is_flag=True, help="only add the key, without checking the store or other servers")
 @DRY_RUN
 def command(data: Path, config_file: Path | None = None, wait: float = 300, force: bool = False, dry_run: bool = False) -> None:
     """Rotate the key that encrypts stored objects, and print its ID. Run it on the server.
 
-    The new key becomes the first one in DATA/pki/encryption.json. If the server is running, the command waits until no object needs an
-    older key. Several servers on one store need the same file, so change it by hand there: add the new key as the second one
-    everywhere, then make it the first one.
+    The new key becomes the first key in DATA/pki/encryption.json. If the server is running, the command waits until no object needs an
+    older key.
+
+    Servers that share a store need the same key file, so edit it by hand in that case: add the new key in second place on every server,
+    then move it to first place.
     """
     plan = rekey.prepare(data, config_file, force=force)
     if dry_run:

@@ -15,7 +15,13 @@ from moorings_core.values.names import certificate_name
 
 @click.command()
 @click.option("--config", "config_file", type=click.Path(exists=True, dir_okay=False, path_type=Path), help="the cluster file")
-@click.option("--data", type=click.Path(file_okay=False, path_type=Path), default=Path("/var/lib/moorings/server"), show_default=True)
+@click.option(
+    "--data",
+    type=click.Path(file_okay=False, path_type=Path),
+    default=Path("/var/lib/moorings/server"),
+    show_default=True,
+    help="the server's data directory",
+)
 @click.option("--advertise", required=True, help="the address at which nodes and pods reach this server")
 @click.option("--bind", default="", help="the address to listen on; default: all")
 @click.option(
@@ -24,10 +30,10 @@ from moorings_core.values.names import certificate_name
     multiple=True,
     type=certificate_name,
     metavar="NAME",
-    help="a further DNS name or address in the server's certificate; may be repeated",
+    help="an additional DNS name or address in the server's certificate; may be repeated",
 )
-@click.option("--cluster-uid", type=click.UUID, help="the UID of a new cluster (of its namespace kube-system); default: a random one")
-@click.option("--log-level", default="INFO", show_default=True)
+@click.option("--cluster-uid", type=click.UUID, help="the UID of a new cluster, which its kube-system namespace gets; default: random")
+@click.option("--log-level", default="INFO", show_default=True, help="the lowest level to log, such as DEBUG or INFO")
 def command(
     config_file: Path | None,
     data: Path,

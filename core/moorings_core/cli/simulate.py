@@ -22,7 +22,7 @@ from .capacity_options import OUTPUT, SCHEDULER_CONFIG, SEED, SVG
 
 @click.command()
 @click.argument("file", metavar="TRACE", type=click.File("rb"))
-@click.option("--profile", "name", metavar="NAME", help="the scheduling profile, such as packing; default: the first")
+@click.option("--profile", "name", metavar="NAME", help="the scheduling profile, such as packing; default: the first profile")
 @click.option("--compaction/--no-compaction", default=True, help="whether to search for the fewest machines that hold the peak load")
 @SCHEDULER_CONFIG
 @SEED
@@ -31,9 +31,9 @@ from .capacity_options import OUTPUT, SCHEDULER_CONFIG, SEED, SVG
 def command(
     file: BinaryIO, name: str | None, compaction: bool, scheduler_config: str | None, seed: int, output: str, svg: Path | None
 ) -> None:
-    """Replay jobs and machines: how full they were, how long tasks waited, how few machines would do. Needs no cluster.
+    """Replay a trace of jobs and machines without a cluster. It reports utilization, waiting times and the fewest machines needed.
 
-    TRACE is CSV, plain or gzipped, or - for standard input: time,kind,name,count,cpu,memory,duration,priority
+    TRACE is a CSV file, plain or gzipped, or - for standard input. Its columns are time,kind,name,count,cpu,memory,duration,priority.
 
     Example: moorings simulate labs/examples/trace/day.csv --profile packing --svg day.svg
     """

@@ -26,9 +26,9 @@ FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 @click.option("-f", "--config", "config_file", type=FILE, required=True, help="a cluster file with simulated nodes in lab.nodes")
 @click.option("--stages", multiple=True, type=click.Path(exists=True), help="a file or directory with kwok's Stage objects; repeatable")
 @KUBECONFIG
-@click.option("--log-level", default="INFO", show_default=True)
+@click.option("--log-level", default="INFO", show_default=True, help="the lowest level to log, such as DEBUG or INFO")
 def command(config_file: Path, stages: tuple[str, ...], kubeconfig: Path, log_level: str) -> None:
-    """Simulate nodes under any API server, until stopped. The Nodes stay, and the next run takes them over."""
+    """Simulate nodes against any API server until stopped. The Node objects remain, and the next run reuses them."""
     setup_logging(log_level)
     config = validate(read(config_file), str(config_file)).config
     if not config.lab.simulated:

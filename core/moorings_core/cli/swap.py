@@ -34,7 +34,7 @@ RESULTS = {
 
 @click.group("swap")
 def command() -> None:
-    """Swap a backend of a running cluster, or its parameters. A swap goes on if this command is interrupted.
+    """Swap a backend of a running cluster, or change its parameters. The swap continues if this command is interrupted.
 
     Example: moorings swap proxy ipvs
     """
@@ -71,11 +71,21 @@ def _drain_option(default: float, meaning: str) -> Callable[[Verb], Verb]:
 
 
 @_swap_verb("network", 60.0)
-@click.option("--mtu", metavar="BYTES|auto", help="the MTU of pods, also of running ones")
-@click.option("--force", is_flag=True, help="skip the probes; with external: accept bare pods, and networks that can't reach each other")
+@click.option("--mtu", metavar="BYTES|auto", help="the MTU of pods, including running pods")
+@click.option(
+    "--force",
+    is_flag=True,
+    help="skip the probes; with external: also accept pods without an owner, and networks that can't reach each other",
+)
 @click.option("--drain", type=click.IntRange(1, 86400), help="seconds to drain one node in a swap to or from external  [default: 300]")
 def network(mtu: str | None, force: bool, drain: int | None) -> Spec:
-    """Swap the network backend without losing packets. Example: moorings swap network underlay -p outside=true"""
+    """Swap the network backend without losing packets.
+
+    The default --timeout is 60 seconds, while a BackendSwap without timeoutSeconds gets 120. Pass a longer timeout if a cloud has to
+    create routes.
+
+    Example: moorings swap network underlay -p outside=true
+    """
     options: Options = {"force": True} if force else {}
     if drain:
         options["drainSeconds"] = drain
@@ -90,15 +100,15 @@ def proxy(force: bool) -> Spec:
 
 
 @_swap_verb("dns", 60.0)
-@click.option("--upstream", multiple=True, metavar="ADDRESS", help="a server for names outside the cluster")
-@click.option("--resolv-conf", metavar="PATH", help="the file on each node that names such servers")
+@click.option("--upstream", multiple=True, metavar="ADDRESS", help="a DNS server for names outside the cluster")
+@click.option("--resolv-conf", metavar="PATH", help="the file on each node that lists upstream DNS servers")
 @click.option("--allow-queries-from", multiple=True, metavar="CIDR", help="a range outside the cluster whose queries are answered")
 @click.option("--allow-metrics-from", multiple=True, metavar="CIDR", help="a range outside the cluster that may read the metrics")
 @click.option(
     "--stub-domain", multiple=True, metavar="DOMAIN=SERVERS", help="send a domain's queries to these servers, separated by commas"
 )
 @click.option("--host", multiple=True, metavar="NAME=ADDRESSES", help="answer a name with these addresses, separated by commas")
-@click.option("--rewrite", multiple=True, metavar="NAME=TARGET", help="answer a name with the records of another")
+@click.option("--rewrite", multiple=True, metavar="NAME=TARGET", help="answer a name with the records of another name")
 @click.option("--force", is_flag=True, help="don't query the new DNS server or its upstreams, and accept pods that lose DNS")
 def dns(
     upstream: tuple[str, ...],
@@ -134,16 +144,16 @@ def _dns_entry(entry: str, *, is_list: bool) -> tuple[str, object]:
 
 
 @_swap_verb("gateway", 120.0)
-@_drain_option(3.0, "seconds that load balancers have to leave ports that close")
+@_drain_option(3.0, "seconds for load balancers to stop using ports that will close")
 def gateway(drain: float) -> Spec:
-    """Swap what serves Ingresses and Gateways. Example: moorings swap gateway haproxy -p accessLog=false"""
+    """Swap the backend for Ingresses and Gateways. Example: moorings swap gateway haproxy -p accessLog=false"""
     return {"port": "gateway", "options": {"drainSeconds": drain}}
 
 
 @_swap_verb("cloud", 900.0)
-@_drain_option(30.0, "seconds for which a Service keeps its old address after the new one serves")
+@_drain_option(30.0, "seconds for which a Service keeps its old address after the new address works")
 def cloud(drain: float) -> Spec:
-    """Move all load balancers to another cloud. Each Service has both addresses until the new one serves.
+    """Move all load balancers to another cloud. Each Service has both addresses until the new address works.
 
     Example: moorings swap cloud gce -p project=my-project -p region=europe-west4 -p network=default
     """

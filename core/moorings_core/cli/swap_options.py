@@ -18,9 +18,10 @@ PARAMETERS = click.option(
     "given",
     multiple=True,
     metavar="NAME=VALUE",
-    help="set a parameter, as in the cluster file; A.B=VALUE sets a nested one, NAME- unsets one. On the same backend the others stay",
+    help="set a parameter as in the cluster file; A.B=VALUE sets a nested parameter, and NAME- unsets one. Other parameters are "
+    "kept if the backend stays the same",
 )
-WAIT = click.option("--wait/--no-wait", default=True, help="wait for the result; the cluster goes on without this command")
+WAIT = click.option("--wait/--no-wait", default=True, help="wait for the result; the swap continues without this command")
 
 
 def checked_seconds(context: click.Context, parameter: click.Parameter, seconds: float) -> float:
@@ -30,7 +31,7 @@ def checked_seconds(context: click.Context, parameter: click.Parameter, seconds:
     return seconds
 
 
-def timeout_option(default: float, meaning: str = "seconds until the swap is rolled back") -> Callable[[Verb], Verb]:
+def timeout_option(default: float, meaning: str = "seconds after which an unfinished swap is rolled back") -> Callable[[Verb], Verb]:
     """Return the option --timeout."""
     return click.option("--timeout", default=default, show_default=True, callback=checked_seconds, help=meaning)
 

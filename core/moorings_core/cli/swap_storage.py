@@ -28,9 +28,9 @@ if TYPE_CHECKING:
 @FORCE
 @DRY_RUN
 @NO_WAIT
-@timeout_option(60.0, "seconds that the nodes have to start the driver")
+@timeout_option(60.0, "seconds to wait for the nodes to start the driver")
 def storage(storage_class: str, backend: str, cluster: ChosenCluster, **flags: Any) -> None:
-    """Give a StorageClass another backend or other parameters; its volumes move one after the other while pods run.
+    """Change the backend or parameters of a StorageClass. Its volumes move one at a time while pods keep running.
 
     Example: moorings swap storage local btrfs -p poolSize=20Gi
     """

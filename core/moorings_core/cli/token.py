@@ -22,16 +22,22 @@ MAX_TTL = 30 * 86400
 
 @click.group()
 def command() -> None:
-    """Create, list and delete the tokens with which nodes join. Example: moorings token create"""
+    """Create, list and delete the tokens that nodes use to join.
+
+    Example: moorings token create
+    """
 
 
 @command.command()
-@click.option("--ttl", default="1h", show_default=True, help="how long it is valid, at most 30d")
-@click.option("--node", help="the only node that may use it; needed to replace one that exists")
+@click.option("--ttl", default="1h", show_default=True, help="how long the token is valid, at most 30d")
+@click.option("--node", help="the only node that may use the token; required to replace an existing node")
 @KUBECONFIG
 @click.pass_context
 def create(context: click.Context, ttl: str, node: str | None, kubeconfig: Path) -> None:
-    """Print a token for one node; the command for that node goes to stderr. Example: moorings token create --ttl 15m"""
+    """Create a token for one node and print it. The command to run on that node is printed to standard error.
+
+    Example: moorings token create --ttl 15m
+    """
     seconds = seconds_of(ttl) or 0
     if not 1 <= seconds <= MAX_TTL:
         raise click.UsageError(f"--ttl {ttl}: expected a duration such as 15m, 2h or 7d, of at most 30d")
@@ -62,7 +68,10 @@ def list_(kubeconfig: Path) -> None:
 @KUBECONFIG
 @DRY_RUN
 def delete(token: str, kubeconfig: Path, dry_run: bool = False) -> None:
-    """Delete a token; a node that has joined with it stays. Example: moorings token delete k3x9ab"""
+    """Delete a token. A node that has already joined with it stays in the cluster.
+
+    Example: moorings token delete k3x9ab
+    """
     identity = token.strip().lower().partition(".")[0]
     with_client(kubeconfig, lambda client: join_tokens.delete(client, identity, dry_run=dry_run))
     if dry_run:

@@ -25,7 +25,7 @@ PLACES = ("--data", "--credentials", "--root", "--kubelet-dir", "--run", "--cont
 def command(yes: bool, delete_data: bool, dry_run: bool, more: tuple[str, ...]) -> None:
     """Remove the server and the agent from this host, with their pods, network, keys and the server's store. Volumes are kept.
 
-    FLAGS are the directories with which they ran, such as --data and --root. They are needed only where there is no unit.
+    FLAGS name the directories that they used, such as --data and --root, and are needed only if there is no systemd unit.
 
     Example: moorings uninstall --dry-run
     """

@@ -26,8 +26,10 @@ def command() -> None:
 @DATA
 @TEXT_OUTPUT
 def plan(kubeconfig: Path, data: Path, output: str) -> None:
-    """Show what would change, and what is in the way; the exit code is 1 if anything is.
+    """Show what an upgrade would change and what blocks it. The exit code is 1 if anything blocks it.
 
-    Run it on a server, with the new package and before anything is restarted. Example: moorings upgrade plan
+    Run it on a server after installing the new package and before restarting anything.
+
+    Example: moorings upgrade plan
     """
     report(with_client(kubeconfig, partial(upgrade_plan, data)), output)

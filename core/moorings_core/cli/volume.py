@@ -13,7 +13,7 @@ from .options import DRY_RUN, OUTPUT
 from .volume_backups import VERBS as BACKUP_VERBS
 from .volume_options import ANY_SECTOR_SIZE, MODES, NAMESPACE, claim_key, valid_size
 
-READ_ALL = click.option("--read-all", is_flag=True, help="compare every byte while the pods are held; this is the default")
+READ_ALL = click.option("--read-all", is_flag=True, help="compare every byte while the pods are paused; this is the default")
 
 
 @click.group()
@@ -30,11 +30,13 @@ for verb in BACKUP_VERBS:
 @click.argument("claim")
 @with_cluster
 @NAMESPACE
-@click.option("--class", "storage_class", metavar="NAME", help="the StorageClass of the new volume; default: that of the present one")
-@click.option("--size", callback=valid_size, help="its size, such as 20Gi; default and least: that of the present one")
-@click.option("--access-mode", "modes", multiple=True, type=click.Choice(MODES, case_sensitive=False), help="its access modes")
-@click.option("--node", metavar="NAME", help="the node on which it is made; pods that can't reach it are replaced")
-@click.option("--zone", metavar="NAME", help="the zone in which it is made")
+@click.option("--class", "storage_class", metavar="NAME", help="the StorageClass of the new volume; default: the current class")
+@click.option("--size", callback=valid_size, help="the size of the new volume, such as 20Gi; the default and minimum is the current size")
+@click.option(
+    "--access-mode", "modes", multiple=True, type=click.Choice(MODES, case_sensitive=False), help="the access modes of the new volume"
+)
+@click.option("--node", metavar="NAME", help="the node on which to create the new volume; pods that can't reach it are replaced")
+@click.option("--zone", metavar="NAME", help="the zone in which to create the new volume")
 @KEEP
 @READ_ALL
 @TRUST_TRACKING
@@ -43,7 +45,7 @@ for verb in BACKUP_VERBS:
 @DRY_RUN
 @NO_WAIT
 def move(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, wait: bool, **options: Any) -> None:
-    """Move a claim's data to a new volume. The claim stays as it is, and its pods are held once, for the final comparison.
+    """Move a claim's data to a new volume. The claim is kept, and its pods are paused once for the final comparison.
 
     Example: moorings volume move data-db-0 --class fast
     """
@@ -59,7 +61,7 @@ def move(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, wait
 @click.argument("claim")
 @with_cluster
 @NAMESPACE
-@click.option("--discard", is_flag=True, help="copy nothing: the claim gets the data as it was at the move")
+@click.option("--discard", is_flag=True, help="discard the writes since the move: the claim gets the data as it was then")
 @KEEP
 @READ_ALL
 @TRUST_TRACKING
@@ -68,7 +70,7 @@ def move(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, wait
 @DRY_RUN
 @NO_WAIT
 def back(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, wait: bool, **options: Any) -> None:
-    """Return a claim to the volume that it had before its last move, with what was written since.
+    """Return a claim to the volume that it had before its last move, including the data written since.
 
     Example: moorings volume back data-db-0
     """
@@ -81,10 +83,10 @@ def back(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, wait
 
 @volume.command()
 @with_cluster
-@click.option("-n", "--namespace", default="", help="only those of a namespace")
+@click.option("-n", "--namespace", default="", help="only the moves in this namespace")
 @OUTPUT
 def moves(cluster: ChosenCluster, namespace: str, output: str) -> None:
-    """List what moves, how much is left, what waits and why; and the old volumes that are kept."""
+    """List volume moves with their progress or the reason they are waiting, and the old volumes that are kept."""
     from moorings_core.operations.volumes import verbs
 
     cluster.run(lambda client: verbs.show(client, namespace, output))
@@ -95,9 +97,9 @@ def moves(cluster: ChosenCluster, namespace: str, output: str) -> None:
 @with_cluster
 @NAMESPACE
 @DRY_RUN
-@click.option("--timeout", default=120.0, show_default=True, help="seconds to wait for the move to end")
+@click.option("--timeout", default=120.0, show_default=True, help="seconds to wait for the move to stop")
 def cancel(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, timeout: float) -> None:
-    """End the move of a claim. Before the switch the claim keeps its volume, and the new one is deleted."""
+    """Cancel the move of a claim. If it has not switched yet, the claim keeps its volume and the new volume is deleted."""
     from moorings_core.operations.volumes import verbs
 
     cluster.run(lambda client: verbs.cancel(client, claim_key(claim, namespace), dry_run=dry_run, timeout=timeout))
@@ -107,10 +109,16 @@ def cancel(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, ti
 @click.argument("claim", required=False)
 @with_cluster_options
 @NAMESPACE
-@click.option("--all", "every", is_flag=True, allow_from_autoenv=False, help="those of all claims: in the namespace of -n, else in all")
+@click.option(
+    "--all",
+    "every",
+    is_flag=True,
+    allow_from_autoenv=False,
+    help="select all claims: in the namespace given by -n, or in all namespaces without -n",
+)
 @click.option("-A", "--all-namespaces", is_flag=True, allow_from_autoenv=False, help="with --all: in all namespaces")
 @DRY_RUN
-@click.option("--timeout", default=120.0, show_default=True, help="seconds for which each deletion is waited for")
+@click.option("--timeout", default=120.0, show_default=True, help="seconds to wait for each deletion")
 def forget(
     claim: str | None,
     cluster: ChosenCluster,
@@ -120,7 +128,7 @@ def forget(
     all_namespaces: bool,
     dry_run: bool,
 ) -> None:
-    """Give up the old volumes of a moved claim: they are deleted, unless their reclaim policy is Retain.
+    """Release the old volumes of a moved claim. They are deleted unless their reclaim policy is Retain.
 
     Example: moorings volume forget data-db-0
     """

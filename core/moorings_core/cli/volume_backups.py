@@ -16,18 +16,30 @@ from .volume_options import ANY_SECTOR_SIZE, MODES, NAMESPACE, claim_key, valid_
 
 PERIODS = {"last": "backups", "hourly": "hours", "daily": "days", "weekly": "weeks", "monthly": "months", "yearly": "years"}
 FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
-NO_WAIT = click.option("--wait/--no-wait", default=True, help="wait until it has ended; the cluster goes on without this command")
+NO_WAIT = click.option("--wait/--no-wait", default=True, help="wait for the result; the operation continues without this command")
 READING_NODE = click.option("--node", metavar="NAME", default="", help="the node that opens the repository")
 
 
 def _with_repository(flag: str, default: str) -> Verb:
     """Return a decorator that adds the options of a repository to a verb, which receives them as `address`."""
     options = (
-        click.option(flag, "location", metavar="URL", default="", help=f"s3://BUCKET/PREFIX, a directory or a BackupRepository; {default}"),
-        click.option("--password-file", type=FILE, help="a file with the repository's password, at its first use in the namespace"),
-        click.option("--endpoint", metavar="URL", default="", help="the S3 service; default: $AWS_ENDPOINT_URL, else AWS"),
+        click.option(
+            flag,
+            "location",
+            metavar="URL",
+            default="",
+            help=f"the repository: s3://BUCKET/PREFIX, a directory or a BackupRepository; {default}",
+        ),
+        click.option(
+            "--password-file",
+            type=FILE,
+            help="a file with the repository's password; needed the first time a namespace uses the repository",
+        ),
+        click.option("--endpoint", metavar="URL", default="", help="the URL of the S3 service; default: $AWS_ENDPOINT_URL, or AWS"),
         click.option("--region", default="", help="the region of the bucket; default: $AWS_REGION"),
-        click.option("--credentials-secret", metavar="NAME", default="", help="a Secret with S3's keys; default: from $AWS_ACCESS_KEY_ID"),
+        click.option(
+            "--credentials-secret", metavar="NAME", default="", help="a Secret with the S3 access keys; default: from $AWS_ACCESS_KEY_ID"
+        ),
         click.option("--ca-file", type=FILE, help="the certificate authority of the S3 service"),
     )
 
@@ -72,11 +84,11 @@ FROM = _with_repository("--from", "default: all of the namespace")
 @click.option("--live", is_flag=True, help="read the live volume even if its driver takes snapshots")
 @click.option("--trust-timestamps", is_flag=True, help="skip files whose size, inode and time stamps are unchanged")
 @click.option("--schedule", metavar="CRON", help="also back up at these times from now on, such as '0 3 * * *' or @hourly")
-@click.option("--time-zone", metavar="ZONE", help="with --schedule: such as Europe/Berlin; default: UTC")
+@click.option("--time-zone", metavar="ZONE", help="with --schedule: the time zone, such as Europe/Berlin; default: UTC")
 @_with_retention
 @NO_WAIT
 def backup(claim: str, cluster: ChosenCluster, namespace: str, wait: bool, **options: Any) -> None:
-    """Back a claim's data up, encrypted and incrementally, and print the ID of the backup.
+    """Create an encrypted, incremental backup of a claim's data, and print its ID.
 
     Example: moorings volume backup data-db-0 --to s3://bucket/db
     """
@@ -114,13 +126,13 @@ def list_backups(cluster: ChosenCluster, namespace: str, claim: str, node: str, 
 @with_cluster
 @NAMESPACE
 @FROM
-@click.option("--from-namespace", metavar="NAME", help="the namespace that has the repository; default: that of -n")
-@click.option("--as", "claim", metavar="NAME", help="the name of the new claim; default: that of the backup's claim")
-@click.option("--class", "storage_class", metavar="NAME", help="its StorageClass; default: the default class")
-@click.option("--size", callback=valid_size, help="its size, such as 20Gi; default: that of the backup's claim")
+@click.option("--from-namespace", metavar="NAME", help="the namespace that has the repository; default: the namespace given by -n")
+@click.option("--as", "claim", metavar="NAME", help="the name of the new claim; default: the name of the backed-up claim")
+@click.option("--class", "storage_class", metavar="NAME", help="the StorageClass of the new claim; default: the default class")
+@click.option("--size", callback=valid_size, help="the size of the new claim, such as 20Gi; default: the size of the backed-up claim")
 @click.option("--access-mode", "modes", multiple=True, type=click.Choice(MODES, case_sensitive=False), help="its access modes")
-@click.option("--node", metavar="NAME", help="the node on which its volume is created")
-@click.option("--zone", metavar="NAME", help="the zone in which its volume is created")
+@click.option("--node", metavar="NAME", help="the node on which to create the volume")
+@click.option("--zone", metavar="NAME", help="the zone in which to create the volume")
 @click.option("--privileged", is_flag=True, help="also restore devices, setuid and setgid bits and file capabilities; for administrators")
 @ANY_SECTOR_SIZE
 @NO_WAIT

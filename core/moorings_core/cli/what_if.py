@@ -26,14 +26,27 @@ DOES_NOT_FIT = 5
 
 
 @click.command()
-@click.option("--add", "files", multiple=True, type=click.Path(exists=True, allow_dash=True, path_type=Path), help="manifests to apply")
-@click.option("--replicas", type=click.IntRange(0, MAX_PLANNED_PODS), metavar="N", help="in place of those of the one workload of --add")
-@click.option("--drain", multiple=True, metavar="NODE", help="cordon it, and evict its pods as their budgets allow")
-@click.option("--remove-nodes", multiple=True, metavar="N|N%|NODE|SELECTOR", help="lose them at once")
-@click.option("--add-nodes", multiple=True, metavar="N[,KEY=VALUE...]", help="keys: a resource such as cpu; like; label; taint")
-@click.option("-n", "--namespace", help="of manifests that name none; default: that of the kubeconfig")
-@click.option("--name", "lab", envvar="MOORINGS_LAB_NAME", metavar="LAB", help="the lab")
-@click.option("--kubeconfig", type=click.Path(exists=True, dir_okay=False, path_type=Path), help="default: KUBECONFIG, else ~/.kube/config")
+@click.option(
+    "--add", "files", multiple=True, type=click.Path(exists=True, allow_dash=True, path_type=Path), help="simulate applying these manifests"
+)
+@click.option(
+    "--replicas", type=click.IntRange(0, MAX_PLANNED_PODS), metavar="N", help="override the replicas of the single workload in --add"
+)
+@click.option("--drain", multiple=True, metavar="NODE", help="simulate cordoning this node and evicting its pods as their budgets allow")
+@click.option("--remove-nodes", multiple=True, metavar="N|N%|NODE|SELECTOR", help="simulate the sudden loss of these nodes")
+@click.option(
+    "--add-nodes",
+    multiple=True,
+    metavar="N[,KEY=VALUE...]",
+    help="simulate adding nodes; the keys are like, label, taint, or a resource such as cpu",
+)
+@click.option("-n", "--namespace", help="the namespace for manifests that name none; default: the kubeconfig's namespace")
+@click.option("--name", "lab", envvar="MOORINGS_LAB_NAME", metavar="LAB", help="use this lab instead of the kubeconfig")
+@click.option(
+    "--kubeconfig",
+    type=click.Path(exists=True, dir_okay=False, path_type=Path),
+    help="the cluster's kubeconfig; default: $KUBECONFIG or ~/.kube/config",
+)
 @SCHEDULER_CONFIG
 @SEED
 @OUTPUT
@@ -52,7 +65,7 @@ def command(
     output: str,
     svg: Path | None,
 ) -> None:
-    """Show where pods would go, and why some would wait. Only reads the cluster. The changes can be repeated and combined.
+    """Show where pods would go, and why some would wait. It only reads the cluster. The options can be repeated and combined.
 
     Exit code 5: pods would wait, be refused or be lost, or a drain would be blocked.
 

@@ -9,6 +9,10 @@ def _sysctls(value: object) -> str:
 
 
 CRI = Declaration(
-    (Parameter("allowedUnsafeSysctls", "list of names", "sysctls that pods may set besides Kubernetes' safe ones", "", _sysctls),),
+    (
+        Parameter(
+            "allowedUnsafeSysctls", "list of names", "sysctls that pods may set in addition to Kubernetes' safe sysctls", "", _sysctls
+        ),
+    ),
     meaning="containerd or CRI-O by the Container Runtime Interface",
 )

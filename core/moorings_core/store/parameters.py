@@ -21,16 +21,22 @@ def _transaction(value: Any) -> str:
     return "" if isinstance(value, int) and 1 <= value <= 1000 else f"expected a whole number from 1 to 1000, got {value!r}"
 
 
-SQLITE = Declaration(meaning="a file of the server's own; nothing to set up")
-MEMORY = Declaration(meaning="nothing is kept when the server ends: for tests")
+SQLITE = Declaration(meaning="a local file on the server; needs no setup")
+MEMORY = Declaration(meaning="in memory, and lost when the server stops; for tests")
 ETCD = Declaration(
     (
         Parameter("endpoints", "list of URLs", "the URLs of all etcd members", "[http://127.0.0.1:2379]", _endpoints),
         Parameter("prefix", "text", "the prefix of all keys", "moorings", parameter_types.text),
         Parameter("ca", parameter_types.PATH, "PEM file with the authority of etcd's certificates", "", parameter_types.text),
         Parameter("cert", parameter_types.PATH, "PEM file with the client certificate", "", parameter_types.text),
-        Parameter("key", parameter_types.PATH, "PEM file with its key", "", parameter_types.text),
-        Parameter("transaction", "whole number", "operations in a transaction, at most etcd's --max-txn-ops", "128", _transaction),
+        Parameter("key", parameter_types.PATH, "PEM file with the client certificate's key", "", parameter_types.text),
+        Parameter(
+            "transaction",
+            "whole number",
+            "the maximum number of operations per transaction; must not exceed etcd's --max-txn-ops",
+            "128",
+            _transaction,
+        ),
     ),
     "an etcd, which several servers may share",
 )

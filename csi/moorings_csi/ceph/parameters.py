@@ -87,8 +87,8 @@ CEPHFS = Declaration(
     (
         *CLASS,
         Parameter("filesystem", "text", "name of the CephFS", FILESYSTEM, check_name, shared=True),
-        Parameter("directory", "text", "its directory for volumes", DIRECTORY, _directory, shared=True),
-        *_connection("cephfs", "those of `ceph`; in a lab, its own Ceph", ()),
+        Parameter("directory", "text", "the CephFS directory that holds the volumes", DIRECTORY, _directory, shared=True),
+        *_connection("cephfs", "the monitors of `ceph`; in a lab, the lab's Ceph", ()),
     ),
     "a volume is a directory of CephFS with a quota, which pods on many nodes share",
     csi_driver={"attachRequired": False, "storageCapacity": False, "volumeLifecycleModes": ["Persistent"]},

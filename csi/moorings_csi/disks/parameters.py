@@ -30,12 +30,14 @@ def disks_declaration(
             *(replace(each, in_class=True) for each in own),
             *(encryption.declared_parameters(luks_switch) if luks_switch else ()),
             *CLASS,
-            Parameter("class", "mapping", "parameters of the StorageClass, in place of those above", "", parameter_types.mapping),
+            Parameter(
+                "class", "mapping", "parameters of the StorageClass, which replace the parameters above", "", parameter_types.mapping
+            ),
             Parameter(
                 "attachLimit",
                 "whole number",
-                "volumes that a node takes at most",
-                "what the machine can have",
+                "the maximum number of volumes per node",
+                "the limit of the machine",
                 limit,
                 shared=True,
                 live=True,
@@ -63,7 +65,7 @@ def _labels(value: Any) -> str:
 
 
 ENDPOINT = Parameter(
-    "endpoint", "URL", "the cloud's API, for private endpoints", "that of `cloud`, else the public one", parameter_types.text, live=True
+    "endpoint", "URL", "the cloud's API, for private endpoints", "as in `cloud`, or the public endpoint", parameter_types.text, live=True
 )
 GCE = disks_declaration(
     "a volume is a persistent disk or hyperdisk of Compute Engine",
@@ -80,8 +82,8 @@ GCE = disks_declaration(
         Parameter("labels", "mapping", "labels of disks", "", _labels),
     ),
     (
-        Parameter("project", "text", "project of the machines", "that of `cloud`", parameter_types.text),
-        Parameter("region", "text", "region of the machines", "that of `cloud`", parameter_types.text),
+        Parameter("project", "text", "project of the machines", "as in `cloud`", parameter_types.text),
+        Parameter("region", "text", "region of the machines", "as in `cloud`", parameter_types.text),
         Parameter(
             "credentialsFile",
             parameter_types.PATH,
@@ -105,14 +107,18 @@ AWS = disks_declaration(
             throughput="MiB/s of a gp3 volume",
             kmsKeyId="key that volumes are encrypted with",
         ),
-        Parameter("tagSpecification_1", "KEY=VALUE", "tag of volumes; more of them in `class`", "", parameter_types.text),
-        Parameter("encrypted", parameter_types.TRUE_OR_FALSE, "volumes are encrypted", "as the account says", parameter_types.word_flag),
+        Parameter("tagSpecification_1", "KEY=VALUE", "a tag for volumes; set more tags in `class`", "", parameter_types.text),
+        Parameter("encrypted", parameter_types.TRUE_OR_FALSE, "volumes are encrypted", "the account's default", parameter_types.word_flag),
         Parameter(
-            "allowAutoIOPSPerGBIncrease", parameter_types.TRUE_OR_FALSE, "too few IOPS become the least", "", parameter_types.word_flag
+            "allowAutoIOPSPerGBIncrease",
+            parameter_types.TRUE_OR_FALSE,
+            "raise IOPS to the minimum if too few are requested",
+            "",
+            parameter_types.word_flag,
         ),
     ),
     (
-        Parameter("region", "text", "region of the machines", "that of `cloud`", parameter_types.text),
+        Parameter("region", "text", "region of the machines", "as in `cloud`", parameter_types.text),
         ENDPOINT,
     ),
     luks_switch="luks",
@@ -121,7 +127,7 @@ AWS = disks_declaration(
 LIBVIRT = disks_declaration(
     "a volume is a qcow2 file in a storage pool of the hypervisor",
     (*_texts(pool="storage pool of the volumes, `default` without one"),),
-    (Parameter("hypervisors", "list of URIs, or {name: URI}", "libvirt daemons", "those of `cloud`, else the machine's own"),),
+    (Parameter("hypervisors", "list of URIs, or {name: URI}", "libvirt daemons", "as in `cloud`, or the local hypervisor"),),
     luks_switch=encryption.ENCRYPTED,
     in_server=True,
 )

@@ -50,20 +50,28 @@ LVM = Declaration(
         Parameter(VOLUME_GROUP, "text", "volume group of the volumes", DEFAULT_GROUP, check_name, in_class=True),
         Parameter("fsType", " or ".join(FS_TYPES), "file system of volumes", "ext4", parameter_types.one_of(*FS_TYPES, ""), in_class=True),
         Parameter("thin", _FLAG, "volumes take space only as they fill", "false", parameter_types.word_flag, in_class=True),
-        Parameter(THIN_POOL, "text", "an existing thin pool", f"{DEFAULT_THIN_POOL}, made on first use", check_name, in_class=True),
+        Parameter(THIN_POOL, "text", "an existing thin pool", f"{DEFAULT_THIN_POOL}, created on first use", check_name, in_class=True),
         *encryption.declared_parameters(),
-        Parameter("devices", "list of paths", "blank devices to make the volume group of", "", _check_devices, shared=True, live=True),
+        Parameter(
+            "devices", "list of paths", "blank devices from which to create the volume group", "", _check_devices, shared=True, live=True
+        ),
         Parameter(
             "overcommit",
             "whole number",
-            "thin volumes may add up to so many times their pool",
+            "the maximum total size of thin volumes, as a multiple of their pool's size",
             DEFAULT_OVERCOMMIT,
             parameter_types.whole(1, 1000),
             shared=True,
             live=True,
         ),
         Parameter(
-            "everyNode", _FLAG, "a node without the volume group is a problem", "true", parameter_types.word_flag, shared=True, live=True
+            "everyNode",
+            _FLAG,
+            "report a problem if a node does not have the volume group",
+            "true",
+            parameter_types.word_flag,
+            shared=True,
+            live=True,
         ),
         Parameter(
             "poolSize",

@@ -13,7 +13,13 @@ from . import lab_argument
 
 
 @click.command()
-@click.option("-f", "--file", "file", type=ClusterFile(), help="show what `up` would give this cluster file now; nothing is created")
+@click.option(
+    "-f",
+    "--file",
+    "file",
+    type=ClusterFile(),
+    help="show the addresses that `up` would assign for this cluster file, without creating a lab",
+)
 @lab_argument.with_lab_argument
 @OUTPUT
 def addresses(file: Path | None, name: str | None, output: str) -> None:

@@ -28,10 +28,15 @@ BATCH = 200
 @click.command()
 @click.argument("target")
 @click.argument("words", nargs=-1, metavar="[FILTER]...")
-@click.option("-i", "--interface", default="", help="default: all links of a device, all interfaces of a pod but lo")
+@click.option(
+    "-i",
+    "--interface",
+    default="",
+    help="the interface to capture on; default: all links of a device, or all interfaces of a pod except lo",
+)
 @click.option("-w", "--write", "file", type=click.Path(dir_okay=False, path_type=Path), help="save as pcapng instead of printing")
-@click.option("-c", "--count", default=0, help="stop after so many packets")
-@click.option("--duration", callback=seconds, metavar="DURATION", help="stop after this time; default: at Ctrl-C")
+@click.option("-c", "--count", default=0, help="stop after this many packets")
+@click.option("--duration", callback=seconds, metavar="DURATION", help="stop after this time; default: run until Ctrl-C")
 @NAMESPACE
 @lab_argument.OPTION
 def capture(
@@ -39,7 +44,8 @@ def capture(
 ) -> None:
     """Capture packets on a node, host, router, switch, pod/NAME or link A:B.
 
-    Exits with 1 if packets were dropped, and with 3 if the time is up before --count.
+    Exits with 1 if packets were dropped, and with 3 if --duration passes before --count packets are captured.
+
     Example: moorings capture node-1 udp port 8472 -c 10
     """
     from moorings_core.terminal.signals import ended_by_signals

@@ -8,12 +8,16 @@ import click
 @click.command()
 @click.option("--name", default="demo", envvar="MOORINGS_LAB_NAME", show_default=True, help="name of the lab")
 @click.option(
-    "--like", "platforms", type=click.Choice(["gce", "aws", "metal"]), multiple=True, help="show the example shop there; repeatable"
+    "--like",
+    "platforms",
+    type=click.Choice(["gce", "aws", "metal"]),
+    multiple=True,
+    help="run the shop example in a lab that imitates this platform; repeatable",
 )
 def demo(name: str, platforms: tuple[str, ...] = ()) -> None:
-    """Create a three-node lab and show it at work.
+    """Create a three-node lab and demonstrate it.
 
-    It needs root and kubectl, and requests nothing from outside. The lab stays up until `moorings down demo`.
+    It needs root and kubectl, and downloads nothing. The lab keeps running until `moorings down demo`.
     """
     from moorings_labs.bundled import shop_demo
     from moorings_labs.bundled.demo import main

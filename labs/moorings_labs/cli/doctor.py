@@ -17,13 +17,15 @@ if TYPE_CHECKING:
 
 @click.command("doctor")
 @click.option(
-    "-f", "--file", "file", type=ClusterFile(), help="also require what this cluster file needs; `-` for standard input, or `demo`"
+    "-f", "--file", "file", type=ClusterFile(), help="also check the requirements of this cluster file; `-` for standard input, or `demo`"
 )
 @OUTPUT
 def doctor_command(output: str, file: Path | None = None) -> None:
-    """Check what this machine lacks, and print the commands that install it.
+    """Check this machine for missing requirements, and print the commands that install them.
 
-    Exit code 1: no lab can run here, or not the one of the cluster file. Example: moorings doctor -f cluster.yaml
+    The exit code is 1 if this machine can't run labs, or can't run the lab in the cluster file.
+
+    Example: moorings doctor -f cluster.yaml
     """
     from moorings_core.config import read
     from moorings_core.terminal.output import show

@@ -47,7 +47,9 @@ def logs(directory: Path | None, name: str | None, dry_run: bool = False) -> Non
 
 @export.command()
 @with_lab_argument
-@click.option("--kubeconfig", type=click.Path(dir_okay=False, path_type=Path), help="add the context to this file; default: yours")
+@click.option(
+    "--kubeconfig", type=click.Path(dir_okay=False, path_type=Path), help="add the context to this file; default: your kubeconfig"
+)
 @DRY_RUN
 def kubeconfig(name: str | None, kubeconfig: Path | None, dry_run: bool = False) -> None:
     """Add a lab's context to your kubeconfig and make it the current one, as `up` does. Example: moorings export kubeconfig demo"""

@@ -18,9 +18,11 @@ if TYPE_CHECKING:
 
 F = TypeVar("F", bound=Callable[..., None])
 PROGRAMS = click.Choice(["server", "agent", "containerd", "ceph-mon", "ceph-osd", "ceph-mds"], case_sensitive=False)
-PROGRAM = click.option("--program", type=PROGRAMS, help="only this program; default: the whole node")
-PEER = click.option("--peer", default="", metavar="TARGET", help="only traffic with this target; default: all, that of this machine too")
-ONE_WAY = click.option("--one-way", is_flag=True, help="only what the target sends")
+PROGRAM = click.option("--program", type=PROGRAMS, help="affect only this program; default: the whole node")
+PEER = click.option(
+    "--peer", default="", metavar="TARGET", help="affect only traffic with this target; default: all traffic, including this machine's"
+)
+ONE_WAY = click.option("--one-way", is_flag=True, help="affect only the packets that the target sends")
 KINDS = (
     *("kill", "freeze", "partition", "loss", "disk-full", "io-error", "slow-disk", "clock", "memory", "truncate", "flush"),
     *("link-down", "delay", "rate", "mtu", "power-cut"),
@@ -50,9 +52,13 @@ def _seconds(context: click.Context, parameter: click.Parameter, text: str | Non
 def _kind(verb: Callable[..., None]) -> click.Command:
     """Make a verb with the arguments of every kind."""
     for parameter in (
-        click.option("--owner", type=click.IntRange(min=1), metavar="PID", help="heal when this process ends, such as a script's $$"),
-        click.option("--duration", callback=_seconds, help="heal after this time, such as 30s; default: at `moorings fault heal`"),
-        click.option("-n", "--namespace", default="default", show_default=True, help="of the pods"),
+        click.option(
+            "--owner", type=click.IntRange(min=1), metavar="PID", help="heal the fault when this process exits, such as a script's $$"
+        ),
+        click.option(
+            "--duration", callback=_seconds, help="heal the fault after this time, such as 30s; default: wait for `moorings fault heal`"
+        ),
+        click.option("-n", "--namespace", default="default", show_default=True, help="the namespace of the target pods"),
         OPTION,
         click.argument("node_name", metavar="[LAB/]TARGET", shell_complete=complete_nodes),
     ):
@@ -62,7 +68,7 @@ def _kind(verb: Callable[..., None]) -> click.Command:
 
 def _component(*names: str, required: bool = False) -> Callable[[F], F]:
     choice = click.Choice(names, case_sensitive=False)
-    return click.option("--component", type=choice, required=required, help="only this component of the agent")
+    return click.option("--component", type=choice, required=required, help="affect only this component of the agent")
 
 
 def _target(text: str, name: str | None, *, is_of_cloud: bool = False) -> tuple[Lab, str]:
@@ -102,20 +108,20 @@ def _inject(
 @_kind
 @PROGRAM
 def kill(**arguments: Any) -> None:
-    """Power nodes off, or kill -9 a program or pods, which are started again. Example: moorings fault kill node-1 --program agent"""
+    """Power nodes off, or kill -9 a program or pods, which then restart. Example: moorings fault kill node-1 --program agent"""
     _inject("kill", **arguments)
 
 
 @_kind
 def power_cut(**arguments: Any) -> None:
-    """Power nodes with a disk off: unsynced data is lost. Example: moorings fault power-cut node-1"""
+    """Cut the power of nodes that have a disk, so that unsynced data is lost. Example: moorings fault power-cut node-1"""
     _inject("power-cut", **arguments)
 
 
 @_kind
 @PROGRAM
 def freeze(**arguments: Any) -> None:
-    """Stop a program, pods, or nodes with their pods. Example: moorings fault freeze server"""
+    """Freeze a program, pods, or nodes with their pods. Example: moorings fault freeze server"""
     _inject("freeze", **arguments)
 
 
@@ -124,14 +130,20 @@ def freeze(**arguments: Any) -> None:
 @ONE_WAY
 @_component("cni", "csi", "dns")
 def partition(**arguments: Any) -> None:
-    """Cut a target off, or a component from its clients. Example: moorings fault partition node-1 --peer server"""
+    """Isolate a target from the network, or a component from its clients. Example: moorings fault partition node-1 --peer server"""
     _inject("partition", **arguments)
 
 
 @_kind
 @PEER
 @ONE_WAY
-@click.option("--percent", type=click.FloatRange(0.0001, 100), default=20, show_default=True, help="of the packets in each direction")
+@click.option(
+    "--percent",
+    type=click.FloatRange(0.0001, 100),
+    default=20,
+    show_default=True,
+    help="the percentage of packets to drop in each direction",
+)
 @_component("dns")
 def loss(**arguments: Any) -> None:
     """Drop packets at random. Example: moorings fault loss node-1 --percent 0.5"""
@@ -142,13 +154,13 @@ def loss(**arguments: Any) -> None:
 
 @_kind
 def link_down(**arguments: Any) -> None:
-    """Take the carrier from a link, or from all links of a target. Example: moorings fault link-down spine-1"""
+    """Take down a link, or all links of a target. Example: moorings fault link-down spine-1"""
     _inject("link-down", **arguments)
 
 
 @_kind
-@click.option("--delay", default="100ms", show_default=True, help="added in each direction")
-@click.option("--jitter", help="by how much the delay varies, such as 5ms")
+@click.option("--delay", default="100ms", show_default=True, help="the delay to add in each direction")
+@click.option("--jitter", help="how much the delay varies, such as 5ms")
 @ONE_WAY
 def delay(**arguments: Any) -> None:
     """Delay packets. Example: moorings fault delay app=db --delay 20ms --jitter 5ms"""
@@ -156,7 +168,7 @@ def delay(**arguments: Any) -> None:
 
 
 @_kind
-@click.option("--rate", required=True, help="of each link and direction, such as 10Mbit")
+@click.option("--rate", required=True, help="the bandwidth per link and direction, such as 10Mbit")
 @ONE_WAY
 def rate(**arguments: Any) -> None:
     """Limit the bandwidth. Example: moorings fault rate node-1 --rate 1Mbit"""
@@ -164,7 +176,7 @@ def rate(**arguments: Any) -> None:
 
 
 @_kind
-@click.option("--mtu", type=int, required=True, help="in bytes")
+@click.option("--mtu", type=int, required=True, help="the new MTU, in bytes")
 def mtu(**arguments: Any) -> None:
     """Lower the MTU of links. Example: moorings fault mtu node-1 --mtu 1300"""
     _inject("mtu", **arguments)
@@ -174,7 +186,7 @@ def mtu(**arguments: Any) -> None:
 @PROGRAM
 @_component("cni", "csi")
 def disk_full(**arguments: Any) -> None:
-    """Fail writes with ENOSPC; those of pods too, if the node has a disk. Example: moorings fault disk-full server"""
+    """Fail writes with ENOSPC, including pods' writes if the node has a disk. Example: moorings fault disk-full server"""
     _inject("disk-full", **arguments)
 
 
@@ -182,39 +194,45 @@ def disk_full(**arguments: Any) -> None:
 @PROGRAM
 @_component("cni", "csi")
 def io_error(**arguments: Any) -> None:
-    """Fail writes with EIO; those of pods too, if the node has a disk. Example: moorings fault io-error node-1"""
+    """Fail writes with EIO, including pods' writes if the node has a disk. Example: moorings fault io-error node-1"""
     _inject("io-error", **arguments)
 
 
 @_kind
 @PROGRAM
-@click.option("--milliseconds", type=click.IntRange(1, 60_000), default=50, show_default=True, help="for each request or sync")
+@click.option("--milliseconds", type=click.IntRange(1, 60_000), default=50, show_default=True, help="the delay per disk request or sync")
 @_component("cni", "csi")
 def slow_disk(**arguments: Any) -> None:
-    """Slow a node's disk down, or the syncs of its programs. Example: moorings fault slow-disk server --milliseconds 200"""
+    """Slow down a node's disk, or the syncs of its programs. Example: moorings fault slow-disk server --milliseconds 200"""
     _inject("slow-disk", **arguments)
 
 
 @_kind
-@click.option("--seconds", type=click.IntRange(-MAX_SKEW_SECONDS, MAX_SKEW_SECONDS), default=90, show_default=True, help="ahead; or behind")
+@click.option(
+    "--seconds",
+    type=click.IntRange(-MAX_SKEW_SECONDS, MAX_SKEW_SECONDS),
+    default=90,
+    show_default=True,
+    help="the offset in seconds; a negative value sets the clock back",
+)
 def clock(**arguments: Any) -> None:
     """Shift the clock of a node, but not of its pods; needs libfaketime. Example: moorings fault clock node-1 --seconds -90"""
     _inject("clock", **arguments)
 
 
 @_kind
-@click.option("--system", is_flag=True, help="leave no room for the agent and containerd either")
+@click.option("--system", is_flag=True, help="also limit the memory of the agent and containerd")
 def memory(**arguments: Any) -> None:
-    """Limit nodes or pods to about the memory that they use: what needs more is OOM-killed. Example: moorings fault memory node-1"""
+    """Limit nodes or pods to about their current memory use, so growth causes OOM kills. Example: moorings fault memory node-1"""
     _inject("memory", **arguments)
 
 
 @_kind
-@click.option("--program", type=PROGRAMS, required=True, help="the program that keeps the file")
-@click.option("--file", required=True, help="relative to the node's directory")
+@click.option("--program", type=PROGRAMS, required=True, help="the program that owns the file")
+@click.option("--file", required=True, help="the file's path, relative to the node's directory")
 @DRY_RUN
 def truncate(dry_run: bool = False, **arguments: Any) -> None:
-    """Cut a state file in half, for good, and kill its program.
+    """Permanently truncate a state file to half its size, and kill its program.
 
     Example: moorings fault truncate node-1 --program agent --file agent/cni/attachments.journal
     """
@@ -241,13 +259,13 @@ def flush(dry_run: bool = False, **arguments: Any) -> None:
 
 @_kind
 def preempt(**arguments: Any) -> None:
-    """Have the lab's cloud take an instance away, as it does with spot machines. Example: moorings fault preempt node-1"""
+    """Preempt an instance in the lab's cloud, like a spot machine. Example: moorings fault preempt node-1"""
     _inject("preempt", **arguments)
 
 
 @_kind
 def zone_down(**arguments: Any) -> None:
-    """Power off a zone of the lab's cloud, which refuses new machines there. Example: moorings fault zone-down europe-west4-a"""
+    """Power off a zone of the lab's cloud and refuse new machines there. Example: moorings fault zone-down europe-west4-a"""
     _inject("zone-down", **arguments)
 
 
@@ -259,23 +277,26 @@ def quota(**arguments: Any) -> None:
 
 @_kind
 def deny(**arguments: Any) -> None:
-    """Deny everyone a permission of the lab's cloud; * stands for any text. Example: moorings fault deny compute.disks.create"""
+    """Deny all callers a permission in the lab's cloud; * is a wildcard. Example: moorings fault deny compute.disks.create"""
     _inject("deny", **arguments)
 
 
 @_kind
-@click.option("--percent", type=click.IntRange(1, 100), default=50, show_default=True, help="of all calls")
+@click.option("--percent", type=click.IntRange(1, 100), default=50, show_default=True, help="the percentage of API calls to refuse")
 def throttle(**arguments: Any) -> None:
-    """Have the API of the lab's cloud refuse calls for their rate. Example: moorings fault throttle api --percent 80"""
+    """Fail API calls to the lab's cloud with rate limit errors. Example: moorings fault throttle api --percent 80"""
     _inject("throttle", **arguments)
 
 
 @fault.command("list")
 @with_lab_argument
-@click.option("-a", "--all", "with_ended", is_flag=True, help="also those that have ended")
+@click.option("-a", "--all", "with_ended", is_flag=True, help="also list faults that have ended")
 @OUTPUT
 def list_(name: str | None, with_ended: bool, output: str) -> None:
-    """Show the faults of a lab, and what they have hit. Example: moorings fault list --all"""
+    """List the faults of a lab and what they affect.
+
+    Example: moorings fault list --all
+    """
     from moorings_core.terminal.output import show
     from moorings_core.terminal.progress import say
     from moorings_labs.faults import injection, listing
@@ -295,11 +316,14 @@ def list_(name: str | None, with_ended: bool, output: str) -> None:
 @fault.command()
 @click.argument("node_name", metavar="[[LAB/]ID|TARGET]", default="")
 @OPTION
-@click.option("--kind", "kinds", type=click.Choice(KINDS), multiple=True, help="only faults of this kind; may be repeated")
+@click.option("--kind", "kinds", type=click.Choice(KINDS), multiple=True, help="heal only faults of this kind; may be repeated")
 @WAIT
-@click.option("--id", "fault_id", help="the fault with this ID, even if a node has that name")
+@click.option("--id", "fault_id", help="heal the fault with this ID, even if a node has the same name")
 def heal(node_name: str, name: str | None, kinds: tuple[str, ...], wait: float, fault_id: str | None = None) -> None:
-    """End one fault, those of a target, or all; start nodes that are off. Example: moorings fault heal f1"""
+    """Heal one fault, the faults of a target, or all faults, and start nodes that are powered off.
+
+    Example: moorings fault heal f1
+    """
     from moorings_labs.faults import healing
 
     lab, target = _target(node_name, name)

@@ -7,7 +7,9 @@ import warnings
 
 import click
 
-NAMESPACE = click.option("-n", "--namespace", default="default", show_default=True, help="of pods and Services that are named without one")
+NAMESPACE = click.option(
+    "-n", "--namespace", default="default", show_default=True, help="the namespace of pods and Services that are named without a namespace"
+)
 
 
 def parse_seconds(text: str) -> float | None:

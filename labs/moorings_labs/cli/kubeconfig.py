@@ -9,7 +9,7 @@ from .lab_argument import with_lab_argument
 
 @click.command()
 @with_lab_argument
-@click.option("--raw", is_flag=True, help="print the file itself")
+@click.option("--raw", is_flag=True, help="print the file's content instead of its path")
 def kubeconfig(name: str | None, raw: bool) -> None:
     """Print the path of a lab's kubeconfig, or the file. Example: export KUBECONFIG=$(moorings kubeconfig)"""
     from moorings_labs.lab import find_lab

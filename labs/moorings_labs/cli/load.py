@@ -24,11 +24,12 @@ if TYPE_CHECKING:
 def load(images: tuple[str, ...], name: str | None, output: str, **options: Any) -> None:
     """Import images into every node, or send requests to a URL at a fixed rate.
 
-    An image is an archive, or one of this machine's docker, podman or containerd. The last argument may be the lab.
+    An image is an archive, or the name of an image in this machine's docker, podman or containerd. The last argument may be the lab.
+
     Example: moorings load web:dev web.tar
 
-    A URL begins with http://, https://, tcp://, udp:// or dns://, and takes the options from --from on. Exits with 1 if a request
-    failed or the rate was not held. Example: moorings load http://shop/ --from client --rate 200
+    A URL begins with http://, https://, tcp://, udp:// or dns://. The options from --from onward apply only to URLs. The exit code is 1
+    if a request failed or the rate could not be sustained. Example: moorings load http://shop/ --from client --rate 200
     """
     if "://" in images[0]:  # no image reference has it
         if len(images) > 2 or "://" in "".join(images[1:]):

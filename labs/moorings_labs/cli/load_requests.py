@@ -20,14 +20,28 @@ POLL_SECONDS = 0.5
 FAILURES_SHOWN = 10
 OPTIONS = (
     click.option("--from", "--source", "source", metavar="SOURCE", help="the node, host, router or pod that sends requests"),
-    click.option("--rate", default=100.0, show_default=True, help="requests a second"),
-    click.option("--duration", default="10s", show_default=True, callback=seconds, metavar="DURATION", help="Ctrl-C ends it sooner"),
-    click.option("--timeout", default="2s", show_default=True, callback=seconds, metavar="DURATION", help="of each request"),
-    click.option("--wait", default="30s", show_default=True, callback=seconds, metavar="DURATION", help="for a first answer; 0: don't"),
+    click.option("--rate", default=100.0, show_default=True, help="requests per second"),
+    click.option(
+        "--duration",
+        default="10s",
+        show_default=True,
+        callback=seconds,
+        metavar="DURATION",
+        help="how long to send requests; Ctrl-C stops earlier",
+    ),
+    click.option("--timeout", default="2s", show_default=True, callback=seconds, metavar="DURATION", help="the timeout per request"),
+    click.option(
+        "--wait",
+        default="30s",
+        show_default=True,
+        callback=seconds,
+        metavar="DURATION",
+        help="how long to wait for the first response; 0: do not wait",
+    ),
     click.option("--keep-alive", is_flag=True, help="reuse HTTP connections"),
-    click.option("-H", "--header", "headers", multiple=True, metavar="NAME:VALUE", help="of HTTP requests"),
-    click.option("--payload", default="", help="what to send; makes an HTTP request a POST"),
-    click.option("--expect", default="", help="what each answer must contain"),
+    click.option("-H", "--header", "headers", multiple=True, metavar="NAME:VALUE", help="a header to add to HTTP requests"),
+    click.option("--payload", default="", help="the data to send; HTTP requests then use POST"),
+    click.option("--expect", default="", help="text that each response must contain"),
     NAMESPACE,
 )
 

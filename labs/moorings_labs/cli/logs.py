@@ -12,8 +12,8 @@ from .lab_argument import OPTION
 @click.command()
 @click.argument("what", metavar="[LAB/]NODE|COMPONENT")
 @OPTION
-@click.option("-f", "--follow", is_flag=True)
-@click.option("--tail", default=200, show_default=True)
+@click.option("-f", "--follow", is_flag=True, help="keep printing new lines")
+@click.option("--tail", default=200, show_default=True, help="the number of recent lines to show")
 def logs(what: str, name: str | None, follow: bool, tail: int) -> None:
     """Show the logs of a node (all its programs) or of a component (server, agent, containerd, etcd, init, egress, cloud).
 

@@ -20,15 +20,23 @@ if TYPE_CHECKING:
 @click.command()
 @click.argument("source")
 @click.argument("packets", nargs=-1, required=True, metavar="PACKET...")
-@click.option("-i", "--interface", default="", help="default: by the source's routes")
-@click.option("--timeout", default="2s", show_default=True, callback=seconds, metavar="DURATION", help="for answers; 0: expect none")
+@click.option("-i", "--interface", default="", help="the interface to send from; default: chosen by the source's routes")
+@click.option(
+    "--timeout",
+    default="2s",
+    show_default=True,
+    callback=seconds,
+    metavar="DURATION",
+    help="how long to wait for replies; 0: expect no replies",
+)
 @NAMESPACE
 @lab_argument.OPTION
 @TEXT_OUTPUT
 def send(source: str, packets: tuple[str, ...], interface: str, timeout: float, namespace: str, name: str | None, output: str) -> None:
-    """Send crafted packets from a node, host, router or pod, and show the answers.
+    """Send crafted packets from a node, host, router or pod, and show the replies.
 
-    A packet is written as in scapy, with literal values. Exits with 1 if one has no answer.
+    Write a packet as in scapy, with literal values. The exit code is 1 if a packet gets no reply.
+
     Example: moorings send pod/client 'IP(dst="web")/TCP(dport=[80, 443])'
     """
     from moorings_labs.cluster import Cluster

@@ -16,9 +16,16 @@ from .lab_argument import OPTION, Verb, resolve
 
 def _probe_options(verb: Verb) -> Verb:
     options = (
-        click.option("--size", default=0, metavar="BYTES", help="of the IP packet, 80 to 65000; it is not fragmented"),
-        click.option("--family", type=click.Choice([4, 6]), help="default: that of the destination's first address"),
-        click.option("--timeout", default="2s", show_default=True, callback=seconds, metavar="DURATION", help="for an answer, at most 60s"),
+        click.option("--size", default=0, metavar="BYTES", help="the size of the IP packet in bytes, 80 to 65000; it is not fragmented"),
+        click.option("--family", type=click.Choice([4, 6]), help="the IP family; default: the family of the destination's first address"),
+        click.option(
+            "--timeout",
+            default="2s",
+            show_default=True,
+            callback=seconds,
+            metavar="DURATION",
+            help="how long to wait for a reply, at most 60s",
+        ),
         NAMESPACE,
         TEXT_OUTPUT,
         OPTION,
@@ -34,7 +41,7 @@ def _probe_options(verb: Verb) -> Verb:
 @click.option(
     "--protocol",
     type=click.Choice(["tcp", "udp", "icmp"], case_sensitive=False),
-    help="default: the Service's; else tcp with a port, icmp without",
+    help="the protocol; default: the Service's protocol, or tcp with a port and icmp without",
 )
 @_probe_options
 def trace(source: str, destination: str, protocol: str | None, name: str | None, output: str, **options: Any) -> None:
@@ -53,11 +60,19 @@ def trace(source: str, destination: str, protocol: str | None, name: str | None,
 
 
 @click.command()
-@click.option("--from", "sources", multiple=True, metavar="SOURCE", help="pod, label selector, node, host or router")
-@click.option("--to", "destinations", multiple=True, metavar="DESTINATION[:PORT]", help="the same, svc/NAME, or an address")
-@click.option("-p", "--port", "ports", multiple=True, help="80, udp/53 or icmp; default: a Service's ports, else icmp")
+@click.option("--from", "sources", multiple=True, metavar="SOURCE", help="a source: a pod, label selector, node, host or router")
 @click.option(
-    "--expect", type=click.Choice(["reached", "refused", "dropped"]), default="reached", show_default=True, help="for exit code 0"
+    "--to", "destinations", multiple=True, metavar="DESTINATION[:PORT]", help="a destination: any kind of source, svc/NAME, or an address"
+)
+@click.option(
+    "-p", "--port", "ports", multiple=True, help="the port to probe, such as 80, udp/53 or icmp; default: a Service's ports, or icmp"
+)
+@click.option(
+    "--expect",
+    type=click.Choice(["reached", "refused", "dropped"]),
+    default="reached",
+    show_default=True,
+    help="the outcome that every probe must have for exit code 0",
 )
 @_probe_options
 def reachability(
@@ -69,10 +84,10 @@ def reachability(
     output: str,
     **options: Any,
 ) -> None:
-    """Show who reaches whom in a lab, by real packets.
+    """Test with real packets which sources reach which destinations in a lab.
 
-    --from, --to and --port can be repeated. The first two default to all nodes and hosts, and the pods of the namespace.
-    Exit code 1: some outcome is not the expected one.
+    --from, --to and --port can be repeated. --from and --to default to all nodes and hosts, and the pods of the namespace. The exit code is
+    1 if an outcome differs from --expect.
 
     Example: moorings reachability --from app=web --to svc/db --to node-1:10250
     """

@@ -32,12 +32,18 @@ if TYPE_CHECKING:
 @with_lab_argument
 @WAIT
 @click.option("--retain", is_flag=True, help="keep an incomplete lab when `up` fails or is interrupted")
-@click.option("--kubeconfig", type=click.Path(dir_okay=False, path_type=Path), help="add the context to this file; default: yours")
+@click.option(
+    "--kubeconfig", type=click.Path(dir_okay=False, path_type=Path), help="add the context to this file; default: your kubeconfig"
+)
 @click.option("-p", "--port", "ports", multiple=True, metavar="HOST:NODE", help="publish a node's port on this machine's 127.0.0.1")
 @click.option("--merge/--no-merge", default=True, help="add the lab's context to your kubeconfig")
-@click.option("--like", type=click.Choice(["gce", "aws", "metal"]), help="imitate a platform, with a client outside; the lab is closed")
-@click.option("--empty", is_flag=True, help="with --like: no cluster, to rehearse `moorings cluster create`; implied by `machines`")
-@click.option("--hosts", type=click.IntRange(1, 100), help="with --like metal: so many bare hosts; default with --empty: 3")
+@click.option(
+    "--like",
+    type=click.Choice(["gce", "aws", "metal"]),
+    help="imitate this platform, with a client outside the cluster; the lab's egress is closed",
+)
+@click.option("--empty", is_flag=True, help="with --like: create no cluster, to rehearse `moorings cluster create`; implied by `machines`")
+@click.option("--hosts", type=click.IntRange(1, 100), help="with --like metal: the number of bare hosts; default with --empty: 3")
 def up(
     file: Path | None,
     name: str | None,

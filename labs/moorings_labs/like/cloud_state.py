@@ -16,7 +16,7 @@ ALL_PORTS = (0, 65535)
 class Rule:
     """A firewall rule; the first that matches decides. peers: the other side's ranges. protocol "": all; destinations (): all.
 
-    balancers: the addresses of load balancers whose traffic it matches, whoever their client is.
+    balancers: the addresses of load balancers whose traffic it matches, for any client.
     """
 
     peers: tuple[str, ...] = (EVERYONE,)

@@ -39,7 +39,7 @@ volumeBindingMode: WaitForFirstConsumer
 
 @pytest.fixture(autouse=True)
 def own_settings(monkeypatch, tmp_path):
-    """The command line sees no account and no saved password of whoever runs the tests."""
+    """The command line sees no account and no saved password of the user who runs the tests."""
     for name in [name for name in os.environ if name.startswith("AWS_")]:
         monkeypatch.delenv(name)
     for name, value in (KEYS | {"XDG_CONFIG_HOME": str(tmp_path / "config")}).items():

@@ -31,7 +31,7 @@ class Groups(TaggedType):
         self._existing_vpc = existing_vpc
 
     def find(self, name: str) -> Observed | None:
-        """Return the cluster's group, or somebody else's that has taken the name in an existing VPC."""
+        """Return the cluster's group, or a foreign group that has its name in an existing VPC."""
         own = super().find(name)
         if own is not None or not self._existing_vpc:
             return own

@@ -46,7 +46,7 @@ class _Named:
         return [observed] if observed and observed.owned else []
 
     def find(self, name: str) -> Observed | None:
-        """Return one, whoever owns it."""
+        """Return the resource, regardless of its owner."""
         raise NotImplementedError
 
 
@@ -79,7 +79,7 @@ class Roles(_Named):
         return replace(observed, spec=resource.spec)
 
     def delete(self, observed: Observed, token: str) -> None:
-        """Delete a role. Raises CloudError if somebody has given it other policies."""
+        """Delete a role. Raises CloudError if other policies were added to it."""
         with suppress(ResourceNotFound):
             self._api.call("iam", "delete_role_policy", RoleName=observed.name, PolicyName=POLICY)
         try:

@@ -26,7 +26,7 @@ class SpotRequests:
             self._api.call("ec2", "cancel_spot_instance_requests", SpotInstanceRequestIds=live)
 
     def strays(self, machine: str = "") -> list[str]:
-        """Return the ids of instances that a request has launched because somebody terminated its first."""
+        """Return the ids of instances that a request has launched because its first instance was terminated."""
         ids = [request["InstanceId"] for request in self._listed(machine) if request.get("InstanceId")]
         if not ids:
             return []

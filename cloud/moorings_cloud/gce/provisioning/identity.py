@@ -50,7 +50,7 @@ def list_iam(api: Api, collection: str) -> list[Json]:
 
 
 class _Type:
-    """What the three types have in common. Their names contain a hash of the cluster's UID, so nobody else has them."""
+    """What the three types have in common. Their names contain a hash of the cluster's UID, so they are unique to it."""
 
     mutable = frozenset[str]()
 
@@ -220,7 +220,7 @@ class Bindings(_Type):
             if name == IN_PROJECT:
                 raise
             raise ResourceInUse(str(error)) from error  # IAM answers so for a new account, too
-        except ResourceExists as error:  # 409: somebody has changed the policy meanwhile
+        except ResourceExists as error:  # 409: the policy was changed concurrently
             raise ResourceInUse(str(error)) from error
         except InvalidConfiguration as error:
             if "does not exist" in str(error):  # a new account or role

@@ -40,7 +40,7 @@ class Machines:
         self._subnetwork = subnetwork
 
     def instances(self, names: str = "") -> Sequence[Json]:
-        """Return the instances in all zones whose names match an expression, by default that of the cluster, whoever owns them."""
+        """Return the instances in all zones whose names match an expression, by default the cluster's, regardless of their owner."""
         return self._api.machines(LISTED, filter=f'name eq "{names or self._blueprint.names}"')
 
     def own_instances(self) -> Sequence[Json]:

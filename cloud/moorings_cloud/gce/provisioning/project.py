@@ -38,7 +38,7 @@ def poll(read: Callable[[], T | None], seconds: float, what: str) -> T:
 
 @contextmanager
 def unless_busy() -> Iterator[None]:
-    """End the block early if a resource has an operation under way. One that somebody else uses is an error, which waiting won't mend."""
+    """End the block early if a resource has an operation under way. A resource in use elsewhere is an error that waiting won't fix."""
     try:
         yield
     except ResourceInUse as error:

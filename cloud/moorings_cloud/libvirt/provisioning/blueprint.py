@@ -79,7 +79,7 @@ class Blueprint:
                 raise InvalidConfiguration(f"machines.parameters.networkRange: {self.network_range} overlaps the cluster's range {cidr}")
 
     def settings(self) -> ClusterSettings:
-        """Whoever can call a hypervisor is root on it, so servers only do if the file says so. Raises InvalidConfiguration."""
+        """Access to a hypervisor means root on it, so servers get it only if the file says so. Raises InvalidConfiguration."""
         if self.config.machines.parameters.get("serversCallHypervisors"):
             return ClusterSettings()
         if any(entry.backend == "libvirt" for entry in self.config.storage):

@@ -31,7 +31,7 @@ class OwnNetwork:
         return self._read() is not None
 
     def check(self, cidr: IPv4Network) -> None:
-        """Raise an error if the name is somebody else's, or the network has another range."""
+        """Raise an error if a foreign network has the name, or the network has another range."""
         if (definition := self._read()) is None:
             if self._hypervisor.call(self._look_up) is not None:
                 raise ForeignResource(f"network {self.name} on {self._hypervisor.name} was not made by this cluster: choose another name")

@@ -1,4 +1,4 @@
-"""Authorization of backups. Agents work as root for whoever writes these objects, so that takes the rights to do the same by hand."""
+"""Authorization of backups. Agents act on these objects as root, so their author needs the rights to do the same by hand."""
 
 from __future__ import annotations
 

@@ -91,7 +91,7 @@ class GceDouble:
         return self._service.cloud
 
     def reset(self) -> None:
-        """Begin anew: no resources, calls, quotas or faults. Hooks and the time that operations take stay."""
+        """Reset the state: no resources, calls, quotas or faults. Hooks and the time that operations take stay."""
         self.cloud.operations.close()
         self._service.cloud = self._new_cloud()
         self.calls.clear()
@@ -164,7 +164,7 @@ class GceDouble:
             return self.cloud.view(path)
 
     def remove(self, path: str) -> None:
-        """Delete a resource at once, whoever uses it, as somebody else would behind a client's back."""
+        """Delete a resource at once, even if it is in use, as another client could."""
         with self.cloud.transaction():
             self.cloud.remove(path)
 
