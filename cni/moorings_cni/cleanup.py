@@ -47,7 +47,7 @@ def run(options: Options, *, dry_run: bool) -> Iterator[str]:
             removal.apply()
         yield removal.description
     if not dry_run and (left := plan(options.conf_dir, options.bin_dir)):
-        raise NetworkError(f"the cleanup did not last, is an agent running? Still to do: {left[0].description}")
+        raise NetworkError(f"the cleanup was undone; check whether an agent is still running. Still to do: {left[0].description}")
 
 
 def removals(context: CleanupContext) -> list[Removal]:

@@ -103,15 +103,15 @@ def serve(
             click.echo(f"would {step}" if dry_run else step)
         return
     if dry_run:
-        raise click.UsageError("--dry-run goes with --cleanup")
+        raise click.UsageError("--dry-run needs --cleanup")
     if from_cluster:
         refuse_with_from_cluster("cidrs", "inside", "mtu", "sticky_addresses", "addresses", "backend", "block_size", "cloud_metadata")
     elif bool(block_size) != bool(cidrs and kubeconfig):
-        raise click.UsageError("--block-size goes with --kubeconfig and --pod-cidr, the range that nodes claim blocks from")
+        raise click.UsageError("--block-size needs --kubeconfig and --pod-cidr, the range that nodes claim blocks from")
     elif bool(cidrs) == bool(kubeconfig) and not block_size:
         raise click.UsageError("either --pod-cidr (this machine alone) or --kubeconfig (a node of a cluster) is required")
     if flow_certificates and not (kubeconfig or from_cluster):
-        raise click.UsageError("--flow-certificates goes with --kubeconfig or --from-cluster")
+        raise click.UsageError("--flow-certificates needs --kubeconfig or --from-cluster")
     setup_logging(log_level)
     open_file_limit.raise_limit()
     ours = ranges(cidrs)

@@ -134,7 +134,7 @@ def _ensure_device(node: Connection, tunnel: Tunnel) -> Link:
         node.apply([*old, rtnetlink.add_vxlan(DEVICE, vni=VNI, local=end, port=PORT, mac=mac_of(tunnel.end), mtu=mtu)])
         link = node.link(DEVICE)
         if link is None:
-            raise NetworkError(f"{DEVICE} vanished while it was being made")
+            raise NetworkError(f"{DEVICE} vanished while it was being created")
     with closing(nftables.connect()) as connection:
         if not link.up or not any(connection.rules(NETDEV, TABLE).values()):
             nftables.run_sync(INGRESS)

@@ -184,7 +184,7 @@ class Ipam:
         """Reserve the first address of each range as gateway for interfaces that other plugins create. Raises NetworkError."""
         with self._lock:
             if len(self._blocks) > 1 or 0 not in self._blocks:
-                raise NetworkError("addresses of blocks are not lent to other plugins: a gateway leads to one range")
+                raise NetworkError("addresses of blocks are not lent to other plugins: a gateway address can serve only one range")
             if 1 in self._slots and not self._gateway:
                 raise NetworkError(f"the first addresses of {', '.join(self.cidrs)}, for a gateway, are in use")
             self._gateway = True

@@ -52,7 +52,7 @@ def ensure(connection: Connection, implementation: str) -> Link:
     log.info("wireguard device created", device=name, implementation="kernel" if is_in_kernel else "userspace")
     if link := connection.link(name):
         return link
-    raise NetworkError(f"{name} vanished while it was being made")
+    raise NetworkError(f"{name} vanished while it was being created")
 
 
 def control(link: Link) -> AbstractContextManager[Control]:

@@ -67,7 +67,7 @@ async def _restart_forever(name: str, run: Run, failed: Callable[[str], None] | 
         recovery = asyncio.get_running_loop().call_later(RECOVERED_SECONDS, report, "")
         try:
             await run()
-            reason = "it ended by itself"
+            reason = "it exited unexpectedly"
         except asyncio.CancelledError:
             raise
         except BaseException as error:

@@ -43,7 +43,7 @@ def unsupported(capabilities: Iterable[csi.VolumeCapability], features: Features
             return "this pool has directories, not block devices"
         fs_type = capability.mount.fs_type
         if fs_type and fs_type not in features.fs_types:
-            return f"file system {fs_type!r} can not be made here; available: {', '.join(features.fs_types) or 'none'}"
+            return f"file system {fs_type!r} can't be created here; available: {', '.join(features.fs_types) or 'none'}"
     return ""
 
 

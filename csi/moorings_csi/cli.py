@@ -67,7 +67,7 @@ def csi(
     given, part = dict(_pair(p) for p in parameters), cast("Role", role)
     if "encrypted" in given:
         raise click.UsageError(
-            "--parameter encrypted: this is a parameter of the StorageClass, beside its Secret; see docs/guides/encryption.md"
+            "--parameter encrypted: this is a parameter of the StorageClass, together with its Secret; see docs/guides/encryption.md"
         )
     setup_logging(log_level)
     open_file_limit.raise_limit()

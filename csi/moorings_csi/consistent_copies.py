@@ -62,7 +62,7 @@ def _of_one_commit(sources: Sequence[Path], places: Sequence[Path], gone: set[in
             return made
         for path in made:
             _discard(path, gone)
-    raise StorageError(f"{len(sources)} subvolumes could not be copied in one commit of the kernel: try again when less is written")
+    raise StorageError(f"{len(sources)} subvolumes could not be copied in one commit of the kernel: try again when there are fewer writes")
 
 
 def _copy_all(sources: Sequence[Path], made: Sequence[Path]) -> None:

@@ -171,7 +171,7 @@ class Controller:
             encryption.passphrase(request.secrets)  # reported on the claim, before a pod is bound to this node
         asked = capabilities.fs_type(request.volume_capabilities) or fs_type
         if asked and asked not in self._features.fs_types:
-            raise InvalidRequest(f"fsType {asked!r} can not be made here; available: {', '.join(self._features.fs_types) or 'none'}")
+            raise InvalidRequest(f"fsType {asked!r} can't be created here; available: {', '.join(self._features.fs_types) or 'none'}")
         capabilities.check_mutable(request.mutable_parameters, self._features)
         size = request.capacity_range
         return VolumeRequest(

@@ -128,7 +128,7 @@ def open_ledger(options: DriverOptions) -> Ledger:
     root.mkdir(parents=True, exist_ok=True, mode=0o700)
     shared = is_shared(given)
     if shared and options.pool != "hostpath":
-        raise StorageError(f"shared is for the pool hostpath: a {options.pool} volume has one kernel's file system on it")
+        raise StorageError(f"shared is for the pool hostpath: a {options.pool} volume has a file system that only one node can mount")
     capacity = to_int(str(given.get("capacity", 0)))
     if size and options.role != "node":
         pool_filesystem.grow(root, size)

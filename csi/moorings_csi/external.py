@@ -50,7 +50,7 @@ class ExternalDriver:
             await self._wait_for_socket(process)
             async with registered(self.driver, self.socket, self.registry):
                 code = await process.wait()
-            raise StorageError(f"driver {self.driver} ended with {code}")
+            raise StorageError(f"driver {self.driver} exited with {code}")
         finally:
             await end(process)
 
@@ -58,9 +58,9 @@ class ExternalDriver:
         end = asyncio.get_running_loop().time() + SOCKET_SECONDS
         while not self.socket.exists():
             if process.returncode is not None:
-                raise StorageError(f"driver {self.driver} ended with {process.returncode} before it served on {self.socket}")
+                raise StorageError(f"driver {self.driver} exited with {process.returncode} before it listened on {self.socket}")
             if asyncio.get_running_loop().time() > end:
-                raise StorageError(f"driver {self.driver} serves nothing on {self.socket} after {SOCKET_SECONDS:g} s")
+                raise StorageError(f"driver {self.driver} is not listening on {self.socket} after {SOCKET_SECONDS:g} s")
             await asyncio.sleep(POLL_SECONDS)
 
 

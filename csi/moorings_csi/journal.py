@@ -113,6 +113,6 @@ class Journal(Generic[RecordType]):
             known = {field.name for field in fields(kind)}
             record: RecordType = kind(**{name: value for name, value in content.items() if name in known})
         except (ValueError, TypeError, AttributeError) as error:
-            text = f"{path} can't be read ({error}): restore it, or remove it and the data that it was about, then start the driver again"
+            text = f"{path} can't be read ({error}): restore it, or remove it and the data that it describes, then start the driver again"
             raise DamagedRecord(text) from error
         return record

@@ -87,7 +87,7 @@ class Ledger:
             return
         available = self.available()
         if size > available:
-            raise PoolFull(f"{size} bytes asked for, {available} available in {self._root}")
+            raise PoolFull(f"{size} bytes requested, {available} available in {self._root}")
 
 
 class HasLedger(Protocol):

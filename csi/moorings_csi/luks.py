@@ -167,7 +167,7 @@ def _cryptsetup(action: str, *arguments: str, passphrase: str = "") -> None:
         with _DERIVING:
             result = subprocess.run(command, input=passphrase.encode(), capture_output=True, env=environment, timeout=TIMEOUT, check=False)
     except subprocess.TimeoutExpired:
-        raise Unavailable(f"cryptsetup {action} did not end within {TIMEOUT} s") from None
+        raise Unavailable(f"cryptsetup {action} did not finish within {TIMEOUT} s") from None
     if result.returncode == WRONG_PASSPHRASE and action == "open":
         raise FailedPrecondition(
             f"wrong key: the {encryption.PASSPHRASE} in the Secret does not open this volume. "

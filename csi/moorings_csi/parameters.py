@@ -51,7 +51,7 @@ def class_parameter(*known: str) -> Parameter:
 
 def _not_shared(value: Any) -> str:
     return (
-        "only hostpath can: a volume here has one kernel's file system on it"
+        "only hostpath can be shared: these volumes have a file system that only one node can mount"
         if str(value).lower() == "true"
         else parameter_types.word_flag(value)
     )

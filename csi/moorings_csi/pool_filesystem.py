@@ -36,7 +36,7 @@ def prepare(root: Path, fs_type: str, size: int) -> None:
         return
     if not size:
         raise StorageError(
-            f"{root} is on {type_of(root)}, the pool needs {fs_type}: mount one there, or give poolSize to have it made in a file"
+            f"{root} is on {type_of(root)}, the pool needs {fs_type}: mount one there, or give poolSize to create it in a file"
         )
     if size < MIN_SIZE:
         raise StorageError(f"poolSize {size} is too small for {fs_type}: give at least {MIN_SIZE}")

@@ -47,4 +47,4 @@ def _lacking(fs_type: str) -> str:
 def _on_another(root: Path, pool: str) -> Iterator[str]:
     there = next(path for path in (root, *root.parents) if path.exists())
     if type_of(there) != pool:
-        yield f"{there} is on {type_of(there)}, the pool needs {pool}: give poolSize, such as 4Gi, to have it made in a file"
+        yield f"{there} is on {type_of(there)}, the pool needs {pool}: give poolSize, such as 4Gi, to create it in a file"

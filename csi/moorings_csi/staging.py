@@ -88,7 +88,7 @@ class Staging:
             _bind_directory(source, target, flags)
             return
         if "discard" in flags and not record.thin:
-            raise InvalidRequest(f"{record.id} has its space reserved: the mount option discard would give it away")
+            raise InvalidRequest(f"{record.id} has its space reserved: the mount option discard would release it")
         made = self._formats.prepare(record, source)
         if made.size < record.size:
             mkfs.grow_unmounted(record.fs_type, source)

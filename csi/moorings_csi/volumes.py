@@ -301,5 +301,5 @@ def _fs_type(request: VolumeRequest, source: Record | None, default: str) -> str
 
 def _same(known: VolumeRecord, digest: str, request: VolumeRequest) -> VolumeRecord:
     if known.digest != digest:
-        raise NameTaken(f"{request.name!r} is a volume of {known.size} bytes made for another request")
+        raise NameTaken(f"{request.name!r} is a volume of {known.size} bytes created for another request")
     return known

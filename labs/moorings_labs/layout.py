@@ -212,7 +212,7 @@ def load(name: str) -> State | None:
     except (OSError, ValueError, LookupError, TypeError, AttributeError) as error:
         raise BrokenState(f"{file} cannot be read ({error}): restore it, or remove what `moorings verify` lists of this lab") from None
     if state.name != name:
-        raise BrokenState(f"{file} is that of lab {state.name!r}, not {name!r}: a copied directory is not a lab; remove it by hand")
+        raise BrokenState(f"{file} belongs to lab {state.name!r}, not {name!r}: a copied directory is not a lab; remove it by hand")
     return state
 
 

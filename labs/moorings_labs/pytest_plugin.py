@@ -229,7 +229,7 @@ def lab(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
     _require_root()
     if reuse := request.config.getoption("--lab-reuse"):
         if layout.load(str(reuse)) is None:
-            raise pytest.UsageError(f"--lab-reuse {reuse}: there is no such lab; `moorings list` shows those that are there")
+            raise pytest.UsageError(f"--lab-reuse {reuse}: there is no such lab; `moorings list` shows the existing labs")
         from .faults import injection
         from .lab import find_lab
 

@@ -53,7 +53,7 @@ async def test_a_node_that_has_lost_the_image_cannot_write_and_recovers(ceph, pa
     write(on_b.target / "file", "second")
     await on_b.unpublish()
 
-    with pytest.raises(CsiError, match="when its present pods are gone"):
+    with pytest.raises(CsiError, match="once its current pods are deleted"):
         await on_a.publish()
     await a.client.call("NodeUnpublishVolume", volume_id=on_a.id, target_path=str(on_a.target))
     assert (await on_a.publish() / "file").read_text() == "second"

@@ -247,7 +247,7 @@ async def test_an_existing_image_can_be_mounted_and_is_never_deleted(ceph, nodes
     volume.id = "volumes/legacy"
     write(await volume.publish() / "file", "kept")
     await volume.unpublish()
-    with pytest.raises(CsiError, match="was not made by this driver"):
+    with pytest.raises(CsiError, match="was not created by this driver"):
         await volume.delete()
     assert "legacy" in ceph.images()
 

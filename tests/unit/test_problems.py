@@ -53,7 +53,7 @@ async def test_a_removed_component_takes_only_its_own_problem_along():
     problems.report("storage", "the pool is full")
     drivers = supervise.ChangingComponents("storage")
     await drivers.keep({"one": partial(asyncio.sleep, 0)})
-    await until(lambda: problems.current() == {"storage": "it ended by itself; the pool is full"})
+    await until(lambda: problems.current() == {"storage": "it exited unexpectedly; the pool is full"})
     await drivers.keep({})
     assert problems.current() == {"storage": "the pool is full"}
 

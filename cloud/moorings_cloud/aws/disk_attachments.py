@@ -114,7 +114,7 @@ class Attachments:
             if mine:
                 seen.append(mine)
             elif seen:
-                raise DiskError(f"{instance_id} has let go of {volume_id}")
+                raise DiskError(f"{instance_id} has released {volume_id}")
             return mine.device if mine and mine.state == "attached" else None
 
         try:

@@ -93,7 +93,7 @@ class Creation:
                     return volume
                 self._discard(made)
             self._spent[request.name] = number + 1
-        raise DiskError(f"EC2 did not make volume {request.name}; where it is encrypted, see whether the KMS key can be used")
+        raise DiskError(f"EC2 did not create volume {request.name}; if it is encrypted, check that the KMS key is usable")
 
     def _discard(self, made: Item) -> None:
         """Delete a volume that has failed. One that was made earlier may have been told to somebody."""

@@ -98,4 +98,4 @@ def completing(name: str) -> Iterator[None]:
     except OutcomeUnknown:
         raise
     except CloudError as error:
-        raise ResourceExists(f"{name} was made, but not completed: {error}") from error
+        raise ResourceExists(f"{name} was created, but not completed: {error}") from error

@@ -119,7 +119,7 @@ def choose_subnets(facts: Facts, name: str, *, internal: bool, wanted: Sequence[
         if tagged or internal or each.public:
             chosen.setdefault(each.zone, each)
     if not chosen:
-        raise InvalidConfiguration(f"{facts.vpc} has no subnet for this load balancer: tag one a zone with {role}=1")
+        raise InvalidConfiguration(f"{facts.vpc} has no subnet for this load balancer: tag one subnet per zone with {role}=1")
     return sorted(chosen.values(), key=lambda each: each.id)
 
 
@@ -132,7 +132,7 @@ def _named_subnets(facts: Facts, wanted: Sequence[str]) -> list[Subnet]:
             raise InvalidConfiguration(f"{facts.vpc} has {len(same) or 'no'} subnet{'s' * (len(same) > 1)} with the id or name {name!r}")
         found += same
     if len({each.zone for each in found}) < len(found):
-        raise InvalidConfiguration(f"subnets {', '.join(wanted)}: a load balancer takes one a zone")
+        raise InvalidConfiguration(f"subnets {', '.join(wanted)}: a load balancer takes one subnet per zone")
     return found
 
 

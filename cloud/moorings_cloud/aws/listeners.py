@@ -59,7 +59,7 @@ def attributes(listener: Listener, notes: Annotations) -> dict[str, str]:
 def _listener(number: int, ports: Sequence[Object], notes: Annotations) -> Listener:
     protocols = {port.get("protocol") or "TCP" for port in ports}
     if strange := protocols - {"TCP", "UDP"}:
-        raise InvalidConfiguration(f"port {number}: load balancers of AWS take TCP and UDP, not {', '.join(sorted(strange))}")
+        raise InvalidConfiguration(f"port {number}: AWS load balancers support TCP and UDP, not {', '.join(sorted(strange))}")
     names, node_ports = tuple(str(port.get("name") or "") for port in ports), {port["nodePort"] for port in ports}
     if len(node_ports) > 1:
         raise InvalidConfiguration(
@@ -70,7 +70,7 @@ def _listener(number: int, ports: Sequence[Object], notes: Annotations) -> Liste
     tls = "TCP" in protocols and bool(certificates) and _wants_tls(number, names, notes)
     clients = _clients(number, notes)
     if clients and not tls:
-        raise InvalidConfiguration(f"port {number}: clients can show certificates only to a port with TLS")
+        raise InvalidConfiguration(f"port {number}: client certificates need a port with TLS")
     if len(protocols) > 1:
         if tls:
             raise InvalidConfiguration(f"port {number} can't have both TLS and UDP: leave it out of {PREFIX}{AWS}ssl-ports")

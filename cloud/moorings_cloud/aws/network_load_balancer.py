@@ -178,7 +178,7 @@ def _ip_type(build: Build) -> str:
     if needed and without:
         raise InvalidConfiguration(f"a load balancer with IPv6 needs IPv6 ranges in its subnets: {', '.join(without)} have none")
     if needed and udp:
-        raise InvalidConfiguration("load balancers of AWS with IPv6 take no UDP")
+        raise InvalidConfiguration("AWS load balancers with IPv6 do not support UDP")
     possible = not wanted and "IPv6" in families and not build.internal and not without and not udp
     return "dualstack" if needed or possible else "ipv4"
 

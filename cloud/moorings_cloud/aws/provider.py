@@ -95,7 +95,7 @@ class AwsProvider:
     def routes(self, nodes: Sequence[Object], view: ClusterView) -> Sequence[Resource]:
         """Return the routes to the pods of nodes."""
         if self.mode != "none" and not self._parameters.get("podRanges"):
-            raise InvalidConfiguration("the cluster's ranges of pod addresses are not known, by which its routes are")
+            raise InvalidConfiguration("the cluster's pod ranges are not known, so its routes can't be identified")
         return node_routes(nodes, facts_in(view), self.cluster_name, self.mode)
 
     def routes_of(self, node: Object, view: ClusterView) -> Sequence[Resource]:

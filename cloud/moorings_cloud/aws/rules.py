@@ -110,7 +110,7 @@ def merge_sources(sources: Collection[str]) -> list[str]:
         try:
             networks += [] if source in lists else [ip_network(source.strip(), strict=False)]
         except ValueError:
-            raise InvalidConfiguration(f"loadBalancerSourceRanges: {source!r} is no range such as 10.0.0.0/8") from None
+            raise InvalidConfiguration(f"loadBalancerSourceRanges: {source!r} is not a valid range such as 10.0.0.0/8") from None
     four = collapse_addresses(each for each in networks if each.version == 4)
     six = collapse_addresses(each for each in networks if each.version == 6)
     return [*map(str, four), *map(str, six), *sorted(lists)]

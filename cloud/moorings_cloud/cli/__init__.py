@@ -115,7 +115,7 @@ def sweep(
     if not cluster and click.get_current_context().get_parameter_source("cluster") is click.core.ParameterSource.COMMANDLINE:
         raise click.UsageError("--cluster is empty: give the UID of the former cluster's namespace kube-system")
     if cluster and config is None:
-        raise click.UsageError("--cluster needs --config: a cluster that is gone can't say which cloud it was in")
+        raise click.UsageError("--cluster needs --config, which names the cloud of the deleted cluster")
     if delete_disks and not (cluster and delete):
         raise click.UsageError("--delete-disks needs --cluster and --delete")
     if cluster and delete:

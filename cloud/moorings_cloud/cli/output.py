@@ -29,7 +29,7 @@ def plan(found: Survey, output: str) -> None:
     rows += [[stack, "can't be made", "", text] for stack, text in found.problems.items()]
     _table(["FOR", "CHANGE", "RESOURCE", "BECAUSE"], rows, f"nothing to change in {found.cloud}")
     if found.orphans:
-        click.echo(f"{len(found.orphans)} resources have no Service any more: see `moorings cloud sweep`", err=True)
+        click.echo(f"{len(found.orphans)} resources belong to Services that no longer exist: see `moorings cloud sweep`", err=True)
 
 
 def apply(due: Survey, left: Survey, output: str) -> None:

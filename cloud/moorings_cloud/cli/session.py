@@ -53,5 +53,5 @@ def _made(client: Client, config: ClusterConfig) -> CloudController:
     chosen = config.cloud
     made = create("cloud", chosen.backend, ServerContext(client, config), chosen.parameters)
     if not isinstance(made, CloudController):
-        raise NothingOutside(f"the cloud {chosen.backend!r} has nothing outside of the cluster; another one is chosen by --config")
+        raise NothingOutside(f"the cloud {chosen.backend!r} has no resources outside of the cluster; use --config to choose another cloud")
     return made

@@ -22,7 +22,7 @@ class Readiness(NamedTuple):
 
 
 READY = Readiness(True, "Ensured")
-PENDING = Readiness(False, "Pending", "the load balancer does not serve yet")
+PENDING = Readiness(False, "Pending", "the load balancer is not ready yet")
 
 
 def failure(error: CloudError) -> Readiness:

@@ -21,7 +21,7 @@ def size_of(request: DiskRequest, least: int = 1) -> int:
     """Return the GiB of a disk to make. Raises DiskRefused where it would be more than the request allows."""
     size = max(to_gib(request.size), least)
     if request.limit and size * GIB > request.limit:
-        raise DiskRefused(f"there is no disk of at most {request.limit} bytes: the least is {size} GiB")
+        raise DiskRefused(f"a disk can't be limited to {request.limit} bytes: the minimum size is {size} GiB")
     return size
 
 

@@ -88,7 +88,7 @@ class Executor:
     async def _change_members(self, key: ResourceKey, field: str, change: MemberChange, token: str) -> None:
         kind, outputs = self._types[key.type], self._inventory.outputs(key)
         if outputs is None or not isinstance(kind, ChangesMembers):
-            raise CloudError(f"{key} is gone or takes no single members")
+            raise CloudError(f"{key} no longer exists, or its members can't be changed individually")
         await self.call(partial(kind.change_members, key.name, outputs, change, token))
         self._inventory.put_members(key, field, change)
         log.info("cloud resource changed", verb="update", resource=str(key), reason=f"{field} differs")
@@ -164,5 +164,5 @@ def own(resource: Resource, found: Observed) -> Observed:
     """Return what was found under a resource's name. Raises ForeignResource where it is not this cluster's, or another Service's."""
     if found.owned and found.stack == resource.stack:
         return found
-    whose = f"belongs to {found.stack} of this cluster" if found.owned else "was not made by this cluster"
+    whose = f"belongs to {found.stack} of this cluster" if found.owned else "was not created by this cluster"
     raise ForeignResource(f"{resource.key} exists and {whose}: it is left as it is; rename or delete it")

@@ -99,7 +99,7 @@ class Stacks:
             if not any(result.adopted for result in results):
                 break
         if not desired and (doubtful := self._doubtful.get(stack)):
-            raise OutcomeUnknown(f"whether {next(iter(doubtful))} was made is not known yet")
+            raise OutcomeUnknown(f"it is not known yet whether {next(iter(doubtful))} was created")
         return self.inventory.stack(stack, only)
 
     def _note_doubtful(self, stack: str, failed: Iterable[Result]) -> None:

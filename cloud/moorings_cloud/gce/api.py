@@ -127,7 +127,7 @@ class Api:
         while operation.get("status") != "DONE":
             begun = time.monotonic()
             if begun > end:
-                raise OutcomeUnknown(f"operation {operation['name']} has not ended for {PATIENCE:.0f} s")
+                raise OutcomeUnknown(f"operation {operation['name']} has not finished after {PATIENCE:.0f} s")
             operation = self._call(f"{scope}_operations", "wait", named, deletes=deletes)
             if operation.get("status") != "DONE":  # the API may answer early
                 time.sleep(max(begun + 1 - time.monotonic(), 0))

@@ -43,7 +43,7 @@ class Attachments:
                 self._operations.run(disk, "detach_disk", machine, device_name=device["deviceName"])
             except ResourceNotFound:
                 return
-            until(lambda: self._look(disk, machine) == (None,) or None, self._patience, f"{machine} has let go of {disk}")
+            until(lambda: self._look(disk, machine) == (None,) or None, self._patience, f"{machine} has released {disk}")
 
     def _agreed(self, disk: Path, machine: Path) -> Json | None:
         """Return how a machine has a disk, or None."""
@@ -63,7 +63,7 @@ class Attachments:
         for user in set(users_of(self._reads.existing(disk))) - {machine}:
             self._operations.settle(user)
             if self._reads.find(user) is None:
-                until(partial(self._is_free, disk, user), self._patience, f"{user}, which is deleted, has let go of {disk}")
+                until(partial(self._is_free, disk, user), self._patience, f"the deleted machine {user} has released {disk}")
 
     def _is_free(self, disk: Path, user: Path) -> bool | None:
         return user not in users_of(self._reads.existing(disk)) or None

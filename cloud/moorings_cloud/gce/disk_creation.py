@@ -83,7 +83,7 @@ class Creation:
 
     def _zones(self, region: str) -> Sequence[str]:
         if not region:
-            raise DiskRefused("neither the request nor the parameter region says where a disk has to be")
+            raise DiskRefused("the disk has no location: neither the request nor the parameter region gives one")
         return self._reads.zones(region)
 
     def _make(self, path: Path, zones: Sequence[str], request: DiskRequest, plan: Plan) -> Json:
@@ -106,7 +106,7 @@ class Creation:
         def look() -> Json | None:
             disk = self._reads.existing(path)
             if disk["status"] == "FAILED":
-                raise DiskError(f"Compute Engine did not make {path}")
+                raise DiskError(f"Compute Engine did not create {path}")
             return disk if disk["status"] == "READY" else None
 
         return until(look, self._patience, f"{path} is made")

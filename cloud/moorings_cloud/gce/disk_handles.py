@@ -17,7 +17,7 @@ def resolve(handle: str, project: str, region: str, reads: Reads) -> Path:
     if "/UNSPECIFIED/" not in text:
         return parse(text, "disks")
     if not region:
-        raise DiskRefused(f"{handle} does not say where the disk is: give the driver the parameter region")
+        raise DiskRefused(f"{handle} does not include the disk's location: set the driver's parameter region")
     path = parse(text.replace("/UNSPECIFIED/", f"/{region}/"), "disks")
     if path.place.kind == "region":
         return path

@@ -49,7 +49,7 @@ def parse(text: str, collection: str) -> Path:
     """Return the path in an id or a URL. Raises DiskNotFound where it is of no such resource."""
     match = _PATH.fullmatch(text)
     if not match or match[4] != collection:
-        raise DiskNotFound(f"{text!r} is none of the {collection} of Compute Engine")
+        raise DiskNotFound(f"{text!r} is not one of the {collection} of Compute Engine")
     return Path(match[1], Place(match[2].removesuffix("s"), match[3]) if match[2] else GLOBAL, collection, match[5])
 
 

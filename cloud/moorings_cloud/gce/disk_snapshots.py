@@ -55,7 +55,7 @@ class Snapshots:
         if operation and (ended := self._operations.ended(operation)) and (error := operation_error(ended)):
             raise error
         if found and found["status"] == "FAILED":
-            raise DiskError(f"Compute Engine did not make {path}")
+            raise DiskError(f"Compute Engine did not create {path}")
         return None
 
     def delete(self, path: Path) -> None:

@@ -120,7 +120,7 @@ class FrontendChange:
         """Return a rule that was there already. Raises ForeignResource."""
         found = self._get(name)
         if mark_of(found) != self._mark:
-            raise ForeignResource(f"forwarding rule {name} was not made by this cluster: it is left as it is; rename or delete it")
+            raise ForeignResource(f"forwarding rule {name} was not created by this cluster: it is left as it is; rename or delete it")
         return found
 
     def _get(self, name: str) -> Json:

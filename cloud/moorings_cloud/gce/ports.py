@@ -19,7 +19,7 @@ def ports_by_protocol(service_ports: Iterable[Mapping[str, Any]]) -> dict[str, l
     for each in service_ports:
         protocol = str(each.get("protocol") or "TCP")
         if protocol not in ("TCP", "UDP"):
-            raise InvalidConfiguration(f"load balancers of Compute Engine take TCP and UDP, not {protocol}")
+            raise InvalidConfiguration(f"Compute Engine load balancers support TCP and UDP, not {protocol}")
         found.setdefault(protocol, set()).add(int(each["port"]))
     return {protocol: sorted(found[protocol]) for protocol in sorted(found)}
 

@@ -54,8 +54,8 @@ class Attachments:
             while not self._asked(disk, machine):
                 if time.monotonic() > end:
                     raise DiskInUse(
-                        f"the guest of {machine} has not let go of {disk} for {self._patience:g} s. If it hangs, "
-                        "taint its Node with node.kubernetes.io/out-of-service: its machine is then powered off"
+                        f"the guest of {machine} has not released {disk} after {self._patience:g} s. If it hangs, taint its Node "
+                        "with node.kubernetes.io/out-of-service: its machine is then powered off"
                     )
 
     def _asked(self, disk: VolumeId, machine: MachineId) -> bool:

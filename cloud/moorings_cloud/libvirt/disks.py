@@ -59,7 +59,7 @@ class LibvirtDisks(LibvirtNodeDisks):
             raise DiskRefused("a volume of a storage pool is attached to one machine at a time")
         size = -(-max(request.size, 1) // MIB) * MIB
         if request.limit and size > request.limit:
-            raise DiskRefused(f"there is no disk of at most {request.limit} bytes: the least is {size}")
+            raise DiskRefused(f"a disk can't be limited to {request.limit} bytes: the minimum size is {size}")
         name = encode(request.name)
         with self._locks.hold(f"disk {name}"):
             source = self._source(request.source)

@@ -69,7 +69,9 @@ class LibvirtMachines:
         if not found.active:
             found.hypervisor.call(lambda connection: self._start(connection, request, found.domain), repeat=False)
         elif marked is None:
-            raise ResourceInUse(f"machine {request.name} on {found.hypervisor.name} runs: shut it down first, it joins as it boots")
+            raise ResourceInUse(
+                f"machine {request.name} on {found.hypervisor.name} is running: shut it down first, because it joins the cluster at boot"
+            )
         return f"libvirt://{found.hypervisor.name}/{found.domain.uuid}"
 
     def ensure(self, request: NewMachine) -> None:
@@ -85,7 +87,9 @@ class LibvirtMachines:
         if found is None:
             self._make(request)
         elif found.domain.owner is None or (found.domain.owner.cluster, found.domain.owner.pool) != (self._cluster, request.owner.pool):
-            raise ForeignResource(f"machine {request.name} on {found.hypervisor.name} is not of this cluster's pool: rename or delete it")
+            raise ForeignResource(
+                f"machine {request.name} on {found.hypervisor.name} does not belong to this cluster's pool: rename or delete it"
+            )
         else:
             found.hypervisor.call(start)
 
@@ -118,7 +122,7 @@ class LibvirtMachines:
         image = str(self._settings.get("image") or "")
         if not image:
             raise InvalidConfiguration(
-                f"there is no machine {request.name}, and none can be made: cloud.parameters.machines.image names no volume"
+                f"there is no machine {request.name}, and it can't be created: cloud.parameters.machines.image names no volume"
             )
 
         def work(connection: Any) -> str:
@@ -197,7 +201,7 @@ class LibvirtMachines:
         """Shut a machine down and remove what `add` has made. Raises CloudError."""
         found = self._find(name)
         if found is not None and (found.domain.owner is None or found.domain.owner.cluster != self._cluster):
-            raise ForeignResource(f"machine {name} on {found.hypervisor.name} is no node of this cluster, it stays as it is")
+            raise ForeignResource(f"machine {name} on {found.hypervisor.name} is not a node of this cluster, so it was not changed")
         if found is not None:
             self._shut_down(found)
             found.hypervisor.call(lambda connection: self._release(connection, name, found.domain))

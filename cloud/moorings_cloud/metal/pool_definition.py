@@ -51,14 +51,21 @@ def _spec() -> Object:
     selectors = {"type": "array", "items": selector()}
     allocation = fields(
         {
-            "priority": {"type": "integer", "description": "The pool with the lowest number is asked first, one without any last."},
+            "priority": {
+                "type": "integer",
+                "description": "The pool with the lowest number is used first, and a pool without a number is used last.",
+            },
             "namespaces": {"type": "array", "items": TEXT, "description": "Names of the namespaces that the pool is for."},
             "namespaceSelectors": {**selectors, "description": "Labels of the namespaces that the pool is for."},
             "serviceSelectors": {**selectors, "description": "Labels of the Services that the pool is for."},
         }
     )
     addresses = {"type": "array", "items": TEXT, "minItems": 1, "description": 'Ranges: CIDRs, or "first-last".'}
-    auto = {"type": "boolean", "default": True, "description": "Whether Services may have an address that name neither pool nor address."}
+    auto = {
+        "type": "boolean",
+        "default": True,
+        "description": "Whether Services that request neither a pool nor an address may get an address from this pool.",
+    }
     buggy = {"type": "boolean", "default": False, "description": "Whether IPv4 addresses that end with .0 or .255 are left out."}
     return fields({"addresses": addresses, "autoAssign": auto, "avoidBuggyIPs": buggy, "serviceAllocation": allocation}, "addresses")
 

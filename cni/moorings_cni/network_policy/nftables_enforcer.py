@@ -162,7 +162,7 @@ class PolicyEnforcer:
                     await self._commit()
                 self._report()
         except TimeoutError:
-            raise NetworkError(f"the network policies are not known yet: {key} can't be let in") from None
+            raise NetworkError(f"the network policies are not known yet: {key} can't be connected") from None
         except (BatchError, OSError) as error:
             raise NetworkError(f"the network policies of {key} can't be enforced: {error}") from error
 

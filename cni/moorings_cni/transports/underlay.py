@@ -102,7 +102,7 @@ class Underlay:
         if self._outside:
             with rtnetlink.connect() as connection:
                 if not any(not r.destination.prefixlen and r.link for family in (2, 10) for r in connection.routes(family)):
-                    raise NetworkError("underlay with outside: true needs a default route: it is what leads to other nodes' pods")
+                    raise NetworkError("underlay with outside: true needs a default route: traffic to other nodes' pods uses it")
         if not self._answers_arp:
             with rtnetlink.connect() as connection:
                 stale = pod_proxies(connection, under.link.index, [ip_network(cidr) for cidr in own.pod_cidrs])

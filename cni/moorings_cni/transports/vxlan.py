@@ -144,7 +144,7 @@ class Vxlan:
                 log.info("vxlan device created", device=name, vni=self._tunnel.vni, local=local, port=self._tunnel.port)
                 link = connection.link(name)
                 if link is None:
-                    raise NetworkError(f"{name} vanished while it was being made")
+                    raise NetworkError(f"{name} vanished while it was being created")
             if ethtool.transmit_checksum(link.name) != self._offload:
                 ethtool.set_transmit_checksum(link.name, self._offload)
             if not link.up or link.mtu != mtu or link.alias != ALIAS:

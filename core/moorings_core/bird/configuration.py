@@ -60,7 +60,7 @@ def _session(name: str, addresses: Sequence[str], shared: Sequence[Session]) -> 
     if not local:
         raise NetworkError(f"bgp: this node has no address of the family of router {peer.address}")
     if len({(each.asn, each.peer.asn) for each in shared}) > 1:
-        raise AsnConflict(f"bgp: router {peer.address} is named twice, with other AS numbers")
+        raise AsnConflict(f"bgp: router {peer.address} is named twice, with different AS numbers")
     password = next((each.peer.password for each in shared if each.peer.password), "")
     bfd = min((each.peer.bfd for each in shared if each.peer.bfd), default=0)
     words = [f"local {local} as {first.asn}; neighbor {peer.address} as {peer.asn};"]

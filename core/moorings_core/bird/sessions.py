@@ -160,7 +160,7 @@ def _bfd(value: Any) -> int:
         return BFD_INTERVAL if value else 0
     interval = int(value)
     if not 10 <= interval <= 60_000:
-        raise ValueError(f"{value} is no interval for BFD: true, or 10 to 60000 milliseconds")
+        raise ValueError(f"{value} is not a valid BFD interval: expected true, or 10 to 60000 milliseconds")
     return interval
 
 

@@ -74,7 +74,7 @@ class Applier:
         if ignored:
             self._made.notes.append(f"Ignored: {', '.join(sorted(ignored))}.")
         if manifests and any(self._cluster[each] for each in MUTATING):
-            self._made.notes.append("The cluster has mutating webhooks or policies; what they would add to pods is not counted.")
+            self._made.notes.append("The cluster has mutating webhooks or policies; their changes to pods are not simulated.")
         return given
 
     async def _prepare(self, given: dict[Resource, list[Manifest]], daemon_sets: Sequence[Object]) -> None:

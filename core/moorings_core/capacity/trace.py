@@ -62,7 +62,7 @@ class Trace:
         for cells in self._records():
             row = self._row(cells)
             if row.time < last:
-                raise self._error(f"time {cells['time']!r} is before that of the row above: sort the rows by time")
+                raise self._error(f"time {cells['time']!r} is earlier than the previous row's time: sort the rows by time")
             last = row.time
             self.may_have_serial_dates = self.may_have_serial_dates and trace_values.is_like_serial_date(cells["time"])
             yield row

@@ -19,7 +19,7 @@ QUANTITY = re.compile(r"([\d.]{1,40}(?:[eE][+-]?\d{1,2})?)\s?(m|(?:k|[KMGTP]i?)B
 def with_decimal_point(cell: str, delimiter: str) -> str:
     """Return a number with a point for its decimal comma. Between semicolons, 1.500 and 1,500 could be either of two numbers."""
     if GROUPED.fullmatch(cell) and (delimiter == ";" or "," in cell):
-        raise ValueError("its separator could be one of decimals or of thousands; write it like 1500 or 1.5")
+        raise ValueError("its separator could be a decimal or a thousands separator; write it like 1500 or 1.5")
     return cell.replace(",", ".") if cell.count(",") == 1 and "." not in cell else cell
 
 

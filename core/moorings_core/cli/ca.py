@@ -37,7 +37,7 @@ def rotate(data: Path, wait: float, dry_run: bool = False) -> None:
     """
     asyncio.run(ca_rotation_steps.rotate(CaRotationDriver(data / "pki", wait), dry_run=dry_run))
     if dry_run:
-        click.echo("would have all servers and nodes trust new keys beside the old ones")
+        click.echo("would create new keys, which all servers and nodes would trust in addition to the old keys")
         return
     click.echo(
         f"Both CAs are trusted. Next: copy {data}/pki/admin.kubeconfig to where you use it, give other users new certificates "
@@ -58,6 +58,6 @@ def finish(data: Path, wait: float, force: bool, dry_run: bool = False) -> None:
     """
     asyncio.run(ca_rotation_steps.finish(CaRotationDriver(data / "pki", wait), force=force, dry_run=dry_run))
     if dry_run:
-        click.echo("would end the trust in the old CA and in the tokens of the old key")
+        click.echo("would stop trusting the old CA and the tokens signed by the old key")
         return
     click.echo("Only the new keys are trusted. Next: moorings backup FILE; earlier backups have the old keys", err=True)

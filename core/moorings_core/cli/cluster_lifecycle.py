@@ -147,7 +147,7 @@ def bundle(output: Path, file: Path | None, python: str, architecture: str, glib
 
 def _ask_for_name(name: str) -> None:
     if not sys.stdin.isatty():
-        raise click.UsageError("nothing was deleted: there is no terminal to ask on, so give --yes")
+        raise click.UsageError("nothing was deleted: confirmation needs a terminal, so pass --yes")
     handler = signal.signal(signal.SIGINT, signal.default_int_handler)  # asyncio's handler would wait for the end of the line
     try:
         answer = click.prompt("Type the cluster's name to delete it", default="", show_default=False, err=True)

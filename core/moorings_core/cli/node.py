@@ -122,7 +122,7 @@ def add(
         from moorings_core.operations.nodes import cloud_nodes
 
         if switches:
-            raise click.UsageError("--switch is for labs, and does not go with --cloud")
+            raise click.UsageError("--switch is for labs, and can't be combined with --cloud")
         if cpu and cpu != int(cpu):
             raise click.UsageError(f"--cpu {cpu:g}: a machine has whole CPUs")
         click.echo(asyncio.run(cloud_nodes.add(data, cloud_nodes.Wanted(node_name, int(cpu or 0), most, zone, pairs), wait)))

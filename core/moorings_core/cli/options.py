@@ -28,4 +28,4 @@ def refuse_with_from_cluster(*names: str) -> None:
     context = click.get_current_context()
     for option in context.command.params:
         if option.name in names and context.get_parameter_source(option.name) is click.core.ParameterSource.COMMANDLINE:
-            raise click.UsageError(f"{option.opts[0]} does not go with --from-cluster: set it in the chart's values")
+            raise click.UsageError(f"{option.opts[0]} can't be combined with --from-cluster: set it in the chart's values")

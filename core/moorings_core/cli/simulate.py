@@ -41,7 +41,7 @@ def command(
     trace, replay = Trace(lines_of(file, source), source), Replay(profile, seed)
     replay.run(trace)
     if not replay.cell.weight:
-        raise BadInput(f"{source}: no machines in it: a row of kind machine adds some")
+        raise BadInput(f"{source}: the trace has no machines: add a row of kind machine")
     notes = [f"Ignored the column {each}" + (f"; did you mean {hint}?" if (hint := trace.hint(each)) else ".") for each in trace.ignored]
     if trace.may_have_serial_dates:
         notes.append("The times were read as seconds, but look like a spreadsheet's serial dates. If they are, export them in ISO 8601.")

@@ -51,7 +51,7 @@ def parameter_patch(given: Sequence[str]) -> dict[str, Any]:
         for parent in parents:
             place = place.setdefault(parent, {})
             if not isinstance(place, dict):
-                raise click.UsageError(f"--parameter {name}: {parent} is given as a whole already")
+                raise click.UsageError(f"--parameter {name}: {parent} is already set as a whole")
         place[leaf] = _value(leaf, value) if equals else None
     return patch
 

@@ -54,6 +54,6 @@ def command(yes: bool, delete_data: bool, dry_run: bool, more: tuple[str, ...]) 
 
 def _confirm(*, has_server: bool) -> None:
     if not sys.stdin.isatty():
-        raise BadArgument("there is no terminal to ask on: add --yes. Nothing was changed")
+        raise BadArgument("confirmation needs a terminal: add --yes. Nothing was changed")
     warning = "The server's objects and keys can only be restored from a backup (moorings backup FILE). " if has_server else ""
     click.confirm(f"{warning}Uninstall?", abort=True, err=True)

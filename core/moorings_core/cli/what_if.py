@@ -72,7 +72,7 @@ def command(
     Example: moorings what-if --add deployment.yaml --replicas 500 --add-nodes 20,cpu=64
     """
     if not (files or drain or remove_nodes or add_nodes):
-        raise click.UsageError("give a change: --add, --drain, --remove-nodes or --add-nodes")
+        raise click.UsageError("specify a change: --add, --drain, --remove-nodes or --add-nodes")
     if replicas is not None and not files:
         raise click.UsageError("--replicas needs --add")
     scenario = Scenario([each for file in files for each in manifests.read(file)], replicas, drain, remove_nodes, add_nodes, seed=seed)

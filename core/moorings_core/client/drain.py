@@ -43,7 +43,7 @@ def plan(node: str, pods: Sequence[Object], volumes: Sequence[Object]) -> Plan:
             continue
         movable.append(pod)
         if controller is None and not ended:
-            losses.append(f"pod {pod_name(pod)}, which no controller makes again")
+            losses.append(f"pod {pod_name(pod)}, which no controller would recreate")
     for volume in volumes:
         if _is_only_on(volume, node):
             claim = volume["spec"].get("claimRef", {})
@@ -68,9 +68,9 @@ async def drain(
         if kept and not force:
             reasons = "; ".join(f"{name}: {reason}" for name, reason in kept.items())
             raise DrainRefused(
-                f"{node} was not removed, after {timeout:g}s pods are still there: {reasons}. --force removes it nevertheless"
+                f"{node} was not removed, because it still has pods after {timeout:g}s: {reasons}. --force removes it anyway"
             )
-        return [*work.losses, *(f"pod {name} went with its node: {reason}" for name, reason in kept.items())]
+        return [*work.losses, *(f"pod {name} was lost with its node: {reason}" for name, reason in kept.items())]
     except BaseException:
         if cordoned:
             await uncordon(client, node)
@@ -82,14 +82,16 @@ async def checked_plan(client: Client, node: str, *, force: bool) -> Plan:
     pods = [pod for pod in (await client.list(PODS)).items if pod["spec"].get("nodeName") == node]
     work = plan(node, pods, (await client.list(PERSISTENT_VOLUMES)).items)
     if work.losses and not force:
-        raise DrainRefused(f"{node} was not removed, this would be lost with it: {'; '.join(work.losses)}. --force removes it nevertheless")
+        raise DrainRefused(
+            f"{node} was not removed, because this would be lost with it: {'; '.join(work.losses)}. --force removes it anyway"
+        )
     return work
 
 
 async def evict(client: Client, pods: Sequence[Object], timeout: float, report: Callable[[str], None] | None = None) -> dict[str, str]:
     """Evict pods until they are gone or time is up; return those that are left and why. report: is told why a pod has to wait."""
     left = {pod_name(pod): pod for pod in pods}
-    reasons = dict.fromkeys(left, "it has not ended yet")
+    reasons = dict.fromkeys(left, "it has not terminated yet")
     evicted: set[str] = set()
     try:
         async with asyncio.timeout(timeout):
@@ -101,7 +103,7 @@ async def evict(client: Client, pods: Sequence[Object], timeout: float, report: 
                         reasons[name] = reason
                         continue
                     evicted.add(name)
-                    reasons[name] = "it has not ended yet"
+                    reasons[name] = "it has not terminated yet"
                     if await _is_gone(client, pod):
                         del left[name]
                 await asyncio.sleep(POLL_SECONDS if left else 0)

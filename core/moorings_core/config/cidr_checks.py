@@ -118,7 +118,7 @@ def _reached(routes: Mapping[str, Sequence[Network]], own: Mapping[str, Sequence
         for i, one in enumerate(ranges):
             for link, reached in routes.items():
                 if other := _overlap(one, reached):
-                    text = f"{one} overlaps {other}, which this machine reaches by {link}: pods will not reach what is there"
+                    text = f"{one} overlaps {other}, which this machine reaches by {link}: pods will not reach hosts in that range"
                     yield Problem(f"{path}[{i}]", text)
 
 

@@ -241,9 +241,9 @@ def _lab_group(cursor: Cursor) -> LabGroup | SimulatedGroup:
     values: dict[str, Any] = record(dict, _LAB_NODE)(cursor)
     count = values.pop("count", 1)
     if count > 1 and "name" in values:
-        raise cursor.fail("a name and a count do not go together: use `prefix` in place of `name`")
+        raise cursor.fail("`name` and `count` can't be combined: use `prefix` in place of `name`")
     if count > 1 and values.get("ports"):
-        raise cursor.fail("a port of the machine leads to one node: give ports to a node with a name")
+        raise cursor.fail("a host port can lead to only one node: set ports on a node that has a name")
     prefix = values.pop("prefix", "node")
     return LabGroup(LabNode(**({"name": f"{prefix}-", **values})), count)
 

@@ -64,7 +64,7 @@ class MinimalRuntime:
     @staticmethod
     async def reopen_log(container: str) -> None:
         """Raise RuntimeFailure."""
-        raise RuntimeFailure("UNIMPLEMENTED", "this runtime backend can't begin a new log file")
+        raise RuntimeFailure("UNIMPLEMENTED", "this runtime backend can't rotate log files")
 
     @staticmethod
     async def use_mirrors(mirrors: object) -> None:
@@ -82,7 +82,7 @@ class MinimalRuntime:
     @staticmethod
     async def image_filesystem() -> None:
         """Raise RuntimeFailure."""
-        raise RuntimeFailure("UNIMPLEMENTED", "this runtime backend does not say where its images are")
+        raise RuntimeFailure("UNIMPLEMENTED", "this runtime backend does not report where it stores images")
 
 
 class ReleasedRuntime:

@@ -48,7 +48,9 @@ def check_inline(cursor: Cursor) -> None:
     """Check a configuration within the cluster file. Raises ConfigError."""
     for index, extender in enumerate(_CONFIGURATION(cursor).get("extenders", ())):
         if extender.get("tlsConfig", {}).get("keyData"):
-            raise cursor.at(f"extenders[{index}].tlsConfig.keyData").fail("nodes read the cluster file, so it takes no key: use keyFile")
+            raise cursor.at(f"extenders[{index}].tlsConfig.keyData").fail(
+                "nodes read the cluster file, so it must not contain a key: use keyFile"
+            )
 
 
 def _data(cursor: Cursor) -> bytes:

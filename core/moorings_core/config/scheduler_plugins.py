@@ -189,7 +189,7 @@ _STRATEGY = mapping(
     resources=unique(mapping(["name"], name=text, weight=integer(0, 100)), "name"),
     requestedToCapacityRatio=mapping(["shape"], shape=_SHAPE),
 )
-_GROUP = checked(text, lambda group: "a group has no /: it is what comes before that" if "/" in group else "")
+_GROUP = checked(text, lambda group: "a group must not contain /: give only the part before it" if "/" in group else "")
 _AT_LEAST_A_SECOND = checked(seconds, lambda given: "must be at least 1 second" if given < 1 else "")
 _ARGUMENTS: Mapping[str, Mapping[str, Parser[Any]]] = {
     "DefaultPreemption": {"minCandidateNodesPercentage": integer(0, 100), "minCandidateNodesAbsolute": integer(0, 2**31 - 1)},

@@ -112,7 +112,7 @@ def group(cursor: Cursor) -> SimulatedGroup:
     values: dict[str, Any] = record(dict, GROUP_FIELDS)(cursor)
     del values["runtime"]
     if values.get("count", 1) > 1 and "name" in values:
-        raise cursor.fail("a name and a count do not go together: use `prefix` in place of `name`")
+        raise cursor.fail("`name` and `count` can't be combined: use `prefix` in place of `name`")
     if len(prefix := values.pop("prefix", "sim")) > 57:
         raise cursor.at("prefix").fail("expected at most 57 characters, so that the numbers fit into a name")
     if values.get("cpu", 0) > 1e6:
@@ -149,7 +149,7 @@ _OUTAGE = record(
 def _pod_rule(cursor: Cursor) -> PodRule:
     rule = _POD_RULE(cursor)
     if rule.failure_rate and rule.run_for is None:
-        raise cursor.fail("expected a field runFor beside failureRate: only a run that ends can fail")
+        raise cursor.fail("failureRate needs the field runFor: only a pod that finishes can fail")
     return rule
 
 

@@ -29,14 +29,14 @@ def placement_problem(node: LabNode, topology: TopologyConfig) -> str:
     known = [switch.name for switch in topology.switches]
     first = node.switches[0]
     if topology.device_names and node.name in (MACHINE, MAIN_SWITCH, *topology.device_names):
-        return f"the name {node.name!r} is that of another device"
+        return f"the name {node.name!r} is already used by another device"
     for switch in node.switches:
         if switch not in known:
             return f"there is no switch {switch!r}; {suggest(switch, known)}"
     if len(set(node.switches)) < len(node.switches) or len(node.switches) > limits.MAX_LAB_SWITCHES_OF_DEVICE:
         return f"expected at most {limits.MAX_LAB_SWITCHES_OF_DEVICE} switches, each once"
     if topology.switches[known.index(first)].subnet:
-        return f"{first} has a subnet of its own, so it is for second interfaces: write [{MAIN_SWITCH}, {first}]"
+        return f"{first} has its own subnet, so only additional interfaces can use it: write [{MAIN_SWITCH}, {first}]"
     if node.roles and first not in _connected(topology):
         return f"no router leads from {first} to the main switch: add one with `switches: [{MAIN_SWITCH}, {first}]`"
     if ("server" in node.roles or node.ports) and first in _behind_nat(topology):
@@ -52,7 +52,7 @@ def _sizes(config: ClusterConfig, lab: Cursor) -> Iterator[ConfigError]:
         ("links", "links between routers", len(topology.router_links), limits.MAX_LAB_ROUTER_LINKS),
     ):
         if count > limit:
-            yield lab.at(field).fail(f"a lab has at most {limit} {what}, and with those of racks and sites these are {count}")
+            yield lab.at(field).fail(f"a lab has at most {limit} {what}, but including racks and sites this one has {count}")
     if config.lab.subnet and ip_network(config.lab.subnet).prefixlen > topology.prefix_length:
         yield lab.at("subnet").fail(f"this topology needs a /{topology.prefix_length}: a /24 for each switch, and one for the routers")
 
@@ -63,7 +63,7 @@ def _names(config: ClusterConfig, lab: Cursor) -> Iterator[ConfigError]:
         return  # releases without topologies accepted any name for a node
     for name, count in Counter([MACHINE, MAIN_SWITCH, *devices, *(node.name for node in config.lab.nodes)]).items():
         if count > 1:
-            yield _entry_of(lab, name).fail(f"the name {name!r} is that of another device")
+            yield _entry_of(lab, name).fail(f"the name {name!r} is already used by another device")
 
 
 def _references(config: ClusterConfig, lab: Cursor) -> Iterator[ConfigError]:
@@ -105,7 +105,7 @@ def _routers(config: ClusterConfig, lab: Cursor) -> Iterator[ConfigError]:
     for router in topology.routers:
         entry = _entry_of(lab, router.name)
         if router.asn and owners.setdefault(router.asn, router.name) != router.name:
-            yield entry.fail(f"AS {router.asn} is that of {owners[router.asn]}: each router needs its own")
+            yield entry.fail(f"AS {router.asn} is already used by {owners[router.asn]}: each router needs its own")
         for switch in router.switches:
             counts[switch] += 1
             if counts[switch] > limits.MAX_LAB_ROUTERS_OF_SWITCH:

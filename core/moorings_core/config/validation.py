@@ -157,7 +157,7 @@ def _dns(config: ClusterConfig) -> Iterator[Problem]:
 def _backups(config: ClusterConfig) -> Iterator[Problem]:
     backups = config.server.backups
     if not backups.to and backups != BackupsConfig():
-        yield Problem("server.backups", "expected a field `to`: without it no backups are made")
+        yield Problem("server.backups", "expected a field `to`: without it no backups are created")
     if backups.scheme and backups.scheme not in (known := sorted(installed("backup"))):
         yield Problem("server.backups.to", f"no backups to {backups.scheme}://; there are directories, and {', '.join(known)}")
     if backups.to and config.server.store.backend == "memory":

@@ -69,7 +69,7 @@ def _cut(text: str, found: list[yaml.Node], source: str) -> str:
     full = [number for number, node in enumerate(found) if not _is_empty(node)]
     if len(full) > 1:
         line = found[full[1]].start_mark.line + 1
-        raise ConfigError(source, line, "", "a second document begins here, and only one is read: put it into a file of its own")
+        raise ConfigError(source, line, "", "a second document begins here, but only one is read: move it to a separate file")
     if len(found) < 2:
         return text
     events = yaml.parse(text, Loader=yaml.SafeLoader)

@@ -26,7 +26,7 @@ def configure(directory: str, mirrors: Mapping[str, Sequence[str]]) -> str:
         foreign = _apply(Path(directory), mirrors)
     except OSError as error:
         return str(error)
-    return f"{', '.join(foreign)} is not moorings' own and stays as it is" if foreign else ""
+    return f"{', '.join(foreign)} was not written by moorings and is left unchanged" if foreign else ""
 
 
 def _apply(directory: Path, mirrors: Mapping[str, Sequence[str]]) -> list[str]:

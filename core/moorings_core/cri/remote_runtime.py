@@ -377,7 +377,7 @@ class CriRuntime:
         """Return a directory on the file system of the images."""
         found = (await self._call("ImageFsInfo", cri.ImageFsInfoRequest(), cri.ImageFsInfoResponse, service=IMAGES)).image_filesystems
         if not found or not found[0].fs_id.mountpoint:
-            raise RuntimeFailure("UNIMPLEMENTED", "the runtime does not say where its images are")
+            raise RuntimeFailure("UNIMPLEMENTED", "the runtime does not report where it stores images")
         return Path(found[0].fs_id.mountpoint)
 
     async def mount_image(self, image: str, target: Path) -> None:

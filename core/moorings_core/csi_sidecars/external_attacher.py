@@ -157,7 +157,8 @@ class Attacher:
             return known
         if any(mode.endswith("Many") for mode in volume["spec"]["accessModes"]):
             text = (
-                f"nothing says which id {driver.name} gave to node {attachment['spec']['nodeName']}: write it into the annotation {NODE_ID}"
+                f"the id that {driver.name} gave to node {attachment['spec']['nodeName']} is not known: write it into the annotation "
+                f"{NODE_ID}"
             )
             raise NodeUnknown(text)
         return ""

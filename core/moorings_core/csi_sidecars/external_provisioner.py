@@ -249,7 +249,7 @@ class Provisioner:
             made = await driver.client.call("CreateVolume", **asked)
         except CsiError as error:
             if error.code == "ALREADY_EXISTS":
-                text = f"a volume {asked['name']} of other properties stays with the driver: {error}"
+                text = f"the driver still has a volume {asked['name']} with different properties: {error}"
                 self._events.event(claim, "Warning", "VolumeFailedDelete", text)
             if error.final or error.code == "NOT_FOUND":
                 return

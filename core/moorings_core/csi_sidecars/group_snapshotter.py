@@ -115,7 +115,7 @@ class GroupSnapshotter:
         """Tell of a group whose selector names no claim, where a driver of its class is."""
         chosen = self._controller.class_of(group)
         if chosen is not None and self._assignment.driver(chosen["driver"]) is not None:
-            return await self._failed(group, "the label selector of the group snapshot is not that of any PersistentVolumeClaim")
+            return await self._failed(group, "the label selector of the group snapshot does not match any PersistentVolumeClaim")
         return LOOK_AGAIN
 
     def _members_wanted(self, group: Object) -> list[Object] | None:

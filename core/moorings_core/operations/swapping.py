@@ -60,7 +60,7 @@ async def follow(client: Client, spec: Spec, say: Say, until: Callable[[Status],
         return await watch_swap(client, swap, SwapProgress(spec, say), until)
     except (asyncio.CancelledError, KeyboardInterrupt):
         with suppress(OSError):  # after SIGHUP the terminal is gone
-            say(f"the swap goes on in the cluster: the same command attaches to it, and `kubectl delete backendswap {name}` cancels it")
+            say(f"the swap continues in the cluster: the same command attaches to it, and `kubectl delete backendswap {name}` cancels it")
         raise
 
 

@@ -95,7 +95,7 @@ def _read(path: Path) -> Sequence[EncryptionKey]:
         raise BadKeyring(f"{path}: it contains no key")
     for key in keys:
         if len(key.secret) != KEY_BYTES or not key.id or not ID_LETTERS.issuperset(key.id):
-            text = f"is not {KEY_BYTES} bytes long, or its id has other than letters, digits, '-', '_' and '.'"
+            text = f"is not {KEY_BYTES} bytes long, or its id has characters other than letters, digits, '-', '_' and '.'"
             raise BadKeyring(f"{path}: the key {key.id!r} {text}")
     if len({key.id for key in keys}) < len(keys):
         raise BadKeyring(f"{path}: two keys have the same id")

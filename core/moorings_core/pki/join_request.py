@@ -59,9 +59,9 @@ def read(csr: Object) -> JoinRequest:
     node = hosts[0].value if hosts and isinstance(hosts[0], x509.DNSName) else ""
     addresses = tuple(host.value for host in hosts[1:] if isinstance(host.value, Address))
     if not is_sound or names.subdomain(node) or len(node) > MAX_NAME or asked.subject != _subject(node):
-        raise ValueError("the request is not that of a node, with an elliptic-curve key")
+        raise ValueError("the request is not a node's request with an elliptic-curve key")
     if not 0 < len(addresses) == len(hosts) - 1 <= MAX_ADDRESSES:
-        raise ValueError(f"a node may ask for its name and 1 to {MAX_ADDRESSES} addresses, and for nothing else")
+        raise ValueError(f"a node may request only its name and 1 to {MAX_ADDRESSES} addresses")
     return JoinRequest(node, addresses, pem, hashlib.sha256(f"{fingerprint(key)} {node} {addresses}".encode()).hexdigest())
 
 

@@ -76,7 +76,7 @@ def _parse(text: bytes) -> Any:
         (user,) = document["users"]
         user["user"][CERTIFICATE].strip()
     except (yaml.YAMLError, LookupError, TypeError, ValueError, AttributeError):
-        raise ValueError(f"the kubeconfig has not just one user, with {CERTIFICATE}") from None
+        raise ValueError(f"the kubeconfig must have exactly one user, with {CERTIFICATE}") from None
     return document
 
 

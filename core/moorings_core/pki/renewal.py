@@ -42,7 +42,7 @@ def request(present: Certificate, prefix: str) -> tuple[Object, bytes]:
     """Return a node's CertificateSigningRequest, whose name starts with prefix, and the new key. Raises NotRenewable."""
     old_key, key = serialization.load_pem_private_key(present.key_pem, None), ec.generate_private_key(ec.SECP256R1())
     if not isinstance(old_key, ec.EllipticCurvePrivateKey):
-        raise NotRenewable("its key is not one that `moorings credentials` makes")
+        raise NotRenewable("its key is not of the type that `moorings credentials` creates")
     subject = x509.load_pem_x509_certificate(present.cert_pem).subject
     asked = x509.CertificateSigningRequestBuilder().subject_name(subject).sign(key, hashes.SHA256())
     pem = asked.public_bytes(serialization.Encoding.PEM)
@@ -59,9 +59,9 @@ def answer(authority: Authority, csr: Object, now: datetime) -> bytes:
         [each.value for each in present.subject.get_attributes_for_oid(oid)] for oid in (NameOID.COMMON_NAME, NameOID.ORGANIZATION_NAME)
     ]
     if names != [[spec.get("username")], [NODES]] or NODES not in (spec.get("groups") or ()):
-        raise NotRenewable("only a node may ask, and for its own certificate")
+        raise NotRenewable("only a node may request a renewal, and only of its own certificate")
     if present.not_valid_after_utc < now:
-        raise NotRenewable("the present certificate has expired")
+        raise NotRenewable("the current certificate has expired")
     return _successor(authority, present, _proven_key(present, spec.get("request", ""), annotations.get(PROOF, "")), now)
 
 
@@ -81,7 +81,7 @@ def _proven_key(present: x509.Certificate, encoded: str, proof: str) -> Certific
         old_key.verify(base64.b64decode(proof), pem, SIGNATURE)
         return asked.public_key()
     except (ValueError, InvalidSignature, UnsupportedAlgorithm):
-        raise NotRenewable("the request is not signed by its own key and by that of the present certificate") from None
+        raise NotRenewable("the request is not signed by both its own key and the current certificate's key") from None
 
 
 def is_issued_by(ca: bytes, pem: bytes) -> bool:
@@ -95,7 +95,7 @@ def is_issued_by(ca: bytes, pem: bytes) -> bool:
 
 def _issued_by(authority: Authority, pem: bytes) -> x509.Certificate:
     if not any(is_issued_by(ca, pem) for ca in (authority.cert_pem, *certificates_of(authority.former))):
-        raise NotRenewable("the present certificate is not from the cluster's authority")
+        raise NotRenewable("the current certificate is not from the cluster's authority")
     return x509.load_pem_x509_certificate(pem)
 
 
@@ -106,5 +106,5 @@ def _successor(authority: Authority, present: x509.Certificate, key: Certificate
         if isinstance(extension.value, KEPT):
             builder = builder.add_extension(extension.value, extension.critical)
     if x509.load_pem_x509_certificate(authority.cert_pem).not_valid_after_utc <= max(now, present.not_valid_after_utc):
-        raise NotRenewable("the cluster's authority does not outlast it: run `moorings ca rotate`")
+        raise NotRenewable("the cluster's CA does not expire later than the certificate: run `moorings ca rotate`")
     return authority.sign(builder, now - CLOCK_SKEW, now + timedelta(days=LEAF_DAYS)).public_bytes(serialization.Encoding.PEM)

@@ -146,7 +146,7 @@ def _macs(order: Sequence[str], readings: dict[str, ParsedNode], wrong: dict[str
         mac = found[name].get(VTEP_MAC)
         if mac and holders.setdefault(mac, name) != name:
             del found[name][VTEP_MAC]
-            wrong[name].append(f"annotation {VTEP_MAC}: {mac} is that of node {holders[mac]}")
+            wrong[name].append(f"annotation {VTEP_MAC}: {mac} is already used by node {holders[mac]}")
     return found
 
 

@@ -75,7 +75,7 @@ class AppliedSettings:
         if active_store.load(self._data, running.server.store) != active_store.load(self._data, config.server.store):
             edits.append("server.store")
         if edits:
-            raise BadSettings(f"{self._config_file} has another {edits[0]} than the running server: undo that, or restart it yourself")
+            raise BadSettings(f"{self._config_file} differs from the running server in {edits[0]}: undo that, or restart it yourself")
         self._save(Record(settings_of(own, OF_SERVERS), settings_of(self.text, OF_SERVERS), settings_of(stored, sections)))
 
     def confirm(self) -> None:
@@ -93,7 +93,7 @@ class AppliedSettings:
         record = self._record
         own = settings_of(self.text, OF_SERVERS)
         applied = record.beside(own)
-        ended = "the server ended before it had started with the new settings"
+        ended = "the server exited before it had started with the new settings"
         if self._try_to_save(Record(own, applied, error=ended if record.trial else "")):
             self._trial = record.trial
         if applied:

@@ -52,7 +52,7 @@ def _store(target: BackupTarget, name: str, archive: bytes) -> None:
     target.put(name, archive)
     if target.get(name) != archive:
         target.delete(name)
-        raise backup.BadBackup(f"{name} was read back with other content than it was written with")
+        raise backup.BadBackup(f"{name} differs from what was written when read back")
 
 
 if __name__ == "__main__":

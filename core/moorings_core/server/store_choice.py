@@ -102,8 +102,8 @@ async def _own_cluster(data: Path, choice: ActiveStore, store: Store) -> str:
     if choice.cluster and cluster != choice.cluster:
         content = f"holds the cluster {cluster}" if cluster else "is empty"
         raise WrongStore(
-            f"the {choice.backend} store {content}, but this server's cluster is {choice.cluster}: correct server.store, or restore a "
-            f"backup. To give up that cluster and all its pods, delete {data / active_store.FILE}"
+            f"the {choice.backend} store {content}, but this server's cluster is {choice.cluster}: correct server.store, or restore "
+            f"a backup. To abandon that cluster and all its pods, delete {data / active_store.FILE}"
         )
     return cluster
 

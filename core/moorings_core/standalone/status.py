@@ -68,4 +68,4 @@ def socket_obstacle(path: Path) -> str:
     with socket.socket(socket.AF_UNIX) as client:
         client.setblocking(False)
         code = client.connect_ex(str(path))
-    return f"nothing serves at {path}" if code else ""
+    return f"nothing is listening at {path}" if code else ""

@@ -54,7 +54,7 @@ def save(archive: bytes, path: Path) -> None:
             if Path(file.name).read_bytes() != archive:
                 raise OSError("it was read back with other content")
     except OSError as error:
-        raise BackupNotWritten(f"no backup was written to {path}, what was there is unchanged: {error}") from error
+        raise BackupNotWritten(f"no backup was written to {path}, and any existing file is unchanged: {error}") from error
 
 
 def write(page: Page, keys: Path, file: IO[bytes]) -> None:

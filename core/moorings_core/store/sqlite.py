@@ -216,7 +216,7 @@ class SqliteStore:
             if getattr(error, "sqlite_errorcode", 0) & 0xFF in DAMAGED and not self._connections.is_disk_failing():
                 raise CorruptStore(f"{self._path} is damaged: {error}; restore it from a backup") from error
             cause = self._connections.reason(error)
-            advice = f"; make room on the file system of {self._path.parent} and try again, nothing is lost" if cause == FULL else ""
+            advice = f"; free space on the file system of {self._path.parent} and try again; nothing is lost" if cause == FULL else ""
             raise StoreUnavailable(f"{self._path}: {doing} failed: {cause}{advice}") from error
 
     def _load(self) -> None:

@@ -86,4 +86,4 @@ async def _first_failure(tasks: Collection[asyncio.Task[None]]) -> str:
     ended, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
     task = ended.pop()
     error = None if task.cancelled() else task.exception()
-    return reason_of(first_cause(error)) if error else "it ended by itself"
+    return reason_of(first_cause(error)) if error else "it exited unexpectedly"

@@ -84,7 +84,7 @@ class SwapRun:
         def edit(text: str) -> str:
             present = section.read(text)
             if section.split_passwords(present)[0].to_json() not in [self.state.get("stored"), *(side.to_json() for side, _ in sides)]:
-                raise SwapFailed(f"somebody has edited {section} in the stored cluster file during the swap; that edit stays")
+                raise SwapFailed(f"{section} was edited in the stored cluster file during the swap; that edit is kept")
             # The file keeps passwords only while there are agents that read them nowhere else.
             wanted = choice if extract_passwords(text)[1] else shown
             return text if present == wanted else section.write(text, wanted)

@@ -50,7 +50,7 @@ def _do_job(order: Object) -> None:
     def report(fields: Object) -> None:
         _say({"progress": fields})
         if not sys.stdin.readline():
-            raise CopyInterrupted("the agent has ended")
+            raise CopyInterrupted("the agent has exited")
 
     os.umask(0o077)
     try:

@@ -79,7 +79,7 @@ class TreeCopier:
 
     def _list_target(self, needed: int) -> None:
         if needed > (room := self._target.room()):
-            raise TargetTooSmall(f"the volume has {needed:,} bytes of data, and the new one room for {room:,}")
+            raise TargetTooSmall(f"the volume has {needed:,} bytes of data, but the new volume has room for only {room:,}")
         while page := self._target.listing(len(self._names)):
             for path, kind, inode, size in page:
                 self._names[path] = identity = Identity(kind, FOREIGN, inode)
@@ -172,4 +172,4 @@ def _require_unchanged(before: Mapping[str, Entry], after: Mapping[str, Entry]) 
 
 
 def _still_written(path: str) -> CopyFailed:
-    return CopyFailed(f"{shown(path)} has changed after its pods were stopped: another process writes to the volume")
+    return CopyFailed(f"{shown(path)} changed after its pods were stopped: another process writes to the volume")

@@ -60,7 +60,7 @@ def _compare(descriptor: int, path: str, pieces: Sequence[Written]) -> None:
     try:
         for piece, found in zip(pieces, checksums(descriptor, [(each.start, each.end) for each in pieces]), strict=True):
             if found != piece.checksum:
-                raise CopyFailed(f"checksum mismatch: the new volume returns other data for {shown(path)} at byte {piece.start}")
+                raise CopyFailed(f"checksum mismatch: the new volume returns different data for {shown(path)} at byte {piece.start}")
     finally:
         os.close(descriptor)
 

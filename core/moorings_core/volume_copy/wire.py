@@ -39,7 +39,7 @@ def authenticate(connection: ssl.SSLSocket, node: str) -> None:
     certificate: Any = connection.getpeercert()
     subject = {pair for part in certificate["subject"] for pair in part}
     if not {("commonName", f"system:node:{node}"), ("organizationName", "system:nodes")} <= subject:
-        raise ssl.SSLCertVerificationError(f"the certificate is not that of node {node}")
+        raise ssl.SSLCertVerificationError(f"the certificate does not belong to node {node}")
     connection.settimeout(None)  # a sync takes as long as the disk needs: only the kernel's probes tell that a node is gone (tcp(7))
     connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
     probes = {socket.TCP_KEEPIDLE: 2, socket.TCP_KEEPINTVL: 2, socket.TCP_USER_TIMEOUT: SILENT_SECONDS * 1000, socket.TCP_NODELAY: 1}

@@ -33,7 +33,7 @@ class Copier:
         assert self._process.stdout is not None
         line = await self._process.stdout.readline()
         if not line.endswith(b"\n"):
-            raise CopyInterrupted(f"the copier has ended with exit code {await self._process.wait()}")
+            raise CopyInterrupted(f"the copier exited with code {await self._process.wait()}")
         message: Object = json.loads(line)
         if "error" in message:
             raise ERRORS[message["kind"]](message["error"])

@@ -144,7 +144,7 @@ class Ceph:
         """
         full = [pool["pool_name"] for pool in self.query("ceph", "osd", "pool", "ls", "detail") if "full" in pool["flags_names"].split(",")]
         if full:
-            return PoolFull(f"Ceph takes no writes, because these pools are full: {', '.join(full)}")
+            return PoolFull(f"Ceph refuses writes, because these pools are full: {', '.join(full)}")
         checks = self.query("ceph", "health")["checks"].values()
         health = "; ".join(check["summary"]["message"] for check in checks)
         return Unavailable(f"Ceph's monitors answer, but its OSDs or MDS don't: {health or 'it reports no problem yet'}")

@@ -64,7 +64,7 @@ class Controller:
         volume = parse_id(request.volume_id)
         if volume is not None:
             if not volume.is_own("volume"):
-                raise InvalidRequest(f"{volume} was not made by this driver: set its reclaim policy to Retain, and delete it in Ceph")
+                raise InvalidRequest(f"{volume} was not created by this driver: set its reclaim policy to Retain, and delete it in Ceph")
             ceph = await self._credentials.for_call(request.secrets, volume.place)
             await self._operations.run(f"deletion of {volume}", None, partial(self._volumes.delete, ceph, volume), str(volume))
         return csi.DeleteVolumeResponse()
@@ -120,7 +120,7 @@ class Controller:
         for name in request.parameters:
             if name not in known and not name.startswith(capabilities.PREFIX):
                 return f"parameter {name!r} of the StorageClass is unknown; {capabilities.hint(name, known)}"
-        return "Ceph's volumes take no VolumeAttributesClass" if request.mutable_parameters else ""
+        return "Ceph volumes do not support VolumeAttributesClass" if request.mutable_parameters else ""
 
 
 def volume_id(text: str) -> Id:

@@ -83,7 +83,7 @@ class CephDriver:
             raise StorageError(f"{problem.path}: {problem.text}")
         monitors = monitors_of(self.parameters.get("monitors"))
         if not monitors:
-            raise StorageError("the parameter monitors is missing: only a lab starts a Ceph of its own")
+            raise StorageError("the parameter monitors is missing: only a lab starts its own Ceph")
         return Credentials(monitors, str(self.parameters.get("secret") or SECRETS[self.backend]), self.client)
 
     def _filesystem(self) -> Filesystem:

@@ -130,7 +130,7 @@ def _remove(ceph: Ceph, image: Id) -> None:
         ceph.run("rbd", "rm", "--no-progress", str(image), accept=[ENOENT], seconds=None)
     except Refused as refusal:
         if refusal.errno in (EBUSY, ENOTEMPTY):
-            raise FailedPrecondition(f"{image} is open, or has snapshots that were not made by this driver: {refusal}") from refusal
+            raise FailedPrecondition(f"{image} is open, or has snapshots that were not created by this driver: {refusal}") from refusal
         raise
     failpoint("delete.removed")
     ceph.run("rados", "-p", image.place, "rm", "--force-full", attachments.object_of(image), accept=[ENOENT])

@@ -54,7 +54,7 @@ class RbdNode(DeviceNode):
         mapping = await in_thread(partial(self._mappings.find, volume_id(request.volume_id)))
         if mapping is not None and not await in_thread(mapping.is_serving):
             answer.volume_condition.abnormal = True
-            answer.volume_condition.message = "the process that maps this volume has ended: delete the pod to have it mapped again"
+            answer.volume_condition.message = "the process that maps this volume has exited: delete the pod to have it mapped again"
         return answer
 
     async def _lift(self, image: Id, client: str) -> None:
@@ -87,7 +87,7 @@ class RbdNode(DeviceNode):
             return
         device = luks.find(self._mapping(str(image))) or mapping.device()
         if device is not None and target_path.other_targets(staging if mounts.is_mount_point(staging) else device, staging):
-            raise FailedPrecondition(f"{image} was fenced or its client has ended: it is mapped again when its present pods are gone")
+            raise FailedPrecondition(f"{image} was fenced or its client has exited: it is mapped again once its current pods are deleted")
         mounts.unmount_all(staging)
         luks.close(self._mapping(str(image)))
         self._mappings.unmap(ceph, image)

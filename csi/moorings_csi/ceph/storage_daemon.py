@@ -76,7 +76,7 @@ class DaemonMapping:
         is_clean = self._end(signal.SIGTERM)
         self._end(signal.SIGKILL)
         if self._pid():
-            raise Unavailable(f"{PROGRAM} of {self.image} does not end")
+            raise Unavailable(f"{PROGRAM} of {self.image} does not exit")
         if remote_mounts.is_mounted(self.file):
             mounts.unmount(self.file, detach=True)
         self.file.unlink(missing_ok=True)

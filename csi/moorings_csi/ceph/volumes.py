@@ -71,7 +71,7 @@ class Record:
         try:
             fields = json.loads(text)
             if fields.pop("format") != FORMAT:
-                raise DamagedRecord(f"{owner} was made by a later release of moorings")
+                raise DamagedRecord(f"{owner} was created by a later release of moorings")
             return cls(**fields)
         except (ValueError, TypeError, KeyError, AttributeError) as error:
             raise DamagedRecord(f"the record of {owner} can't be read: {error}") from error

@@ -86,10 +86,10 @@ class DiskDriver:
     async def _cluster(self) -> str:
         """Return the UID of the namespace kube-system, which lives as long as the cluster."""
         if self.client is None:
-            raise StorageError(f"disks bear the cluster's id: give --kubeconfig, or --parameter {CLUSTER}=ID")
+            raise StorageError(f"disks are tagged with the cluster's id: give --kubeconfig, or --parameter {CLUSTER}=ID")
         found = (await self.client.list(NAMESPACES, fields="metadata.name=kube-system")).items
         if not found:
-            raise StorageError("the API shows no namespace kube-system, whose UID disks bear")
+            raise StorageError("the API shows no namespace kube-system, whose UID is needed to tag disks")
         return str(found[0]["metadata"]["uid"])
 
 

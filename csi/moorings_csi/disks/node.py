@@ -95,7 +95,7 @@ class DeviceNode(ABC):
         capabilities.check([capability] if capability.ByteSize() else [])
         reason = volume_request.unsupported([capability], self._features)
         if not reason and capability.mount.fs_type not in ("", *available_types()):
-            reason = f"this node can't make or mount {capability.mount.fs_type}"
+            reason = f"this node can't create or mount {capability.mount.fs_type}"
         if reason:
             raise FailedPrecondition(reason)
 

@@ -42,7 +42,7 @@ class NodeMachine:
         if self.provider_id:
             return self.provider_id
         if self.client is None:
-            raise StorageError("the Node in the API says which machine this is: give --kubeconfig, or --provider-id")
+            raise StorageError("this machine is identified through its Node in the API: pass --kubeconfig or --provider-id")
         found = _provider_id(await self.client.get(NODES, self.node))
         if not found:
             raise Unavailable(f"node {self.node} has no spec.providerID yet")

@@ -62,7 +62,7 @@ class Operations:
         lock = self._locks.setdefault(turn, asyncio.Lock())
         async with lock, self._threads:
             if operation.is_replaced:
-                raise OperationPending(f"{topic}: another call has come since")
+                raise OperationPending(f"{topic}: superseded by a later call")
             return await in_thread(work)
 
     def _ended(self, topic: str, operation: _Operation) -> None:

@@ -70,7 +70,7 @@ def zones_of(wanted: csi.TopologyRequirement, keys: Sequence[str]) -> Sequence[s
     places = [*wanted.preferred, *wanted.requisite]
     found = [place.segments[key] for place in places for key in keys if key in place.segments]
     if places and not found:
-        raise PoolFull(f"disks are made in a zone ({keys[0]}), and the requested topology has none")
+        raise PoolFull(f"disks are created in a zone ({keys[0]}), and the requested topology has none")
     return tuple(dict.fromkeys(found))
 
 

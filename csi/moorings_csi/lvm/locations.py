@@ -83,7 +83,7 @@ class Locations:
             volumes = group.volumes()
         available = self._thin_space(location, volumes)
         if size > available:
-            raise PoolFull(f"{size} bytes asked for, {available} available in thin pool {location} with overcommit {self._overcommit}")
+            raise PoolFull(f"{size} bytes requested, {available} available in thin pool {location} with overcommit {self._overcommit}")
 
     def problem(self, location: str, volumes: Mapping[str, LogicalVolume]) -> str:
         """Return what an operator should know about a location with these logical volumes, or ""."""

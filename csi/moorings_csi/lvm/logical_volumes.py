@@ -80,7 +80,7 @@ def extend_thick(group: VolumeGroup, record: VolumeRecord, size: int, stopping: 
             group.run("lvremove", "--yes", group.path(temporary))
             group.run("lvextend", "--size", f"{size}b", group.path(name_of(record)), *extents)
     except PoolFull as error:
-        raise PoolFull(f"{missing} more bytes asked for: {error}") from error
+        raise PoolFull(f"{missing} more bytes requested: {error}") from error
     finally:
         remove(group, record, only_temporary=True)
 

@@ -82,8 +82,8 @@ def _refuse_second_group(group: VolumeGroup) -> None:
     backup = BACKUPS / group.name
     if backup.exists():
         raise FailedPrecondition(
-            "this node has had that group, and its disks are missing or hidden from LVM (see `pvs` and `lvmdevices`). "
-            f"If they are lost for good, remove {backup}"
+            "this node used to have that group, but its disks are missing or hidden from LVM (see `pvs` and `lvmdevices`). If they "
+            f"are permanently lost, remove {backup}"
         )
 
 

@@ -40,7 +40,7 @@ class Controller:
         wanted = _size(request.capacity_range)
         size = await self._locks.complete(partial(self._exports.perform, "create", volume, wanted), volume.id)
         if size != wanted:
-            raise NameTaken(f"{request.name!r} is a volume of {size} bytes made for another request")
+            raise NameTaken(f"{request.name!r} is a volume of {size} bytes created for another request")
         return csi.CreateVolumeResponse(volume=csi.Volume(volume_id=volume.id, capacity_bytes=wanted))
 
     async def DeleteVolume(self, request: csi.DeleteVolumeRequest) -> csi.DeleteVolumeResponse:

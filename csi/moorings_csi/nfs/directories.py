@@ -57,13 +57,13 @@ def delete(export: int, name: str) -> None:
         if MARK in entries:
             return
         raise NotOurs(
-            f"neither {name} nor the file {MARK} is there. Check that the server's disk is mounted, "
-            f"or create an empty {MARK} if the volumes are gone for good"
+            f"neither {name} nor the file {MARK} is there. Check that the server's disk is mounted, or create an empty {MARK} if the "
+            "volumes are permanently gone"
         )
     with _opened(export, name) as directory:
         _recorded_size(directory, name)
         if others := set(os.listdir(directory)) - {RECORD, DRAFT, DATA}:
-            raise NotOurs(f"{name} contains {min(others)!r} beside the volume's data: move that away")
+            raise NotOurs(f"{name} contains {min(others)!r} in addition to the volume's data: move it elsewhere")
         remove_tree(directory, DATA)
         for file in (DRAFT, RECORD):
             with suppress(FileNotFoundError):

@@ -139,7 +139,9 @@ def _auth_url(view: View, obj: Object, text: str) -> Object:
         target = service_target(view, Key(labels[1], labels[0]), url.port or (443 if url.scheme == "https" else 80))
         found["target"] = {**target, "tls": {"hostname": url.hostname}} if url.scheme == "https" else target
     elif obj["kind"] == "Ingress" and not _is_served(view, url.hostname):
-        raise ValueError(f"{url.hostname} is neither a Service (NAME.NAMESPACE.svc) nor the host of an Ingress; no other is called")
+        raise ValueError(
+            f"{url.hostname} is neither a Service (NAME.NAMESPACE.svc) nor the host of an Ingress; other hosts are not allowed"
+        )
     return found
 
 

@@ -86,7 +86,7 @@ def reconcile_gateway_class(view: View, key: Key) -> Outcome:
     found = view.get(GATEWAY_CLASSES, key)
     if found is None or found["spec"]["controllerName"] != CONTROLLER:
         return Outcome()
-    unsupported = Problem("InvalidParameters", "parametersRef is not supported: parameters stand in the cluster file")
+    unsupported = Problem("InvalidParameters", "parametersRef is not supported: set parameters in the cluster file")
     states = conditions(
         {"Accepted": unsupported if "parametersRef" in found["spec"] else None}, found, status_of(found).get("conditions"), view.now
     )

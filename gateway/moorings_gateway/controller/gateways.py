@@ -59,7 +59,7 @@ def _rejected(view: View, gateway: Object) -> Problem | None:
     spec = gateway["spec"]
     gateway_class = view.get(GATEWAY_CLASSES, Key("", spec["gatewayClassName"])) or {"spec": {}}
     if "parametersRef" in (spec.get("infrastructure") or {}) or "parametersRef" in gateway_class["spec"]:
-        return Problem("InvalidParameters", "parametersRef is not supported: parameters stand in the cluster file")
+        return Problem("InvalidParameters", "parametersRef is not supported: set parameters in the cluster file")
     if any(each.get("type", "IPAddress") != "IPAddress" for each in spec.get("addresses") or ()):
         return Problem("UnsupportedAddress", "addresses have to be of the type IPAddress")
     if close_unenforced(gateway, annotations := Annotations(gateway, ())):

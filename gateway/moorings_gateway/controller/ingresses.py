@@ -180,7 +180,7 @@ class _Translation:
     def _backend(self, field: str, backend: Object) -> Backend:
         try:
             if "service" not in backend:
-                raise Problem("UnsupportedBackend", "resource backends are not supported, as no kind but Service has endpoints")
+                raise Problem("UnsupportedBackend", "resource backends are not supported, because only Services have endpoints")
             service, port = Key(self._namespace, backend["service"]["name"]), backend["service"]["port"]
             return {"weight": 1, "target": self._options.target(service_target(self._view, service, port.get("number") or port["name"]))}
         except Problem as problem:

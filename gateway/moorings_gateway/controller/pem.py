@@ -28,7 +28,7 @@ def key_pair(chain: bytes, key: bytes) -> str:
             key, None, unsafe_skip_rsa_key_validation=True
         )  # its primality tests would block the loop
     except (ValueError, TypeError, UnsupportedAlgorithm) as error:
-        raise ValueError("tls.key is no private key in PEM without a password") from error
+        raise ValueError("tls.key is not a private key in PEM format without a password") from error
     pem = bundle(chain) + private.private_bytes(PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()).decode()
     _load(pem)
     return pem

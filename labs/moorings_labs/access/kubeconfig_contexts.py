@@ -177,7 +177,7 @@ def _locked(path: Path) -> Iterator[None]:
             break
         except FileExistsError:
             if time.monotonic() > end:
-                raise NotMerged(f"{lock} is there: another program changes the file; remove the lock if none does") from None
+                raise NotMerged(f"{lock} exists: another program is changing the file; if not, remove the lock") from None
             time.sleep(POLL_SECONDS)
     try:
         yield

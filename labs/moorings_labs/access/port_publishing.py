@@ -61,7 +61,7 @@ def check(ports: list[PublishedPort], names: Sequence[str]) -> list[PublishedPor
             raise BadPort(f"port {published_ports.written(port)}: there is no node {port.node!r}; the lab has {', '.join(names)}")
         other = seen.setdefault((port.protocol, port.host_ip, port.host_port), port)
         if other is not port:
-            raise BadPort(f"ports {published_ports.written(other)} and {published_ports.written(port)} are the same one of this machine")
+            raise BadPort(f"ports {published_ports.written(other)} and {published_ports.written(port)} use the same port of this machine")
     return ports
 
 

@@ -92,7 +92,7 @@ def _requests(lab: Cluster) -> None:
 
 
 def _job(lab: Cluster) -> None:
-    with step("a Job ran to its end, twice at once"):
+    with step("a Job ran to completion, with two pods in parallel"):
         lab.kubectl("wait", "--for=condition=Complete", "job/count", "--timeout=60s")
         words = lab.kubectl("logs", "job/count").stdout
         _claim(words.endswith("one two three\n"), f"its log says {words!r}")
@@ -101,7 +101,7 @@ def _job(lab: Cluster) -> None:
 def _volume(lab: Cluster) -> None:
     """Delete the pod that writes into the volume and make it again: what it wrote before is there."""
     before = lab.exec("writer", "cat", "/data/diary").stdout.splitlines()
-    with step("a pod with a volume is deleted and made again"):
+    with step("a pod with a volume is deleted and recreated"):
         lab.kubectl("delete", "pod", "writer", "--wait=true")
         lab.kubectl("apply", "-f", str(place("examples") / "hello"))
         lab.wait_ready("writer")

@@ -59,7 +59,7 @@ def run(url: str, name: str | None, output: str, *, source: str | None, duration
     from moorings_labs.cluster import Cluster
 
     if not source:
-        raise click.UsageError("say who sends the requests: --from NODE, HOST or pod/NAME")
+        raise click.UsageError("specify the source of the requests: --from NODE, HOST or pod/NAME")
     if not all(":" in header for header in headers):
         raise click.BadParameter("write NAME:VALUE", param_hint="--header")
     if not duration:

@@ -38,4 +38,4 @@ def status(name: str | None, output: str) -> None:
     for problem in listing.problems(lab):
         say(f"warning: {problem}")
     if egress.condition(lab.layout) == egress.DOWN:
-        say(f"warning: the lab's way out is down: `moorings logs {lab.state.name}/egress`, then `moorings up {lab.state.name}`")
+        say(f"warning: the lab's egress is down: `moorings logs {lab.state.name}/egress`, then `moorings up {lab.state.name}`")

@@ -36,4 +36,4 @@ def _half_made() -> list[leak_check.Resource]:
     from moorings_labs.lifecycle.locks import is_changing
 
     names = [state.name for state in layout.all_labs() if state.incomplete and not is_changing(state.name)]
-    return [leak_check.Resource("lab", f"{name} (half made: moorings down {name})", layout.Layout(name, 0).id) for name in names]
+    return [leak_check.Resource("lab", f"{name} (incomplete: moorings down {name})", layout.Layout(name, 0).id) for name in names]

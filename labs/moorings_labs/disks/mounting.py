@@ -78,7 +78,7 @@ def _make(disk: Disk, size: int) -> None:
     os.truncate(unfinished, size)
     result = subprocess.run([*MKFS, "-d", content, unfinished], capture_output=True, text=True, check=False)
     if result.returncode:
-        raise DiskError(f"making the disk of {disk.node} in {disk.directory} failed: {result.stderr.strip()}")
+        raise DiskError(f"creating the disk of {disk.node} in {disk.directory} failed: {result.stderr.strip()}")
     shutil.rmtree(content)
     with filesystems.opened(unfinished) as descriptor:
         os.fsync(descriptor)
@@ -100,7 +100,7 @@ def _mount(disk: Disk) -> None:
 
 def _require_empty(disk: Disk) -> None:
     if disk.mount_point.is_symlink() or mounts.is_mount_point(disk.mount_point) or any(disk.mount_point.glob("*")):
-        raise DiskError(f"the disk of {disk.node} would hide what is at {disk.mount_point}: move that away")
+        raise DiskError(f"the disk of {disk.node} would hide the files in {disk.mount_point}: move them elsewhere")
 
 
 def _release(disk: Disk) -> None:
@@ -118,5 +118,7 @@ def _release(disk: Disk) -> None:
     deadline = time.monotonic() + RELEASE_SECONDS
     while loop := disk.loop():
         if time.monotonic() > deadline:
-            raise DiskError(f"the disk of {disk.node} is still in use: end what `fuser -vm {loop.path}` lists, and try again")
+            raise DiskError(
+                f"the disk of {disk.node} is still in use: stop the processes that `fuser -vm {loop.path}` lists, and try again"
+            )
         time.sleep(POLL_SECONDS)

@@ -120,4 +120,4 @@ async def _start_daemon(layout: Layout, wanted: Settings, timeout: float) -> Non
 
 def _failure(layout: Layout, problem: str) -> str:
     last = node_files.last_lines(layout, DAEMON, "egress")
-    return f"the lab's way out {problem}; its last lines:\n{last}\nA lab with `lab.egress: closed` works without it"
+    return f"the lab's egress {problem}; its last lines:\n{last}\nA lab with `lab.egress: closed` works without it"

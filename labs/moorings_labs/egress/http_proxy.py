@@ -59,7 +59,9 @@ def _urls(environment: Mapping[str, str]) -> dict[str, SplitResult]:
 
 def _parse(name: str, value: str) -> SplitResult:
     """The message leaves the value out: it may hold a password."""
-    refusal = BadEgress(f"{name} is no proxy's URL: expected http://[USER:PASSWORD@]HOST:PORT, with special characters percent-encoded")
+    refusal = BadEgress(
+        f"{name} is not a valid proxy URL: expected http://[USER:PASSWORD@]HOST:PORT, with special characters percent-encoded"
+    )
     try:
         url = urlsplit(value if "://" in value else f"http://{value}")
         _port(url)

@@ -110,7 +110,7 @@ def wait_until_serving(lab: Lab, node: str, timeout: float) -> None:
         return
     for program in _shifted(lab, node):
         port = lab.config.server.port if program == "server" else AGENT_PORT
-        wait_until(partial(node_processes.is_listening, lab.layout, node, program, port), f"{program} of {node} does not serve", timeout)
+        wait_until(partial(node_processes.is_listening, lab.layout, node, program, port), f"{program} of {node} is not responding", timeout)
 
 
 def _shifted(lab: Lab, node: str) -> list[str]:

@@ -69,9 +69,9 @@ def check(lab: Lab, kind: str, node: str, part: str) -> list[int]:
         components.files(lab, node, part)
     pids = [process_of(lab, node, program) for program in _programs(lab, node, part)]
     if not pids:
-        raise FaultError(f"{node} has neither a disk nor programs that {kind} could hit")
+        raise FaultError(f"{node} has neither a disk nor programs that {kind} could affect")
     if any(_tracer(Path(f"/proc/{pid}")) for pid in pids):
-        raise FaultError(f"{part or 'a program'} of {node} is traced already: a program has one fault of its disk at a time")
+        raise FaultError(f"{part or 'a program'} of {node} is already traced: a program can have only one disk fault at a time")
     return pids
 
 
@@ -83,11 +83,11 @@ def end_tracer(tracer: int | None) -> None:
     """
     send(tracer, signal.SIGTERM)
     end = time.monotonic() + DETACH_SECONDS
-    wait_until(lambda: not _title(tracer) or time.monotonic() > end, "strace has not ended")
+    wait_until(lambda: not _title(tracer) or time.monotonic() > end, "strace has not exited")
     if _title(tracer):
         send(tracer, signal.SIGKILL)
     # Its command line is empty before the kernel has detached its tracees; it is a zombie only after that.
-    wait_until(lambda: _tracer(Path(f"/proc/{tracer}")) is None, "strace has not ended")
+    wait_until(lambda: _tracer(Path(f"/proc/{tracer}")) is None, "strace has not exited")
 
 
 def _count_files(lab: Lab, kind: str, node: str, part: str) -> list[Path]:

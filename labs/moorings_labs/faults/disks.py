@@ -99,7 +99,7 @@ class FullDisk(DiskFault):
         asyncio.run(Watcher(disk, fills=True).stop())
         filling.give_back(disk)
         if not disk.has_failed() and any(volumes.has_failed(disk, mount) for mount in volumes.mounted(disk)):
-            say(f"a file system on the disk of {disk.node} has failed for lack of room: rebooting the node")
+            say(f"a file system on the disk of {disk.node} has failed for lack of space: rebooting the node")
             power.write_out(disk)
             _reboot(lab, disk.node)
 

@@ -92,4 +92,4 @@ def _names(fault: FaultRecord, names: Collection[str]) -> bool:
 def _report_remaining(lab: Lab, names: Collection[str], kinds: Collection[str]) -> None:
     for fault in records.active(lab):
         if _is_of(fault, kinds) and not {*fault.devices, *fault.peer_devices, *fault.links}.isdisjoint(names):
-            say(f"warning: {fault} has a wider target and stays: `moorings fault heal {fault.id}` ends it")
+            say(f"warning: {fault} has a wider target and remains active: `moorings fault heal {fault.id}` heals it")

@@ -62,7 +62,7 @@ def kill(lab: Lab, node: str, program: str) -> None:
         return
     pid = process_of(lab, node, program)
     send(pid, signal.SIGKILL)
-    wait_until(lambda: node_processes.program_of(lab.layout, node, program) != pid, f"{program} of {node} has not ended")
+    wait_until(lambda: node_processes.program_of(lab.layout, node, program) != pid, f"{program} of {node} has not exited")
 
 
 def freeze(lab: Lab, node: str, program: str) -> None:

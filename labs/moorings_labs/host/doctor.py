@@ -99,7 +99,7 @@ def install_commands(failures: Sequence[Check]) -> list[str]:
 def link(kind: str, *options: str) -> str:
     """Try to make a link of a kind in a network namespace that goes with the command."""
     command = ["unshare", "--net", "ip", "link", "add", "probe", "type", kind, *options]
-    return _try(command, f"this kernel makes no {kind} links")
+    return _try(command, f"this kernel can't create {kind} links")
 
 
 def program(name: str, package: str) -> str:

@@ -36,4 +36,4 @@ def refusal(directory: Path) -> str:
             done = subprocess.run(command, capture_output=True, check=False, timeout=MOUNT_SECONDS)
     except OSError as error:
         return f"{place} cannot be written to ({error.strerror})"
-    return "" if done.returncode == 0 else f"{place} holds no upper layers of overlays (is it on an overlay itself?)"
+    return "" if done.returncode == 0 else f"{place} can't hold the upper layer of an overlay (is it on an overlay itself?)"

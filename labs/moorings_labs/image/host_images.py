@@ -33,7 +33,7 @@ def find(name: str, target: Path) -> list[str]:
         for program, look in (("docker", _docker), ("podman", _podman), ("ctr", _containerd)):
             if shutil.which(program) and (command := look(name, target, looked)):
                 return command
-    where = "; ".join(looked) or "neither docker, podman nor containerd has images of such a name"
+    where = "; ".join(looked) or "neither docker, podman nor containerd has an image with that name"
     raise NoSuchImage(f"{name!r} is neither a file nor an image of this machine: {where}")
 
 

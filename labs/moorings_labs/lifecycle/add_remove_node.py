@@ -55,7 +55,7 @@ async def add(name: str, node: LabNode, timeout: float) -> None:
         need_server(lab)
         node = replace(node, name=check_node(node.name or next_name([n.name for n in lab.config.lab.nodes])))
         if any(other.name == node.name for other in lab.config.lab.nodes):
-            raise NodeExists(f"lab {name} has a node {node.name} already; `moorings node start {node.name}` gives it its power back")
+            raise NodeExists(f"lab {name} already has a node {node.name}; `moorings node start {node.name}` powers it on")
         if problem := placement_problem(node, lab.config.lab.topology):
             raise LabError(f"can't add {node.name}: {problem}")
         with_address(lab.state, node.name, lab.config.lab.topology.index_of(node.switches[0])).save(lab.layout)
@@ -63,7 +63,7 @@ async def add(name: str, node: LabNode, timeout: float) -> None:
         try:
             await _join(find_lab(name), node.name, timeout)
         except BaseException:
-            with step(f"undoing what was made of {node.name}"):
+            with step(f"removing the partly created node {node.name}"):
                 await leave(find_lab(name), node.name)
             raise
 
@@ -81,9 +81,9 @@ async def remove(name: str, node: str, timeout: float, *, force: bool = False, d
         if plan.is_server:
             raise LabError(f"{node} is the server of lab {name}: without it there is no lab (`moorings down {name}`)")
         if plan.is_node and len([n for n in lab.config.lab.nodes if "node" in n.roles]) == 1 and not force:
-            raise LabError(f"{node} is the last node that pods of lab {name} can run on: --force removes it nevertheless")
+            raise LabError(f"{node} is the last node that pods of lab {name} can run on: --force removes it anyway")
         if plan.ceph_daemons and not force:
-            raise LabError(f"{node} has the Ceph of lab {name}, with the data of its volumes: --force removes it nevertheless")
+            raise LabError(f"{node} has the Ceph of lab {name}, with the data of its volumes: --force removes it anyway")
         need_server(lab)
         removal.require_no_mounts([plan.root.resolve(), lab.layout.node_run(node)], [Disk(lab.layout, node)])
         if not plan.is_node:

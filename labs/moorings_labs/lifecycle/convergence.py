@@ -118,5 +118,5 @@ def _require_birds(lab: Lab) -> None:
     for router in lab.config.lab.topology.routers:
         if router.asn and not node_processes.pid_of(lab.layout, router.name):
             raise LabError(
-                f"bird of {router.name} has ended; its last lines:\n{node_files.last_lines(lab.layout, router.name, router.name)}"
+                f"bird of {router.name} has exited; its last lines:\n{node_files.last_lines(lab.layout, router.name, router.name)}"
             )

@@ -55,7 +55,7 @@ async def _import(plan: NodePlan, archive: Path) -> None:
         try:
             done = await asyncio.to_thread(subprocess.run, [*inside, *command], stdin=file, capture_output=True, check=False, timeout=bound)
         except subprocess.TimeoutExpired:
-            raise LabTimeout(f"node {plan.node.name}: importing {archive.name} did not end within {bound:.0f}s") from None
+            raise LabTimeout(f"node {plan.node.name}: importing {archive.name} did not finish within {bound:.0f}s") from None
     if done.returncode != 0:
         raise LabError(f"node {plan.node.name}: importing {archive.name} failed: {done.stderr.decode(errors='replace').strip()}")
     await asyncio.to_thread(Disk(plan.layout, plan.node.name).sync)  # containerd does not sync the layers that it unpacks

@@ -254,7 +254,7 @@ async def shut_down(lab: Lab, node: str, timeout: float) -> None:
                 while node_processes.program_of(lab.layout, name, "agent") == agent:
                     await asyncio.sleep(POLL_SECONDS)
         except TimeoutError:
-            raise LabTimeout(f"{name} is still ending its pods after {timeout:g}s. Next: moorings node poweroff {name}") from None
+            raise LabTimeout(f"{name} is still stopping its pods after {timeout:g}s. Next: moorings node poweroff {name}") from None
     await asyncio.to_thread(power.write_out, Disk(lab.layout, name))
     await power_off(lab, node)
 

@@ -48,7 +48,7 @@ def check(layout: Layout) -> None:
     """Refuse a directory through which the files of others would be removed. Raises NotRemoved."""
     root = layout.root
     if has_own_directory(layout.name) and root.is_symlink():
-        raise NotRemoved(f"{root} is a link to {root.readlink()}: a lab is removed only from where it was made; put the directory back")
+        raise NotRemoved(f"{root} is a link to {root.readlink()}: a lab is removed only from where it was created; put the directory back")
     real = root.resolve()
     require_no_mounts([layout.run, *([real] if has_own_directory(layout.name) else _own(layout))], disks_of(layout))
     other = leak_check.labs_under_other_roots().get(layout.id)

@@ -71,7 +71,7 @@ def stop(directory: Path) -> None:
         deadline = time.monotonic() + TIMEOUT_SECONDS
         while _is_alive(process):
             if time.monotonic() > deadline:
-                raise LinkError(f"the relay that shapes links, process {process}, does not end")
+                raise LinkError(f"the relay that shapes links, process {process}, does not exit")
             time.sleep(POLL_SECONDS)
     (directory / SOCKET).unlink(missing_ok=True)
 

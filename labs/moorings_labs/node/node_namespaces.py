@@ -84,7 +84,7 @@ def _wait_booted(plan: NodePlan) -> None:
 
 def _prepare(plan: NodePlan) -> Launch:
     if left := end_unknown(plan.layout, plan.node.name):
-        raise NodeError(f"node {plan.node.name}: processes {left} of its last start do not end (`ps -o pid,stat,wchan,args`)")
+        raise NodeError(f"node {plan.node.name}: processes {left} from its last start do not exit (`ps -o pid,stat,wchan,args`)")
     for mount in plan.mounts:
         if not Path(mount.host_path).exists():
             raise NodeError(f"node {plan.node.name}: lab.mounts names {mount.host_path}, which this machine does not have: create it")

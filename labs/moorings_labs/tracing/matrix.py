@@ -58,7 +58,7 @@ class Matrix:
         for key, exception in (but or {}).items():
             expectations |= dict.fromkeys(self.select(*key), exception)
         if typos := set(expectations.values()) - set(get_args(Outcome)):
-            raise ValueError(f"{typos.pop()!r} is no outcome: expected reached, refused or dropped")
+            raise ValueError(f"{typos.pop()!r} is not a valid outcome: expected reached, refused or dropped")
         if surprises := [f"{cell}, expected {expected}" for cell, expected in expectations.items() if cell.outcome != expected]:
             raise AssertionError(
                 "\n".join([f"{len(surprises)} of {len(self.cells)} probes differ", *surprises[:MAX_LISTED], "", str(self)])

@@ -94,7 +94,7 @@ class Analysis:
         if drop and not (drop.cause in ("closed-port", "left-lab") and reply.sightings and answer.outcome == "dropped"):
             return drop
         if answer.error == errno.ECONNRESET:
-            return Drop(str(last.place), "closed-port", "the server accepted the connection, but closed it without taking the data")
+            return Drop(str(last.place), "closed-port", "the server accepted the connection, but closed it without reading the data")
         if reply.sightings:
             late = Drop(str(reply.sightings[-1].place), "unknown", "the reply arrived, but the socket did not get it in time")
             return replace(self._diagnosis.end_of(reply) or late, is_reply=True)

@@ -25,12 +25,14 @@ async def clean_up(proxy: Proxy, backend: str, *, dry_run: bool = False) -> list
         if remains := proxy.installed():
             raise ProxyError(f"still in the kernel: {', '.join(remains)}. Stop the running proxy or agent, then run the command again")
     verb = "would remove" if dry_run else "removed"
-    return [f"{verb} {part}" for part in parts] or [f"the kernel has nothing of the proxy backend {backend}; --backend chooses another"]
+    return [f"{verb} {part}" for part in parts] or [
+        f"the proxy backend {backend} has no rules in the kernel; use --backend to choose another"
+    ]
 
 
 async def _drain(proxy: Proxy, backend: str) -> None:
     deadline = time.monotonic() + DRAIN_SECONDS
     while not await proxy.handover():
         if time.monotonic() >= deadline:
-            raise ProxyError(f"the proxy backend {backend} still has open connections. Run the command again when they have ended")
+            raise ProxyError(f"the proxy backend {backend} still has open connections. Run the command again when they have closed")
         await asyncio.sleep(POLL_SECONDS)

@@ -40,7 +40,7 @@ class ServicesPort(NodePort):
 
     def obstacle(self) -> str:
         """Return why Services are not served, or ""."""
-        return "" if self._proxies and self._proxies.is_serving() else "no proxy serves yet"
+        return "" if self._proxies and self._proxies.is_serving() else "no proxy is running yet"
 
     def clean_up(self, context: NodeContext) -> None:
         """Remove every backend that has run here from the kernel."""

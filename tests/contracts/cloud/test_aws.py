@@ -167,7 +167,7 @@ async def test_11_drift_is_repaired_and_what_others_have_set_is_kept(cluster, ac
 
 async def test_12_a_load_balancer_of_somebody_else_with_the_same_name_is_refused(cluster, account):
     account.elb.create_load_balancer(Name="shop", Type="network", Subnets=[cluster.facts.subnets[0].id])
-    with pytest.raises(StackError, match="was not made by this cluster") as raised:
+    with pytest.raises(StackError, match="was not created by this cluster") as raised:
         await cluster.serve(service(annotations={"aws-load-balancer-name": "shop"}))
     assert isinstance(raised.value.errors[0], ForeignResource)
     await cluster.remove(service())

@@ -163,7 +163,7 @@ def test_a_file_that_cannot_work_is_refused_before_anything_is_made(aws, options
 def test_a_foreign_group_of_the_same_name_is_not_adopted(aws, owner):
     owner.create_security_group(GroupName="moorings-shop-machines", Description="theirs")
     config = cluster_file(cloud={"vpc": aws.ec2.default_vpc.id})
-    with pytest.raises(CloudError, match="was not made by this cluster"):
+    with pytest.raises(CloudError, match="was not created by this cluster"):
         create(config)
     delete(config)
     assert aws.state() == {"security group moorings-shop-machines": {"rules": [], "tags": {}}}

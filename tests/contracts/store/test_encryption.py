@@ -148,7 +148,7 @@ async def test_a_missing_key_is_named_in_the_error(store, ring):
         ("[", "not a valid key file"),
         ('{"keys": []}', "it contains no key"),
         ('{"keys": [{"id": "a", "key": "AAAA"}]}', "is not 32 bytes long"),
-        ('{"keys": [{"id": "a:b", "key": "' + "A" * 43 + '="}]}', "its id has other than"),
+        ('{"keys": [{"id": "a:b", "key": "' + "A" * 43 + '="}]}', "its id has characters other than"),
     ],
 )
 def test_an_invalid_key_file_is_rejected_with_the_reason(tmp_path, text, words):

@@ -156,7 +156,7 @@ async def test_a_store_that_is_opened_on_a_full_disk_is_read_and_goes_on_once_th
 
 async def test_a_new_store_on_a_full_disk_says_what_is_full_and_is_made_once_there_is_room(disk):
     disk.fill()
-    with pytest.raises(StoreUnavailable, match=rf"disk is full; make room on the file system of {disk.path}"):
+    with pytest.raises(StoreUnavailable, match=rf"disk is full; free space on the file system of {disk.path}"):
         await SqliteStore.open(disk.path, {})
     disk.make_room()
     store = await SqliteStore.open(disk.path, {})

@@ -115,7 +115,7 @@ def test_a_writer_that_was_not_stopped_fails_the_final_round(source, target, nam
                 (source / name).write_text("after it was copied")
 
     (source / "file").write_text("old")
-    with closing(Copy(WritesLate(str(target)))) as copy, pytest.raises(CopyFailed, match=f"'/{name}' has changed after its pods"):
+    with closing(Copy(WritesLate(str(target)))) as copy, pytest.raises(CopyFailed, match=f"'/{name}' changed after its pods"):
         copy.round(str(source), is_final=True)
 
 

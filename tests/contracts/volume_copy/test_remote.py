@@ -60,7 +60,7 @@ def test_a_tree_arrives_whole_and_a_new_connection_takes_over_from_one_that_hang
 
 
 def test_only_the_two_nodes_of_a_move_speak_to_each_other(connect):
-    with pytest.raises(CopyInterrupted, match="not that of node c"):
+    with pytest.raises(CopyInterrupted, match="does not belong to node c"):
         connect(expected="c")
     with closing(connect(own="c")) as other, pytest.raises(CopyInterrupted):
         other.room()

@@ -243,7 +243,7 @@ def test_other_data_than_was_written_is_found_by_its_checksum(source, target):
 def test_a_target_that_is_too_small_is_refused_before_anything_is_written_and_one_that_fills_is_named(tmp_path, source):
     (source / "table").write_bytes(os.urandom(6 * MIB))
     with small_disk(tmp_path / "tiny", "4m") as disk, closing(Copy(LocalTarget(str(disk.path)))) as copy:
-        with pytest.raises(TargetFull, match="6,291,456 bytes of data, and the new one room for 4,194,304"):
+        with pytest.raises(TargetFull, match="6,291,456 bytes of data, but the new volume has room for only 4,194,304"):
             copy.round(str(source))
         assert not list(disk.path.iterdir())
     with small_disk(tmp_path / "small", "8m") as disk, closing(Copy(LocalTarget(str(disk.path)))) as copy:

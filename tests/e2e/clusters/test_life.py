@@ -54,7 +54,7 @@ def test_creation_ends_with_a_check_and_changes_nothing_when_it_is_repeated(host
     assert hosts.on("client", f"stat -c %a {hosts.creation.split()[-1]}").stdout == "600\n"
     processes = [hosts.main_pid("host-1", role) for role in ("server", "agent")]
     assert "has all its machines" in hosts.moorings("cluster create --no-check")
-    assert hosts.moorings("apply").endswith("the cluster is as the file says\n")
+    assert hosts.moorings("apply").endswith("the cluster already matches the file\n")
     assert [hosts.main_pid("host-1", role) for role in ("server", "agent")] == processes
 
 
@@ -119,7 +119,7 @@ def test_apply_removes_a_host_only_if_nothing_is_lost_or_it_is_forced(hosts):
 
 def test_deletion_asks_checks_ownership_and_leaves_nothing(hosts):
     describe(hosts, SERVER)
-    assert "give --yes" in hosts.moorings("cluster delete", code=2)
+    assert "pass --yes" in hosts.moorings("cluster delete", code=2)
     describe(hosts, SERVER, name="other")
     assert "belongs to another cluster, shop" in hosts.moorings("cluster delete --yes", code=2)
     assert list(hosts.items("nodes")) == ["host-1"]

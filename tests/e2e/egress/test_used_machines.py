@@ -87,7 +87,7 @@ def test_after_a_reboot_the_way_out_comes_back_and_the_api_gets_a_free_port(mach
         switch=$(ls /run/netns | grep switch); ip -n $switch link delete access; ip netns delete $switch
     """)
     assert machine.listed()["egress"] == "down"
-    assert "way out is down" in machine.run("moorings status $LAB").stderr
+    assert "egress is down" in machine.run("moorings status $LAB").stderr
     machine.run(f"busybox httpd -p 127.0.0.1:{port}")
     machine.run("moorings up $LAB")
     machine.pod("client")

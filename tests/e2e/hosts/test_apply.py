@@ -95,7 +95,7 @@ async def test_processes_restart_one_at_a_time_and_keep_their_settings(cluster):
     cluster.start_server("s2")
     cluster.hosts.kubectl_until("ok", "--server", f"https://{SERVERS['s2']}:6443", "get", "--raw", "/readyz")
     assert admits_privileged_pods(cluster, "s2"), "although its --config is unchanged"
-    assert moorings(cluster, "apply", **wanted).stdout == "the cluster is as the file says\n"
+    assert moorings(cluster, "apply", **wanted).stdout == "the cluster already matches the file\n"
 
 
 def test_swap_and_check_need_only_a_kubeconfig(cluster):

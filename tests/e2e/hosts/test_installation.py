@@ -32,10 +32,10 @@ def test_verbs_find_the_installation_also_without_a_record_of_the_store(host):
     host.shell("rm /srv/data/store.json")
     assert "No object needs an older key" in host.moorings("rekey")
     host.moorings("backup /srv/backup")
-    assert "the cluster is as the file says" in host.moorings("apply -f /srv/cluster.yaml")
+    assert "the cluster already matches the file" in host.moorings("apply -f /srv/cluster.yaml")
     host.moorings("credentials n1 --address 127.0.0.3 --server 127.0.0.2 --out /srv/n1")
     assert "https://127.0.0.2:7443" in host.shell("cat /srv/n1/kubeconfig")
-    assert "not those of n2" in host.moorings("credentials n2 --address 127.0.0.4 --server 127.0.0.2 --out /srv/n1", 2)
+    assert "do not belong to n2" in host.moorings("credentials n2 --address 127.0.0.4 --server 127.0.0.2 --out /srv/n1", 2)
     token = host.moorings("token create")[:6]
     for words in (f"token delete {token} --dry-run", f"token delete {token}", "ca rotate --dry-run"):
         host.moorings(words)

@@ -108,7 +108,7 @@ def test_a_node_joins_with_a_token_that_no_other_can_use_afterwards(hosts, monke
     hosts.start("server", *MOORINGS, "install", "server", "--foreground", *hosts.server_flags)
     hosts.kubectl_until("ok", "get", "--raw", "/readyz")
     token = moorings("token", "create", *admin).stdout.strip()
-    assert "is not of the cluster that made the token, which was not sent" in refusal(token[:24] + "0" * 64, "a")
+    assert "does not belong to the cluster that created the token" in refusal(token[:24] + "0" * 64, "a")
     assert "does not answer as an API server" in refusal(token, "a", f"{SERVER}:1")
     monkeypatch.setenv("MOORINGS_TOKEN", token)
     start_node(hosts, hosts.directory / "joined", "install", "agent", "--foreground", "--join", f"https://{SERVER}:6443", "--token", token)

@@ -21,4 +21,4 @@ def test_a_lab_moves_to_another_cloud_and_back(lab, namespace):
         assert address.startswith(places.layout(lab).address(2)[:-1])
         lab.wait_for("an answer again", lambda: answers(outside, address))
     refused = lab.moorings("cloud", "plan", check=False)
-    assert (refused.returncode, "'metal' has nothing outside of the cluster" in refused.stderr) == (2, True), refused
+    assert (refused.returncode, "'metal' has no resources outside of the cluster" in refused.stderr) == (2, True), refused

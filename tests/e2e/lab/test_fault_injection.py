@@ -107,7 +107,7 @@ def test_writes_are_refused_during_a_fault_of_the_disk(faulty, kind):
         assert faulty.kubectl("create", "configmap", f"during-{kind}", "--request-timeout=2s", check=False).returncode == 1
         faulty.wait_for("the server is not ready", lambda: "[-]" in faulty.kubectl("get", "--raw", "/readyz?verbose", check=False).stderr)
         second = faulty.moorings("fault", "slow-disk", "server", check=False)
-        assert second.returncode == 2 and "one fault of its disk at a time" in second.stderr
+        assert second.returncode == 2 and "only one disk fault at a time" in second.stderr
     faulty.wait_for("a write is accepted", lambda: create(faulty, f"after-{kind}").returncode == 0)
 
 

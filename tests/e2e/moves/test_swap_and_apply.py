@@ -76,7 +76,7 @@ def test_a_class_goes_from_hostpath_to_btrfs_by_the_verb_and_to_image_by_one_lin
     lab.moorings("apply", "-f", str(file), timeout=200)
     assert state(db) == ({"local": "image", "local-former": "btrfs"}, ["image", "image"])
     assert db.has_every_record("db-0") and db.has_every_record("db-1")
-    assert lab.moorings("apply", "-f", str(file)).stdout == "the cluster is as the file says\n"
+    assert lab.moorings("apply", "-f", str(file)).stdout == "the cluster already matches the file\n"
 
     assert drivers(lab) == {"hostpath", "btrfs", "image"}, "old volumes keep their drivers, also over a restart"
     lab.moorings("volume", "forget", "--all")

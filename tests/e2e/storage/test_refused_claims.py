@@ -62,7 +62,7 @@ async def test_a_claim_that_is_refused_is_tried_again_with_back_off(agents, para
 @pytest.mark.parametrize(
     ("parameters", "said"),
     [
-        ({"fstype": "zfs"}, "file system 'zfs' can not be made here"),
+        ({"fstype": "zfs"}, "file system 'zfs' can't be created here"),
         ({"thinn": "true"}, "parameter 'thinn' of the StorageClass is unknown; did you mean thin?"),
         ({"csi.storage.k8s.io/fsType": "xfs"}, "did you mean csi.storage.k8s.io/fstype?"),
         ({"csi.storage.k8s.io/fstype": "xfs", "fsType": "ext4"}, "the file system is specified more than once"),

@@ -99,7 +99,7 @@ def test_a_failed_store_swap_reports_the_reason_and_the_server_continues(server,
     assert "nothing was changed" in refused.stderr
     assert "\nmoorings: server.store.parameters.endpoint: " in moorings(*swap, "etcd", "-p", "endpoint=x", check=False).stderr
     assert moorings(*swap, "oracle", check=False).returncode == 2
-    assert "forgets everything when the server ends" in moorings(*swap, "memory", check=False).stderr
+    assert "loses all data when the server stops" in moorings(*swap, "memory", check=False).stderr
     server.apply(config_map("goes-on"))
     found = server.get("configmap", "moorings", "-n", "kube-system")
     assert "etcd" not in found["data"]["cluster.yaml"]

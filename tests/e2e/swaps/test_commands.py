@@ -60,7 +60,7 @@ def frozen(lab, node, program):
 def test_parameters_change_one_by_one_and_the_file_takes_them_back(own, file):
     assert "network.parameters.vni: nothing -> 7" in own.moorings("swap", "network", "vxlan", "-p", "vni=7", "--dry-run").stdout
     assert "network" not in stored(own)
-    assert "the swap goes on in the cluster" in hang_up_at(own, "created", "swap", "network", "vxlan", "-p", "vni=7")
+    assert "the swap continues in the cluster" in hang_up_at(own, "created", "swap", "network", "vxlan", "-p", "vni=7")
     own.moorings("swap", "network", "vxlan", "-p", "port=4790", "--mtu", "1300")
     assert stored(own)["network"] == {"backend": "vxlan", "mtu": 1300, "parameters": {"vni": 7, "port": 4790}}
     swap = own.moorings("swap", "network", "vxlan", "-p", "vni-", "--mtu", "auto", "--no-wait").stdout.strip()
@@ -128,5 +128,5 @@ def test_restarts_stop_at_an_agent_that_does_not_return_and_go_on_later(own, fil
     progress = own.moorings("apply", wanted).stderr
     assert "node-1: restarting" not in progress
     assert "node-2: back after" in progress
-    assert own.moorings("apply", wanted).stdout == "the cluster is as the file says\n"
+    assert own.moorings("apply", wanted).stdout == "the cluster already matches the file\n"
     own.moorings("check", timeout=120)

@@ -171,7 +171,7 @@ def test_a_volume_that_did_not_move_is_remembered_and_one_that_was_returned_stay
     def drift():
         return call(lab, lambda client: differences(client, StorageConfig("local", "image", parameters={"thin": True})))
 
-    assert drift() == [f"the volume of {db.namespace}/data-db-1 was made by image.csi.moorings.dev with {{}}"]
+    assert drift() == [f"the volume of {db.namespace}/data-db-1 was created by image.csi.moorings.dev with {{}}"]
     lab.kubectl("delete", "pdb", "strict", "-n", db.namespace)
     assert "1 volume to move" in command(lab, "image").stdout
     db.moorings("back", "data-db-0")

@@ -145,8 +145,8 @@ def test_invalid_options_are_refused_by_name():
         ([], "either --pod-cidr"),
         (["--pod-cidr", "x"], "--pod-cidr: 'x'"),
         (["--kubeconfig", "k"], "--node-ip"),
-        ([*cluster, "--block-size", "26"], "--block-size goes with"),
-        ([*cluster, "--pod-cidr", "10.0.0.0/16"], "--block-size goes with"),
+        ([*cluster, "--block-size", "26"], "--block-size needs"),
+        ([*cluster, "--pod-cidr", "10.0.0.0/16"], "--block-size needs"),
     ):
         done = CliRunner().invoke(cni, ["serve", *words])
         assert done.exit_code == 2 and complaint in done.output, done.output

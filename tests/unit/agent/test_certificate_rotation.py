@@ -33,6 +33,6 @@ async def test_a_refused_renewal_is_an_event_with_the_reason_and_the_command_and
             task.cancel()
     assert (event["reason"], event["involvedObject"]["name"], files.read()) == ("CertificateExpiring", "n1", old)
     assert (
-        "Denied: the present certificate is not from the cluster's authority; join again with `moorings token create --node n1`"
+        "Denied: the current certificate is not from the cluster's authority; join again with `moorings token create --node n1`"
         in event["message"]
     )

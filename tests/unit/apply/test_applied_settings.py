@@ -34,7 +34,7 @@ def test_a_server_that_dies_in_its_trial_starts_with_what_has_worked(file, own):
     assert keep(start(file)) == 2
     again = start(file)
     assert (keep(again), again.is_trial) == (1, False)
-    assert "ended before" in again.error
+    assert "exited before" in again.error
 
 
 def test_applied_settings_hold_until_the_same_section_is_edited(file):

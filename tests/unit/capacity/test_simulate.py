@@ -73,7 +73,7 @@ def test_a_trace_is_the_same_however_it_was_saved(data):
         (f"{HEADER}0,job,a,1,,1Gi\n".encode(), "cpu is missing"),
         (f"{HEADER}0,task,a,1,1,1Gi\n".encode(), "expected machine or job"),
         (f"{HEADER}0,job,a,1,0,5,1Gi,1,1\n".encode(), "9 cells, but the header has 8"),
-        (f'{HEADER}"1,500",job,a,1,1,1Gi\n'.encode(), "of decimals or of thousands"),
+        (f'{HEADER}"1,500",job,a,1,1,1Gi\n'.encode(), "a decimal or a thousands separator"),
         (f'{HEADER}0,job,"a,1,1,1Gi\n'.encode(), "not CSV"),
     ],
 )

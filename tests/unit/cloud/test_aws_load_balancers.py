@@ -160,7 +160,7 @@ def test_the_scheme_is_the_one_that_the_manifest_has_with_upstreams_controllers(
     ("given", "text"),
     [
         (service(port(53), port(53, "UDP", node_port=31000)), "port 53 for TCP and UDP needs the same nodePort"),
-        (service(port(132, "SCTP")), "take TCP and UDP, not SCTP"),
+        (service(port(132, "SCTP")), "support TCP and UDP, not SCTP"),
         (service({"port": 80, "protocol": "TCP"}), "port 80 has no node port"),
         (service(port(443), port(443, "UDP"), annotations={"aws-load-balancer-ssl-cert": "arn:a"}), "both TLS and UDP"),
         (
@@ -178,10 +178,10 @@ def test_the_scheme_is_the_one_that_the_manifest_has_with_upstreams_controllers(
         ),
         (
             service(annotations={"aws-load-balancer-mutual-authentication": '[{"port": 80, "mode": "verify", "trustStore": "arn:t"}]'}),
-            "only to a port with TLS",
+            "need a port with TLS",
         ),
         (service(annotations={"aws-load-balancer-subnets": "subnet-z"}), "no subnet with the id or name 'subnet-z'"),
-        (service(annotations={"aws-load-balancer-subnets": "subnet-a,subnet-a"}), "takes one a zone"),
+        (service(annotations={"aws-load-balancer-subnets": "subnet-a,subnet-a"}), "takes one subnet per zone"),
         (service(annotations={"aws-load-balancer-eip-allocations": "eipalloc-1"}), "1 addresses for 2 subnets"),
         (service(annotations={"aws-load-balancer-name": "x" * 33}), "expected a name of up to 32 letters"),
         (service(annotations={"aws-load-balancer-name": "internal-web"}), "got 'internal-web'"),
@@ -189,7 +189,7 @@ def test_the_scheme_is_the_one_that_the_manifest_has_with_upstreams_controllers(
         (service(annotations={"aws-load-balancer-healthcheck-interval": "soon"}), "expected a number from 5 to 300, got 'soon'"),
         (service(annotations={"aws-load-balancer-healthcheck-port": "web"}), "got 'web'"),
         (service(annotations={"aws-load-balancer-scheme": "public"}), "expected internal or internet-facing"),
-        (service(port(53, "UDP"), annotations={"aws-load-balancer-ip-address-type": "dualstack"}), "take no UDP"),
+        (service(port(53, "UDP"), annotations={"aws-load-balancer-ip-address-type": "dualstack"}), "do not support UDP"),
         (service(loadBalancerSourceRanges=["10.0.0.0/40"]), "'10.0.0.0/40' is not a CIDR range"),
     ],
 )

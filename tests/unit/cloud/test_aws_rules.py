@@ -171,7 +171,7 @@ def test_a_refused_signature_does_not_tell_the_session_token():
 
 
 def test_what_fails_after_a_resource_was_made_says_that_it_exists():
-    with pytest.raises(ResourceExists, match="web was made, but not completed: 50 of 50"), completing("web"):
+    with pytest.raises(ResourceExists, match="web was created, but not completed: 50 of 50"), completing("web"):
         raise errors.QuotaExceeded("50 of 50")
     with pytest.raises(errors.OutcomeUnknown), completing("web"):
         raise errors.OutcomeUnknown("reset")

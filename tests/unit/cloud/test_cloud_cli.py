@@ -131,5 +131,5 @@ def test_a_cluster_that_is_gone_is_swept_by_its_uid(cloud, monkeypatch, tmp_path
 def test_a_cloud_without_anything_outside_is_named(tmp_path):
     config = tmp_path / "cloud.yaml"
     config.write_text("cloud: {backend: none}")
-    with pytest.raises(session.NothingOutside, match="'none' has nothing outside"):
+    with pytest.raises(session.NothingOutside, match="'none' has no resources outside"):
         session.controller_without_cluster(config)

@@ -51,7 +51,7 @@ def test_a_volume_attributes_class_goes_before_the_storage_class():
         ({"tagSpecification_1": "aws:x=y"}, {}, "reserved"),
         ({"tagSpecification_1": "a={{ .PVCName | toUpper }}"}, {}, "only"),
         ({"type": "gp3"}, {"shared": True}, "io2"),
-        ({"type": "io2"}, {"size": GIB, "limit": 2 * GIB}, "least is 4 GiB"),
+        ({"type": "io2"}, {"size": GIB, "limit": 2 * GIB}, "minimum size is 4 GiB"),
     ],
 )
 def test_what_ebs_can_not_make_is_refused_with_what_is_wrong(parameters, more, message):

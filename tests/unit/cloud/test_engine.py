@@ -119,7 +119,7 @@ async def test_an_answer_that_is_lost_makes_no_second_resource(stacks):
     assert cloud_of(stacks).writes.count(("create", "a")) == 1
 
 
-@pytest.mark.parametrize(("owned", "stack", "text"), [(False, STACK, "was not made by this cluster"), (True, "x/y", "belongs to x/y")])
+@pytest.mark.parametrize(("owned", "stack", "text"), [(False, STACK, "was not created by this cluster"), (True, "x/y", "belongs to x/y")])
 async def test_a_resource_of_somebody_else_with_the_same_name_is_left_as_it_is(stacks, owned, stack, text):
     foreign = Observed("group", "a", stack, {"members": ["theirs"]}, {"id": "group:0"}, owned=owned)
     cloud_of(stacks).resources[foreign.key] = foreign

@@ -320,7 +320,7 @@ async def test_case_12_resources_of_others_with_the_same_name_are_refused(double
     double.add("global/httpHealthChecks", name="theirs")
     pool = double.add(f"regions/{REGION}/targetPools", name="theirs")["selfLink"]
     double.add(f"regions/{REGION}/forwardingRules", name=names["forwardingRules"], target=pool, portRange="80", IPProtocol="TCP")
-    with pytest.raises(StackError, match="was not made by this cluster") as raised:
+    with pytest.raises(StackError, match="was not created by this cluster") as raised:
         await cluster.apply(service())
     assert any(isinstance(error, ForeignResource) for error in raised.value.errors)
     await cluster.delete()

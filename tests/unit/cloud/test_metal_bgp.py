@@ -62,7 +62,7 @@ def test_a_session_keeps_its_name_whoever_comes_and_goes() -> None:
         ({"communities": ["1:2:3:4"]}, "communities: expected"),
         ({"communities": ["70000:1"]}, "communities: expected"),
         ({"peers": []}, "no router is named"),
-        ({"peers": [{**PEER, "bfd": 5}]}, "no interval for BFD"),
+        ({"peers": [{**PEER, "bfd": 5}]}, "not a valid BFD interval"),
         ({"peers": [{**PEER, "hold": 2}]}, "not a valid hold time"),
         ({"peers": [{**PEER, "adress": 2}]}, "unknown field adress"),
         ({"peer": [PEER]}, "unknown field peer"),

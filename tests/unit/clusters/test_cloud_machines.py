@@ -174,6 +174,6 @@ async def test_a_cluster_that_is_not_found_but_was_created_here_is_pointed_out(u
     use(Cloud())
     files = (await create()).files
     use(Cloud())  # another region or account
-    assert f"but {files.directory} is of a cluster with that name" in await delete()
+    assert f"but {files.directory} belongs to a cluster with that name" in await delete()
     files.remove()
     assert "but" not in await delete()

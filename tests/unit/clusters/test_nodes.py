@@ -23,7 +23,7 @@ async def test_ready_from_before_a_reboot_does_not_count(monkeypatch):
         await api.client.create(NODES, {"metadata": {"name": host.name}, "status": status})
         await api.client.patch(NODES, host.name, "", {"spec": {"taints": None}})
         await update_inventory(api.client, {host.name: entry_of(host.target)})
-        with pytest.raises(StepFailed, match="takes no pods"):
+        with pytest.raises(StepFailed, match="does not accept pods"):
             await NodeInstaller(api.client, config, [host], 0.2).run()
 
         await api.client.patch(NODES, host.name, "", {"status": {"nodeInfo": {"bootID": "second"}}}, subresource="status")

@@ -42,7 +42,10 @@ def member(number, servers=(1,), cluster="shop", uid="u"):
         ({"glibc": 0}, "error: host-2: it needs glibc 2.28"),
         ({"pythons": {"3.10": "python3"}, "system": "ubuntu 22.04"}, "error: host-2: it has Python 3.10, and moorings needs 3.11"),
         ({"programs": CLEAN.programs - {"systemd"}}, "error: host-2: systemd does not run"),
-        ({"programs": CLEAN.programs - {"apt-get", "nft"}}, "error: host-2: it has no apt-get: install what Debian calls nftables"),
+        (
+            {"programs": CLEAN.programs - {"apt-get", "nft"}},
+            "error: host-2: it has no apt-get: install the equivalents of the Debian packages nftables",
+        ),
         ({"programs": CLEAN.programs | {"dockerd"}}, "warning: host-2: Docker is installed"),
         ({"clock_offset": 7200}, "error: host-2: its clock is 7200 s ahead"),
         ({"clock_offset": -20}, "warning: host-2: its clock is 20 s behind"),
@@ -84,7 +87,7 @@ def test_a_server_that_has_lost_its_data_is_not_started_empty_but_a_restored_one
     node = host(2, membership=member(2), data={"agent"}, units={"agent": "r"})
     assert "host-1 does not have the cluster's data: restore a backup" in findings(host(1, SERVER), node)
     assert findings(host(7, SERVER, data={"server"}, stored_cluster="u"), node) == ""
-    assert "did not make" in findings(host(7, SERVER, data={"server"}, stored_cluster="another"), node)
+    assert "did not create" in findings(host(7, SERVER, data={"server"}, stored_cluster="another"), node)
 
 
 def test_a_lost_member_of_etcd_is_replaced_only_in_its_place_and_beside_a_majority():

@@ -12,7 +12,7 @@ def test_files_come_and_go_with_the_mirrors_and_an_administrator_s_stay(tmp_path
     own.write_text("# mine")
     assert configure(str(tmp_path), {"docker.io": ["https://b.example", "http://a.example:5000"]}) == ""
     assert list(tomllib.loads((tmp_path / "docker.io/hosts.toml").read_text())["host"]) == ["https://b.example", "http://a.example:5000"]
-    assert configure(str(tmp_path), {"own.example": ["https://b.example"]}) == f"{own} is not moorings' own and stays as it is"
+    assert configure(str(tmp_path), {"own.example": ["https://b.example"]}) == f"{own} was not written by moorings and is left unchanged"
     assert (list(tmp_path.glob("*/*")), own.read_text()) == ([own], "# mine")
     assert list(tmp_path.iterdir()) == [own.parent]
 

@@ -16,4 +16,4 @@ def test_a_wrong_size_is_refused_with_the_limits(size):
 
 def test_a_node_keeps_its_disk():
     (change,) = plan(load_text(CLUSTER % "1Gi"), load_text(CLUSTER % "2Gi"), "lab", ["one"])
-    assert "keeps the disk" in str(change)
+    assert "disk can't be changed" in str(change)

@@ -88,7 +88,7 @@ def test_a_directory_that_is_a_link_or_was_copied_is_refused(place):
         removal.check(lab)
     lab.root.unlink()
     (place.parent / "elsewhere").rename(place / "copy")
-    with pytest.raises(layout.BrokenState, match="is that of lab 'demo', not 'copy'"):
+    with pytest.raises(layout.BrokenState, match="belongs to lab 'demo', not 'copy'"):
         layout.load("copy")
 
 

@@ -119,7 +119,7 @@ async def test_a_dry_run_and_a_namesake_cost_no_machine(api, cloud, tmp_path):
     await api.create(node("node-1", providerID="cloud://node-1"), node("node-2", providerID="cloud://elsewhere"))
     cloud.asked = {"node-1": None, "node-2": None}
     await cloud_nodes.remove(tmp_path, "node-1", 5, force=True, dry_run=True)
-    with pytest.raises(cloud_nodes.CloudNodeError, match="is on no machine"):
+    with pytest.raises(cloud_nodes.CloudNodeError, match="is not on a machine"):
         await cloud_nodes.remove(tmp_path, "node-2", 5, force=True)
     assert len(cloud.asked) == len((await api.client.list(NODES)).items) == 2
 

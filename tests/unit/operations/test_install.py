@@ -80,7 +80,7 @@ def test_the_name_comes_from_the_certificate_and_a_lost_address_is_replaced(host
         ("server -- --data=other", "would start an empty cluster"),
         ("server --advertise 127.0.0.9", "is not in .*server.crt"),
         ("agent --node-name other", "this host is the node worker"),
-        ("agent -- --root other", "lacks the node's pods"),
+        ("agent -- --root other", "does not contain the node's pods"),
         ("agent -- --lable a=b", "No such option"),
         ("agent -- --cpu many", "not a valid float"),
         ("agent -- --help", "No such option"),

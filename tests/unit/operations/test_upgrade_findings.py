@@ -37,8 +37,8 @@ def test_mixed_versions_are_named_and_only_what_is_behind_has_a_step():
         "not Ready: o",
     ]
     assert [each.text.partition(":")[0] for each in findings.steps(servers, nodes)][1:] == [
-        "one after the other on a",
-        "one after the other on n, o",
+        "one at a time on a",
+        "one at a time on n, o",
     ]
 
 

@@ -68,7 +68,7 @@ def test_a_successor_has_the_same_names_and_usages_a_new_key_and_a_year():
 @pytest.mark.parametrize(
     ("request_", "why"),
     [
-        (lambda: asked(of_node("n2")), "for its own certificate"),
+        (lambda: asked(of_node("n2")), "only of its own certificate"),
         (lambda: asked(of_node(), groups=()), "only a node"),
         (lambda: asked(AUTHORITY.issue("system:node:n1", organizations=["system:nodes", "system:masters"])), "only a node"),
         (lambda: asked(of_node(authority=OTHER)), "not from the cluster's authority"),
@@ -76,7 +76,7 @@ def test_a_successor_has_the_same_names_and_usages_a_new_key_and_a_year():
         (lambda: asked(Certificate(of_node().cert_pem, of_node().key_pem)), "not signed"),
         (lambda: (asked(of_node())[0] | {"metadata": {}},), "not from the cluster's authority"),
         (lambda: (asked(of_node())[0] | {"spec": asked(of_node())[0]["spec"]},), "not signed"),
-        (lambda: asked(of_node(left=4000 * DAY)), "does not outlast"),
+        (lambda: asked(of_node(left=4000 * DAY)), "does not expire later"),
     ],
 )
 @pytest.mark.security(14)

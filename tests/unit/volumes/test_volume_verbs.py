@@ -84,5 +84,5 @@ async def test_cancel_has_a_dry_run_and_fails_if_the_move_does_not_end(scene):
     await scene.copying(await scene.bound("data"))
     await verbs.cancel(scene.client, DATA, dry_run=True)
     assert "deletionTimestamp" not in (await scene.client.get(VOLUME_MOVES, "move", "default"))["metadata"]
-    with pytest.raises(SwapTimeout, match="has not ended"):
+    with pytest.raises(SwapTimeout, match="has not stopped"):
         await verbs.cancel(scene.client, DATA, timeout=0.05)

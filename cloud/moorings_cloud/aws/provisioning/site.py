@@ -86,8 +86,8 @@ class Site:
         names = ", ".join(f"{group['GroupId']} ({group['GroupName']})" for group in foreign) or "none"
         interfaces = f"aws ec2 describe-network-interfaces --region {self._api.resolved_region} --filters Name=vpc-id,Values={vpc}"
         return (
-            f"Something that moorings did not create still uses it. Other security groups in the VPC: {names}."
-            f" `{interfaces}` shows endpoints and machines. Remove what is in the way, then repeat this command"
+            f"Something that moorings did not create still uses it. Other security groups in the VPC: {names}. `{interfaces}` shows "
+            "endpoints and machines. Remove those resources, then repeat this command"
         )
 
     def _is_own(self, existing: Sequence[Observed]) -> bool:

@@ -72,7 +72,7 @@ class Blueprint:
     def check_own_network(self, zones: set[str]) -> None:
         """Raise InvalidConfiguration if machines in these zones can't share a new network."""
         if len(zones) > 1:
-            advice = "name a bridge that all have as cloud.parameters.machines.network"
+            advice = "set cloud.parameters.machines.network to a bridge that exists on all hypervisors"
             raise InvalidConfiguration(f"a new network is on one hypervisor, but pools use {', '.join(sorted(zones))}: {advice}")
         for cidr in (*self.config.network.pod_cidrs, *self.config.services.cidrs):
             if ip_network(cidr).overlaps(self.network_range):

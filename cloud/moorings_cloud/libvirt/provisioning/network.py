@@ -34,7 +34,9 @@ class OwnNetwork:
         """Raise an error if a foreign network has the name, or the network has another range."""
         if (definition := self._read()) is None:
             if self._hypervisor.call(self._look_up) is not None:
-                raise ForeignResource(f"network {self.name} on {self._hypervisor.name} was not made by this cluster: choose another name")
+                raise ForeignResource(
+                    f"network {self.name} on {self._hypervisor.name} was not created by this cluster: choose another name"
+                )
         elif _range(definition) != cidr:
             raise InvalidConfiguration(f"machines.parameters.networkRange: the network has {_range(definition)}, which can't change")
 

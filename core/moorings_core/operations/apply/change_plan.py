@@ -63,7 +63,7 @@ FIXED = (
     (r"lab\.(switches|routers|links\.between|ipv6|nodes\[[^]]+\]\.switches)", "addresses and routes follow from it"),
     (r"lab\.profile", "all nodes' leases and timers follow it"),
     (r"lab\.nodes\[[^]]+\]\.roles", "the store is on the server's disk"),
-    (r"lab\.nodes\[[^]]+\]\.disk", "a node keeps the disk that it was made with"),
+    (r"lab\.nodes\[[^]]+\]\.disk", "a node's disk can't be changed after the node is created"),
 )
 """Why fields can't change"""
 RESTARTS = {ApplyMethod.SERVER: OF_SERVERS, ApplyMethod.AGENTS: OF_AGENTS}

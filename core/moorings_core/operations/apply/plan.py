@@ -24,7 +24,7 @@ from .drift import Drift
 from .processes import list_processes
 from .site import Site
 
-UNCHANGED = "the cluster is as the file says"
+UNCHANGED = "the cluster already matches the file"
 LIVE = (ApplyMethod.OBJECT, ApplyMethod.SWAP, ApplyMethod.PORTS)
 HEADINGS = (
     (LIVE, "changes live"),

@@ -25,7 +25,7 @@ from moorings_core.swaps.stored_file import annotate
 from .processes import Process, find_process, list_processes
 
 POLL_SECONDS = 0.2
-BUSY = "another `moorings apply` is at work: repeat this one when it has ended"
+BUSY = "another `moorings apply` is running: repeat this command when it has finished"
 GIVE_UP = f"kubectl -n {NAMESPACE} annotate configmap {NAME} {RESTART}-"
 
 
@@ -104,7 +104,7 @@ class RollingRestart:
                 return f"{request.title} has not come back"
             return f"{request.title} is not Ready" if request.was_ready and not process.is_ready and not process.outdated else ""
 
-        await self._wait(missing, f"Read its log. No other process restarts until it is back; to go on without it: {GIVE_UP}")
+        await self._wait(missing, f"Read its log. No other process restarts until it is back; to continue without it: {GIVE_UP}")
         await self._exchange(request, None)
         return process
 

@@ -26,7 +26,7 @@ async def restore(file: Path, data: Path, config: StoreConfig, *, dry_run: bool)
     with file.open("rb") as source:
         about, objects, keys = await asyncio.to_thread(backup.read, source)
     if not objects:
-        raise backup.BadBackup(f"{file} has no objects: it was made from another store than the server's")
+        raise backup.BadBackup(f"{file} has no objects: it was created from a store other than the server's")
     content = await restored_in_memory(about, objects, keys)
     records = (await content.inner.list("")).records
     await _check_target(data, config, records)
@@ -83,4 +83,4 @@ def _write_keys(directory: Path, keys: Mapping[str, bytes]) -> None:
         (directory / name).parent.mkdir(mode=0o700, exist_ok=True)
         atomic_files.write(directory / name, content)
         if (directory / name).read_bytes() != content:
-            raise BadCopy(f"{directory / name} was read back with other content than the backup has")
+            raise BadCopy(f"{directory / name} differs from the backup when read back")

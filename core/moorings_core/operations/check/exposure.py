@@ -26,7 +26,7 @@ async def check_load_balancer(context: Context) -> str:
     """A LoadBalancer gets an address, which leads to its endpoint."""
     service = await context.service("lb", type="LoadBalancer")
     if not context.promises.load_balancers and not await _is_noticed(context, service):
-        raise Skipped(f"no controller took up a Service of type LoadBalancer in {NOTICE_SECONDS:g} s")
+        raise Skipped(f"no controller handled a Service of type LoadBalancer in {NOTICE_SECONDS:g} s")
     address = await _address(context, SERVICES, service, "the pool or quota is used up, or the cloud's controller is failing")
     return await _reach(context, "LoadBalancer", address, "", "the service proxy, or the balancer's health checks or firewall")
 

@@ -41,7 +41,7 @@ async def check_mtu(context: Context) -> str:
     if doubtful and await context.prober.broken([_bytes_hop(*path, 1, "1 byte") for path in paths]):
         raise Skipped("small packets do not pass either")
     if broken := await context.prober.broken(doubtful):
-        cause = "the pods' MTU is larger than the path between the nodes carries: lower it (network.mtu), or raise that of the links"
+        cause = "the pods' MTU is larger than the path MTU between the nodes: lower network.mtu, or raise the MTU of the links"
         raise Failed(*(hop.failure(f"small packets pass; of {hop.expected} bytes came {answer}", cause) for hop, answer in broken.items()))
     return f"packets of {min(probe.mtu for probe in context.probes)} bytes on {len(paths)} paths"
 

@@ -42,7 +42,7 @@ async def run_checks(client: HttpClient, settings: Settings, say: Callable[[str]
         leftovers = await together(_result("leftovers", _remove(other, patience)) for other in await workspace.abandoned())
         network, storage = await together([_check_network(context, nodes, chosen), _check_storage(context, classes, chosen)])
     except asyncio.CancelledError:
-        say("interrupted, cleaning up; interrupt again to leave that to a later check")
+        say("interrupted, cleaning up; interrupt again to leave the cleanup to a later check")
         raise
     finally:
         cleanup = await _result("cleanup", _remove(workspace, patience))
@@ -142,7 +142,7 @@ async def _check_storage(context: Context, classes: Sequence[Object], chosen: Se
         if not chosen:
             raise Skipped("no node takes pods: name one with --node")
         if number >= MAX_CLASSES:
-            raise Skipped(f"a run takes {MAX_CLASSES} classes: name this one with --storage-class")
+            raise Skipped(f"one run checks at most {MAX_CLASSES} classes: name this one with --storage-class")
         has_free_volumes = storage_class["metadata"]["name"] in await with_free_volumes
         return await volumes.check_volume(context, storage_class, f"volume-{number}", has_free_volumes=has_free_volumes)
 

@@ -36,7 +36,7 @@ async def check_node_port(context: Context) -> str:
     for position, entry in enumerate(context.probes):
         destination = f"port {port} of {entry.node} -> pod on {context.server.node}"
         hop = http_hop(context.probes[position - 1], destination, url_of(entry.node_address, port), context.server)
-        causes[hop] = f"a firewall before the node ports of {entry.node}, its service proxy, or its route to the pod"
+        causes[hop] = f"a firewall in front of the node ports of {entry.node}, its service proxy, or its route to the pod"
     await context.require(causes)
     return f"port {port} of each probed node"
 

@@ -37,7 +37,7 @@ async def transport_security(target: Target) -> str:
     """The API server refuses TLS 1.1, and etcd is reached by TLS with a client certificate."""
     url, store = urlsplit(target.client.credentials.server), target.config.server.store
     if url.scheme != "https" or await accepts_old_tls(url.hostname or "", url.port or 443):
-        raise Failed(f"{url.netloc} serves without TLS 1.2; configure the proxy or load balancer before the API server")
+        raise Failed(f"{url.netloc} serves without TLS 1.2; configure the proxy or load balancer in front of the API server")
     if store.backend == "etcd":
         endpoints = store.parameters.get("endpoints") or ()
         listed = endpoints.split(",") if isinstance(endpoints, str) else endpoints
@@ -54,7 +54,7 @@ async def agent_authentication(target: Target) -> str:
     codes = {node["metadata"]["name"]: code for node, code in zip(nodes, answers, strict=True)}
     require_none([name for name, code in codes.items() if code and code not in REFUSED], "/pods is served by", "see who listens there")
     if not any(answers):
-        raise Skipped(f"none of {len(nodes)} agents is reached from this machine")
+        raise Skipped(f"none of {len(nodes)} agents is reachable from this machine")
     return f"{sum(map(bool, answers))} of {len(nodes)} agents are reached, and refuse anonymous requests"
 
 

@@ -22,7 +22,7 @@ async def encryption(target: Target) -> str:
     """Secrets are encrypted at rest."""
     resources = target.config.server.encryption.resources
     if "secrets" not in resources:
-        raise Failed("Secrets are stored as they are; add secrets to server.encryption.resources")
+        raise Failed("Secrets are stored unencrypted; add secrets to server.encryption.resources")
     servers = [address for address, status in await _servers(target) if "secrets" not in status.get("encrypted", resources)]
     require_none(servers, "servers store Secrets unencrypted", OWN_FILE)
     return f"encrypted by the cluster file: {', '.join(resources)}"

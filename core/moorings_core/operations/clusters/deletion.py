@@ -49,7 +49,9 @@ async def _delete_in_cloud(
     if not cloud.exists:
         show(f"the cloud has no cluster {session.config.name}; data disks that an earlier deletion has kept may remain")
         for directory in directories_of(session.config.name):
-            show(f"but {directory} is of a cluster with that name: if it still runs, check the region, the project and your credentials")
+            show(
+                f"but {directory} belongs to a cluster with that name: if it still runs, check the region, the project and your credentials"
+            )
         return
     machines = sorted(cloud.machines.values(), key=lambda machine: machine.name)
     resources = await in_thread(cloud.provisioner.resources)

@@ -124,7 +124,10 @@ class Growth:
             self.hosts += survey.hosts
             session.require_fit(self.hosts, survey.unreachable)
         except BaseException:
-            say(f"what was created stays, and is billed: repeat this command, or run `moorings cluster delete -f {session.file.path}`")
+            say(
+                "the resources created so far remain and are billed: repeat this command, or run `moorings cluster delete -f "
+                f"{session.file.path}`"
+            )
             raise
         return settings
 
@@ -157,6 +160,6 @@ class Growth:
         leaving = [machine.name for machine in self.pools.surplus if SERVER in machine.roles]
         coming = [launch.name for launch in self.pools.launches if SERVER in launch.pool.roles and not launch.existing]
         if leaving:
-            raise Refused(f"the file has no place for the server {leaving[0]}, and {FIXED_SERVERS}. Nothing was changed")
+            raise Refused(f"the file no longer includes the server {leaving[0]}, and {FIXED_SERVERS}. Nothing was changed")
         if coming and any(host.facts.data for host in self.hosts):
             raise Refused(f"the cluster has no server {coming[0]}, and {FIXED_SERVERS}. Nothing was changed")

@@ -67,7 +67,7 @@ def check_platform(config: ClusterConfig, host: Host) -> Iterator[Finding]:
         has = f"Python {', '.join(facts.pythons)}" if facts.pythons else "no Python"
         yield Finding(f"it has {has}, and moorings needs {PYTHONS[0]} to {PYTHONS[-1]}: install one, or use Debian 12 or Ubuntu 24.04")
     elif "apt-get" not in facts.programs and (packages := packages_for(config, host)):
-        yield Finding(f"it has no apt-get: install what Debian calls {', '.join(packages)}")
+        yield Finding(f"it has no apt-get: install the equivalents of the Debian packages {', '.join(packages)}")
     if facts.free_bytes < NEEDED_BYTES and not facts.releases:
         yield Finding(f"/opt has {facts.free_bytes >> 20} MiB free, and needs {NEEDED_BYTES >> 20}: free some space")
 

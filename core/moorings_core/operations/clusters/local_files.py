@@ -75,7 +75,7 @@ def work_directory(cluster: str, *, is_exclusive: bool) -> Iterator[Path]:
             try:
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
-                raise Refused(f"another command is changing the cluster {cluster}: wait until it has ended") from None
+                raise Refused(f"another command is changing the cluster {cluster}: wait until it has finished") from None
             lock.seek(0)
             if (previous := Path(lock.read())).is_absolute() and previous.name.startswith(WORK_PREFIX):
                 shutil.rmtree(previous, ignore_errors=True)

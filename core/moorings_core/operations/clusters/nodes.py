@@ -142,7 +142,9 @@ class NodeInstaller:
                             return
                     await asyncio.sleep(POLL_SECONDS)
         except TimeoutError:
-            raise StepFailed(f"its agent runs, but it takes no pods after {self._seconds:g} s: see `moorings cluster status`") from None
+            raise StepFailed(
+                f"its agent is running, but the node does not accept pods after {self._seconds:g} s: see `moorings cluster status`"
+            ) from None
 
 
 def node_patch(node: Object, previous: Entry | None, target: Target) -> Object:

@@ -41,7 +41,9 @@ def foreign_reason(config: ClusterConfig, host: Host, uid: str) -> str:
     if facts.membership is None:
         is_restored = bool(uid) and facts.stored_cluster == uid
         if (facts.units or facts.data) and not is_restored:
-            return "it has an installation or data of moorings that `moorings cluster create` did not make: `moorings uninstall` removes it"
+            return (
+                "it has an installation or data of moorings that `moorings cluster create` did not create: `moorings uninstall` removes it"
+            )
     elif (facts.membership.cluster, facts.membership.uid) != (config.name, uid):
         other = f"{facts.membership.cluster} ({facts.membership.uid})"
         advice = f"check metadata.name, or remove it from that cluster; if that is gone, run `moorings uninstall && rm -r {ROOT}` on it"

@@ -164,7 +164,7 @@ class Connection:
                 _, output, errors = await asyncio.gather(_send(process.stdin, script, upload), process.stdout.read(), process.stderr.read())
                 code = await process.wait()
         except TimeoutError:
-            raise ScriptFailed(f"the step has not ended after {seconds:g} s") from None
+            raise ScriptFailed(f"the step has not finished after {seconds:g} s") from None
         finally:
             await _end(process)
         _, mark, text = output.decode(errors="replace").partition(f"\n{MARK}\n")
@@ -220,4 +220,4 @@ def _failure(code: int, errors: str, *, has_begun: bool) -> str:
         return f"the user needs sudo without a password (NOPASSWD in sudoers), or set machines.ssh.user: root ({text})"
     if code == 255:
         return f"the SSH connection was lost{f': {text}' if text else ''}"
-    return text or f"the step ended with the exit code {code}"
+    return text or f"the step failed with exit code {code}"

@@ -68,7 +68,7 @@ class _Rollout:
             except BaseException:
                 rest = ", ".join(other.name for other in pending[index + 1 :]) or "none"
                 say(f"the upgrade stopped at {host.name}; hosts not yet touched: {rest}")
-                say("repeat this command to continue there. To go back, run it with the previous release or its --bundle")
+                say("repeat this command to continue there. To roll back, run it with the previous release or its --bundle")
                 raise
 
     async def _begin(self, *, is_fresh: bool) -> None:

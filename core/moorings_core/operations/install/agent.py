@@ -63,7 +63,7 @@ def plan(installed: Flags | None, request: AgentRequest, *, reset: bool) -> Agen
     files = NodeCredentials(Path(flags.get("--credentials", request.credentials)))
     node = request.node
     if not (request.url if request.token else files.exist()):
-        raise BadArgument(f"give --join and --token, or copy what `moorings credentials {node}` has made to {files.directory}")
+        raise BadArgument(f"give --join and --token, or copy the files from `moorings credentials {node}` to {files.directory}")
     if not request.is_named and (installed or not request.token):
         node = files.node_name() or flags.get("--node-name", node)
     node = request.flags.get("--node-name", node)

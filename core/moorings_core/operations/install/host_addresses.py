@@ -51,4 +51,4 @@ def own_address(towards: str, flag: str) -> str:
             probe.connect(target)
             return str(probe.getsockname()[0])
     except OSError as error:
-        raise BadArgument(f"this host's address is not found ({towards}: {error.strerror}): give {flag}") from None
+        raise BadArgument(f"this host's address can't be determined ({towards}: {error.strerror}): give {flag}") from None

@@ -74,7 +74,9 @@ def check_agent(installed: Flags | None, flags: Flags, *, joins: bool) -> None:
     root = Path(flags.get("--root", AGENT_ROOT))
     old_root = Path((installed or flags).get("--root", AGENT_ROOT))
     if (old_root / "pods").is_dir() and not (root / "pods").is_dir():
-        raise InstallRefused(f"--root {root} lacks the node's pods and volumes: drain the node, stop the agent and move {old_root} there")
+        raise InstallRefused(
+            f"--root {root} does not contain the node's pods and volumes: drain the node, stop the agent and move {old_root} there"
+        )
 
 
 def _has_started(data: Path) -> bool:

@@ -62,7 +62,7 @@ async def join(url: str, token: JoinToken, files: NodeCredentials, node: str, ad
     except Unauthorized:
         raise JoinFailed(f"the token {token.id} has expired, was used or was deleted: run `moorings token create` on a server") from None
     except TimeoutError:
-        raise JoinFailed("no certificate was issued: a server has to run the controllers, and to have the authority's key") from None
+        raise JoinFailed("no certificate was issued: a server must run the controllers and have the CA's key") from None
     except ValueError as error:
         raise JoinFailed(f"{node} has not joined: {error}") from None
     finally:
@@ -101,4 +101,4 @@ def discover(url: str, token: JoinToken) -> bytes:
     for certificate in chain:
         if fingerprint(certificate.public_key()) == token.fingerprint:
             return certificate.public_bytes(serialization.Encoding.PEM)
-    raise JoinFailed(f"{url} is not of the cluster that made the token, which was not sent: its authority has another fingerprint")
+    raise JoinFailed(f"{url} does not belong to the cluster that created the token: its CA has another fingerprint. The token was not sent")

@@ -87,13 +87,13 @@ async def remove(data: Path, name: str, timeout: float, *, force: bool, dry_run:
         machine = await asyncio.to_thread(cluster.machines.find, name)
         if node is not None and (not machine or node["spec"].get("providerID", "") not in ("", machine)):
             raise CloudNodeError(
-                f"{name} is on no machine that `moorings node add --cloud` has made or taken: use kubectl drain, and delete it"
+                f"{name} is not on a machine that `moorings node add --cloud` created or adopted: use kubectl drain, and delete it"
             )
         if not machine:
             say(f"this cluster has no node or machine {name}")
         if dry_run:
             await node_removal.preview(cluster.client, name, force=force)
-            say(f"would remove {machine or 'any leftovers of it'}, with the disk that `node add` made")
+            say(f"would remove {machine or 'any leftovers of it'}, with the disk that `node add` created")
             return
         if node is not None:
             with step(f"moving the pods of {name}"):
@@ -121,7 +121,7 @@ async def _connected(data: Path) -> AsyncIterator[_Cluster]:
         chosen = config.cloud
         backend = await asyncio.to_thread(backends.registered, "cloud", chosen.backend)
         if not isinstance(backend, MakesMachines):
-            raise CloudNodeError(f"the cluster's cloud {chosen.backend!r} makes no machines; libvirt does")
+            raise CloudNodeError(f"the cluster's cloud {chosen.backend!r} can't create machines; libvirt can")
         machines = await asyncio.to_thread(partial(backend.machines, chosen.parameters, cluster=uid))
         yield _Cluster(client, config, machines, pki)
     finally:
@@ -150,6 +150,6 @@ async def _ready(client: HttpClient, name: str, timeout: float) -> None:
                 await asyncio.sleep(POLL_SECONDS)
     except TimeoutError:
         raise CloudNodeError(
-            f"{name} is not Ready after {timeout:g}s. Its machine goes on: look at its console (`virsh console {name}`) and its agent "
-            f"(`journalctl -u moorings-agent` there), or remove it (`moorings node remove --cloud {name}`)"
+            f"{name} is not Ready after {timeout:g}s. Its machine keeps running: check its console (`virsh console {name}`) and its "
+            f"agent (`journalctl -u moorings-agent` there), or remove it (`moorings node remove --cloud {name}`)"
         ) from None

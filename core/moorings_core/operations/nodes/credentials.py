@@ -28,7 +28,7 @@ def issue(
         raise BadArgument(f"the node name {node} has more than {MAX_NAME} characters: choose a shorter one, and give it as --node-name")
     files = NodeCredentials(out)
     if not force and ((out / "ca.key").exists() or (files.exist() and files.node_name() != node)):
-        raise BadArgument(f"--out {out} has credentials that are not those of {node}: choose another directory, or give --force")
+        raise BadArgument(f"--out {out} has credentials that do not belong to {node}: choose another directory, or give --force")
     config = load_file(config_file or installation.cluster_file(data))
     if dry_run:
         return

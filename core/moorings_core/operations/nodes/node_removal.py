@@ -42,4 +42,4 @@ async def delete_node(client: Client, name: str, timeout: float) -> None:
     except TimeoutError:
         raise NodeTimeout(f"the Node {name} is still there after {timeout:g}s: check its finalizers, then run the command again") from None
     except (ApiError, OSError) as error:
-        raise NodeNotDeleted(f"the API does not take {name} out of the cluster ({error}): see the server's log") from error
+        raise NodeNotDeleted(f"the API did not remove {name} from the cluster ({error}): see the server's log") from error

@@ -50,7 +50,7 @@ def servers(leases: Sequence[Object], now: datetime) -> Iterator[Finding]:
             for component, message in status_of(lease).get("problems", {}).items():
                 yield Finding("servers", f"{address}: {component}: {message}", SERVER_LOG.format(address))
         if address and address not in live:
-            forget = f"if it is gone for good: kubectl -n kube-system delete lease {lease['metadata']['name']}"
+            forget = f"if it is permanently gone: kubectl -n kube-system delete lease {lease['metadata']['name']}"
             yield Finding(
                 "servers", f"{address} is silent since {lease['spec']['renewTime'][:19]}Z", f"{SERVER_LOG.format(address)}; {forget}"
             )
@@ -117,7 +117,7 @@ def backups(config: BackupsConfig, newest: float | None, server: str, now: datet
         advice = "set server.backups.to in the cluster file, then: moorings install server --config FILE"
         yield Finding("backups", "none are made", advice if required else "")
     elif not newest:
-        yield Finding("backups", "none was made yet", "kubectl -n kube-system get events --field-selector reason=BackupFailed")
+        yield Finding("backups", "no backup has been created yet", "kubectl -n kube-system get events --field-selector reason=BackupFailed")
     else:
         age = now.timestamp() - newest
         yield Finding("backups", f"the newest is {age / 60:.0f} minutes old", SERVER_LOG.format(server) * (age > 2 * config.every + 60))

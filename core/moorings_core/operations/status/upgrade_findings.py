@@ -42,9 +42,9 @@ def formats(servers: Sequence[Object]) -> Iterator[Finding]:
         if number > FORMATS.get(name, 0):
             yield Finding("formats", f"{name} has the version {number}, which this release can't read", "install a later release")
         else:
-            yield Finding("formats", f"{name} is migrated from version {number} to {FORMATS[name]}: there is no way back but a backup")
+            yield Finding("formats", f"{name} is migrated from version {number} to {FORMATS[name]}: a downgrade requires a backup")
     if not stored:
-        yield Finding("formats", "none changes: the way back stays open")
+        yield Finding("formats", "no format changes, so a downgrade remains possible")
 
 
 def cluster_file(error: ConfigError, *, is_fatal: bool) -> Iterator[Finding]:
@@ -87,7 +87,7 @@ def steps(servers: Sequence[Object], nodes: Sequence[Object]) -> Iterator[Findin
     yield Finding("steps", "read CHANGELOG.md, then: moorings backup FILE" if any(hosts.values()) else f"none: all run {VERSION}")
     for role, names in hosts.items():
         if names:
-            yield Finding("steps", f"one after the other on {some(names)}: install the package, systemctl restart moorings-{role}")
+            yield Finding("steps", f"one at a time on {some(names)}: install the package, systemctl restart moorings-{role}")
 
 
 def _number(version: str) -> list[int]:

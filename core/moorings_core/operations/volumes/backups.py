@@ -142,7 +142,10 @@ async def follow(client: Client, task: Object) -> Object:
     except NotFound:
         raise BackupError(f"{resource.kind} {metadata['name']} was deleted") from None
     except asyncio.CancelledError:
-        say(f"\nthe cluster goes on by itself: `kubectl -n {metadata['namespace']} delete {resource.plural} {metadata['name']}` cancels")
+        say(
+            f"\nthe operation continues in the cluster: `kubectl -n {metadata['namespace']} delete {resource.plural} {metadata['name']}` "
+            "cancels"
+        )
         raise
     status = task["status"]
     if status["phase"] != COMPLETED:

@@ -82,7 +82,9 @@ async def swap_class(client: Client, spec: Spec, *, wait: bool) -> None:
             say(OLD_VOLUMES if wait else "`moorings volume moves` shows how far it is")
     except (asyncio.CancelledError, KeyboardInterrupt):
         with suppress(OSError):  # after SIGHUP the terminal is gone
-            say(f"\nthe cluster goes on by itself: `moorings volume moves` shows it, `kubectl delete backendswap {name}` undoes it")
+            say(
+                f"\nthe operation continues in the cluster: `moorings volume moves` shows it, `kubectl delete backendswap {name}` undoes it"
+            )
         raise
 
 

@@ -50,7 +50,9 @@ async def forget(client: Client, volume: Object, timeout: float, *, dry_run: boo
             with suppress(NotFound):
                 await client.delete(VOLUME_MOVES, move["metadata"]["name"], claim.namespace, uid=move["metadata"]["uid"])
     if volume["spec"]["persistentVolumeReclaimPolicy"] != "Delete":
-        return f"{name} of {claim} has the reclaim policy Retain, and stays with its data: `kubectl delete pv {name}` removes the object"
+        return (
+            f"{name} of {claim} has the reclaim policy Retain, so it is kept with its data: `kubectl delete pv {name}` removes the object"
+        )
     try:
         async with asyncio.timeout(timeout):
             with suppress(NotFound):

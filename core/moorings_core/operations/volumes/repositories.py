@@ -137,7 +137,7 @@ async def _check_options(client: Client, repository: Object, address: Address) -
     secret = spec.get("credentialsSecretName", "")
     if address.region not in ("", spec.get("region")) or address.credentials_secret not in ("", secret):
         advice = f"leave it out, or `kubectl -n {namespace} delete backuprepository {name}` first, which deletes no backup"
-        raise BackupError(f"--region or --credentials-secret differs from that of BackupRepository {name}: {advice}")
+        raise BackupError(f"--region or --credentials-secret differs from the setting in BackupRepository {name}: {advice}")
     if address.ca_file and _authority(address.ca_file).split() != (await _stored(client, namespace, secret, backups.AUTHORITY)).split():
         raise BackupError(f"{address.ca_file} differs from the key {backups.AUTHORITY} of Secret {secret}: edit that Secret to replace it")
 

@@ -137,7 +137,7 @@ async def _former_volumes_of(client: Client, claim: Key) -> list[Object]:
 
 def _effect_of_cancel(running: Object) -> str:
     if phase_of(running) in (RESUMING, COMPLETED):
-        return "the claim has switched already, and both volumes stay"
+        return "the claim has already switched, and both volumes are kept"
     return f"the claim keeps its volume, and the {'former one stays' if running['spec'].get('volumeName') else 'new one is deleted'}"
 
 
@@ -153,7 +153,7 @@ async def _delete(client: Client, running: Sequence[Object], timeout: float) -> 
         except NotFound:
             continue
         except TimeoutError:
-            raise SwapTimeout(f"move {name} has not ended after {timeout:g}s: see `moorings volume moves -n {namespace}`") from None
+            raise SwapTimeout(f"move {name} has not stopped after {timeout:g}s: see `moorings volume moves -n {namespace}`") from None
 
 
 def _kept(volume: Object) -> output.Row:

@@ -129,7 +129,7 @@ class GroupCommitter:
 def failure_of(error: grpc.aio.AioRpcError) -> StoreUnavailable:
     """Return the error for a write that failed: refused, or of unknown outcome."""
     if _too_large(error):
-        return ValueTooLarge(f"{explain(error)}; its --max-request-bytes says how large a request may be")
+        return ValueTooLarge(f"{explain(error)}; etcd's --max-request-bytes limits the size of a request")
     if is_not_started(error) or error.code() in REFUSED:
         return StoreUnavailable(explain(error))
     return OutcomeUnknown(explain(error))

@@ -145,7 +145,7 @@ class DnsSwap:
             return []
         if address is None:
             server.task.result()
-            raise SwapFailed(f"the DNS backend {server.backend} ended by itself")
+            raise SwapFailed(f"the DNS backend {server.backend} exited unexpectedly")
         return [address]
 
     async def _published(self, server: _Server) -> Upstream | None:

@@ -43,7 +43,7 @@ class NetworkSteps(Steps):
         foreign = [name for name, node in ready.items() if not self.takes_part(node)]
         earlier = [name for name, node in ready.items() if has_agent(node) and not follows_directives(node)]
         if foreign and earlier and run.source != run.target:
-            raise SwapFailed(f"upgrade the agents of {some(earlier)} first: they would wait for {some(foreign)}, where none runs")
+            raise SwapFailed(f"upgrade the agents of {some(earlier)} first: they would wait for {some(foreign)}, where no agent runs")
         await self.on_nodes(run, Stage.CHECK, {UNPROBED: bool(run.options.get("force"))})
 
     async def prepare(self, run: SwapRun) -> None:

@@ -120,7 +120,7 @@ class ProxySwap:
                 return ""
             del self._running[name]
             proxy.task.result()
-            return "it ended by itself"
+            return "it exited unexpectedly"
         except Exception as error:  # a backend of any package
             return reason_of(first_cause(error))
 

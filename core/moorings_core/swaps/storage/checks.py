@@ -89,7 +89,7 @@ async def check_claims(client: Client, plan: SwapPlan) -> list[str]:
         if bound.is_movable(returned=plan.moves_returned_volumes):
             claims.append(bound.claim)
         elif is_ephemeral(bound.claim):
-            notes.append(f"{key_of(bound.claim)}: is ephemeral and is not moved: the pod that follows gets the new backend")
+            notes.append(f"{key_of(bound.claim)}: is ephemeral and is not moved: the next pod gets the new backend")
         else:
             notes.append(f"{key_of(bound.claim)}: stays on the volume that `moorings volume back` returned it to")
     if plan.change.differs(["provisioner"]):

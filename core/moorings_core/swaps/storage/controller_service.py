@@ -45,7 +45,7 @@ async def with_controller(
             async with asyncio.TaskGroup() as tasks:
                 tasks.create_task(use())
                 await component.run()
-                raise BrokenBackend(f"the controller of {driver.name} has ended")
+                raise BrokenBackend(f"the controller of {driver.name} has exited")
 
         await until(done, both())
 

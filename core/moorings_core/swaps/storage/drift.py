@@ -49,7 +49,7 @@ async def differences(client: Client, entry: StorageConfig) -> list[str]:
     for bound in await stale_claims(client, wanted, live):
         if bound.is_movable(returned=False):
             made = f"{driver_of(bound.volume) or 'no CSI driver'} with {json.dumps(made_with(bound.volume, live))}"
-            lines.append(f"the volume of {key_of(bound.claim)} was made by {made}")
+            lines.append(f"the volume of {key_of(bound.claim)} was created by {made}")
     return lines
 
 

@@ -55,7 +55,7 @@ async def capacities_published(client: Client, storage_class: Object, timeout: f
             ):
                 await asyncio.sleep(POLL_SECONDS)
     except TimeoutError:
-        raise SwapTimeout(f"{storage_class['provisioner']} has not said how much room it has after {timeout:g}s") from None
+        raise SwapTimeout(f"{storage_class['provisioner']} has not reported its capacity after {timeout:g}s") from None
 
 
 def has_capacities(storage_class: Object, capacities: Iterable[Object], nodes: Iterable[Object]) -> bool:

@@ -124,7 +124,7 @@ class StorageSteps(Steps):
             await drop_unused_drivers(run.client, run.name)
             await self.on_nodes(run, Stage.RETIRE)
         if problems := run.state.get("problems"):
-            raise SwapFailed(f"{problems}. See `moorings volume moves`; the same swap again moves what is left")
+            raise SwapFailed(f"{problems}. See `moorings volume moves`; repeat the swap to move the remaining volumes")
 
     async def roll_back(self, run: SwapRun) -> None:
         """Restore class, file and drivers, and return the volumes that the swap has changed."""
@@ -141,7 +141,7 @@ class StorageSteps(Steps):
             await _restore_drivers(run, plan)
             await self.on_nodes(run, Stage.DISCARD)
         if problems:
-            raise SwapFailed(f"{some(problems, '; ')}. A swap of class {plan.name} to its present backend moves what is left")
+            raise SwapFailed(f"{some(problems, '; ')}. Swap class {plan.name} to its current backend to move the remaining volumes")
 
     def earlier_release(self, run: SwapRun, stage: Stage, node: Object) -> Report | None:
         """Such agents run the pinned drivers, one per backend, and show them in their CSINodes. They grow no pool."""
@@ -230,7 +230,7 @@ async def _restore_drivers(run: SwapRun, plan: SwapPlan) -> None:
         has_data = plan.provisioner in await drivers_with_data(run.client)
         if has_data and plan.old_driver is not None and plan.old_driver.fixed_changes(plan.driver):
             drivers = plan.drivers
-            await run.note(f"{plan.provisioner} keeps its new parameters, because it has made volumes with them")
+            await run.note(f"{plan.provisioner} keeps its new parameters, because it has created volumes with them")
         if plan.origin["csiDriver"]:
             await put_csi_driver(run.client, plan.origin["csiDriver"])
         elif not has_data and (created := await find(run.client, CSI_DRIVERS, plan.provisioner)):

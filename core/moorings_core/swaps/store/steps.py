@@ -72,7 +72,7 @@ class StoreSteps(ServerSteps):
             target = await self._open(run.target.backend, Path(directory), run.target.parameters)
             try:
                 if self._store.durable and not target.durable:
-                    raise SwapFailed(f"the store {run.target.backend} forgets everything when the server ends; choose a durable one")
+                    raise SwapFailed(f"the store {run.target.backend} loses all data when the server stops; choose a durable one")
                 if (await target.list("", limit=1)).records:
                     advice = (
                         f". To reach the same store in another way, {self._how_to_edit}" if run.source.backend == run.target.backend else ""

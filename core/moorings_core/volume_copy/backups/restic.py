@@ -112,9 +112,9 @@ class Restic:
             finally:
                 process.kill()
         if code < 0 or code == 130:
-            raise CopyInterrupted(f"restic was ended by a signal (exit code {code}); the node may be short of memory")
+            raise CopyInterrupted(f"restic was killed by a signal (exit code {code}); the node may be short of memory")
         if code and code not in tolerated:
-            raise self.failure(call.complaints[-1] if call.complaints else f"restic has ended with exit code {code}", code)
+            raise self.failure(call.complaints[-1] if call.complaints else f"restic exited with code {code}", code)
         return code
 
     def failure(self, text: str, code: int = 1) -> JobFailed:

@@ -77,7 +77,7 @@ class Generator:
         with suppress(OSError):
             if all(namespaces.identity(path) == namespaces.identity(namespaces.own()) for path in paths):
                 return
-        raise InstrumentError(f"the source was deleted or powered off after {self._report.sent} requests: send from one that stays")
+        raise InstrumentError(f"the source was deleted or powered off after {self._report.sent} requests: use a source that keeps running")
 
     async def _wait_for_target(self) -> None:
         while cause := await self._attempt():

@@ -108,7 +108,7 @@ class Load(Measurement):
         deadline = time.monotonic() + timeout
         while (report := self.report).answered < goal:
             if self._is_stopped or time.monotonic() > deadline:
-                raise InstrumentTimeout(f"load of {self._title}: {goal - report.answered} of {count} answers have not come; {report}")
+                raise InstrumentTimeout(f"load of {self._title}: {goal - report.answered} of {count} responses are missing; {report}")
             time.sleep(POLL_SECONDS)
 
     def _record_outages(self, failures: list[Failure]) -> None:

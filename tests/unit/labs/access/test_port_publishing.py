@@ -45,7 +45,7 @@ def test_a_port_leads_to_its_node_or_to_any_that_pods_run_on():
 
 
 @pytest.mark.parametrize(
-    ("texts", "words"), [(["80:1@x"], "no node 'x'"), (["80:1", "80:2"], "same one"), (["8443:1", "8443:443@node-1"], "same")]
+    ("texts", "words"), [(["80:1@x"], "no node 'x'"), (["80:1", "80:2"], "same port"), (["8443:1", "8443:443@node-1"], "same")]
 )
 def test_conflicting_ports_are_refused(texts, words):
     with pytest.raises(port_publishing.BadPort, match=words):

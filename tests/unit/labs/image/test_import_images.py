@@ -22,5 +22,5 @@ async def test_import_that_does_not_end_names_node_and_image(archive, monkeypatc
     monkeypatch.setattr(image_loading, "IMPORT_SECONDS", 0.0)
     monkeypatch.setattr(image_loading, "IMPORT_BYTES_PER_SECOND", archive.stat().st_size * 5.0)
     plan = SimpleNamespace(socket="none", layout=None, node=SimpleNamespace(name="node-1"))
-    with pytest.raises(LabTimeout, match=r"node node-1: importing web\.tar did not end within 0s"):
+    with pytest.raises(LabTimeout, match=r"node node-1: importing web\.tar did not finish within 0s"):
         await image_loading._import(plan, archive)

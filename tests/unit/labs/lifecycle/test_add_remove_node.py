@@ -60,6 +60,6 @@ def test_a_drain_moves_what_kubectl_drain_would_and_names_what_would_be_lost():
     )
     assert [p["metadata"]["name"] for p in work.movable] == ["web", "lone", "done"]
     assert work.losses == (
-        "pod a/lone, which no controller makes again",
+        "pod a/lone, which no controller would recreate",
         "volume here of claim a/data, whose data is on this node",
     )
