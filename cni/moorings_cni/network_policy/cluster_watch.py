@@ -50,6 +50,7 @@ class ClusterPolicyWatch:
         self.informer: Informer | None = None
         self._synced = asyncio.Event()
         self._look = asyncio.Event()
+        self._failure = ""
 
     @property
     def items(self) -> Mapping[Key, Object]:
@@ -61,15 +62,21 @@ class ClusterPolicyWatch:
         await self._synced.wait()
 
     async def newest(self) -> Sequence[Object]:
-        """Return policies that the watch may not have yet. Raises ApiError, OSError."""
+        """Return policies that the watch may not have yet. If the CRD is new, `synced` waits for it. Raises ApiError, OSError."""
         if self.informer:
             with suppress(NotFound):
                 page = await self._client.list(self.informer.resource, limit=MOST_READ)
                 return () if page.continue_ else page.items
-        elif await served_version(self._client) and not self.informer:
+        elif await self._is_installed() and not self.informer:
             self._synced.clear()
             self._look.set()
         return ()
+
+    async def _is_installed(self) -> bool:
+        try:
+            return await served_version(self._client) is not None
+        except Forbidden:
+            return True
 
     async def run(self) -> None:
         """Follow until cancelled."""
@@ -78,6 +85,8 @@ class ClusterPolicyWatch:
                 self._look.clear()
                 if resource := await self._served():
                     await self._follow(resource)
+                    continue
+                if self._look.is_set():  # a new pod has seen the CRD since this question was sent
                     continue
                 self._forget()
                 self._synced.set()
@@ -97,11 +106,20 @@ class ClusterPolicyWatch:
                 problems.report(COMPONENT, message, TOPIC)
                 log.error("reading ClusterNetworkPolicies is forbidden, so no pod can start", error=str(error))
                 await asyncio.sleep(PERIOD)
-            except (ApiError, OSError, TimeoutError):
+            except (ApiError, OSError, TimeoutError) as error:
+                if not self._synced.is_set():
+                    self._report_wait(str(error) or "timeout")
                 await asyncio.sleep(RETRY if not self._synced.is_set() else PERIOD)
             else:
                 problems.clear(COMPONENT, TOPIC)
+                self._failure = ""
                 return resource
+
+    def _report_wait(self, failure: str) -> None:
+        problems.report(COMPONENT, f"no pod can start until the ClusterNetworkPolicies can be read: {failure}", TOPIC)
+        if failure != self._failure:
+            log.warning("reading ClusterNetworkPolicies failed, so no pod can start", error=failure)
+        self._failure = failure
 
     async def _follow(self, resource: Resource) -> None:
         """Watch until the API no longer serves this version. Until the next one has synced, its policies stay in force."""

@@ -351,41 +351,42 @@ class PolicyEnforcer:
         else:
             await asyncio.to_thread(_do, news)
 
-    async def _ask(self, key: Key) -> _Answer | None:
-        """Return the policies that may apply to a pod and, where there is any, what they select by; None when the API doesn't say."""
+    async def _ask(self, key: Key) -> _Answer:
+        """Return the policies that may apply to a pod and, where there is any, what they select by: as much as the API answers."""
+        answer = _Answer([], None)
         try:
             async with asyncio.timeout(PATIENCE):
                 page = await self._client.list(NETWORK_POLICIES, key.namespace)
+                answer = answer._replace(policies=list(page.items))
                 cluster = await self.cluster_policies.newest()
-                answer = _Answer(list(page.items), None, cluster)
+                answer = answer._replace(cluster_policies=cluster)
                 with suppress(NotFound):
                     if page.items or cluster or self.cluster_policies.items:
                         answer = answer._replace(pod=await self._client.get(PODS, key.name, key.namespace))
                     if cluster or self.cluster_policies.items:
                         answer = answer._replace(namespace=await self._client.get(NAMESPACES, key.namespace))
-                return answer
         except (ApiError, OSError, TimeoutError) as error:
             log.warning("reading the policies of a new pod failed, using the watch's", pod=str(key), error=str(error))
-            return None
+        return answer
 
-    def _take_answer(self, answer: _Answer | None) -> None:
+    def _take_answer(self, answer: _Answer) -> None:
         until = time.monotonic() + AHEAD
-        for policy in answer.policies if answer else ():
+        for policy in answer.policies:
             key = key_of(policy)
             known = self._policies.get(key.name, key.namespace)
             if known is None or _version(known) < _version(policy):
                 self._taken["policy", key] = _Taken(_version(policy), until)
                 self._compiler.set_policy(key, None if is_audited(policy) else policy_of(policy))
-        if answer and answer.pod:
+        if answer.pod:
             key = key_of(answer.pod)
             known = self._pods.get(key.name, key.namespace)
             if known is None or _version(known) < _version(answer.pod):
                 self._taken["pod", key] = _Taken(_version(answer.pod), until)
                 self._compiler.set_pod(key, pod_of(answer.pod))
-        for policy in answer.cluster_policies if answer else ():
+        for policy in answer.cluster_policies:
             if self._take("cluster policy", policy, self.cluster_policies.items.get(key_of(policy))):
                 self._set_cluster_policy(key_of(policy), policy)
-        if answer and answer.namespace and self._take("namespace", answer.namespace, self._namespaces.items.get(key_of(answer.namespace))):
+        if answer.namespace and self._take("namespace", answer.namespace, self._namespaces.items.get(key_of(answer.namespace))):
             self._compiler.set_namespace(key_of(answer.namespace).name, answer.namespace["metadata"].get("labels") or {})
 
     def _take(self, kind: str, obj: Object, known: Object | None) -> bool:
