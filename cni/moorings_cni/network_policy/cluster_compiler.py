@@ -95,7 +95,8 @@ class ClusterCompiler:
             del pods[pod]
         if not pods:
             del self._resolved[address]
-        self._stale_pairs.add(pair)
+        if self.peers:
+            self._stale_pairs.add(pair)
 
     def advance(self, most: int) -> bool:
         """Do a part of the work of `update`, on at most so many pods; return whether some are left."""

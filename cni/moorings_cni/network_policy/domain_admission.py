@@ -13,7 +13,7 @@ from moorings_core.log import get_logger
 from moorings_core.ports.network import Attachment
 
 from .cluster_compiler import ClusterCompiler
-from .cluster_model import patterns_of
+from .cluster_model import ClusterPolicy, DomainName, patterns_of
 from .domain_names import GRACE, DomainNames, Resolution, connected_pairs
 
 log = get_logger(__name__)
@@ -33,13 +33,16 @@ class DomainAdmission:
         self.names = DomainNames(compiler.set_resolved, path)
         self._pods: dict[str, Attachment] = {}
         self._clients: set[str] = set()
+        self._audited: dict[str, set[DomainName]] = {}
+        self.audited_names: frozenset[DomainName] = frozenset()
+        """Recorded for every pod, since nothing evaluates an audited policy's subject until flows are watched. They admit nothing"""
         self._sweep_at = 0.0
         self._is_starting = False
 
     @property
     def problems(self) -> list[str]:
         """Why no address can be admitted."""
-        return [NO_SERVER] if self._clients and not dns_answers.servers else []
+        return [NO_SERVER] if self._compiler.domain_names and not dns_answers.servers else []
 
     def hold_answers(self, attachments: Iterable[Attachment]) -> None:
         """On a node that has had such rules, let all answers wait until they are known again: DNS may be ready sooner."""
@@ -64,12 +67,23 @@ class DomainAdmission:
                 del self._pods[address]
                 self.names.forget(address)
 
+    def set_audited(self, name: str, policy: ClusterPolicy | None) -> None:
+        """Store a policy in audit mode; None: it is gone, or enforced."""
+        rules = policy.egress if policy else ()
+        names = {peer for rule in rules for peer in rule.peers if isinstance(peer, DomainName)}
+        earlier = self._audited.pop(name, set())
+        if names:
+            self._audited[name] = names
+        if names != earlier:
+            self.audited_names = frozenset().union(*self._audited.values())
+
     def listen(self) -> None:
         """Receive the answers to those pods whose rules have domain names."""
-        if self._compiler.domain_names and not self._clients:
+        clients = {*self._compiler.domain_names, *(self._pods if self.audited_names else ())}
+        if clients and not self._clients:
             self.names.create_file()
         self._is_starting = False
-        self._listen_to(set(self._compiler.domain_names))
+        self._listen_to(clients)
 
     def close(self) -> None:
         """Stop listening."""
@@ -99,7 +113,8 @@ class DomainAdmission:
             await self._enforce(lambda: self.names.add(self._resolutions(answer)))
 
     def _is_wanted(self, answer: DnsAnswer) -> bool:
-        return not patterns_of(answer.name).isdisjoint(self._compiler.domain_names.get(answer.client, ()))
+        patterns = patterns_of(answer.name)
+        return bool(patterns.intersection(self._compiler.domain_names.get(answer.client, ())) or patterns & self.audited_names)
 
     def _resolutions(self, answer: DnsAnswer) -> list[Resolution]:
         """A pod may ask over one IP family and connect over the other."""

@@ -221,8 +221,9 @@ class PolicyEnforcer:
         self._wake.set()
 
     async def _next(self) -> None:
+        has_chores = self.table.laid or self._domains.audited_names
         with suppress(TimeoutError):
-            async with asyncio.timeout(self._due - time.monotonic() if self.table.laid else None):
+            async with asyncio.timeout(self._due - time.monotonic() if has_chores else None):
                 await self._wake.wait()
                 await asyncio.sleep(COALESCE)
         self._wake.clear()
@@ -440,7 +441,10 @@ class PolicyEnforcer:
             self._set_cluster_policy(_key(old, new), new)
 
     def _set_cluster_policy(self, key: Key, obj: Object | None) -> None:
-        self._compiler.set_cluster_policy(key.name, cluster_policy_of(obj) if obj and not is_audited(obj) else None)
+        policy = cluster_policy_of(obj) if obj else None
+        is_enforced = not (obj and is_audited(obj))
+        self._compiler.set_cluster_policy(key.name, policy if is_enforced else None)
+        self._domains.set_audited(key.name, None if is_enforced else policy)
 
 
 def _do(news: Iterable[Callable[[], None]]) -> None:

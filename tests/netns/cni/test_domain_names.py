@@ -11,6 +11,7 @@ import dns.query
 import pytest
 from cni_support import sh, until
 from policy_world import LONG, World
+from test_flow_log import flows, watching
 from tests.policy_objects import namespaces, rule, tcp
 from tests.traffic import Echo
 
@@ -192,3 +193,18 @@ def test_the_next_pod_with_an_address_inherits_no_names(site):
     assert heir.ip == site.pod.ip and not site.is_open(DOCS, pod=heir)
     site.pod = heir
     assert site.is_open(site.resolve("www.example.test"), timeout=LONG)
+
+
+def test_an_audited_rule_knows_its_names_and_enforcing_it_cuts_no_connection_to_them(site):
+    def set_audit(value):
+        policy = site.world.cluster_policies[0]
+        site.world.client.put(CLUSTER_POLICIES, policy | {"metadata": {"name": "c0", "annotations": {"moorings.dev/audit": value}}})
+        site.world.settle()
+
+    set_audit("true")
+    addresses = [site.resolve(name) for name in ("www.example.test", "example.test")]
+    with watching(site.world, "port=443") as records, site.connect(addresses[0]) as listed, site.connect(addresses[1]):
+        until(lambda: len(flows(records)) == 2, 20, "both flows")
+        assert [(record["destination"]["address"], record["verdict"]) for record in records[1:]] == [(DOCS, "allowed"), (OTHER, "audit")]
+        set_audit("false")
+        assert echoes(listed, b"enforced") and not site.is_open(OTHER)
