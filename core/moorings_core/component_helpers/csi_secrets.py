@@ -112,7 +112,7 @@ def secrets_of_volume(volume: Object) -> Iterator[Key]:
 def _filled(template: str, words: Mapping[str, str], kind: str) -> str:
     def word(match: re.Match[str]) -> str:
         if match[1] not in words:
-            raise ValueError(f"the {kind} secret's template {template!r} has {match[0]}, which says nothing here")
+            raise ValueError(f"the {kind} secret's template {template!r} has {match[0]}, which has no value here")
         return words[match[1]]
 
     return _VARIABLE.sub(word, template)

@@ -63,7 +63,7 @@ class NodeJoin:
     def _answer(self, request: Object, secret: Object | None, view: View, now: datetime) -> Intent:
         try:
             if secret is None or "deletionTimestamp" in secret["metadata"]:
-                raise ValueError("it was not made with a join token that is still there: run `moorings token create`")
+                raise ValueError("it was not created with an existing join token: run `moorings token create`")
             asked, annotations = join_request.read(request), secret["metadata"].get("annotations") or {}
             used_by = annotations.get(join_token.USED_BY)
             if used_by is None:

@@ -64,7 +64,7 @@ def read_config(path: Path) -> list[Provider]:
 def _provider(given: Any) -> Provider:
     name, patterns = str(given["name"]), given["matchImages"]
     if "/" in name or name in ("", ".", ".."):
-        raise ValueError(f"the name {name!r} is not that of a file in imageCredentialProviderBinDir")
+        raise ValueError(f"the name {name!r} does not match a file in imageCredentialProviderBinDir")
     if not isinstance(patterns, list):
         raise ValueError(f"matchImages of {name} has to be a list")
     args, env = tuple(map(str, given.get("args") or ())), {str(each["name"]): str(each["value"]) for each in given.get("env") or ()}

@@ -92,7 +92,7 @@ class PodStarter:
             return SANDBOX_RETRY_SECONDS
         await asyncio.to_thread(self._settings.log_directory(pod).mkdir, parents=True, exist_ok=True)
         if observed.sandboxes:
-            self._events.event(pod, "Normal", "SandboxChanged", "The pod's sandbox has ended: another one is made")
+            self._events.event(pod, "Normal", "SandboxChanged", "The pod's sandbox has stopped, so a new one is being created")
         try:
             for old in observed.sandboxes:
                 await self._runtime.stop_sandbox(old.id)

@@ -21,7 +21,7 @@ from .scheduling_queue import QueuedPodInfo
 from .victim_selection import PreemptionPlan
 
 UNSCHEDULABLE, SCHEDULER_ERROR = "Unschedulable", "SchedulerError"
-NOT_ENQUEUED = "The others can't be tried yet, e.g. as their ResourceClaims are still being made."
+NOT_ENQUEUED = "The others can't be tried yet, e.g. as their ResourceClaims are still being created."
 
 
 class GangFailure:

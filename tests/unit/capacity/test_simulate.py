@@ -66,7 +66,7 @@ def test_a_trace_is_the_same_however_it_was_saved(data):
         (gzip.compress(PLAIN.encode())[:-12], "cut short"),
         (gzip.compress(b"x" * 1_000_000), "t:1: the line is longer"),
         (b"PK\x03\x04", "a zip file or a workbook"),
-        (f"{PLAIN}5,job,a,1,1,1Gi\n".encode(), "t:4: time '5' is before"),
+        (f"{PLAIN}5,job,a,1,1,1Gi\n".encode(), "t:4: time '5' is earlier than"),
         (f"{HEADER}0,job,a,1,1,16\n".encode(), "t:2: memory '16': that would be 16 bytes"),
         (f"{HEADER}0,job,a,1,-1,1Gi\n".encode(), "cpu '-1': expected a quantity"),
         (f"{HEADER}0,job,a,1,1e999999999,1Gi\n".encode(), "expected a quantity"),

@@ -112,7 +112,7 @@ async def test_expired_tokens_are_deleted_and_other_users_get_nothing(cluster):
     expired = await holder(cluster, left=timedelta(seconds=-1))
     await until(is_gone)
     for ask in (expired, partial(certificate_for, cluster.client)):
-        with pytest.raises(ValueError, match="not made with a join token"):
+        with pytest.raises(ValueError, match="not created with an existing join token"):
             await ask(join_request.create("new", ["192.0.2.9"], KEY))
 
 

@@ -59,7 +59,7 @@ async def test_pods_that_start_together_share_a_call_which_has_the_arguments_and
         (f"echo '{answer(cacheKeyType='secret')}'", {}, "its output is not a CredentialProviderResponse"),
         ("exec head -c 2000000 /dev/zero", {}, "it printed more than 1048576 bytes"),
         ("", {"name": "absent"}, "absent is missing or not executable"),
-        ("", {"name": "../sh"}, "is not that of a file in imageCredentialProviderBinDir"),
+        ("", {"name": "../sh"}, "does not match a file in imageCredentialProviderBinDir"),
         ("", {"defaultCacheDuration": "soon"}, "'soon' is not a duration"),
         ("", {"tokenAttributes": {"requireServiceAccount": True}}, "expected a field cacheType"),
     ],

@@ -321,7 +321,7 @@ async def test_members_may_share_a_claim(cluster):
 async def test_members_whose_claims_are_not_made_yet_are_mentioned(cluster):
     await cluster.nodes(2)
     await cluster.gang("g", 2, resourceClaims=[{"name": "c", "resourceClaimTemplateName": "t"}])
-    await cluster.says("g", "their ResourceClaims are still being made")
+    await cluster.says("g", "their ResourceClaims are still being created")
     assert cluster.bound("g") == 0
 
 

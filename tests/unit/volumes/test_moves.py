@@ -83,7 +83,7 @@ async def test_a_claim_with_pods_on_two_nodes_waits_and_says_what_helps(world):
     await world.api.create(node("n2"), csi_node("n2"), pod("db-1", node="n2", ready=True, owner=OWNER, volumes=world.using("data")))
     async with world.running():
         await world.move(storageClassName="fast")
-        await world.says("a ReadWriteMany volume is moved only while those of one node do")
+        await world.says("a ReadWriteMany volume can be moved only while pods on at most one node use it")
     assert await world.names(PERSISTENT_VOLUMES) == ["old"]
 
 

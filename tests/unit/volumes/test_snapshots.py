@@ -108,7 +108,7 @@ async def test_a_class_that_is_not_there_and_a_template_that_says_nothing_are_to
     await add_class(cluster, {**PARAMETERS, "csi.storage.k8s.io/snapshotter-list-secret-name": "${volumesnapshot.name}"})
 
     async def says_what():
-        return "which says nothing here" in ((await status(cluster)).get("error") or {}).get("message", "")
+        return "which has no value here" in ((await status(cluster)).get("error") or {}).get("message", "")
 
     await until(says_what)
     assert not cluster.driver.of("ListSnapshots")

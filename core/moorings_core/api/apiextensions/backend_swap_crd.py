@@ -50,7 +50,7 @@ def _spec() -> Object:
     fields = {
         "port": about(TEXT | {"enum": PORTS}, "What is swapped."),
         "name": about(NAME, "Storage: the class."),
-        "backend": about(NAME, "The new backend; default: the present one."),
+        "backend": about(NAME, "The new backend; default: the current backend."),
         "parameters": about(TREE, "Parameters of the backend that change; null removes one."),
         "settings": about(TREE, "Other fields of the port's section in the cluster file that change, such as mtu."),
         "replace": about(BOOLEAN, "Parameters and settings that are not given return to their defaults."),
@@ -78,6 +78,6 @@ def _status() -> Object:
             "target": choice,
             "notes": {"type": "array", "items": TEXT},
             "nodeStates": {"type": "object", "additionalProperties": TEXT},
-            "state": about(TREE, "What the controller needs to go on after a restart."),
+            "state": about(TREE, "State that the controller needs to resume after a restart."),
         }
     )

@@ -22,7 +22,7 @@ OF_BACKUP = {
     "claimName": about(NAME, "The claim that is backed up."),
     "repositoryName": REPOSITORY,
     "live": about(BOOLEAN, "Read the live volume even if its driver takes snapshots."),
-    "trustTimestamps": about(BOOLEAN, "Skip files whose size, inode and time stamps are those of the last backup."),
+    "trustTimestamps": about(BOOLEAN, "Skip files whose size, inode and time stamps are unchanged since the last backup."),
     "keep": about(KEEP, "Retention: how many of the schedule's backups are kept for each period. Default: all."),
 }
 
@@ -54,7 +54,7 @@ def _backups() -> Object:
 def _restores() -> Object:
     spec = {
         "repositoryName": REPOSITORY,
-        "repositoryNamespace": about(NAME, "The namespace of the BackupRepository; default: that of the restore."),
+        "repositoryNamespace": about(NAME, "The namespace of the BackupRepository; default: the namespace of the restore."),
         "backupID": about(BACKUP_ID, "The full ID of the backup."),
         "claimName": about(NAME, "The claim that is created. It must not exist."),
         "storageClassName": about(NAME, "Its class; default: the default class."),

@@ -33,11 +33,11 @@ def objects() -> Iterator[tuple[Resource, Object]]:
 def _spec() -> Object:
     fields = {
         "claimName": about(NAME, "The claim that is moved."),
-        "storageClassName": about(NAME, "The class of the new volume; default: that of the present one."),
-        "size": about(SIZE, "The size of the new volume; default and least: that of the present one."),
-        "accessModes": about(_list(MODE, 4), "Those of the new volume; default: those of the present one."),
-        "nodeName": about(NAME, "The node on which the new volume is made; default: where the claim's pods run."),
-        "zone": about(NAME, "The zone in which the new volume is made."),
+        "storageClassName": about(NAME, "The class of the new volume; default: the current class."),
+        "size": about(SIZE, "The size of the new volume; the default and minimum is the current size."),
+        "accessModes": about(_list(MODE, 4), "The access modes of the new volume; default: the current modes."),
+        "nodeName": about(NAME, "The node on which the new volume is created; default: where the claim's pods run."),
+        "zone": about(NAME, "The zone in which the new volume is created."),
         "volumeName": about(NAME, "A former volume of the claim, in place of a new one."),
         "discardChanges": about(BOOLEAN, "With volumeName: nothing is copied, the claim gets the data as it was."),
         "readAll": about(BOOLEAN, "Default true: every byte is compared while the pods are held. False trusts changed block tracking."),

@@ -66,7 +66,7 @@ class FailoverController:
         names = (attachment_name(source["driver"], source["volumeHandle"], node) for source in volumes)
         if attachments := [attachment for name in names if (attachment := view.get(VOLUME_ATTACHMENTS, name))]:
             errors = filter(None, ((attachment.get("status") or {}).get("detachError") for attachment in attachments))
-            texts = [f"The volume stays on {node} until that is fenced: {error.get('message')}" for error in errors]
+            texts = [f"The volume stays on {node} until that node is fenced: {error.get('message')}" for error in errors]
             return Result(events=[PendingEvent(pod, "Warning", "FailedFence", text) for text in texts])
         if not pods.is_finished(pod):
             return Result(disrupt(pod, REASON, f"{node} is lost and fenced", now, phase="Failed"))
@@ -79,7 +79,7 @@ class FailoverController:
         node = view.get(NODES, pods.node_of(pod))
         if node is None or not is_among_silent_majority(node, view, now, self._timing.node_grace):
             return _evict(pod, now)
-        text = "Most nodes fell silent together, so the server may be the one that is cut off: the pod stays until its toleration ends"
+        text = "Most nodes stopped reporting at once, so the server itself may be cut off: the pod stays until its toleration expires"
         return Result(events=[PendingEvent(pod, "Warning", "FailoverPostponed", text)], requeue_after=self._timing.lease_renew / 2)
 
     def _leaves_at_once(self, pod: Object) -> bool:

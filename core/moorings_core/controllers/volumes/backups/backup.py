@@ -167,7 +167,7 @@ def _await_copy(state: TaskState, copy: Object) -> Result:
         return state.run(snapshot={"volume": copy["spec"]["volumeName"]})
     events = f"`kubectl -n {state.namespace} events --for pvc/{name_of(copy)}`"
     if not annotation(copy, SELECTED_NODE):  # how provisioners give a claim back
-        return _snapshot_failed(state, f"the driver has refused a temporary volume for it, {events} says why")
+        return _snapshot_failed(state, f"the driver has refused a temporary volume for it: see {events}")
     return state.wait(f"waiting for a temporary volume from the snapshot: {events}")
 
 

@@ -154,7 +154,7 @@ def _keep_mover(state: TaskState, claims: Sequence[str]) -> Result:
     if pods.is_finished(pod) and not pods.is_terminating(pod):
         return state.do([writes.delete(PODS, pod)])
     if not state.report and timestamps.since(pod["metadata"]["creationTimestamp"], state.now) > SILENT_SECONDS:
-        return state.fail("TimedOut", f"the agent of {state.status['node']} has not begun: it may be of a release without backups")
+        return state.fail("TimedOut", f"the agent of {state.status['node']} has not started the task: its release may not support backups")
     return state.wait(f"trying again after: {error}" if (error := state.report.get("error")) else "")
 
 

@@ -48,7 +48,7 @@ def prepare(state: TaskState) -> Result:
             return state.fail("ClaimExists", f"the claim was bound to the existing volume {name_of(volume)}, which is left untouched")
         return state.run(claimUID=claim["metadata"]["uid"], volume=name_of(volume))
     if not annotation(claim, SELECTED_NODE):  # how provisioners give a claim back
-        return state.fail("NoVolume", f"the driver has refused the volume on {state.status['node']}: {events} says why")
+        return state.fail("NoVolume", f"the driver has refused the volume on {state.status['node']}: see {events}")
     return state.wait(f"waiting for the new volume: {events}")
 
 

@@ -84,13 +84,13 @@ def check_pods(users: Sequence[Object], *, force: bool, relocates: bool) -> None
     nodes = sorted({pod["spec"]["nodeName"] for pod in users})
     if len(nodes) > 1:
         raise Refused(
-            f"pods on {len(nodes)} nodes use the claim ({', '.join(nodes[:5])}), and a ReadWriteMany volume is moved only while those of "
-            "one node do, or none: `kubectl scale --replicas=1` their workload first"
+            f"pods on {len(nodes)} nodes use the claim ({', '.join(nodes[:5])}), and a ReadWriteMany volume can be moved only while "
+            "pods on at most one node use it: `kubectl scale --replicas=1` their workload first"
         )
     for pod in users:
         name = pod["metadata"]["name"]
         if controller_of(pod) is None and relocates:
-            raise Refused(f"pod {name} has no owner that would make it again beside the new volume: `{kubectl('delete pod', pod)}` first")
+            raise Refused(f"pod {name} has no owner that would recreate it on the new volume's node: `{kubectl('delete pod', pod)}` first")
         if controller_of(pod) is None and not force:
             raise Refused(f"pod {name} has no owner: --force restarts its containers on the new volume, or `{kubectl('delete pod', pod)}`")
 

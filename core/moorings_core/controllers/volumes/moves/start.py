@@ -96,7 +96,7 @@ def provisioning(state: MoveState, source: Object) -> Result:
         marks = {"metadata": {"annotations": {ROLE: INCOMING, INCOMPLETE: first_writer}}, "spec": {"claimRef": reference(new)}}
         return state.do([patch(PERSISTENT_VOLUMES, former, marks)])
     if annotation(new, SELECTED_NODE) != target["node"]:  # how provisioners give a claim back
-        return state.fail(f"the driver has refused the new volume on {target['node']}: {events_of(state)} says why")
+        return state.fail(f"the driver has refused the new volume on {target['node']}: see {events_of(state)}")
     if (new.get("status") or {}).get("phase") != "Bound":
         return state.wait(f"waits for the new volume: {events_of(state)}")
     if target.get("volume") != new["spec"]["volumeName"]:
