@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import closing
 from dataclasses import dataclass
-from ipaddress import IPv4Address, IPv6Address, ip_address, ip_interface, ip_network
+from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network, ip_address, ip_interface, ip_network
 from itertools import count
 
 from moorings_core.kernel import nftables, rtnetlink, sysctl
@@ -28,7 +28,7 @@ POD_PRIORITY, REPLY_PRIORITY = 20070, 20071
 REPLY_TABLE = 7700
 ADDRESS_TABLES = range(REPLY_TABLE + 1, REPLY_TABLE + 1025)
 """One routing table for each egress address that this node's pods use"""
-HOPS = {4: IPv4Address("169.254.128.0") - REPLY_TABLE, 6: IPv6Address("fe80::e:0") - REPLY_TABLE}
+HOPS: Mapping[int, IPv4Address | IPv6Address] = {4: IPv4Address("169.254.128.0") - REPLY_TABLE, 6: IPv6Address("fe80::e:0") - REPLY_TABLE}
 """Plus the number of a table: its next hop, which only stands for a permanent neighbour entry"""
 EVERYWHERE = {4: ip_network("0.0.0.0/0"), 6: ip_network("::/0")}
 OVERHEAD = {4: 50, 6: 70}
@@ -82,7 +82,7 @@ def ensure(tunnel: Tunnel) -> None:
 def desired_state(link: int, tunnel: Tunnel, tables: Mapping[str, int]) -> State:
     """Return rules, routes, neighbours and forwarding entries. tables: by egress address. Pure."""
     rules = [Rule(ip_network(pod), tables[address], POD_PRIORITY, PROTOCOL, MARK) for pod, address in tunnel.pods.items()]
-    ways = []
+    ways: list[tuple[IPv4Network | IPv6Network, IPv4Address | IPv6Address, int, str, str]] = []
     for address, end in tunnel.gateways.items():
         version = ip_address(address).version
         ways.append((EVERYWHERE[version], HOPS[version] + tables[address], tables[address], mac_of(address), end))

@@ -126,7 +126,9 @@ def _check(like: Like, config: ClusterConfig) -> None:
 
 def _check_topology(like: Like, config: ClusterConfig) -> None:
     topology = config.lab.topology
-    sites = {device.name for device in (*topology.switches, *topology.routers) if device.site} if like == "gce" else set()
+    site_switches = {switch.name for switch in topology.switches if switch.site}
+    site_routers = {router.name for router in topology.routers if router.site}
+    sites = site_switches | site_routers if like == "gce" else set()
     if set(topology.device_names) - sites - ({BORDER} if sites else set()) or config.has_lab_ipv6:
         parts = "racks, switches" if like == "gce" else "racks, sites, switches"
         raise LabError(f"a lab like {like} has the cloud's IPv4 network: leave out {parts}, routers and IPv6")
