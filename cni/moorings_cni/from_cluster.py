@@ -7,6 +7,7 @@ from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
+from moorings_core.bird.daemon import PODS, Bird
 from moorings_core.log import get_logger
 from moorings_core.ports.network import NetworkError
 from moorings_core.ports.node import NodeContext
@@ -56,6 +57,7 @@ class NetworkPort(NodePort):
         pod_hold.release(*self._places)
         for step in cleanup.run(self._options, dry_run=False):
             log.info("cleaning up", step=step)
+        Bird(context.run / "bgp").withdraw(PODS)
         forget_foreign_plugin(context)
         (context.run / "attachments.journal").unlink(missing_ok=True)
         with suppress(FileNotFoundError):

@@ -2,7 +2,7 @@
 
 image:
   repository: localhost/moorings # as `make image` names it; moorings is in no public registry
-  tag: "" # default: the chart's appVersion
+  tag: "" # default: the chart's appVersion; TAG@sha256:DIGEST pins the image
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
@@ -55,7 +55,7 @@ cloudController:
   enabled: false
   replicas: 1 # at most one per node that nodeSelector chooses; one of them leads
   statusPort: 9644
-  nodeSelector: {node-role.kubernetes.io/control-plane: ""}
+  nodeSelector: {node-role.kubernetes.io/control-plane: ""} # Helm adds your labels to this one, unless you set it to null
   resources: {requests: {cpu: 50m, memory: 128Mi}}
 
 # Announces addresses on each node. It runs with cloudController and the cloud `metal`.

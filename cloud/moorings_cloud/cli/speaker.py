@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import asyncio
 
+from moorings_core.bird.daemon import BALANCERS, Bird
 from moorings_core.config.backends import create
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.node import NodeContext
 from moorings_core.standalone.node import NodePort, apply_removals
 
@@ -23,11 +23,10 @@ class CloudPort(NodePort):
         """Serve until cancelled. Raises MooringsError."""
         cloud = context.config.cloud
         component = await asyncio.to_thread(create, "cloud", cloud.backend, context, cloud.parameters)
-        if component is None:
-            raise MooringsError(f"the cloud {cloud.backend} runs nothing on nodes")
         self._is_running = True
         try:
-            await component.run()
+            # An upgrade that adds the speaker stores its cloud only after `helm --wait` has seen this pod ready.
+            await (component.run() if component else asyncio.Event().wait())
         finally:
             self._is_running = False
 
@@ -36,7 +35,8 @@ class CloudPort(NodePort):
         return "" if self._is_running else "the speaker is not running"
 
     def clean_up(self, context: NodeContext) -> None:
-        """Remove the speaker's rules."""
+        """Remove the speaker's rules, and end its BGP sessions."""
+        Bird(context.run / "bgp").withdraw(BALANCERS)
         apply_removals(context.config.cloud.backend, context)
 
     def fixed_settings(self, config: ClusterConfig) -> object:

@@ -69,12 +69,13 @@ def apply(kubeconfig: Path | None, config: Path, ports: tuple[str, ...], daemon_
 
 @command.command()
 @KUBECONFIG
+@click.option("--port", "ports", multiple=True, type=click.Choice(["network", "services", "cloud"]), help="what runs on nodes; repeatable")
 @timeout_option(240.0, "seconds to wait for the nodes")
-def uninstall(kubeconfig: Path | None, timeout: float) -> None:
+def uninstall(kubeconfig: Path | None, ports: tuple[str, ...], timeout: float) -> None:
     """Remove the chart's rules, routes and files from all nodes. The command refuses while pods use the network."""
     from moorings_core.standalone.uninstall import uninstall as run
 
-    _run(kubeconfig, lambda client: run(client, timeout, say))
+    _run(kubeconfig, lambda client: run(client, ports, timeout, say))
 
 
 def _run(kubeconfig: Path | None, work: Callable[[HttpClient], Awaitable[None]]) -> None:

@@ -30,6 +30,8 @@ from .node import UNINSTALLING
 SWITCHES = {"network": "cni", "services": "proxy"}
 """The ports that can be swapped, and the chart's switch for each"""
 APPLIED = "moorings.dev/applied-"
+DIGEST_VERSION = "v1"
+"""A release that computes digests differently has to compare with this version's, or an upgrade would undo `moorings swap`"""
 
 
 async def completed(client: Client, text: str) -> str:
@@ -98,4 +100,5 @@ async def _store_fixed_settings(client: Client, text: str, salt: str) -> None:
 
 def _digest(salt: str, values: object) -> str:
     """The values may have passwords, and more users read the ConfigMap than the Secret, so the function is a slow one."""
-    return hashlib.scrypt(json.dumps(values, sort_keys=True).encode(), salt=salt.encode(), n=1 << 14, r=8, p=1, dklen=12).hex()
+    digest = hashlib.scrypt(json.dumps(values, sort_keys=True).encode(), salt=salt.encode(), n=1 << 14, r=8, p=1, dklen=12)
+    return f"{DIGEST_VERSION}:{digest.hex()}"

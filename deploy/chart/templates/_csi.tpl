@@ -14,9 +14,9 @@
 {{- end }}
 
 {{- define "moorings.csi.args" -}}
-- --pool={{ .Values.csi.backend }}
+{{ include "moorings.argument" (print "--pool=" .Values.csi.backend) }}
 {{- range $name, $value := .Values.csi.parameters }}
-- {{ printf "--parameter=%s=%s" $name (ternary (toString $value) (toJson $value) (kindIs "string" $value)) | quote }}
+{{ include "moorings.argument" (printf "--parameter=%s=%s" $name (include "moorings.text" $value)) }}
 {{- end }}
 {{- include "moorings.items" .Values.csi.extraArgs }}
 {{- end }}

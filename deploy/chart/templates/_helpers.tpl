@@ -1,7 +1,27 @@
 {{/* The helpers take (list $ NAME) or (list $ NAME VALUES): the component's name, and its section of the values. */}}
 
+{{/* A value as text. Helm reads a file's numbers as floats, which `toString` and `quote` write as 2e+06. */}}
+{{- define "moorings.text" -}}
+{{- if kindIs "string" . }}{{ . }}{{ else }}{{ toJson . }}{{ end -}}
+{{- end }}
+
+{{- define "moorings.textMap" -}}
+{{- $texts := dict }}
+{{- range $name, $value := . }}{{ $_ := set $texts $name (include "moorings.text" $value) }}{{ end }}
+{{- toJson $texts }}
+{{- end }}
+
+{{/* An entry of `args` in which the kubelet expands no $(VARIABLE). */}}
+{{- define "moorings.argument" -}}
+- {{ replace "$" "$$" . | toJson }}
+{{- end }}
+
 {{- define "moorings.hasSpeaker" -}}
 {{- if and .Values.cloudController.enabled (eq .Values.cloud.backend "metal") }}true{{ end -}}
+{{- end }}
+
+{{- define "moorings.servesMetalLB" -}}
+{{- if and (include "moorings.hasSpeaker" .) (.Values.cloud.parameters | default dict).metallb }}true{{ end -}}
 {{- end }}
 
 {{- define "moorings.hasController" -}}
@@ -28,10 +48,10 @@ app.kubernetes.io/component: {{ index . 1 }}
 {{- define "moorings.metadata" -}}
 {{- $root := index . 0 -}}
 name: moorings-{{ index . 1 }}
-namespace: {{ $root.Release.Namespace }}
+namespace: {{ quote $root.Release.Namespace }}
 labels:
   {{- include "moorings.selector" . | nindent 2 }}
-  app.kubernetes.io/instance: {{ $root.Release.Name }}
+  app.kubernetes.io/instance: {{ quote $root.Release.Name }}
   app.kubernetes.io/version: {{ $root.Chart.AppVersion | quote }}
 {{- end }}
 
@@ -39,12 +59,9 @@ labels:
 {{- $values := index . 2 -}}
 labels:
   {{- include "moorings.selector" . | nindent 2 }}
+{{- $defaults := dict "prometheus.io/scrape" "true" "prometheus.io/port" (toString $values.statusPort) }}
 annotations:
-  {{- with $values.statusPort }}
-  prometheus.io/scrape: "true"
-  prometheus.io/port: {{ . | quote }}
-  {{- end }}
-  {{- with $values.podAnnotations }}{{ toYaml . | nindent 2 }}{{ end }}
+  {{- merge (include "moorings.textMap" $values.podAnnotations | fromJson) $defaults | toYaml | nindent 2 }}
 {{- end }}
 
 {{/* All pods use the host's network: they have to start before the pod network does. */}}
@@ -54,7 +71,7 @@ annotations:
 serviceAccountName: moorings-{{ index . 1 }}
 hostNetwork: true
 enableServiceLinks: false
-nodeSelector: {{ merge (dict "kubernetes.io/os" "linux") ($values.nodeSelector | default dict) | toJson }}
+nodeSelector: {{ merge (dict "kubernetes.io/os" "linux") ($values.nodeSelector | default dict) | include "moorings.textMap" }}
 {{- with $values.affinity }}
 affinity: {{ toJson . }}
 {{- end }}
@@ -95,7 +112,7 @@ tolerations:
 {{- $root := index . 0 -}}
 {{- $values := index . 2 -}}
 name: {{ index . 1 }}
-image: {{ printf "%s:%s" $root.Values.image.repository ($root.Values.image.tag | default $root.Chart.AppVersion | toString) | quote }}
+image: {{ printf "%s:%s" $root.Values.image.repository ($root.Values.image.tag | default $root.Chart.AppVersion | include "moorings.text") | quote }}
 imagePullPolicy: {{ $root.Values.image.pullPolicy }}
 terminationMessagePolicy: FallbackToLogsOnError
 resources: {{ $values.resources | default dict | toJson }}
@@ -149,13 +166,13 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata: {name: {{ $name }}}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $name }}}
-subjects: [{kind: ServiceAccount, name: {{ $name }}, namespace: {{ $root.Release.Namespace }}}]
+subjects: [{kind: ServiceAccount, name: {{ $name }}, namespace: {{ quote $root.Release.Namespace }}}]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
-metadata: {name: {{ $name }}, namespace: {{ slice . 2 | first | default "kube-system" }}}
+metadata: {name: {{ $name }}, namespace: {{ slice . 2 | first | default "kube-system" | quote }}}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}}
-subjects: [{kind: ServiceAccount, name: {{ $name }}, namespace: {{ $root.Release.Namespace }}}]
+subjects: [{kind: ServiceAccount, name: {{ $name }}, namespace: {{ quote $root.Release.Namespace }}}]
 {{- end }}
 
 {{- define "moorings.readClusterFile" -}}
@@ -165,6 +182,10 @@ subjects: [{kind: ServiceAccount, name: {{ $name }}, namespace: {{ $root.Release
 
 {{- define "moorings.controllerArgs" -}}
 - --config=/etc/moorings/cluster.yaml
+{{- include "moorings.ports" . }}
+{{- end }}
+
+{{- define "moorings.ports" -}}
 {{- if .Values.cni.enabled }}
 - --port=network
 {{- end }}

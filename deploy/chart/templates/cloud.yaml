@@ -16,6 +16,18 @@ rules:
 - {apiGroups: [metal.moorings.dev], resources: [ipaddresspools], verbs: [list, watch]}
 - {apiGroups: [metal.moorings.dev], resources: [ipaddresspools/status], verbs: [patch]}
 - {apiGroups: [apiextensions.k8s.io], resources: [customresourcedefinitions], resourceNames: [ipaddresspools.metal.moorings.dev], verbs: [get]}
+{{- if include "moorings.servesMetalLB" . }}
+- {apiGroups: [""], resources: [namespaces], resourceNames: [metallb-system], verbs: [get]}
+# It creates the kinds that a real MetalLB has not left behind. RBAC can't limit `create` to names.
+- {apiGroups: [apiextensions.k8s.io], resources: [customresourcedefinitions], verbs: [create]}
+- apiGroups: [apiextensions.k8s.io]
+  resources: [customresourcedefinitions]
+  resourceNames:
+  {{- range include "moorings.metalLBKinds" . | fromYamlArray }}
+  - {{ . }}.metallb.io
+  {{- end }}
+  verbs: [get, update]
+{{- end }}
 {{- else }}
 - {apiGroups: [""], resources: [nodes], verbs: [get, list, watch, patch, delete]}
 - {apiGroups: [""], resources: [nodes/status], verbs: [patch]}
@@ -31,6 +43,9 @@ rules:
 - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [cloud-controller-manager], verbs: [get, update]}
 {{- if include "moorings.hasSpeaker" . }}
 - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, list, delete]} # those of addresses that are gone
+{{- if include "moorings.servesMetalLB" . }}
+- {apiGroups: [""], resources: [secrets], resourceNames: [moorings-bgp-passwords], verbs: [list, watch, update]}
+{{- end }}
 {{- else }}
 - {apiGroups: [""], resources: [configmaps], verbs: [create, get, patch]} # notes of calls that are under way
 {{- end }}

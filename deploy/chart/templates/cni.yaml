@@ -27,13 +27,12 @@ rules:
 - {apiGroups: [""], resources: [configmaps], resourceNames: [extension-apiserver-authentication], verbs: [list, watch]}
 {{- end }}
 - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [list, watch]} # egress addresses
-{{- if (.Values.network.parameters | default dict).blockSize }}
 - {apiGroups: [""], resources: [configmaps], resourceNames: [moorings-pod-blocks], verbs: [get, update]}
 ---
+# Also without `blockSize`: an upgrade that drops it is refused only after Helm would have deleted the nodes' claims.
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: moorings-pod-blocks, namespace: kube-system}
-{{- end }}
 ---
 apiVersion: apps/v1
 kind: DaemonSet
@@ -55,9 +54,9 @@ spec:
         - serve
         - --from-cluster
         - --node-name=$(NODE_NAME)
-        - {{ printf "--conf-dir=%s" $cni.confDir | quote }}
-        - {{ printf "--bin-dir=%s" $cni.binDir | quote }}
-        - {{ printf "--runtime-socket=%s" $cni.runtimeSocket | quote }}
+        {{ include "moorings.argument" (print "--conf-dir=" $cni.confDir) }}
+        {{ include "moorings.argument" (print "--bin-dir=" $cni.binDir) }}
+        {{ include "moorings.argument" (print "--runtime-socket=" $cni.runtimeSocket) }}
         {{- if $cni.flows }}
         - --flow-certificates=/etc/moorings-flows
         {{- end }}

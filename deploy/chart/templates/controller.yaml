@@ -108,6 +108,11 @@ spec:
         {{- end }}{{ end }}
         volumeMounts: [{name: values, mountPath: /etc/moorings, readOnly: true}]
       volumes: [{name: values, secret: {secretName: moorings-values}}]
+        {{- else }}
+        {{- include "moorings.ports" $ | nindent 8 }}
+        {{- if include "moorings.hasSpeaker" $ }}
+        - --port=cloud
+        {{- end }}
         {{- end }}
 {{- end }}
 {{- end }}

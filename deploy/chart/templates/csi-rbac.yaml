@@ -32,7 +32,7 @@ rules:
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
-metadata: {name: moorings-csi, namespace: {{ .Release.Namespace }}}
+metadata: {name: moorings-csi, namespace: {{ quote .Release.Namespace }}}
 {{- if include "moorings.csi.isLocal" . }}
 rules:
 - {apiGroups: [storage.k8s.io], resources: [csistoragecapacities], verbs: [get, list, watch, create, update, patch, delete]}

@@ -3,7 +3,7 @@
 {{- if has $csi.backend (list "ceph" "cephfs") }}{{ fail "the chart does not deploy csi.backend ceph or cephfs: see docs/guides/ceph.md" }}{{ end }}
 {{- $component := list . "csi" $csi }}
 {{- $driver := printf "%s.csi.moorings.dev" $csi.backend }}
-{{- $sockets := printf "%s/plugins/%s" $csi.kubeletDir $driver }}
+{{- $sockets := printf "%s/plugins/%s" (clean $csi.kubeletDir) $driver }}
 {{- $isLocal := not (empty (include "moorings.csi.isLocal" .)) }}
 {{- $attaches := not (empty (include "moorings.csi.attaches" .)) }}
 {{- $resizes := not (empty (include "moorings.csi.resizes" .)) }}
@@ -23,13 +23,10 @@ spec:
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata:
-  name: {{ .name | default (printf "moorings-%s" $csi.backend) }}
+  name: {{ .name | default (printf "moorings-%s" $csi.backend) | quote }}
   annotations: {storageclass.kubernetes.io/is-default-class: {{ quote .default }}}
 provisioner: {{ $driver }}
-parameters:
-  {{- range $name, $value := .parameters }}
-  {{ quote $name }}: {{ quote $value }}
-  {{- end }}
+parameters: {{ include "moorings.textMap" .parameters }}
 reclaimPolicy: {{ .reclaimPolicy }}
 volumeBindingMode: WaitForFirstConsumer
 allowVolumeExpansion: {{ $resizes }}
@@ -54,10 +51,10 @@ spec:
       - {{ include "moorings.container" $component | indent 8 | trim }}
         args:
         - csi
-        - --endpoint=unix://{{ $sockets }}/csi.sock
-        - --registration-directory={{ $csi.kubeletDir }}/plugins_registry
+        {{ include "moorings.argument" (printf "--endpoint=unix://%s/csi.sock" $sockets) }}
+        {{ include "moorings.argument" (printf "--registration-directory=%s/plugins_registry" (clean $csi.kubeletDir)) }}
         - --node-id=$(NODE_NAME)
-        - {{ $isLocal | ternary (printf "--root=%s/pool" $csi.dataDir) "--role=node" }}
+        {{ include "moorings.argument" ($isLocal | ternary (printf "--root=%s/pool" (clean $csi.dataDir)) "--role=node") }}
         {{- include "moorings.csi.args" . | nindent 8 }}
         {{- include "moorings.status" (pick $csi "statusPort") | nindent 8 }}
         securityContext: {privileged: true}

@@ -13,6 +13,9 @@ rules:
 - {apiGroups: [""], resources: [services, namespaces], verbs: [list, watch]} # namespaces: egress addresses
 - {apiGroups: [""], resources: [events], verbs: [create, patch]}
 - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list, watch]}
+{{- if include "moorings.servesMetalLB" . }}
+- {apiGroups: [metal.moorings.dev], resources: [ipaddresspools], verbs: [list, watch]}
+{{- end }}
 {{- include "moorings.items" $speaker.extraRules }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -21,6 +24,9 @@ metadata: {name: moorings-speaker, namespace: kube-system}
 rules:
 {{ include "moorings.readClusterFile" . }}
 - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, list, watch, create, update]} # which node has an address
+{{- if include "moorings.servesMetalLB" . }}
+- {apiGroups: [""], resources: [secrets], resourceNames: [moorings-bgp-passwords], verbs: [list, watch]}
+{{- end }}
 ---
 apiVersion: apps/v1
 kind: DaemonSet
@@ -44,9 +50,10 @@ spec:
         {{- include "moorings.status" $speaker | nindent 8 }}
         securityContext: {privileged: true} # raw sockets, rules and sysctls
         volumeMounts:
-        - {name: run, mountPath: /run/moorings-speaker}
+        - {name: bgp, mountPath: /run/moorings-speaker/bgp}
         {{- include "moorings.items" $speaker.extraVolumeMounts | indent 8 }}
       volumes:
-      - {name: run, emptyDir: {}}
+      # One bird serves this pod and the CNI's: a router accepts only one session from each node.
+      - {name: bgp, hostPath: {path: /run/moorings-cni/bgp, type: DirectoryOrCreate}}
       {{- include "moorings.items" $speaker.extraVolumes | indent 6 }}
 {{- end }}

@@ -48,12 +48,42 @@ def test_each_switch_works_alone(values, workloads):
         ({}, "set network.podCIDRs"),
         (NETWORK | {"proxy": {"enabled": True}}, "set apiServer.host"),
         (NETWORK | {"cloudController": {"enabled": True}}, "needs cloud.backend"),
+        (NETWORK | {"proxy": {"enable": True}}, "enable"),
+        (NETWORK | {"csi": {"enabled": "false"}}, "boolean"),
+        (NETWORK | {"apiServer": {"host": "192.0.2.1:6443"}}, "host"),
+        (NETWORK | {"image": {"repository": "registry.example:5000/moorings:0.2.0"}}, "repository"),
+        ({"network": {"podCIDRs": "10.244.0.0/16"}}, "podCIDRs"),
+        ({"network": NETWORK["network"] | {"parameters": {"binDir": "/usr/lib/cni"}}}, "set cni.binDir"),
     ],
 )
-def test_a_missing_value_is_named(values, message):
+def test_a_missing_or_wrong_value_is_named(values, message):
     with pytest.raises(subprocess.CalledProcessError) as failure:
         render(values)
     assert message in failure.value.stderr
+
+
+def test_values_stay_text():
+    csi = {
+        "enabled": True,
+        "dataDir": "/mnt/disk #1: $(a)/",
+        "parameters": {"name": "$(NODE_NAME)"},
+        "storageClass": {"name": "123", "parameters": {"iops": 2000000}},
+        "nodeSelector": {"storage": True},
+        "podAnnotations": {"prometheus.io/scrape": False},
+    }
+    image = {"repository": "registry.example:5000/moorings", "tag": 20261229}
+    documents = {document["kind"]: document for document in render({"cni": {"enabled": False}, "csi": csi, "image": image})}
+    assert (documents["StorageClass"]["metadata"]["name"], documents["StorageClass"]["parameters"]) == ("123", {"iops": "2000000"})
+    pod = documents["DaemonSet"]["spec"]["template"]
+    assert pod["metadata"]["annotations"] == {"prometheus.io/scrape": "false", "prometheus.io/port": "9646"}
+    assert pod["spec"]["nodeSelector"]["storage"] == "true"
+    driver = pod["spec"]["containers"][0]
+    assert driver["image"] == "registry.example:5000/moorings:20261229"
+    assert {"--root=/mnt/disk #1: $$(a)/pool", "--parameter=name=$$(NODE_NAME)"} <= set(driver["args"])
+
+
+def test_the_claims_of_blocks_outlast_an_upgrade_without_block_size():
+    assert "moorings-pod-blocks" in {document["metadata"]["name"] for document in render(NETWORK)}
 
 
 def test_parameters_reach_the_cluster_file_unchanged():

@@ -9,7 +9,7 @@ from moorings_cloud.metal import pool_definition
 from moorings_cloud.metal.pool_definition import COUNT, TEXT, ensure_definition, fields, selector
 from moorings_core.client.resources import NAMESPACES
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import AlreadyExists
+from moorings_core.ports.errors import AlreadyExists, NotFound
 from moorings_core.ports.objects import Object, Resource
 
 GROUP = "metallb.io"
@@ -87,8 +87,11 @@ def is_ours(stored: Object) -> bool:
 
 async def install(client: Client) -> bool:
     """Create the namespace and the missing definitions; return whether that of the pools is ours. Raises ApiError."""
-    with contextlib.suppress(AlreadyExists):
-        await client.create(NAMESPACES, {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": NAMESPACE}})
+    try:
+        await client.get(NAMESPACES, NAMESPACE)  # the Helm chart creates it, and grants no right to create namespaces
+    except NotFound:
+        with contextlib.suppress(AlreadyExists):
+            await client.create(NAMESPACES, {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": NAMESPACE}})
     async with asyncio.TaskGroup() as group:
         tasks = {resource: group.create_task(ensure_definition(client, definition(resource), is_ours)) for resource in SPECS}
     return is_ours(tasks[POOLS].result())
