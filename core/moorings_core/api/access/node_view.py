@@ -7,13 +7,16 @@ names of other nodes, StorageClasses, CSIDrivers and claims: the checks rest on 
 from __future__ import annotations
 
 import json
+from base64 import b64decode
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from dataclasses import dataclass
 from functools import partial
 
+from moorings_core.addresses import parse_address
 from moorings_core.api.collection import Change, Collection
 from moorings_core.api.watch_cache import WatchCache
 from moorings_core.component_helpers import csi_secrets
+from moorings_core.ports.network import WIREGUARD_KEY
 from moorings_core.ports.objects import Key, Object
 
 STORAGE = "storage.k8s.io"
@@ -71,6 +74,26 @@ def group_handle(content: Object) -> tuple[tuple[str, str], ...]:
     return ((content["spec"].get("driver", ""), handle),) if handle else ()
 
 
+def wireguard_key(node: Object) -> bytes:
+    """Return the public key of a Node, decoded: several texts stand for the same one. Empty without one."""
+    try:
+        return b64decode(((node.get("metadata") or {}).get("annotations") or {}).get(WIREGUARD_KEY) or "")
+    except ValueError:
+        return b""
+
+
+def internal_ips(node: Object) -> list[str]:
+    """Return the valid InternalIPs of a Node, in their order and in canonical form."""
+    entries = (node.get("status") or {}).get("addresses") or ()
+    addresses = (parse_address(str(entry.get("address"))) for entry in entries if entry.get("type") == "InternalIP")
+    return [str(address) for address in addresses if address]
+
+
+def _tunnel_claims(node: Object) -> list[bytes | str]:
+    key = wireguard_key(node)
+    return [key, *internal_ips(node)] if key else []
+
+
 class NodeIndexes:
     """Indexes, so that no request of a node takes longer in a large cluster. One instance for a server."""
 
@@ -81,6 +104,7 @@ class NodeIndexes:
         contents, groups = (SNAPSHOT, "volumesnapshotcontents"), (GROUP, "volumegroupsnapshotcontents")
         self.volumes = Index(cache, "", "persistentvolumes", volume_handle)
         self.volumes_by_secret = Index(cache, "", "persistentvolumes", csi_secrets.secrets_of_volume)
+        self.nodes_by_tunnel_claim = Index(cache, "", "nodes", _tunnel_claims)
         self.claims_by_node = Index(cache, "", "persistentvolumeclaims", _chosen_node)
         self.contents_by_secret = Index(cache, *contents, secret_of("VolumeSnapshotContent"))
         self.contents_by_class = Index(cache, *contents, lambda content: [content["spec"].get("volumeSnapshotClassName")])

@@ -14,7 +14,7 @@ from moorings_core.csi_sidecars.external_snapshotter import _content_of
 from moorings_core.csi_sidecars.group_snapshot_objects import content_of, member_content, member_snapshot
 from moorings_core.ports.dns import endpoint_slice, service
 from moorings_core.ports.errors import Forbidden
-from moorings_core.ports.network import CLAIMS, RANGES
+from moorings_core.ports.network import CLAIMS, RANGES, WIREGUARD_KEY
 from moorings_core.ports.objects import Resource
 from moorings_core.protos import csi_pb2 as csi
 from moorings_core.swaps.choice import Choice
@@ -322,3 +322,30 @@ def test_a_registered_node_cannot_join_the_gateways_selector(world):
     assert "kubectl label --overwrite node one edge=a" in written(world, "UPDATE", selected, other)
     assert "edge=b" in written(world, "UPDATE", next_selected, node("one"), "status")
     assert [written(world, "CREATE", selected), *(written(world, "UPDATE", new, selected) for new in (selected, other))] == [""] * 3
+
+
+def encrypting(name, created, ready="True"):
+    made = changed(node(name), "status|conditions", [{"type": "Ready", "status": ready}])
+    made["metadata"] |= {"creationTimestamp": created, "annotations": {WIREGUARD_KEY: f"{name:a<42}A="}}
+    return made
+
+
+@pytest.mark.parametrize("last", ["A", "B"])  # both decode to the same bytes
+def test_a_node_may_not_announce_the_key_of_another(world, last):
+    own = encrypting("one", "2026-01-01T00:00:00Z")
+    world.put(own, encrypting("three", "2026-02-01T00:00:00Z"))
+    path = f"metadata|annotations|{WIREGUARD_KEY}"
+    assert 'key of the node "three"' in written(world, "UPDATE", changed(own, path, f"{'three':a<42}{last}="), own)
+    assert written(world, "UPDATE", changed(own, path, f"{'new':a<42}A="), own) == ""
+
+
+@pytest.mark.parametrize(
+    ("created", "ready", "is_refused"),
+    [("2026-02-01T00:00:00Z", "True", True), ("2026-02-01T00:00:00Z", "Unknown", False), ("2025-01-01T00:00:00Z", "True", False)],
+)
+def test_a_node_may_not_take_the_tunnel_address_of_a_live_younger_one(world, created, ready, is_refused):
+    own = encrypting("one", "2026-01-01T00:00:00Z")
+    other = encrypting("three", created, ready)
+    world.put(own, other)
+    reason = written(world, "UPDATE", changed(own, "status|addresses", other["status"]["addresses"]), own, "status")
+    assert ('InternalIP 192.0.2.5 of the node "three"' in reason) == is_refused

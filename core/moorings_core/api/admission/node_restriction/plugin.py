@@ -21,7 +21,7 @@ from moorings_core.pki import renewal
 from moorings_core.ports.objects import Key, Object, Resource
 from moorings_core.ports.simulation import SIMULATED
 
-from . import gateway, network, snapshots, volumes
+from . import gateway, network, snapshots, tunnel_identity, volumes
 from .snapshots import GROUP_SNAPSHOT, VOLUME_SNAPSHOT
 
 OWN_LABELS = {
@@ -127,7 +127,7 @@ class NodeRestriction:
                 return f"{who} is not allowed to modify taints"
             if (metadata.get("ownerReferences") or []) != (before.get("ownerReferences") or []):
                 return f"{who} is not allowed to modify ownerReferences"
-        if why := network.announced_ranges(self._view, new, old):
+        if why := network.announced_ranges(self._view, new, old) or tunnel_identity.taken(self._view, new, old):
             return f"{who} {why}"
         labels, had = metadata.get("labels") or {}, before.get("labels") or {}
         if operation == "UPDATE" and (why := gateway.selector_labels(self._view, labels, had)):
