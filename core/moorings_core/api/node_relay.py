@@ -160,7 +160,7 @@ class NodeRelay:
                     return await asyncio.open_connection(sock=sock, ssl=endpoint.tls, server_hostname=name, limit=CHUNK)
                 return await asyncio.open_connection(endpoint.host, endpoint.port, ssl=endpoint.tls, server_hostname=name, limit=CHUNK)
         except (OSError, TimeoutError) as error:
-            text = f"error dialing backend: dial tcp {endpoint.host}:{endpoint.port}: {error or 'timed out'}"
+            text = f"error dialing backend: dial tcp {endpoint.host}:{endpoint.port}: {str(error) or 'timed out'}"
             raise ApiError(text, code=500) from error
 
 

@@ -68,7 +68,7 @@ class PodTunnels:
                 await _upgrade(connection, path, headers)
         except (ConnectionBroken, asyncio.IncompleteReadError, OSError, TimeoutError) as error:
             connection.close()
-            raise ServiceUnavailable(f"cannot connect to pod {metadata['name']} through its node: {error or 'timed out'}") from error
+            raise ServiceUnavailable(f"cannot connect to pod {metadata['name']} through its node: {str(error) or 'timed out'}") from error
         ours, theirs = socket.socketpair()
         for end in (ours, theirs):
             end.setblocking(False)

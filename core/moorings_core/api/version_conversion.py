@@ -168,7 +168,7 @@ class Converter:
             answer = orjson.loads(body) if status == 200 else {}
         except (ApiError, OSError, ConnectionBroken, ValueError, KeyError) as error:
             asked = f'Post "{url_of(webhook["clientConfig"])}?timeout={TIMEOUT:g}s"'
-            raise ApiError(f"{about}: {asked}: {error or type(error).__name__}", reason="") from error
+            raise ApiError(f"{about}: {asked}: {str(error) or type(error).__name__}", reason="") from error
         if status != 200:
             raise ApiError(f"{about}: the server answered {status}", reason="")
         return _checked(about, request, answer, version)

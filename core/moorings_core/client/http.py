@@ -408,7 +408,7 @@ class _as_api_errors:
         if isinstance(error, TimeoutError):
             raise ServerTimeout(f"{self._what}: no answer in time") from error
         if isinstance(error, OSError):
-            raise ServiceUnavailable(f"{self._what}: {error or type(error).__name__}") from error
+            raise ServiceUnavailable(f"{self._what}: {str(error) or type(error).__name__}") from error
         if isinstance(error, InvalidRequest):
             raise BadRequest(f"{self._what}: {error}") from error
 

@@ -60,7 +60,7 @@ async def get(action: Object, host: str, port: int, purpose: str, seconds: float
         async with asyncio.timeout_at(end):
             return Reply(response.status, await _start_of_body(response))
     except (TimeoutError, ConnectionBroken) as error:
-        raise BodyError(f'Get "{url}": the answer ended before its body did: {error or "timed out"}') from error
+        raise BodyError(f'Get "{url}": the answer ended before its body did: {str(error) or "timed out"}') from error
     finally:
         response.connection.writer.close()
 

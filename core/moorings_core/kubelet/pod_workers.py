@@ -316,7 +316,7 @@ class PodWorkers:
             raise  # these pass, and say nothing of the pod
         except Exception as error:
             if (pod := self._by_uid.get(uid)) is not None:
-                self._events.event(pod, "Warning", "FailedSync", f"error syncing pod: {error or type(error).__name__}")
+                self._events.event(pod, "Warning", "FailedSync", f"error syncing pod: {str(error) or type(error).__name__}")
             raise
 
     async def _sync(self, uid: str) -> float | None:

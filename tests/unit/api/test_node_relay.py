@@ -10,7 +10,7 @@ from moorings_core.api.context import User
 from moorings_core.api.node_relay import Endpoint, NodeRelay
 from moorings_core.http.message import Request
 from moorings_core.http.server import HttpServer
-from moorings_core.ports.errors import BadRequest, ServiceUnavailable
+from moorings_core.ports.errors import ApiError, BadRequest, ServiceUnavailable
 
 ANSWER = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
 
@@ -137,3 +137,11 @@ async def test_an_address_without_a_node_is_not_confirmed():
     await NodeRelay(None).confirm(None, "10.0.0.1")
     with pytest.raises(BadRequest, match="address not allowed"):
         await NodeRelay(object()).confirm(None, "10.0.0.1")
+
+
+async def test_a_timeout_is_named():
+    async def dial():
+        raise TimeoutError
+
+    with pytest.raises(ApiError, match=r"dial tcp 192\.0\.2\.1:10250: timed out$"):
+        await NodeRelay(None).relay(Endpoint("192.0.2.1", 10250, None, dial=dial), "/", Request("GET", "/", {}, b"", {}))
