@@ -38,7 +38,7 @@ def contact(own: Peer, peer: Peer) -> Contact:
             invalid = f"node {peer.name}: its annotation {WIREGUARD_ENDPOINT} must be IP:PORT, or :PORT on a node behind NAT"
             return Contact(endpoint, keepalive=KEEPALIVE) if endpoint else Contact(problem=invalid)
         if external := routes.same_family(peer.external_addresses, family):
-            return Contact(Endpoint(external, port), keepalive=KEEPALIVE)
+            return Contact(Endpoint(external, port), roams=peer.behind_nat and not _is_hidden(own), keepalive=KEEPALIVE)
         if peer.behind_nat:
             return Contact(problem=_both_hidden(peer) if _is_hidden(own) else "")
     if not internal:
@@ -46,7 +46,8 @@ def contact(own: Peer, peer: Peer) -> Contact:
     if peer.site == own.site:
         return Contact(Endpoint(internal, port))
     # A private address may lead nowhere from here. Then the peer makes the contact, and its endpoint must not be overwritten.
-    return Contact(Endpoint(internal, port), roams=not ip_address(internal).is_global, keepalive=KEEPALIVE)
+    # No peer makes the contact with a hidden node, which therefore has to follow the Node when its address changes.
+    return Contact(Endpoint(internal, port), roams=not (ip_address(internal).is_global or _is_hidden(own)), keepalive=KEEPALIVE)
 
 
 def remote_mtu(own: Peer, peer: Peer) -> int:

@@ -6,7 +6,7 @@ import socket
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
-from ipaddress import ip_network
+from ipaddress import ip_address, ip_network
 
 from moorings_cni import routes, wireguard_links
 from moorings_cni.transports.unreachable import MAX_NAMED
@@ -64,13 +64,14 @@ class OtherSites:
 
         Their source is the device's address, to which every peer answers through the tunnel; only IPv4 has one.
         The API server is left out: a node must be able to announce a new key without the tunnel.
+        So are public addresses: a node could name any, and would get what all hosts send there.
         """
         first = next((str(ip_network(cidr).network_address) for cidr in own.pod_cidrs if ":" not in cidr), "")
         for peer in peers:
             if not (link and peer.is_remote and peer.public_key) or self._is_direct(peer):
                 continue
             for address in peer.addresses:
-                if address != self._api_host and not under.on_link(address):
+                if address != self._api_host and not under.on_link(address) and not ip_address(address).is_global:
                     source = routes.same_family([first, *under.local] if first else under.local, address)
                     yield routing.device_route(address, link, source, MAIN)
 
