@@ -47,6 +47,7 @@ class Guard:
             f"iif >= {POD_LINKS} accept",
             f"iifname {LINKS} accept",
             *(f"oif >= {POD_LINKS} {_family(cidr)} saddr {cidr} counter drop" for cidr in self.exclusive),
+            *(f"oif >= {POD_LINKS} {self._of_pods('saddr', cidr)} counter drop" for cidr in self.shared),
         ]
         chains = (
             _chain("reroute", "route hook output priority mangle", [*self._errors(), *toggles]),
@@ -71,10 +72,13 @@ class Guard:
     def _to_pods(self) -> Iterator[str]:
         yield from (f"{_family(cidr)} daddr {cidr}" for cidr in self.exclusive)
         for cidr in self.shared:
-            ip = _family(cidr)
-            version = 6 if ip == "ip6" else 4
-            exemptions = "".join(f" {ip} daddr != {other}" for other in self.exempt if _family(other) == ip)
-            yield f"{ip} saddr @own{version} {ip} daddr {cidr} {ip} daddr != @nodes{version}{exemptions}"
+            yield f"{_family(cidr)} saddr @own{ip_network(cidr).version} {self._of_pods('daddr', cidr)}"
+
+    def _of_pods(self, field: str, cidr: str) -> str:
+        """Return a match for the addresses of a shared pod CIDR that no known machine has."""
+        ip = _family(cidr)
+        machines = [f"@nodes{ip_network(cidr).version}", *(other for other in self.exempt if _family(other) == ip)]
+        return f"{ip} {field} {cidr}" + "".join(f" {ip} {field} != {other}" for other in machines)
 
 
 def other_machines(cluster: Sequence[str], unmasqueraded: Sequence[str]) -> list[str]:

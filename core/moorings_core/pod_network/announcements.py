@@ -128,14 +128,17 @@ def next_step(
     """Return what is safe to do on this view, which must contain everything that this node has announced. Pure.
 
     insists: the desired transport encrypts. A node that sends by no other one then takes it whatever its peers accept: else one
-    Node without it would have every node that starts fall back on clear text.
+    Node without it would have every node that starts fall back on clear text. It also stops accepting what only dead nodes send by,
+    and once it accepts nothing else, only `standby` changes that: else any one Node could reopen all others to clear text.
     """
     mine = next((node for node in nodes if node.name == self_name), NodeView(self_name))
     goal = swap_target(desired, nodes, self_name, actual.sends)
     usable = _accepted_by_all(_participants(nodes, self_name))
     if insists and mine.sends | {actual.sends} <= {desired, ""}:
         usable = mine.accepts & {desired}
-        goal = replace(goal, send=desired if usable or mine.sends else actual.sends)
+        is_sealed = mine.accepts == mine.sends == actual.accepts == {desired}
+        senders = () if is_sealed else (node.sends for node in nodes if node.live)
+        goal = SwapTarget(frozenset({desired}).union(*senders), desired if usable or mine.sends else actual.sends)
     goal = replace(goal, accept=goal.accept.union(standby))
     unwanted = frozenset(actual.accepts) - goal.accept
     sends = frozenset(filter(None, (actual.sends, goal.send)))

@@ -57,6 +57,7 @@ PERIOD, RETRY, CALM = 10.0, 2.0, 1.0
 PeerFilter = Callable[[Sequence[Peer]], Sequence[Peer]]
 PODS = "pods"
 """Stands for the component that wires pods, among the errors of transports"""
+CLEAR_TEXT = "clear text"
 
 
 def create_transport(context: NodeContext, config: NetworkConfig) -> Transport:
@@ -156,6 +157,7 @@ class TransportKeeper:
         finally:
             monitor.close()
             problems.clear("network", "transport")
+            problems.clear("network", CLEAR_TEXT)
 
     def _note_labels(self, old: Object | None, new: Object | None) -> None:
         if new and new["metadata"]["name"] == self._context.name and (labels := new["metadata"].get("labels") or {}) != self._labels:
@@ -233,9 +235,20 @@ class TransportKeeper:
         views = self._announcements.views(self.nodes.get(self._context.name))
         step = next_step(self._active.backend, views, self._context.name, self._actual, self._names, insists=self._is_encrypted())
         self._is_current = False
+        problems.report("network", self._clear_text_problem(step), CLEAR_TEXT)
         await self._announce(mine, await self._do(step))
         await self._configure_pods()
         self._is_current = self._chosen == (self._active, self._standby)
+
+    def _clear_text_problem(self, step: SwapStep) -> str:
+        """Name a node for whose sake this one, which encrypts, still accepts another transport outside of a swap."""
+        others = step.announce_accepts - self._names
+        if not others or self._standby or self._actual.sends != self._active.backend or not self._is_encrypted():
+            return ""
+        for view in map(view_of, self.nodes.items.values()):
+            if view.live and view.name != self._context.name and (names := view.sends & others):
+                return f"node {view.name} still sends by {joined(names)}, so this node accepts clear text: start its agent, or delete it"
+        return ""
 
     def _is_encrypted(self) -> bool:
         transport = self._transports.get(self._active.backend)

@@ -12,11 +12,12 @@ import pytest
 from cni_support import sh, until
 from test_exchange import Pinger, Stream
 from tests.traffic import Echo, ask_tcp, ask_udp
-from wireguard_world import SECRET, World, addresses, answers, daemons_of, kill_daemon, link_of, pod_addresses
+from wireguard_world import SECRET, Wire, World, addresses, answers, daemons_of, kill_daemon, link_of, pod_addresses
 
 from moorings_cni import cleanup, wireguard_links
 from moorings_cni.transports.wireguard import keys
 from moorings_cni.transports.wireguard.rotation import rotate
+from moorings_core import problems
 from moorings_core.client.resources import NODES
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.ports.network import ACCEPTS, ERROR, SENDS, WIREGUARD_KEY, WIREGUARD_PORT, NetworkError
@@ -35,6 +36,10 @@ def assert_only_ciphertext(world):
     encrypted, clear = world.wire.take()
     assert clear == []
     assert encrypted > 0
+
+
+def has_guard(node):
+    return "drop" in node.sh("nft", "list table inet moorings_net").partition("chain cleartext_out")[2].partition("}")[0]
 
 
 def test_nothing_passes_in_the_clear_whatever_fails(make_world):
@@ -111,15 +116,57 @@ def test_a_peer_without_a_key_gets_nothing_and_causes_no_fallback(make_world):
     one.stop()
     world.annotate(two, {WIREGUARD_KEY: None, ACCEPTS: "vxlan", SENDS: "vxlan"})
     world.start(one)
-    until(lambda: one.annotations()[ACCEPTS] == "vxlan,wireguard" and ERROR not in one.annotations())
+    until(lambda: ERROR not in one.annotations())
     more_rounds()
-    assert one.annotations()[SENDS] == "wireguard"
+    assert one.annotations()[ACCEPTS] == one.annotations()[SENDS] == "wireguard"
+    assert has_guard(one)
     assert_only_ciphertext(world)
 
 
-def test_a_forged_pod_address_from_the_network_is_dropped(make_world):
+def test_a_node_that_misses_the_swap_is_named_and_holds_the_guard_off_only_while_it_is_live(make_world):
+    world = make_world(backend="vxlan")
+    net, one, two = world.net, world.one, world.two
+    two.stop()
+    world.annotate(two, {ACCEPTS: "vxlan,wireguard", WIREGUARD_KEY: keys.encode(bytes([9]) * 32)})
+    one.stop()
+    net.with_config(backend="wireguard")
+    net.swap("wireguard")
+    world.start(one)
+    until(lambda: "node node2 still sends by vxlan" in problems.current().get("network", ""))
+    asyncio.run(net.client.patch(NODES, two.name, "", {"status": {"conditions": [{"type": "Ready", "status": "Unknown"}]}}))
+    until(lambda: has_guard(one) and "moorings.vx" not in one.sh("ip", "link"))
+    until(lambda: "still sends" not in problems.current().get("network", ""))
+    world.start(two)
+    world.await_paths(world.paths()[:1])
+
+
+def test_nodes_with_only_ipv6_and_a_configured_mtu(fabric):
+    net = fabric(backend="wireguard", only_six=True, start=False)
+    net.with_config(mtu=1300)
+    for node in net.nodes:
+        node.register()
+        node.start()
+    net.settled("wireguard", 300)
+    client, server = (node.pod().add() for node in net.nodes)
+    with ExitStack() as stack:
+        wire = Wire(f"/run/netns/{net.switch}", stack)
+        for place, address in ((server, server.ip), (net.nodes[1], net.nodes[1].address)):
+            stack.callback(Echo(place.path, family=socket.AF_INET6).close)
+            assert ask_tcp(client.path, address, size=100_000, timeout=60) == client.ip
+        assert ask_tcp(net.nodes[0].path, server.ip, timeout=60) == net.nodes[0].address
+        encrypted, clear = wire.take()
+    assert encrypted and not clear
+    assert [link_of(node).mtu for node in net.nodes] == [1300, 1300]
+
+
+@pytest.mark.parametrize("has_node_in_pod_cidr", [False, True])
+def test_a_forged_pod_address_from_the_network_is_dropped(make_world, has_node_in_pod_cidr):
     world = make_world()
     world.await_paths(world.paths())
+    if has_node_in_pod_cidr:
+        stray = {"metadata": {"name": "stray"}, "status": {"addresses": [{"type": "InternalIP", "address": "10.64.200.1"}]}}
+        world.net.client.put(NODES, stray)
+        until(lambda: "ip daddr != @nodes4" in world.two.sh("nft", "list chain inet moorings_net cleartext_out"))
     outside = world.net.outside
     for words in (f"address add {world.client.ip} dev lo", f"route add {world.server.ip} via {world.two.address}"):
         sh("nsenter", f"--net={outside}", "ip", *words.split())

@@ -125,3 +125,29 @@ def test_the_guard_spares_machines_in_a_pod_cidr_and_a_cidr_that_is_not_in_use()
 def test_the_port_between_nodes_follows_the_backend():
     parameters = {"port": 4789}
     assert [NetworkConfig(name, parameters=parameters).tunnel_port for name in ("vxlan", "wireguard", "routed")] == [4789, 51820, 0]
+
+
+def views_beside(other, own):
+    return [NodeView("own", True, frozenset(own), frozenset({"wireguard"})), other]
+
+
+def test_a_dead_node_keeps_no_clear_transport_open():
+    dead = NodeView("old", False, frozenset({"vxlan"}), frozenset({"vxlan"}))
+    both = {"vxlan", "wireguard"}
+    step = next_step("wireguard", views_beside(dead, both), "own", TransportState(both, "wireguard"), insists=True)
+    assert step.announce_accepts == {"wireguard"}
+
+
+def test_no_peer_reopens_a_clear_transport_but_a_swap_does():
+    views = views_beside(NodeView("old", True, frozenset({"vxlan"}), frozenset({"vxlan"})), {"wireguard"})
+    state = TransportState({"wireguard"}, "wireguard")
+    assert next_step("wireguard", views, "own", state, insists=True).announce_accepts == {"wireguard"}
+    assert next_step("wireguard", views, "own", state, ["vxlan"], insists=True).accept == {"vxlan"}
+
+
+def test_a_second_claim_to_an_address_is_reported():
+    twin = replace(node(3, keys.encode(key(3))), addresses=("192.0.2.2",))
+    first, second = tunnel_peers(node(1, keys.encode(key(1))), [node(2, keys.encode(key(2))), twin])
+    assert (first.addresses, first.problem) == (("192.0.2.2",), "")
+    assert (second.addresses, second.public_key) == ((), key(3))
+    assert second.problem == "node n3 has the InternalIP 192.0.2.2 of node n2"

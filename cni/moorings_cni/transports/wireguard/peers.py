@@ -56,6 +56,8 @@ def tunnel_peers(own: Peer, peers: Sequence[Peer]) -> list[TunnelPeer]:
         problem = _key_problem(peer, key_holders.setdefault(key, peer.name))
         way = contact(own, peer)
         addresses = tuple(address for address in node_addresses(peer) if address_holders.setdefault(address, peer.name) == peer.name)
+        taken = [address for address in node_addresses(peer) if address not in addresses]
+        conflict = f"node {peer.name} has the InternalIP {taken[0]} of node {address_holders[taken[0]]}" if taken else ""
         is_expected = peer.live and NAME in listed(peer.annotations.get(ACCEPTS))
         result.append(
             TunnelPeer(
@@ -66,7 +68,7 @@ def tunnel_peers(own: Peer, peers: Sequence[Peer]) -> list[TunnelPeer]:
                 endpoint=way.endpoint,
                 roams=way.roams,
                 keepalive=way.keepalive,
-                problem=(problem or way.problem) if is_expected else "",
+                problem=(problem or conflict or way.problem) if is_expected else "",
                 is_remote=peer.site != own.site,
                 mtu=remote_mtu(own, peer),
                 is_expected=is_expected and peer.site != own.site,
