@@ -11,6 +11,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable
+from dataclasses import replace
 
 from moorings_core.kernel.namespaces import call_in, enter
 from moorings_core.log import get_logger, setup_logging
@@ -37,7 +38,14 @@ def _cloud(lab: Lab, platform: Platform) -> Cloud:
     if platform.like == "gce":
         from .gce import Gce
 
-        return Gce(platform.parameters, listen, is_empty=platform.is_empty, sites=internet_of(lab).ranges, port=lab.config.server.port)
+        return Gce(
+            platform.parameters,
+            listen,
+            is_empty=platform.is_empty,
+            sites=internet_of(lab).ranges,
+            port=lab.config.server.port,
+            tunnel_port=replace(lab.config.network, backend="wireguard").tunnel_port,  # also for a later swap
+        )
     from .aws import Aws
 
     return Aws(platform.parameters, listen)

@@ -17,19 +17,26 @@ from . import client, gce_state
 from .cloud_state import CloudFaults, CloudState, Instance, Probe
 
 ACCOUNT = "lab-server"
-WIREGUARD_PORTS = "51820"
 DEFAULT_CREDENTIALS = f"{client.HOME}/.config/gcloud/application_default_credentials.json"
 OWNER_CREDENTIALS = f"{client.HOME}/.config/gcloud/owner.json"
 
 
 class Gce:
-    """parameters: see `cluster_file.parameters`. sites: the ranges from which the API's port and WireGuard's are open."""
+    """parameters: see `cluster_file.parameters`. sites: the ranges from which the API's port and tunnel_port are open."""
 
     def __init__(
-        self, parameters: Mapping[str, str], listen: tuple[str, int], *, is_empty: bool = False, sites: Sequence[str] = (), port: int = 6443
+        self,
+        parameters: Mapping[str, str],
+        listen: tuple[str, int],
+        *,
+        is_empty: bool = False,
+        sites: Sequence[str] = (),
+        port: int = 6443,
+        tunnel_port: int = 51820,
     ) -> None:
         self._sites = list(sites)
         self._port = port
+        self._tunnel_port = tunnel_port
         self._region = parameters["region"]
         self._network = parameters.get("network", "")
         self._pod_ranges = [{"rangeName": parameters["podRange"], "ipCidrRange": parameters["podCIDR"]}] if "podRange" in parameters else []
@@ -69,7 +76,7 @@ class Gce:
             internal = {"name": f"{self._network}-allow-internal", "sourceRanges": [subnet], "allowed": [{"IPProtocol": "all"}]}
             self.double.add("global/firewalls", network=network, priority=65534, **internal)
             if self._sites:
-                allowed = [{"IPProtocol": "tcp", "ports": [str(self._port)]}, {"IPProtocol": "udp", "ports": [WIREGUARD_PORTS]}]
+                allowed = [{"IPProtocol": "tcp", "ports": [str(self._port)]}, {"IPProtocol": "udp", "ports": [str(self._tunnel_port)]}]
                 name = f"{self._network}-allow-sites"
                 self.double.add("global/firewalls", name=name, network=network, sourceRanges=self._sites, allowed=allowed)
             self.double.add_service_account(ACCOUNT, permissions("server"))

@@ -9,6 +9,7 @@ from moorings_labs.bundled.cluster_files import by_name
 from moorings_labs.lab import LabError
 from moorings_labs.like import creation, resolver
 from moorings_labs.like.cloud_state import Rule
+from moorings_labs.like.gce import Gce
 from moorings_labs.node import platform_environment
 from moorings_labs.node.guest import unit_files
 from moorings_labs.platform_record import Nic
@@ -110,3 +111,13 @@ def test_machines_resolve_the_names_of_load_balancers(name, kind, rcode, address
     reply = dns.message.from_wire(resolver.answer(query.to_wire(), {"Web-1.elb.test": "198.19.0.1"}))
     assert query.is_response(reply)
     assert (reply.rcode().name, [record.address for records in reply.answer for record in records]) == (rcode, addresses)
+
+
+def test_sites_reach_the_configured_tunnel_port():
+    place = {"project": "lab-project", "region": "europe-west4", "network": "lab"}
+    cloud = Gce(place, ("127.0.0.1", 0), sites=["198.51.100.0/24"], tunnel_port=51999)
+    with cloud.double:
+        cloud.set_up("10.99.0.0/24")
+        cloud.add_node("cloud-1", "10.99.0.10", "europe-west4-a", is_server=True)
+        (instance,) = cloud.state().instances
+    assert [rule.ports for rule in instance.ingress if rule.protocol == "udp"] == [(51999, 51999)]
