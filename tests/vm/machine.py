@@ -38,6 +38,8 @@ mount -t proc proc /proc
 mount -t sysfs sysfs /sys
 mount -t devtmpfs dev /dev
 for module in $(cat /modules); do insmod "$module" || echo "no module $module"; done
+ln -s /proc/self/fd /dev/fd
+ln -s fd/0 /dev/stdin
 mount -t virtiofs -o ro host /low
 mount -t tmpfs memory /up
 mkdir -p /up/files /up/work
