@@ -23,6 +23,8 @@ PROGRAMS = Path(sys.executable).parent
 MACHINE = "shop-main-1"
 CHECKS = ("nodes", "service", "dns", "loadbalancer")
 KERNEL_OPTIONS = "root=LABEL=root rw console=ttyS0 mitigations=off random.trust_cpu=on norandmaps"
+CHEAP_CPU = "<cpu mode='custom' check='none'><model>Westmere</model><feature policy='require' name='rdrand'/></cpu>"
+"""Emulating AVX costs more than it gains"""
 
 
 class Hypervisor:
@@ -70,9 +72,10 @@ class Hypervisor:
 
 
 def template(console):
-    """Return the machine that moorings makes without a template, but with the image's kernel and a console that is kept."""
+    """Return the machine that moorings makes without a template, with the image's kernel, a simpler CPU and a console log."""
     kernel = f"<kernel>{IMAGE}/vmlinuz</kernel><initrd>{IMAGE}/initrd</initrd><cmdline>{KERNEL_OPTIONS}</cmdline>"
     definition = default_template(kvm=False).replace("</os>", f"{kernel}</os><name>template</name>")
+    definition = definition.replace("<cpu mode='maximum'/>", CHEAP_CPU)
     return definition.replace("<console type='pty'/>", f"<serial type='file'><source path='{console}'/></serial>")
 
 
