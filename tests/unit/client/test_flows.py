@@ -52,6 +52,13 @@ def test_filters_do_not_reveal_hidden_names(query):
     assert not Selection.parse("shop", query).apply(flow())
 
 
+@pytest.mark.parametrize("direction", ["Egress", "Ingress"])
+def test_sending_to_an_address_does_not_reveal_its_namespace(direction):
+    assert Selection("shop").apply(flow(direction))["destination"] == {"address": "10.0.1.1", "port": 5432}
+    assert not Selection("shop", namespace="data").apply(flow(direction))
+    assert Selection("data").apply(flow())["source"] == {"address": "10.0.0.1", "port": 40000, "namespace": "shop"}
+
+
 def test_a_query_cannot_widen_the_scope():
     for query in ({"scope": "data"}, {"scope": ""}, {"namespace": "data"}):
         assert not Selection.parse("third", query).apply(flow())

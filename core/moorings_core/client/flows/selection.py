@@ -92,14 +92,18 @@ def _is_among(name: str, qualified_names: list[str]) -> bool:
 
 
 def _seen_from(namespace: str, flow: Flow) -> Flow | None:
-    """A namespace sees the flows of its own pods, and that a destination has dropped its packets. Others' objects stay unnamed."""
+    """A namespace sees the flows of its own pods, and that a destination has dropped its packets. Others' objects stay unnamed.
+
+    Only a foreign source keeps its namespace: a destination is the reader's choice, so that would map the whole cluster.
+    """
     is_source = flow["source"].get("namespace") == namespace
     is_own = is_source if flow["direction"] == "Egress" else flow["destination"].get("namespace") == namespace
     if not is_own and not (is_source and flow["verdict"] == "dropped"):
         return None
     visible = flow.copy()
     visible["source"] = _peer_seen_from(namespace, flow["source"])
-    visible["destination"] = _peer_seen_from(namespace, flow["destination"])
+    if flow["destination"].get("namespace") != namespace:
+        visible["destination"] = {"address": flow["destination"]["address"], "port": flow["destination"]["port"]}
     if not is_source and not flow.get("service", "").startswith(f"{namespace}/"):
         visible.pop("service", None)
     if not is_own:
