@@ -54,6 +54,7 @@ class ClusterCompiler:
         """By resolved address, then by pod address"""
         self._stale_pairs: set[Pair] = set()
         self._pair_classes: dict[Element, Class] = {}
+        self._links: dict[Element, bytes] = {}
 
     def set_policy(self, name: str, policy: ClusterPolicy | None) -> bool:
         """Store a policy; None: it is gone. Return whether that is a change."""
@@ -124,10 +125,18 @@ class ClusterCompiler:
             self._selections = {}
             self._decisions = {}
         self._assign_decisions(self._in_effect)
+        self._write_links()
         self.domain_names = {address: rules.domain_names for (_, address), rules in self._places.items() if rules.domain_names}
         terms = frozenset(chain.from_iterable(decisions.terms for decisions in self._decisions.values()))
         peers.set_terms(terms, {term: self._ranges(term) for term in terms if isinstance(term, NodeSelector) or term == POD_RANGES})
         self._mark_pairs(self._resolved)
+
+    def _write_links(self) -> None:
+        restricted = {address for (side, address), rules in self._places.items() if side == SIDES[EGRESS] and rules.has_deny}
+        pods = (pod for pod in self._index.local.values() if not restricted.isdisjoint(pod.addresses))
+        links = {(static_rules.CLUSTER_LINKS, static_rules.link_key(link)): b"" for pod in pods for link in pod.links}
+        self._elements.replace(self._links, links)
+        self._links = links
 
     def _assign_decisions(self, policies: Mapping[str, ClusterPolicy]) -> None:
         known, self._decisions = self._decisions, {}

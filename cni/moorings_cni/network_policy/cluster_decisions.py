@@ -64,6 +64,7 @@ class Decisions:
                 self._add(Step(order, tier, rule.action, tuple(self._numbered(rule))), rule)
         self.terms = frozenset({*self._steps, *([ALL_PODS] if POD_RANGES in self._steps else ())})
         self.domain_names = frozenset(term for term in self.terms if isinstance(term, DomainName))
+        self.has_deny = any(step.action == DENY for steps in self._steps.values() for step in steps)
 
     def _numbered(self, rule: ClusterRule) -> Iterator[Ports]:
         if not rule.ports:

@@ -37,7 +37,9 @@ class LocalPods:
         attachments = list(self._attachments[key].values())
         uid = attachments[-1].pod_uid if attachments else ""
         for name, is_current in ((key.name, True), (f"{key.name}/replaced", False)):
-            addresses = tuple(address for one in attachments if (one.pod_uid == uid) == is_current for address in one.addresses)
-            self._compiler.set_local(Key(key.namespace, name), LocalPod(uid, addresses) if addresses else None)
+            own = [one for one in attachments if (one.pod_uid == uid) == is_current]
+            addresses = tuple(address for one in own for address in one.addresses)
+            links = tuple(one.index for one in own)
+            self._compiler.set_local(Key(key.namespace, name), LocalPod(uid, addresses, links) if addresses else None)
         if not attachments:
             del self._attachments[key]

@@ -20,6 +20,8 @@ class LocalPod:
 
     uid: str
     addresses: tuple[str, ...]
+    links: tuple[int, ...] = ()
+    """The interface indexes of the node's ends"""
 
 
 class PodIndex:

@@ -103,6 +103,9 @@ ENTRY = (
     "$IP $MINE @$D$V $IP $MINE != @cluster_$D$V $ONLY jump $CHAIN$V",
 )
 NEIGHBOUR_DISCOVERY = "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept"
+CLUSTER_LINKS = f"{CLUSTER}links"
+LINK_LOCAL = f"ip6 saddr {{ ::, fe80::/10 }} iif @{CLUSTER_LINKS} drop"
+"""Rules find a pod by its source address. From these it would reach its node unchecked, so a pod with an egress Deny may not use them"""
 HOOKS = {"forward": "filter - 5", "output": "filter - 5", "input": "150"}
 """The input chain follows IP virtual servers, which take packets for a Service away from that hook"""
 CHAIN_OF = {"in": "enter", "out": "leave"}
@@ -118,6 +121,7 @@ def sets() -> dict[str, SetSpec]:
     def add_verdicts(name: str, length: int, *, interval: bool = False) -> None:
         found[name] = SetSpec(INET, TABLE, name, length, "verdicts", interval=interval)
 
+    add(CLUSTER_LINKS, 4)
     for version, (_, _, a) in FAMILIES.items():
         add(f"self{version}", 2 * a)
         for prefix in ("", CLUSTER):
@@ -144,7 +148,8 @@ def text(*, report: bool = True) -> str:
     chains: dict[str, tuple[str, list[str]]] = {"done": ("", ["meta priority set 0"])}
     chains |= {name: ("", rules) for name, rules in flow_rules.denied_chains(report=report).items()}
     lines = [f"add table inet {TABLE}", *(flow_rules.declarations(TABLE) if report else ())]
-    base: dict[str, list[str]] = {"forward": [*ANSWERS], "output": [*ANSWERS], "input": [*ANSWERS, NEIGHBOUR_DISCOVERY]}
+    lines.append(f"add set inet {TABLE} {CLUSTER_LINKS} {{ type iface_index; }}")
+    base: dict[str, list[str]] = {"forward": [*ANSWERS], "output": [*ANSWERS], "input": [*ANSWERS, NEIGHBOUR_DISCOVERY, LINK_LOCAL]}
     for version, (ip, kind, _) in FAMILIES.items():
         lines += _declarations(SETS + CLUSTER_SETS.lstrip(), {"V": str(version), "ADDR": kind})
         for side in ("out", "in"):
@@ -207,6 +212,11 @@ def class_key(number: int, *, interval: bool = False) -> bytes:
     In a key that is an interval every part is in network order, and nft makes the rule turn the priority round.
     """
     return struct.pack(">I" if interval else "=I", number)
+
+
+def link_key(index: int) -> bytes:
+    """Return an interface index as it stands in keys."""
+    return struct.pack("=I", index)
 
 
 def port_key(protocol: int, port: int) -> bytes:

@@ -4,7 +4,7 @@ import socket
 import subprocess
 
 import pytest
-from cni_support import until
+from cni_support import sh, until
 from policy_world import LONG, World
 from tests.policy_objects import ALL, namespaces, rule, tcp
 from tests.traffic import Echo, ask_tcp, ask_udp
@@ -69,6 +69,24 @@ def test_rules_hold_for_the_own_node_too_while_probes_and_neighbour_discovery_wo
     world.obey_cluster(("Admin", 1, X, {"egress": [rule("Deny", "to", {"nodes": {}}, dns)]}))
     assert reaches(pod, pod.node.address, 7070, expected=False)
     assert reaches(pod, pod.node.address, 7071, expected=True), "a NetworkPolicy does not apply to the own node"
+
+
+def test_a_deny_holds_for_the_link_local_address_of_a_pod(world, request):
+    def reaches_node(pod, timeout):
+        def connect():
+            with socket.socket(socket.AF_INET6) as client:
+                client.settimeout(timeout)
+                return client.connect_ex(("fe80::1", 7070, 0, socket.if_nametoindex("eth0"))) == 0
+
+        until(lambda: not sh("ip", "-n", pod.name, "-6", "address", "show", "tentative"), what="the link-local address")
+        return pod.run(connect)
+
+    subject = world.pods["x/a"]
+    request.addfinalizer(Echo(subject.node.path, 7070, socket.AF_INET6).close)
+    world.obey_cluster(("Admin", 1, X, {"egress": [rule("Deny", "to", EVERYWHERE)]}))
+    assert reaches_node(world.pods["y/a"], LONG) and not reaches_node(subject, 0.5)
+    world.obey_cluster(("Admin", 1, X, {"egress": [rule("Accept", "to", Y)]}))
+    assert reaches_node(subject, LONG)
 
 
 def test_a_deny_holds_from_the_first_packet_of_a_new_pod_as_subject_and_as_peer(world):
