@@ -5,6 +5,7 @@ The pod network does the rest on every node: it leads a namespace's traffic to t
 
 from __future__ import annotations
 
+import heapq
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
@@ -12,10 +13,19 @@ from typing import Any
 from moorings_core.client.informer import Informer
 from moorings_core.client.keyed_worker import KeyedWorker
 from moorings_core.client.resources import LEASES, NAMESPACES
-from moorings_core.component_helpers.egress_addresses import holder_of, lease_metadata, leased_address, parse, requested, trimmed
+from moorings_core.component_helpers.egress_addresses import (
+    holder_of,
+    lease_metadata,
+    lease_owner,
+    leased_address,
+    parse,
+    requested,
+    trimmed,
+)
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import AlreadyExists, Conflict
-from moorings_core.ports.objects import Object
+from moorings_core.ports.network import EGRESS_HELD
+from moorings_core.ports.objects import Object, key_of
 
 from .eligibility import addresses_of, is_usable
 from .lease_cleaner import PREFIX
@@ -26,6 +36,8 @@ from .pools import PoolError, Range, parse_pools, parse_ranges, parsed
 RECHECK_SECONDS = 1.0
 """Between a holder's looks at its Lease and its link"""
 CONFLICT_SECONDS = 0.05
+MAX_OWNERS = 32
+"""Namespaces that own one Lease. It is collected only if all of them go at once"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,6 +61,12 @@ def parse_settings(parameters: Mapping[str, Any]) -> EgressSettings:
     return EgressSettings(ranges, parameters.get("egressNodeSelector") or {})
 
 
+def _fixed_addresses(node: Object | None) -> set[str]:
+    """Return the addresses on a node's interfaces. Its kernel answers for them, so they must not float."""
+    held = ((node or {}).get("metadata", {}).get("annotations") or {}).get(EGRESS_HELD, "")
+    return {*addresses_of(node or {}), *parse(held).addresses}
+
+
 class EgressAddresses:
     """One node's part. leases: an informer of kube-system's, run by the caller."""
 
@@ -59,7 +77,7 @@ class EgressAddresses:
         self._links = links
         self._leases = leases
         self._nodes = nodes
-        nodes.add_index("address", addresses_of)
+        nodes.add_index("address", _fixed_addresses)
         leases.add_index("egress", lambda lease: filter(None, [leased_address(lease)]))
         self.namespaces = Informer(client, NAMESPACES, transform=trimmed)
         self.namespaces.add_index("address", self._floating)
@@ -69,24 +87,26 @@ class EgressAddresses:
         self._is_candidate = False
         self.namespaces.on_change(self._namespace_changed)
         nodes.on_change(self._node_changed)
+        leases.on_change(self._lease_changed)
 
     async def run(self) -> None:
-        """Keep the Leases until cancelled. An earlier process may have left some in this node's name."""
-        for lease in self._leases.items.values():
-            if leased_address(lease) and holder_of(lease) == self._node:
-                self._worker.add(leased_address(lease))
+        """Keep the Leases until cancelled."""
         await self._worker.run()
+
+    def _lease_changed(self, old: Object | None, new: Object | None) -> None:
+        """An earlier process may have left a Lease in this node's name, even for an address that no longer floats."""
+        address = leased_address(new or old or {})
+        if address and (address in self._listed or holder_of(new) == self._node):
+            self._worker.add(address)
 
     def __contains__(self, address: str) -> bool:
         return address in self._listed
 
     def _node_changed(self, old: Object | None, new: Object | None) -> None:
         """A cordoned node goes on: moving an address would reset its connections, and the other candidates may lack its subnet."""
-        mine = self._nodes.get(self._node)
-        labels = (mine["metadata"].get("labels") or {}) if mine else {}
         was_candidate = self._is_candidate
-        self._is_candidate = mine is not None and is_usable(mine) and self._settings.node_labels.items() <= labels.items()
-        changed = set(addresses_of(old or {})) ^ set(addresses_of(new or {}))
+        self._is_candidate = self._may_hold(self._node)
+        changed = _fixed_addresses(old) ^ _fixed_addresses(new)
         for address in self._listed if was_candidate != self._is_candidate else self._listed & changed:
             self._decide(address)
 
@@ -112,27 +132,39 @@ class EgressAddresses:
 
     async def _write(self, address: str) -> float | None:
         """Take or release a Lease; return when to look again. Raises ApiError."""
-        owner = next(iter(self.namespaces.by_index("address", address)), None)
-        is_elected = owner is not None and self._links.holds(address)
+        is_elected = address in self._listed and self._links.holds(address)
         is_held = is_elected and await self._links.has_carrier(address)
         known = next(iter(self._leases.by_index("egress", address)), None)
-        if holder_of(known) == self._node and self._links.is_vacant(address):
+        holder = holder_of(known)
+        if holder == self._node and self._links.is_vacant(address):
             return RECHECK_SECONDS  # after a stall this node may win it again, and a release would reset its connections
-        if not is_held or holder_of(known) == self._node:
+        if not is_held or holder == self._node:
             self._newly_won.discard(address)
-        elif self._is_alive(holder_of(known)) and not (address in self._newly_won and self._links.follows(address, holder_of(known))):
+        elif self._may_hold(holder) and not (address in self._newly_won and self._links.follows(address, holder)):
             return RECHECK_SECONDS  # a successor has the Lease: this node may be cut off from the link, but not from the API
         try:
-            if owner and is_held and known is None:
-                lease = {"apiVersion": LEASES.api_version, "kind": LEASES.kind, "metadata": lease_metadata(PREFIX, address, owner)}
-                await self._client.create(LEASES, lease | {"spec": record(self._node, None)})
-            elif known and is_held != (holder_of(known) == self._node):
-                spec = record(self._node, known) if is_held else known["spec"] | {"holderIdentity": ""}
-                await self._client.update(LEASES, known | {"spec": spec})
+            if is_held:
+                await self._keep(address, known)
+            elif known and holder == self._node:
+                await self._client.update(LEASES, known | {"spec": known["spec"] | {"holderIdentity": ""}})
         except (AlreadyExists, Conflict):
             return CONFLICT_SECONDS
         return RECHECK_SECONDS if is_elected else None
 
-    def _is_alive(self, name: str) -> bool:
+    async def _keep(self, address: str, known: Object | None) -> None:
+        """Have the Lease name this node, and belong to the Namespaces that use it. Raises ApiError."""
+        users = heapq.nsmallest(MAX_OWNERS, self.namespaces.by_index("address", address), key=key_of)
+        if not users:
+            return
+        owners = [lease_owner(namespace) for namespace in users]
+        if known is None:
+            lease = {"apiVersion": LEASES.api_version, "kind": LEASES.kind, "metadata": lease_metadata(PREFIX, address, users[0])}
+            await self._client.create(LEASES, lease | {"spec": record(self._node, None)})
+        elif holder_of(known) != self._node:
+            await self._client.update(LEASES, known | {"spec": record(self._node, known)})
+        elif known["metadata"].get("ownerReferences") != owners:
+            await self._client.update(LEASES, known | {"metadata": known["metadata"] | {"ownerReferences": owners}})
+
+    def _may_hold(self, name: str) -> bool:
         node = self._nodes.get(name)
-        return node is not None and is_usable(node)
+        return node is not None and is_usable(node) and self._settings.node_labels.items() <= (node["metadata"].get("labels") or {}).items()

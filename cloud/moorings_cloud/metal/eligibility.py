@@ -14,6 +14,7 @@ from typing import TypeVar
 from moorings_cloud.excluded_nodes import is_excluded
 from moorings_core.addresses import parse_address
 from moorings_core.component_helpers import conditions
+from moorings_core.ports.network import EGRESS_HELD
 from moorings_core.ports.objects import Key, Object, key_of
 
 SERVICE_NAME = "kubernetes.io/service-name"
@@ -33,6 +34,8 @@ def slim(node: Object) -> Object:
     """Return what `Nodes` reads of a Node."""
     metadata, spec = node["metadata"], node.get("spec") or {}
     kept = {name: metadata[name] for name in ("name", "resourceVersion", "labels") if name in metadata}
+    if held := (metadata.get("annotations") or {}).get(EGRESS_HELD):
+        kept["annotations"] = {EGRESS_HELD: held}
     own, status = {name: spec[name] for name in ("unschedulable", "taints") if name in spec}, node.get("status") or {}
     ready = [{"type": "Ready", "status": each.get("status")} for each in status.get("conditions") or () if each.get("type") == "Ready"]
     return {"metadata": kept, "spec": own, "status": {"conditions": ready, "addresses": status.get("addresses") or []}}

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from ipaddress import IPv4Interface, IPv6Interface
@@ -123,9 +124,13 @@ class Links:
         return any(layer.ownership.predecessor(address).partition("/")[0] == node for layer in self._layers.values())
 
     def is_vacant(self, address: str) -> bool:
-        """Whether this node competes for an address that no node claims at the moment."""
-        is_claimed = any(layer.ownership.is_claimed(address) for layer in self._layers.values())
-        return address in self._wanted and not is_claimed and not self.holds(address)
+        """Whether this node competes for an address that no other host has at the moment."""
+        if address not in self._wanted or self.holds(address):
+            return False
+        if self._links is not None and not choose_links(address, self._wanted[address][1], self._links):
+            return False
+        elections = [layer.ownership for layer in self._layers.values()]
+        return not any(election.is_claimed(address) or election.stands_back(address, time.monotonic()) for election in elections)
 
     async def has_carrier(self, address: str) -> bool:
         """Whether a link in an address's subnet has a carrier. On a secondary link, a node that is cut off wins its own election."""

@@ -88,6 +88,10 @@ class Ownership:
         if address in self._groups:
             self._due[address] = until + self._delay(address)
 
+    def stands_back(self, address: str, now: float) -> bool:
+        """Whether an address is left to a host without heartbeats: it is due later than any election would make it."""
+        return self._due.get(address, now) > now + SILENCE
+
     def is_claimed(self, address: str) -> bool:
         """Whether another node says that it has an address."""
         return address in self._holders

@@ -58,9 +58,9 @@ class Speaker:
         self._leases = LeaseRecords(context.client, context.name, self._held, self._renewed_elsewhere)
         self._layer2 = Layer2(context.name, context.addresses, self._took, self._neighbours, netns, self._predecessor)
         self._links = Links(self._layer2, context.name, context.addresses, self._took, netns)
-        self._egress: EgressAddresses | None = None
-        if egress and egress.ranges:
-            self._egress = EgressAddresses(context.client, context.name, egress, self._links, self._leases.leases, self._node_objects)
+        egress = egress or EgressSettings()
+        self._egress = EgressAddresses(context.client, context.name, egress, self._links, self._leases.leases, self._node_objects)
+        self._has_egress_ranges = bool(egress.ranges)
         self._metallb = metallb
         if metallb:
             metallb.on_change = self._configuration_changed
@@ -76,7 +76,7 @@ class Speaker:
         """Serve until cancelled. Raises OSError when the link goes away."""
         informers = [self._services, self._slices, self._node_objects, self._leases.leases]
         informers += self._metallb.informers.values() if self._metallb else ()
-        informers += [self._egress.namespaces] if self._egress else []
+        informers += [self._egress.namespaces] if self._has_egress_ranges else []
         async with asyncio.TaskGroup() as group:
             for informer in informers:
                 group.create_task(informer.run())
@@ -85,8 +85,7 @@ class Speaker:
             self._recheck()  # bird's first configuration must not lack routes that it already has
             group.create_task(self._leases.run())
             group.create_task(self._bgp.run())
-            if self._egress:
-                group.create_task(self._egress.run())
+            group.create_task(self._egress.run())
             if self._with_layer2:
                 await self._links.run(await self._key())
 
@@ -171,7 +170,7 @@ class Speaker:
         leader = self._leader(address)
         if leader is None:
             self._at.pop(address, None)
-        if self._egress and address in self._egress:
+        if address in self._egress:
             return
         if self._advertise(address, leader):
             self._bgp.withdraw(address)
@@ -222,14 +221,14 @@ class Speaker:
 
     def _predecessor(self, address: str, node: str) -> list[str]:
         """Return the addresses of the node that had an address. A new agent has no heartbeats yet, and reads the Lease."""
-        if self._egress and address in self._egress:  # its connections can't be handed over: pods send to the new holder
+        if address in self._egress:  # its connections can't be handed over: pods send to the new holder
             return []
         if not node and (leader := self._leader(address)) is not None:
             node = self._leases.holder(leader)
         return addresses_of(self._node_objects.get(node) or {}) if node != self._node else []
 
     def _took(self, address: str) -> None:
-        if self._egress and address in self._egress:
+        if address in self._egress:
             self._egress.took(address)
         leader = self._leader(address)
         if leader is not None:

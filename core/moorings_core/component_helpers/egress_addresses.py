@@ -52,15 +52,19 @@ def trimmed(namespace: Object) -> Object:
     return {"apiVersion": "v1", "kind": "Namespace", "metadata": metadata | {"annotations": {EGRESS_ADDRESSES: requested(namespace)}}}
 
 
+def lease_owner(namespace: Object) -> Object:
+    """Return an owner reference. Nodes may not delete Leases, so an address's Lease belongs to the Namespaces that list the address."""
+    return {"apiVersion": "v1", "kind": "Namespace", "name": namespace["metadata"]["name"], "uid": namespace["metadata"]["uid"]}
+
+
 def lease_metadata(prefix: str, address: str, namespace: Object) -> Object:
-    """Return the metadata of an address's Lease. Nodes may not delete Leases, so it belongs to a Namespace that lists the address."""
-    owner = {"apiVersion": "v1", "kind": "Namespace", "name": namespace["metadata"]["name"], "uid": namespace["metadata"]["uid"]}
+    """Return the metadata of a new Lease for an address that a Namespace lists."""
     return {
         "name": f"{prefix}egress-{ip_address(address).exploded.replace(':', '-')}",
         "namespace": LEASE_NAMESPACE,
         "labels": {EGRESS_LEASE: "true"},
         "annotations": {EGRESS_LEASE: address},
-        "ownerReferences": [owner],
+        "ownerReferences": [lease_owner(namespace)],
     }
 
 

@@ -5,7 +5,7 @@ import json
 import pytest
 import yaml
 
-from moorings_core.component_helpers.egress_addresses import lease_metadata
+from moorings_core.component_helpers.egress_addresses import lease_metadata, lease_owner
 
 from .egress_lab import egress_lab
 from .services_lab import refusal
@@ -46,6 +46,25 @@ def test_a_node_creates_leases_only_for_listed_addresses(lab):
         "create", "--as=system:node:node-1", "--as-group=system:nodes", "-f-", stdin=json.dumps(lease), check=False
     )
     assert "only create leases for egress addresses" in result.stderr
+
+
+def test_a_lease_outlives_one_of_its_namespaces_and_gets_no_other_owner(lab):
+    cluster = lab.cluster
+
+    def lease():
+        return cluster.get("lease", f"metal-egress-{lab.address}", "-n", "kube-system")
+
+    cluster.kubectl("create", "namespace", "billing")
+    cluster.kubectl("annotate", "namespace", "billing", f"moorings.dev/egress-addresses={lab.address}")
+    cluster.wait_for("both own the Lease", lambda: len(lease()["metadata"]["ownerReferences"]) == 2)
+    before = lease()
+    stranger = before["metadata"] | {"ownerReferences": [lease_owner(cluster.get("namespace", "kube-system"))]}
+    as_holder = (f"--as=system:node:{lab.holder()}", "--as-group=system:nodes")
+    result = cluster.kubectl("replace", *as_holder, "-f-", stdin=json.dumps(before | {"metadata": stranger}), check=False)
+    assert "may only update the spec" in result.stderr
+    cluster.kubectl("delete", "namespace", "billing", "--wait=false")
+    cluster.wait_for("one owner is left", lambda: len(lease()["metadata"]["ownerReferences"]) == 1, 120)
+    assert lease()["metadata"]["uid"] == before["metadata"]["uid"]
 
 
 def test_dns_names_change_by_swap_and_by_apply(lab, tmp_path):

@@ -112,6 +112,8 @@ def election(view: NodeView, operation: str, new: Object, old: Object) -> str:
     if operation == "DELETE" or holder not in (None, "", view.node):
         return "may only take and release leases for itself"
     if operation == "UPDATE":
+        if _is_owned_by_its_users(view, new):
+            old = old | {"metadata": old["metadata"] | {"ownerReferences": metadata["ownerReferences"]}}
         return "" if LEASE.covers(new, old) else "may only update the spec of leases"
     if address := egress_addresses.leased_address(new):
         return _egress_lease(view, address, metadata)
@@ -122,9 +124,23 @@ def election(view: NodeView, operation: str, new: Object, old: Object) -> str:
     return f"may only create leases for existing Services, named by the annotation {ELECTED}"
 
 
+def _is_owned_by_its_users(view: NodeView, lease: Object) -> bool:
+    """Whether a Lease is for an egress address, and all its owners are Namespaces that list the address."""
+    address, owners = egress_addresses.leased_address(lease), lease["metadata"].get("ownerReferences") or ()
+    namespaces = (view.find("", "namespaces", owner.get("name")) for owner in owners)
+    return bool(address and owners) and all(
+        _lists(namespace, address) and owner == egress_addresses.lease_owner(namespace)
+        for owner, namespace in zip(owners, namespaces, strict=True)
+    )
+
+
+def _lists(namespace: Object, address: str) -> bool:
+    return address in egress_addresses.parse(egress_addresses.requested(namespace)).addresses
+
+
 def _egress_lease(view: NodeView, address: str, metadata: Object) -> str:
     owner = view.find("", "namespaces", (metadata.get("ownerReferences") or [{}])[0].get("name"))
-    if address in egress_addresses.parse(egress_addresses.requested(owner)).addresses:
+    if _lists(owner, address):
         for prefix in election_prefixes():
             if all(metadata.get(field) == value for field, value in egress_addresses.lease_metadata(prefix, address, owner).items()):
                 return ""
