@@ -101,7 +101,7 @@ def check(config: DnsConfig, cursor: Cursor) -> None:
     sections: dict[str, Mapping[str, object]] = {"hosts": config.hosts, "rewrites": config.rewrites}
     for field, entries in sections.items():
         if (pattern := best_match(entries, api)) and is_within(pattern, domain):
-            raise _entry(cursor, field, pattern).fail(f"would hide {api}; name single Services or a namespace instead")
+            raise _entry(cursor, field, pattern).fail(f"would hide {api}; name single Services instead")
     patterns = {*config.hosts, *config.rewrites}
     for name in config.rewrites:
         if problem := _rewrite_problem(name, config, patterns):
