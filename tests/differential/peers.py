@@ -119,7 +119,9 @@ class Peer:
         while seen != "ok":
             dead = [p.args for p in self._processes if p.poll() is not None]
             log = (self.directory / "log").read_text(errors="replace")[-3000:]
-            assert not dead and time.monotonic() < end, f"{self.name} is not ready ({seen!r}); its log ends:\n{log}"
+            if dead or time.monotonic() >= end:
+                self.close()  # the caller never gets this peer, and so can't end it
+                raise AssertionError(f"{self.name} is not ready ({seen!r}); its log ends:\n{log}")
             try:
                 seen = str(self.ask(Request("GET", "/readyz")).body)
             except OSError as error:
