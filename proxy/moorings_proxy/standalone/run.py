@@ -126,10 +126,10 @@ async def _node(client: Client, name: str) -> Object | None:
 
 
 async def _answer(client: Client, resource: Resource, name: str) -> Object | None:
-    """Return an object, None where it does not exist; other errors are retried."""
+    """Return an object, None where it does not exist; other errors are retried. system:node-proxier may list ServiceCIDRs, not get them."""
     while True:
         try:
-            return await client.get(resource, name)
+            return next(iter((await client.list(resource, fields=f"metadata.name={name}")).items), None)
         except NotFound:
             return None
         except (ApiError, OSError) as error:
