@@ -16,5 +16,11 @@
 {{- with (lookup "metal.moorings.dev/v1beta1" "IPAddressPool" "" "").items }}
 {{- fail (printf "switching the cloud metal off would delete the IPAddressPool %s: delete the pools first" (first .).metadata.name) }}
 {{- end }}
+{{- /* The bird in the CNI's pod would go on announcing their addresses. */}}
+{{- range (lookup "v1" "Service" "" "").items }}
+{{- if and (dig "metadata" "annotations" "moorings.dev/allocated-from-pool" "" .) (dig "status" "loadBalancer" "ingress" "" .) }}
+{{- fail (printf "the cloud metal still serves the Service %s/%s: delete it or change its type first" .metadata.namespace .metadata.name) }}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- end }}

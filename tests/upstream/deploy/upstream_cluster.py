@@ -10,6 +10,7 @@ from pathlib import Path
 
 import yaml
 
+from moorings_core.pki.authority import Authority
 from moorings_labs import layout
 from moorings_labs.cluster import Cluster, run
 from moorings_labs.image.image_archive import Image, write_archive
@@ -109,18 +110,23 @@ def start(name: str, directory: Path) -> UpstreamCluster:
     common = f"--kubeconfig={DIRECTORY}/admin --secure-port=0 --leader-elect=false"
     keys = f"--service-account-private-key-file={DIRECTORY}/sa.key --root-ca-file={CA}"
     ranges = f"--allocate-node-cidrs --cluster-cidr={PODS} --node-monitor-grace-period=300s"
-    _start_unit(cluster, "host-1", "kube-controller-manager", f"{common} {keys} {ranges}", {"admin": _kubeconfig("admin")})
-    _start_unit(cluster, "host-1", "kube-scheduler", common)
+    start_unit(cluster, "host-1", "kube-controller-manager", f"{common} {keys} {ranges}", {"admin": _kubeconfig("admin")})
+    start_unit(cluster, "host-1", "kube-scheduler", common)
     for host, address in HOSTS.items():
         flags = f"--config={DIRECTORY}/kubelet.yaml --kubeconfig={DIRECTORY}/node --node-ip={address} --housekeeping-interval=60s"
-        _start_unit(cluster, host, "kubelet", flags, {"kubelet.yaml": json.dumps(KUBELET), "node": _kubeconfig(f"system:node:{host}")})
+        start_unit(cluster, host, "kubelet", flags, {"kubelet.yaml": json.dumps(KUBELET), "node": _kubeconfig(f"system:node:{host}")})
     cluster.wait_for("both Nodes", lambda: sum("podCIDR" in node["spec"] for node in cluster.get("nodes")["items"]) == 2, timeout=300)
     return cluster
 
 
 def _start_api_server(cluster: UpstreamCluster) -> None:
-    _start_unit(cluster, "host-1", "etcd", "--data-dir=/run/etcd --unsafe-no-fsync --log-level=error")
+    start_unit(cluster, "host-1", "etcd", "--data-dir=/run/etcd --unsafe-no-fsync --log-level=error")
+    front_proxy = Authority.create("front-proxy")
+    certificate, key = front_proxy.issue("front-proxy-client").write(cluster.directory, "front-proxy")
     files = {
+        "front-proxy-ca.crt": front_proxy.cert_pem.decode(),
+        "front-proxy.crt": certificate.read_text(),
+        "front-proxy.key": key.read_text(),
         "sa.key": subprocess.check_output(["openssl", "genrsa", "2048"], text=True),
         "tokens.csv": "".join(f"{user}-token,{user},{user},{group}\n" for user, group in USERS.items()),
         "audit.yaml": json.dumps(AUDIT_POLICY),
@@ -131,11 +137,14 @@ def _start_api_server(cluster: UpstreamCluster) -> None:
         --service-account-issuer=https://kubernetes.default.svc --service-account-key-file={DIRECTORY}/sa.key
         --service-account-signing-key-file={DIRECTORY}/sa.key --allow-privileged --kubelet-preferred-address-types=InternalIP
         --audit-policy-file={DIRECTORY}/audit.yaml --audit-log-path=/var/log/audit.log
+        --requestheader-client-ca-file={DIRECTORY}/front-proxy-ca.crt --requestheader-allowed-names=front-proxy-client
+        --requestheader-username-headers=X-Remote-User --requestheader-group-headers=X-Remote-Group
+        --proxy-client-cert-file={DIRECTORY}/front-proxy.crt --proxy-client-key-file={DIRECTORY}/front-proxy.key
     """
-    _start_unit(cluster, "host-1", "kube-apiserver", " ".join(flags.split()), files)
+    start_unit(cluster, "host-1", "kube-apiserver", " ".join(flags.split()), files)
 
 
-def _start_unit(cluster: UpstreamCluster, host: str, program: str, flags: str, files: dict[str, str] | None = None) -> None:
+def start_unit(cluster: UpstreamCluster, host: str, program: str, flags: str, files: dict[str, str] | None = None) -> None:
     paths = {f"{DIRECTORY}/{name}": text for name, text in (files or {}).items()}
     paths[f"/etc/systemd/system/{program}.service"] = f"[Service]\nExecStart={UPSTREAM / program} {flags}\nRestart=always\nRestartSec=5\n"
     script = "".join(f"cat > {path} <<'END'\n{text.rstrip()}\nEND\n" for path, text in paths.items())
