@@ -20,11 +20,13 @@ from moorings_core.ports.errors import ServiceUnavailable
 STDOUT = b"\1"
 STATUS = b"\3"
 MAX_OUTPUT_BYTES = 1 << 20
-SECONDS = 30
+LEAST_SECONDS = 30
+"""A command has this long, however short the timeout is"""
 
 
-async def output_of(client: HttpClient, namespace: str, pod: str, command: Sequence[str]) -> str:
+async def output_of(client: HttpClient, namespace: str, pod: str, command: Sequence[str], timeout: float) -> str:
     """Return the standard output of a command that succeeds. Raises ApiError."""
+    seconds = max(timeout, LEAST_SECONDS)
     query = urlencode({"container": CONTAINER, "stdout": "true", "command": command}, doseq=True)
     headers = {
         "Connection": "Upgrade",
@@ -36,10 +38,10 @@ async def output_of(client: HttpClient, namespace: str, pod: str, command: Seque
     stream = await client.upgrade(f"{PODS.path(namespace, pod, 'exec')}?{query}", headers, method="GET")
     try:
         with closing(stream.writer):
-            async with asyncio.timeout(SECONDS):
+            async with asyncio.timeout(seconds):
                 return await _read(stream.reader)
     except (OSError, ValueError, websocket.WebSocketError) as error:
-        raise ServiceUnavailable(str(error) or f"no answer in {SECONDS} s") from error
+        raise ServiceUnavailable(str(error) or f"no answer in {seconds:g} s") from error
 
 
 async def _read(reader: asyncio.StreamReader) -> str:

@@ -139,8 +139,9 @@ class Prober:
         """Run commands at the same time in one exec. Each prints one line, which is shorter than PIPE_BUF and so stays whole."""
         line = f"""echo "$n $(sh -c "$command" 2>&1 | head -c {MAX_ANSWER_BYTES} | tr -c ' -~' ' ')" """
         script = f"n=0; for command; do {line} & n=$((n+1)); done; wait"
+        command = ["sh", "-c", script, "sh", *commands]
         try:
-            output = await output_of(self._client, self._workspace.namespace, pod, ["sh", "-c", script, "sh", *commands])
+            output = await output_of(self._client, self._workspace.namespace, pod, command, self._settings.timeout)
         except Forbidden:
             raise
         except ApiError as error:
