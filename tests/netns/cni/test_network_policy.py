@@ -69,7 +69,8 @@ def test_pods_reach_exactly_what_the_policies_allow_by_tcp_and_udp_over_both_fam
     world.obey()
     assert world.check()[1] == 0, "and everything when there is none"
     for node, count in zip(world.fabric.nodes, rules, strict=True):
-        assert "elements" not in node.sh("nft", "list", "table", "inet", "moorings_policy"), f"nothing is left of {count} lines"
+        lines = node.sh("nft", "list", "table", "inet", "moorings_policy").splitlines()
+        assert not [line for line in lines if "elements" in line and "expires" not in line], f"only drop reports are left of {count} lines"
 
 
 @pytest.mark.security(12)
