@@ -117,11 +117,11 @@ class ControllerLoop:
             await asyncio.sleep(0)
 
     def plan(self, most: int = KEYS_A_TICK) -> Batch:
-        """Take keys and reconcile them, for one time slice at most."""
+        """Take keys and reconcile them, for one time slice at most. The batch is empty only if no key was due."""
         batch, time_slice = Batch(), TimeSlice()
         for cache in self._caches.values():
             cache.expire()
-        while len(batch.keys) < most and not time_slice.is_over():
+        while len(batch.keys) < most and not (batch.keys and time_slice.is_over()):
             taken = self.queue.take(1)
             if not taken:
                 break
