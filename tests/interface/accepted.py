@@ -42,4 +42,23 @@ BROKEN = (
     *(f"python moorings_csi.pool:Pool.{name}: removed" for name in ("put_aside", "quiet", "smallest", "tidy")),
 )
 
-ACCEPTED = {"94d2a0b": {*STILL_WORKING, *BROKEN}}
+# These defaults are described in words, and only the words have changed.
+REWORDED = (
+    "backend cloud aws region: default was 'that of the environment or the profile', is 'the region of the environment or the profile'",
+    'backend cloud aws vpc: default was "that of the subnets with the cluster\'s tag", is "the VPC of the subnets with the cluster\'s tag"',
+    "backend cloud gce nodeTags: default was 'all of the network', is 'all machines in the network'",
+    "backend gateway haproxy defaultCertificate: default was 'of the local CA', is 'a certificate from the local CA'",
+    "backend storage aws attachLimit: default was 'what the machine can have', is 'the limit of the machine'",
+    "backend storage aws encrypted: default was 'as the account says', is \"the account's default\"",
+    "backend storage aws endpoint: default was 'that of `cloud`, else the public one', is 'as in `cloud`, or the public endpoint'",
+    "backend storage aws region: default was 'that of `cloud`', is 'as in `cloud`'",
+    "backend storage gce attachLimit: default was 'what the machine can have', is 'the limit of the machine'",
+    "backend storage gce endpoint: default was 'that of `cloud`, else the public one', is 'as in `cloud`, or the public endpoint'",
+    "backend storage gce project: default was 'that of `cloud`', is 'as in `cloud`'",
+    "backend storage gce region: default was 'that of `cloud`', is 'as in `cloud`'",
+    "backend storage libvirt attachLimit: default was 'what the machine can have', is 'the limit of the machine'",
+    "backend storage libvirt hypervisors: default was \"those of `cloud`, else the machine's own\", "
+    "is 'as in `cloud`, or the local hypervisor'",
+)
+
+ACCEPTED = {"94d2a0b": {*STILL_WORKING, *BROKEN}, "06c70b10": set(REWORDED)}

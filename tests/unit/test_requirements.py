@@ -19,7 +19,7 @@ BESIDE_SCRIPTS = ("root_filesystem", "service", "unit_files")
 NODE = ("moorings_core.cli.agent", "moorings_core.cri", "moorings_core.volume_copy")
 PARTS = {
     "proxy": ("moorings_proxy",),
-    "cni": ("moorings_cni",),
+    "cni": ("moorings_cni", "moorings_core.kernel.wireguard"),  # one of its modules runs as a child process
     "csi": ("moorings_csi",),
     "agent": (*NODE, "moorings_proxy", "moorings_cni", "moorings_csi", "moorings_cloud"),
 }

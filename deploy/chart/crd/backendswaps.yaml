@@ -25,7 +25,7 @@ spec:
                 enum: [network, services, dns, storage, cloud, gateway, store]
                 description: What is swapped.
               name: {type: string, maxLength: 253, minLength: 1, description: 'Storage: the class.'}
-              backend: {type: string, maxLength: 253, minLength: 1, description: 'The new backend; default: the present one.'}
+              backend: {type: string, maxLength: 253, minLength: 1, description: 'The new backend; default: the current backend.'}
               parameters: {type: object, x-kubernetes-preserve-unknown-fields: true, description: Parameters of the backend that change; null
                   removes one.}
               settings: {type: object, x-kubernetes-preserve-unknown-fields: true, description: 'Other fields of the port''s section in the cluster
@@ -82,7 +82,8 @@ spec:
               nodeStates:
                 type: object
                 additionalProperties: {type: string}
-              state: {type: object, x-kubernetes-preserve-unknown-fields: true, description: What the controller needs to go on after a restart.}
+              state: {type: object, x-kubernetes-preserve-unknown-fields: true, description: State that the controller needs to resume after a
+                  restart.}
         required: [spec]
     additionalPrinterColumns:
     - {name: Port, jsonPath: .spec.port, type: string}

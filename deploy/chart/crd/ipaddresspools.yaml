@@ -25,12 +25,13 @@ spec:
                 items: {type: string}
                 minItems: 1
                 description: 'Ranges: CIDRs, or "first-last".'
-              autoAssign: {type: boolean, default: true, description: Whether Services may have an address that name neither pool nor address.}
+              autoAssign: {type: boolean, default: true, description: Whether Services that request neither a pool nor an address may get an address
+                  from this pool.}
               avoidBuggyIPs: {type: boolean, default: false, description: Whether IPv4 addresses that end with .0 or .255 are left out.}
               serviceAllocation:
                 type: object
                 properties:
-                  priority: {type: integer, description: 'The pool with the lowest number is asked first, one without any last.'}
+                  priority: {type: integer, description: 'The pool with the lowest number is used first, and a pool without a number is used last.'}
                   namespaces:
                     type: array
                     items: {type: string}

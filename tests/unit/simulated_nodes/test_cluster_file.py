@@ -31,7 +31,7 @@ def test_groups_with_one_prefix_count_on_whether_real_or_simulated():
     [
         ("count: 50001", "", "lab.nodes[0].count", "from 1 to 50000"),
         ("roles: [server]", "", "lab.nodes[0].roles", "no such field"),
-        ("name: a, count: 2", "", "lab.nodes[0]", "do not go together"),
+        ("name: a, count: 2", "", "lab.nodes[0]", "can't be combined"),
         ("name: server", "", "lab", "given twice"),
         ("taints: [gpu]", "", "lab.nodes[0].taints[0]", "gpu=true:NoSchedule"),
         ("resources: {gpu: 1}", "", "lab.nodes[0].resources.gpu", "example.org/gpu"),
