@@ -49,6 +49,7 @@ from .pod_cidr_blocks import BlockPool, NodeBlocks, needs_block
 from .pod_mtu import IPV6_MINIMUM, PodMtu
 from .pod_network import PodNetwork
 from .server import Server
+from .site_mtus import SiteMtus
 
 log = get_logger(__name__)
 SHADOWED = "another plugin's list"
@@ -76,6 +77,7 @@ class CniComponent:
         self._recovered = asyncio.Event()
         self._addresses = context.addresses
         self._sampled_peers: Sequence[str] = ()
+        self._site_mtus = SiteMtus()
         self._conf, self._bin = install.directories(context, parameters)
         self._is_shared = False
         self._wires_pods = True
@@ -204,7 +206,8 @@ class CniComponent:
             return config.mtu
         transports = [self._transport(name, config.parameters) for name in sorted({config.backend, *config.swap_to})]
         overhead = max((transport.overhead(self._addresses) for transport in transports if transport), default=0)
-        return uplink.smallest_mtu(uplink.links_to(uplink.find(self._addresses), self._sampled_peers)) - overhead
+        mtu = uplink.smallest_mtu(uplink.links_to(uplink.find(self._addresses), self._sampled_peers)) - overhead
+        return min(mtu, self._site_mtus.smallest) if config.backend == "wireguard" else mtu
 
     def _blocks(self) -> NodeBlocks | None:
         size = self._parameters.get("blockSize")
@@ -362,7 +365,9 @@ class CniComponent:
         return tuple((cidr, node) for cidr in self._configs[0].pod_cidrs if (node := routes.same_family(self._addresses, cidr)))
 
     def _on_node(self, old: Object | None, new: Object | None) -> None:
-        if key_of(new or old or {}).name == self._context.name and facts(old) != facts(new):
+        name = key_of(new or old or {}).name
+        has_new_mtu = self._site_mtus.update(name, new)
+        if has_new_mtu or (name == self._context.name and facts(old) != facts(new)):
             self._wake.set()
 
     def _transport(self, name: str, parameters: Mapping[str, Any] | None = None) -> Transport | None:
