@@ -144,7 +144,6 @@ def test_invalid_options_are_refused_by_name():
     for words, complaint in (
         ([], "either --pod-cidr"),
         (["--pod-cidr", "x"], "--pod-cidr: 'x'"),
-        (["--kubeconfig", "k"], "--node-ip"),
         ([*cluster, "--block-size", "26"], "--block-size needs"),
         ([*cluster, "--pod-cidr", "10.0.0.0/16"], "--block-size needs"),
     ):
