@@ -57,7 +57,7 @@ REWORDED = (
     "backend storage gce project: default was 'that of `cloud`', is 'as in `cloud`'",
     "backend storage gce region: default was 'that of `cloud`', is 'as in `cloud`'",
     "backend storage libvirt attachLimit: default was 'what the machine can have', is 'the limit of the machine'",
-    "backend storage libvirt hypervisors: default was \"those of `cloud`, else the machine's own\", "
+    'backend storage libvirt hypervisors: default was "those of `cloud`, else the machine\'s own", '
     "is 'as in `cloud`, or the local hypervisor'",
 )
 
