@@ -18,6 +18,7 @@ from prometheus_client.registry import Collector
 from moorings_core import problems
 from moorings_core.client.events import EventRecorder
 from moorings_core.kernel import parent_death_signal
+from moorings_core.kernel.anonymous_files import anonymous_file
 from moorings_core.log import get_logger
 from moorings_core.ports.cluster import BackupsConfig
 from moorings_core.ports.objects import Object
@@ -55,10 +56,12 @@ class BackupSchedule(Collector):
 
     async def _back_up(self) -> float:
         command = parent_death_signal.tied(["nice", sys.executable, "-m", f"{__package__}.scheduled_backup", str(self._data)])
-        process = await asyncio.create_subprocess_exec(*command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        # A file in memory, because uvloop raises RuntimeError for a write to a pipe that it has closed.
+        with anonymous_file("cluster.yaml", self._text.encode()) as path, Path(path).open("rb") as cluster_file:  # noqa: ASYNC230
+            process = await asyncio.create_subprocess_exec(*command, stdin=cluster_file, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         try:
             async with asyncio.timeout(LONGEST_SECONDS):
-                output, errors = await process.communicate(self._text.encode())
+                output, errors = await process.communicate()
         finally:
             if process.returncode is None:
                 process.kill()
