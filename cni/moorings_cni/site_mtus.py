@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from moorings_core.ports.objects import Object
-from moorings_core.ports.sites import WIREGUARD_MTU
 
-from .pod_mtu import IPV6_MINIMUM
+from .wireguard_annotations import announced_mtu
 
 LARGEST = 65535
 
@@ -19,7 +18,8 @@ class SiteMtus:
 
     def update(self, name: str, node: Object | None) -> bool:
         """Note a changed or deleted Node; return whether the smallest MTU has changed."""
-        mtu = _announced(node)
+        annotations = node["metadata"].get("annotations") if node else None
+        mtu = announced_mtu(annotations or {}) or LARGEST
         if mtu == self._by_node.get(name, LARGEST):
             return False
         if mtu == LARGEST:
@@ -29,9 +29,3 @@ class SiteMtus:
         before = self.smallest
         self.smallest = min(self._by_node.values(), default=LARGEST)
         return self.smallest != before
-
-
-def _announced(node: Object | None) -> int:
-    text = (node["metadata"].get("annotations") or {}).get(WIREGUARD_MTU, "") if node else ""
-    is_valid = text.isascii() and text.isdecimal() and len(text) <= len(str(LARGEST)) and 0 < int(text) < LARGEST
-    return max(int(text), IPV6_MINIMUM) if is_valid else LARGEST

@@ -6,12 +6,12 @@ from dataclasses import dataclass
 from ipaddress import ip_address
 
 from moorings_cni import routes
-from moorings_cni.pod_mtu import IPV6_MINIMUM
+from moorings_cni.wireguard_annotations import announced_mtu, uint16
 from moorings_cni.wireguard_links import PORT
 from moorings_core.addresses import parse_address
 from moorings_core.kernel.wireguard.settings import Endpoint
 from moorings_core.ports.network import WIREGUARD_PORT, Peer
-from moorings_core.ports.sites import BEHIND_NAT, WIREGUARD_ENDPOINT, WIREGUARD_MTU
+from moorings_core.ports.sites import BEHIND_NAT, WIREGUARD_ENDPOINT
 
 KEEPALIVE = 25
 """Seconds; shorter than the UDP timeout of common NATs. Source: wg(8), PersistentKeepalive"""
@@ -30,7 +30,7 @@ class Contact:
 def contact(own: Peer, peer: Peer) -> Contact:
     """Return how to reach a peer. The family is that of this node's first address, for which the MTU is chosen."""
     family = own.addresses[0] if own.addresses else ""
-    port = _uint16(peer.annotations.get(WIREGUARD_PORT, "")) or PORT
+    port = uint16(peer.annotations.get(WIREGUARD_PORT, "")) or PORT
     internal = routes.same_family(peer.addresses, family) if family else ""
     if peer.site != own.site:
         if WIREGUARD_ENDPOINT in peer.annotations:
@@ -52,8 +52,7 @@ def contact(own: Peer, peer: Peer) -> Contact:
 
 def remote_mtu(own: Peer, peer: Peer) -> int:
     """Return the MTU that a node of another site announces, 0 without one."""
-    mtu = _uint16(peer.annotations.get(WIREGUARD_MTU, "")) if peer.site != own.site else 0
-    return max(mtu, IPV6_MINIMUM) if mtu else 0
+    return announced_mtu(peer.annotations) if peer.site != own.site else 0
 
 
 def _is_hidden(node: Peer) -> bool:
@@ -72,10 +71,5 @@ def _forwarded(peer: Peer) -> Endpoint | None:
     if not separator or (":" in host and not host.startswith("[")):
         return None
     address = parse_address(host.strip("[]") or peer.annotations.get(BEHIND_NAT, ""))
-    port = _uint16(digits)
+    port = uint16(digits)
     return Endpoint(str(address), port) if address and port else None
-
-
-def _uint16(text: str) -> int:
-    """Return 0 for an invalid one."""
-    return int(text) if text.isascii() and text.isdigit() and len(text) <= 5 and int(text) < 1 << 16 else 0
