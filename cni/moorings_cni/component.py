@@ -326,7 +326,7 @@ class CniComponent:
         return self._peers.of_nodes.ranges_of_pods_only(cidrs, [*self._context.addresses, *self._parameters.get("noMasquerade", ())])
 
     def _guard(self, mine: Object | None, cidrs: Sequence[str]) -> Guard | None:
-        """Return the guard while wireguard is the only transport in use. Until `configure` has told that, the Node does."""
+        """Return the guard while wireguard is the only transport in use. Until `configure` is called, the Node decides."""
         sends = view_of(mine).sends if mine else frozenset()
         configured = {config.backend for config in self._configs}
         in_use = (sends | configured) if self._is_configured else (sends or configured)

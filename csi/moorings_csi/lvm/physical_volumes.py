@@ -66,7 +66,7 @@ def _add(group: VolumeGroup, device: Path, listed: Sequence[Path]) -> None:
 
 
 def _refuse_renamed(device: Path, listed: Sequence[Path], members: Sequence[Mapping[str, str]]) -> None:
-    """After a reboot, a name such as /dev/sdb may be that of a disk that nobody has offered."""
+    """After a reboot, a name such as /dev/sdb may belong to a disk that the configuration did not mean."""
     if str(device).startswith(STABLE_NAMES):
         return
     for member in filter(_is_ours, members):
