@@ -78,9 +78,7 @@ def pem(data: bytes, source: str) -> bytes:
         return data  # OpenSSL passes over other text and takes "\r\n"
     blocks = PEM.findall(decode(data, source).text.encode())
     if not blocks:
-        raise UnreadableText(
-            f"{source}: no PEM in it: a line -----BEGIN ...----- is expected; DER becomes PEM by `openssl x509 -inform der`"
-        )
+        raise UnreadableText(f"{source}: expected PEM, which has a line -----BEGIN ...-----; convert DER with `openssl x509 -inform der`")
     return b"\n".join(blocks) + b"\n"
 
 

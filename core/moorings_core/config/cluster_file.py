@@ -299,7 +299,8 @@ _LAB_NODE: dict[str, tuple[str, Parser[Any]]] = {
     "labels": ("labels", labels),
     "ports": ("ports", list_of(_published)),
 }
-with_schema(_lab_nodes, schema_of(list_of(record(dict, _LAB_NODE | simulation_section.GROUP_FIELDS))))
+with_schema(_lab_group, schema_of(record(dict, _LAB_NODE | simulation_section.GROUP_FIELDS)))
+with_schema(_lab_nodes, schema_of(list_of(_lab_group)))
 _STORE = record(StoreConfig, {"backend": ("backend", text), "parameters": ("parameters", free_form)})
 _DNS_FIELDS = record(
     DnsConfig,

@@ -10,7 +10,7 @@ import yaml
 from moorings_core.ports.errors import MooringsError
 
 NO_SPACE = re.compile(r"\s*(?:- +)*([A-Za-z][\w.-]*:)[^\s/:]")
-"""A key whose value begins right behind the colon"""
+"""A key whose value begins right after the colon"""
 QUOTES = "“”„‟‘’‚‛«»"
 
 
@@ -22,7 +22,7 @@ class ConfigError(MooringsError):
     def __init__(self, source: str, line: int, path: str, expected: str, others: Sequence[ConfigError] = ()) -> None:
         self.source, self.line, self.path, self.expected = source, line, path, expected
         self.all: tuple[ConfigError, ...] = (self, *others)
-        own = f"{source}:{line}: {path or 'the document'}: {expected}"
+        own = f"{source}:{line}: {path}: {expected}" if path else f"{source}:{line}: {expected}"
         super().__init__("\n".join([own, *map(str, others)]))
 
 
@@ -41,22 +41,33 @@ def not_yaml(error: yaml.YAMLError, text: str, source: str) -> ConfigError:
     if not isinstance(error, yaml.MarkedYAMLError) or error.problem_mark is None:
         return ConfigError(source, 1, "", f"not valid YAML: {error}")
     lines, line = text.split("\n"), error.problem_mark.line
-    problem = _cause(lines, line) or str(error.problem)
+    problem = _cause(lines, line) or _explain(str(error.problem))
     if "flow" in str(error.context) and error.context_mark is not None and error.context_mark.line != line:
-        problem += f"; the bracket that is open there begins in line {error.context_mark.line + 1}"
+        problem += f"; the unclosed bracket begins in line {error.context_mark.line + 1}"
     return ConfigError(source, line + 1, "", f"not valid YAML: {problem}")
+
+
+def _explain(problem: str) -> str:
+    """Return a problem in PyYAML's words, with its usual cause if those words don't tell it."""
+    if problem == "mapping values are not allowed here":
+        return f"{problem}; check this line's indentation, and quote values that contain ': '"
+    if problem.startswith("expected <block end>"):
+        return f"{problem}; check this line's indentation"
+    if problem == "could not find expected ':'":
+        return f"{problem}; check the previous line for a missing colon or wrong indentation"
+    return problem
 
 
 def _cause(lines: Sequence[str], number: int) -> str:
     """Return why a line is not valid YAML, "" where neither it nor the line before has one of the common mistakes."""
     line = lines[number] if number < len(lines) else ""
     if re.match(r" *\t", line):
-        return "this line is indented by a tab: indent by spaces"
+        return "this line is indented by a tab: use spaces instead"
     if line.startswith("```"):
         return "this line is Markdown: remove it"
     if any(quote in line.partition("#")[0] for quote in QUOTES):
         return "this line has typographic quotes: write \" or '"
     for distance, near in enumerate(reversed(lines[max(number - 1, 0) : number + 1])):
         if found := NO_SPACE.match(near):
-            return f"a space is missing behind {found[1]!r}{' in the line before' if distance else ''}"
+            return f"a space is missing after {found[1]!r}{' in the previous line' if distance else ''}"
     return ""

@@ -61,7 +61,7 @@ class Cursor:
         if not isinstance(self.node, yaml.MappingNode):
             missing = NO_SPACE.match(str(self.node.value)) if isinstance(self.node, yaml.ScalarNode) and not self.is_quoted() else None
             raise self.fail(
-                f"expected a mapping, got {self.describe()}" + (f": a space is missing behind {missing[1]!r}" if missing else "")
+                f"expected a mapping, got {self.describe()}" + (f": a space is missing after {missing[1]!r}" if missing else "")
             )
         found: dict[str, Cursor] = {}
         merged: list[Cursor] = []
@@ -149,7 +149,7 @@ def parse_document(text: str, source: str) -> Cursor | None:
     except yaml.YAMLError as error:
         raise not_yaml(error, text, source) from error
     except RecursionError as error:
-        raise ConfigError(source, 1, "", "is nested too deeply") from error
+        raise ConfigError(source, 1, "", "the document is nested too deeply") from error
     return None if node is None else Cursor(node, "", source)
 
 
@@ -158,10 +158,12 @@ def record(kind: Callable[..., T], fields: Mapping[str, tuple[str, Parser[Any]]]
 
     def parse(cursor: Cursor) -> T:
         values, errors = {}, []
+        previous = ""
         for name, child in cursor.fields().items():
             try:
                 if name not in fields:
-                    raise child.fail(f"no such field; {suggest(name, list(fields))}")
+                    raise child.fail(f"no such field; {_advice_for_field(name, previous, fields)}")
+                previous = name
                 attribute, parser = fields[name]
                 if child.is_empty() and "null" in schema_of(parser).get("type", ()):
                     continue  # a section whose fields are all comments has its defaults
@@ -176,10 +178,21 @@ def record(kind: Callable[..., T], fields: Mapping[str, tuple[str, Parser[Any]]]
     return with_schema(parse, {"type": ["object", "null"], "properties": properties, "additionalProperties": False})
 
 
+def _advice_for_field(name: str, previous: str, fields: Mapping[str, tuple[str, Parser[Any]]]) -> str:
+    """Return what to do about an unknown field. previous: the last known field above it, to which it may belong."""
+    if previous and name in schema_of(fields[previous][1]).get("properties", ()):
+        return f"indent it if it belongs to {previous}"
+    return suggest(name, list(fields))
+
+
 def list_of(parser: Parser[T]) -> Parser[tuple[T, ...]]:
     """Return a parser of lists."""
 
     def parse(cursor: Cursor) -> tuple[T, ...]:
+        item_schema = schema_of(parser)
+        if "properties" in item_schema and not isinstance(cursor.node, yaml.SequenceNode) and not cursor.is_empty():
+            names = ", ".join(item_schema["properties"])
+            raise cursor.fail(f"expected a list, got {cursor.describe()}: begin each item with '- '; an item has the fields {names}")
         values, errors = [], []
         for item in cursor.items():
             try:

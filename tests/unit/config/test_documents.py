@@ -65,7 +65,12 @@ def test_a_file_has_the_same_meaning_in_every_encoding(tmp_path, data):
         pytest.param(
             b"---\n---\nnetwork: {}\n---\nkind: Namespace\n", 5, "a second document begins here", id="the lines are the file's own"
         ),
-        pytest.param(b"network:\n  backend:routed\n  mtu: 1400\n", 3, "a space is missing behind 'backend:'", id="no space"),
+        pytest.param(b"network:\n  backend:routed\n  mtu: 1400\n", 3, "a space is missing after 'backend:'", id="no space"),
+        pytest.param(b"network:\n  backend: routed\n   mtu: 1400\n", 3, "check this line's indentation", id="indented too far"),
+        pytest.param(b"network:\n  backend: routed\n mtu: 1400\n", 3, "check this line's indentation", id="indented too little"),
+        pytest.param(b"network:\nbackend: routed\n", 2, "indent it if it belongs to network", id="not indented"),
+        pytest.param(b"storage:\n  backend: btrfs\n", 2, "begin each item with '- '", id="no dash"),
+        pytest.param(b"lab: {nodes: 3}\n", 1, "an item has the fields name, prefix, count", id="a number for a list"),
         pytest.param(b"```yaml\nnetwork: {}\n```\n", 1, "this line is Markdown", id="Markdown"),
         pytest.param(b"network: {backend: routed\nservices: {}\n", 2, "begins in line 1", id="open bracket"),
         pytest.param(b"# x\nnetwork: \x07\n", 2, "U+0007", id="control character"),
