@@ -63,34 +63,40 @@ class Credentials:
     namespace: str = "default"
 
 
+def files_of(path: Path) -> list[Path]:
+    """Return the file at a path, or the existing files of a list such as KUBECONFIG may hold. The result is empty if none exists."""
+    candidates = [path] if os.path.exists(path) else [Path(part) for part in str(path).split(os.pathsep) if part]
+    return [file for file in candidates if os.path.exists(file)]
+
+
 def load(path: str | Path, context: str = "") -> Credentials:
-    """Read a kubeconfig's context (default: the current one). Raises KubeconfigError."""
-    path = Path(path)
-    try:
-        config = yaml.safe_load(read(path))
-    except (ConfigError, UnreadableText) as error:
-        raise KubeconfigError(str(error)) from error
-    except (OSError, yaml.YAMLError) as error:
-        raise KubeconfigError(f"{path}: {error}") from error
-    if not isinstance(config, dict):
-        raise KubeconfigError(f"{path}: not a kubeconfig")
-    context = context or str(config.get("current-context") or "")
-    chosen = _named(path, config, "contexts", context, "context")
-    cluster = _named(path, config, "clusters", str(chosen.get("cluster", "")), "cluster")
-    user = _named(path, config, "users", str(chosen.get("user", "")), "user") if chosen.get("user") else {}
+    """Read a kubeconfig's context (default: the current one). Raises KubeconfigError.
+
+    The files of a list are merged as kubectl merges them: the first file that sets the current context, or has an entry of a name, wins.
+    Source: "Organizing Cluster Access Using kubeconfig Files" in the documentation of Kubernetes.
+    """
+    configs = {file: _read(file) for file in files_of(Path(path)) or [Path(path)]}
+    if not any(configs.values()):
+        raise KubeconfigError(f"{path}: not a kubeconfig: the file is empty")
+    context = context or next((str(config["current-context"]) for config in configs.values() if config.get("current-context")), "")
+    if not context:
+        raise KubeconfigError(f"{path}: no current-context is set: choose one with `kubectl config use-context`")
+    _, chosen = _named(configs, "contexts", context, "context")
+    cluster_file, cluster = _named(configs, "clusters", str(chosen.get("cluster", "")), "cluster")
+    user_file, user = _named(configs, "users", str(chosen.get("user", "")), "user") if chosen.get("user") else (cluster_file, {})
     for field in ("exec", "auth-provider", "username"):
         if user.get(field):
-            raise KubeconfigError(f"{path}: users[{chosen['user']}].user.{field}: not supported")
+            raise KubeconfigError(f"{user_file}: users[{chosen['user']}].user.{field}: not supported; use a token or a client certificate")
     if not cluster.get("server"):
-        raise KubeconfigError(f"{path}: clusters[{chosen.get('cluster')}].cluster.server: missing")
+        raise KubeconfigError(f"{cluster_file}: clusters[{chosen.get('cluster')}].cluster.server: missing")
     token_file = str(user.get("tokenFile") or "")
     return Credentials(
         server=str(cluster["server"]),
-        ca=_pem(path, cluster, "certificate-authority"),
-        certificate=_pem(path, user, "client-certificate"),
-        key=_pem(path, user, "client-key"),
+        ca=_pem(cluster_file, cluster, "certificate-authority"),
+        certificate=_pem(user_file, user, "client-certificate"),
+        key=_pem(user_file, user, "client-key"),
         token=str(user.get("token") or ""),
-        token_file=str(path.parent / token_file) if token_file else "",
+        token_file=str(user_file.parent / token_file) if token_file else "",
         server_name=str(cluster.get("tls-server-name") or ""),
         insecure=bool(cluster.get("insecure-skip-tls-verify")),
         namespace=str(chosen.get("namespace") or "default"),
@@ -101,7 +107,7 @@ def in_pod(mount: Path = IN_POD) -> Credentials:
     """Return the credentials of the service account that this pod runs as. Raises KubeconfigError outside a pod."""
     host, port = os.environ.get("KUBERNETES_SERVICE_HOST"), os.environ.get("KUBERNETES_SERVICE_PORT")
     if not host or not port or not (mount / "token").exists():
-        raise KubeconfigError("not in a pod: KUBERNETES_SERVICE_HOST or the service account token is missing")
+        raise KubeconfigError("not in a pod (KUBERNETES_SERVICE_HOST or the service account token is missing): pass --kubeconfig")
     host = f"[{host}]" if ":" in host else host
     namespace = (mount / "namespace").read_text().strip()
     return Credentials(f"https://{host}:{port}", Pem(str(mount / "ca.crt")), token_file=str(mount / "token"), namespace=namespace)
@@ -129,11 +135,30 @@ def _load_chain(context: ssl.SSLContext, pem: bytes) -> None:
         context.load_cert_chain(path)
 
 
-def _named(path: Path, config: dict[str, Any], plural: str, name: str, field: str) -> dict[str, Any]:
-    for entry in config.get(plural) or ():
-        if isinstance(entry, dict) and entry.get("name") == name:
-            return entry.get(field) or {}
-    raise KubeconfigError(f"{path}: {plural}: no entry named {name!r}")
+def _read(path: Path) -> dict[str, Any]:
+    try:
+        config = yaml.safe_load(read(path))
+    except (ConfigError, UnreadableText) as error:
+        raise KubeconfigError(str(error)) from error
+    except FileNotFoundError as error:
+        raise KubeconfigError(f"the kubeconfig {path} does not exist: name one with --kubeconfig") from error
+    except OSError as error:
+        raise KubeconfigError(f"the kubeconfig {path} can't be read: {error.strerror}") from error
+    except yaml.YAMLError as error:
+        raise KubeconfigError(f"{path}: {error}") from error
+    if config is not None and not isinstance(config, dict):
+        raise KubeconfigError(f"{path}: not a kubeconfig: expected YAML with clusters, users and contexts")
+    return config or {}
+
+
+def _named(configs: dict[Path, dict[str, Any]], plural: str, name: str, field: str) -> tuple[Path, dict[str, Any]]:
+    """Return the first entry of a name, and its file, which relative paths in the entry start from."""
+    for path, config in configs.items():
+        for entry in config.get(plural) or ():
+            if isinstance(entry, dict) and entry.get("name") == name:
+                return path, entry.get(field) or {}
+    files = os.pathsep.join(map(str, configs))
+    raise KubeconfigError(f"{files}: {plural}: no entry named {name!r}; see `kubectl config get-{plural}`")
 
 
 def _pem(path: Path, entry: dict[str, Any], field: str) -> Pem:

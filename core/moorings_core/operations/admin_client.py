@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TypeVar
 
 from moorings_core.client.http import HttpClient
+from moorings_core.client.kubeconfig import files_of
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.config import cluster_map
 from moorings_core.config.cluster_file import parse
@@ -26,7 +27,7 @@ class NoKubeconfig(MooringsError):
 
 def with_client(kubeconfig: Path, work: Callable[[HttpClient], Awaitable[T]]) -> T:
     """Return what work returns. Raises NoKubeconfig, KubeconfigError, and what it raises."""
-    if not kubeconfig.exists():
+    if not files_of(kubeconfig):
         raise NoKubeconfig(f"{kubeconfig} does not exist: run this on a server, or give --kubeconfig")
     return asyncio.run(connected(kubeconfig, work))
 
