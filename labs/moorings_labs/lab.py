@@ -143,8 +143,9 @@ def find_lab(name: str) -> Lab:
 
 def no_such_lab(name: str) -> NoSuchLab:
     """Return an error that names the labs that are there."""
-    known = ", ".join(state.name for state in layouts.all_labs()) or "none"
-    return NoSuchLab(f"there is no lab {name!r}; labs here: {known}")
+    known = ", ".join(state.name for state in layouts.all_labs())
+    advice = f"this machine has {known} (choose with --name)" if known else "`moorings up` creates one"
+    return NoSuchLab(f"there is no lab {name!r}: {advice}")
 
 
 def has_quorum(lab: Lab) -> bool:

@@ -206,7 +206,7 @@ def load(name: str) -> State | None:
     except (FileNotFoundError, NotADirectoryError):
         return None
     except PermissionError:
-        raise NotRoot(f"{file} is for root to read: try sudo") from None
+        raise NotRoot(f"only root can read {file}: try sudo") from None
     except release.UnknownFormat as error:
         raise BrokenState(str(error)) from None
     except (OSError, ValueError, LookupError, TypeError, AttributeError) as error:

@@ -73,19 +73,35 @@ class LazyGroup(click.Group):
 
     def format_commands(self, context: click.Context, formatter: click.HelpFormatter) -> None:
         """List the verbs; server and agent, which are heavy, are not imported for that."""
-        rows = [(name, self._summary(context, name)) for name in self.list_commands(context)]
-        with formatter.section("Commands (moorings COMMAND --help shows details)"):
-            formatter.write_dl(rows)
+        from . import overview
+
+        for title, names in overview.sections(self.list_commands(context)).items():
+            with formatter.section(title):
+                formatter.write_dl([(name, self._summary(context, name)) for name in names])
+
+    def resolve_command(self, context: click.Context, words: list[str]) -> tuple[str | None, click.Command | None, list[str]]:
+        """Find the verb. click suggests only verbs that are already loaded, which none of these are."""
+        try:
+            return super().resolve_command(context, words)
+        except click.UsageError:
+            if words[0].startswith("-"):
+                raise
+            from . import overview
+
+            raise click.UsageError(overview.unknown_command(words[0], self.list_commands(context)), context) from None
 
     def _summary(self, context: click.Context, name: str) -> str:
         found = None if name in BUILT_IN else self.get_command(context, name)
-        return BUILT_IN[name][1] if found is None else found.get_short_help_str(80)
+        return BUILT_IN[name][1] if found is None else found.get_short_help_str(sys.maxsize)
 
 
 @click.group(cls=LazyGroup, context_settings={"help_option_names": ["-h", "--help"], "auto_envvar_prefix": "MOORINGS"})
 @click.version_option(package_name="moorings")
 def group() -> None:
-    """A Kubernetes-compatible cluster whose network, services, storage and cloud are exchangeable backends."""
+    """Run Kubernetes-compatible clusters whose network, storage and cloud backends can be swapped.
+
+    Start with `moorings demo`. `moorings COMMAND --help` shows a command's options and an example.
+    """
 
 
 def error_message(error: OSError) -> str:
@@ -93,6 +109,24 @@ def error_message(error: OSError) -> str:
     where = f"{error.filename}: " if error.filename else ""
     following = f" ({HINTS[error.errno]})" if error.errno in HINTS else ""
     return f"{where}{error.strerror or str(error) or 'timed out'}{following}"
+
+
+def connection_advice(error: Exception) -> str:
+    """Return what to check if a request did not get through to the API server, or "" for other errors."""
+    import ssl
+
+    from moorings_core.ports.errors import ServerTimeout, ServiceUnavailable, Unauthorized
+
+    if isinstance(error, Unauthorized):
+        return "the kubeconfig's credentials may have expired, or belong to another cluster"
+    cause = error.__cause__ if isinstance(error, ServiceUnavailable | ServerTimeout) else None
+    if isinstance(cause, ssl.SSLCertVerificationError):
+        return "if the cluster was created again, use its new kubeconfig"
+    if isinstance(cause, FileNotFoundError | PermissionError) and cause.filename:
+        return "the kubeconfig names this file"
+    if isinstance(cause, OSError):
+        return "check that the API server is running, and that the kubeconfig has its address"
+    return ""
 
 
 def import_shutil_without_archives() -> None:
@@ -143,7 +177,8 @@ def main() -> None:
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # else Python tries to write the rest as it ends
         sys.exit(1)
     except OSError as refused:
-        if sys.argv[1:2] in ([daemon] for daemon in DAEMONS) and refused.errno not in (errno.ENOSPC, errno.EDQUOT):
+        is_clear = refused.errno in (errno.ENOSPC, errno.EDQUOT) or (isinstance(refused, PermissionError) and os.geteuid() != 0)
+        if sys.argv[1:2] in ([daemon] for daemon in DAEMONS) and not is_clear:
             raise
         sys.stderr.write(f"moorings: {error_message(refused)}\n")
         sys.exit(3 if isinstance(refused, TimeoutError) else 1)
@@ -154,7 +189,8 @@ def main() -> None:
         sys.stderr.write(f"moorings: timed out after {round(late.timeout, 1):g} s: {program}\n")
         sys.exit(3)
     except MooringsError as error:
-        sys.stderr.write(f"moorings: {error}\n")
+        advice = connection_advice(error)
+        sys.stderr.write(f"moorings: {error} ({advice})\n" if advice else f"moorings: {error}\n")
         sys.exit(error.exit_code)
     except ModuleNotFoundError as error:
         package = (error.name or "").partition(".")[0]

@@ -9,8 +9,9 @@ import click
 def schema() -> None:
     """Print the JSON Schema of the cluster file, for editors.
 
-    Example: moorings schema > cluster.schema.json; then the first line of the cluster file is:
-    # yaml-language-server: $schema=cluster.schema.json
+    To use it, begin the cluster file with the line `# yaml-language-server: $schema=cluster.schema.json`.
+
+    Example: moorings schema > cluster.schema.json
     """
     import json
 

@@ -72,9 +72,12 @@ def resolve(name: str | None) -> str:
 
 def kubeconfig(lab: str | None) -> Path:
     """Return the administrator's kubeconfig of a lab, for verbs of other packages. Raises LabError, BadName."""
-    from moorings_labs.lab import find_lab, need_server
+    from moorings_labs.lab import NoSuchLab, find_lab, need_server
 
-    found = find_lab(resolve(lab))
+    try:
+        found = find_lab(resolve(lab))
+    except NoSuchLab as error:
+        raise NoSuchLab(f"{error}. For a cluster that is not a lab, pass --kubeconfig") from None
     need_server(found)
     return found.layout.kubeconfig
 

@@ -56,7 +56,7 @@ def up(
     empty: bool = False,
     hosts: int | None = None,
 ) -> None:
-    """Create a lab, or complete an existing one. After a reboot `moorings up LAB` starts all of its nodes.
+    """Create a lab, or complete an existing one. After a reboot, `moorings up LAB` starts all of its nodes.
 
     It returns when the nodes are Ready and their storage can be used. The name is the cluster file's metadata.name unless you give one.
     The context moorings-LAB is added to your kubeconfig. The lab reaches what this machine reaches, unless the file has
@@ -77,6 +77,9 @@ def up(
         publish = [published_ports.parse(port) for port in ports]
     except ValueError as error:
         raise click.UsageError(f"--port: {error}") from error
+    word = click.get_current_context().params.get("lab") or ""
+    if file is None and word.endswith((".yaml", ".yml")) and ("/" in word or layout.load(word) is None):
+        raise click.UsageError(f"the argument is the lab's name; to use a cluster file, run `moorings up -f {word}`")
     text = read(file) if file else ""
     config = lab_lifecycle.check(text, str(file or "cluster.yaml"))
     doctor.require(doctor.NEEDED)

@@ -85,7 +85,7 @@ def require(checks: Sequence[Check]) -> None:
     """Raise Lacking where something needed is missing."""
     for finding in examine([c for c in checks if c.needed]):
         if finding.problem:
-            raise MissingRequirement(f"{finding.problem}; without it there are no {finding.costs} (`moorings doctor` lists all checks)")
+            raise MissingRequirement(f"{finding.problem}. This is required for {finding.costs}; `moorings doctor` lists all checks")
 
 
 def install_commands(failures: Sequence[Check]) -> list[str]:
@@ -188,7 +188,7 @@ def capability(name: str) -> str:
 
 
 def _root() -> str:
-    return "" if os.geteuid() == 0 else "not root: nodes are network, mount and process namespaces (try sudo)"
+    return "" if os.geteuid() == 0 else "you are not root (try sudo)"
 
 
 def _nftables() -> str:

@@ -52,7 +52,7 @@ def test_a_missing_prerequisite_is_reported_in_one_sentence(before, words):
     done = run([*before, *MOORINGS, "up", "--name", f"never{os.getpid()}"], check=False)
     assert done.returncode == 1
     assert words in done.stderr
-    assert "without it there are no" in done.stderr
+    assert "This is required for" in done.stderr
     assert len(done.stderr.strip().splitlines()) == 1
 
 
@@ -127,7 +127,7 @@ def test_ctrl_c_is_for_the_command_inside_the_node(lab):
 def test_without_root_the_error_is_one_sentence(lab, words):
     done = run([*NOBODY, "env", f"MOORINGS_LAB_NAME={lab.name}", *MOORINGS, *words.split()], check=False)
     assert (done.returncode, done.stdout) == (1, "")
-    assert done.stderr.endswith("is for root to read: try sudo\n")
+    assert "only root can read " in done.stderr and done.stderr.endswith(": try sudo\n")
     assert len(done.stderr.splitlines()) == 1
 
 

@@ -22,7 +22,7 @@ def test_a_missing_requirement_is_reported_in_one_sentence():
     with pytest.raises(MissingRequirement) as error:
         require([GOOD, OPTIONAL, NEEDED])
     assert str(error.value) == (
-        "the thing is not there (apt-get install thing); without it there are no pods (`moorings doctor` lists all checks)"
+        "the thing is not there (apt-get install thing). This is required for pods; `moorings doctor` lists all checks"
     )
 
 
