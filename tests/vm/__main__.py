@@ -34,6 +34,8 @@ NODE = "io_limits or (systemd and not installed) or nfs"
 SERVICES = "cluster_ip or external_policy_local or removed_endpoint or fixed_port or exchanged or arp or policies_apply"
 QUICK = f"flow_limit_of or ipvs and ({SERVICES})"
 WITH_CGROUP_V2 = ["sh", "-c", 'mount -t cgroup2 cgroup2 /sys/fs/cgroup && exec "$@"', "sh"]
+WITH_LABS_IN_MEMORY = ["sh", "-c", 'mkdir -p /var/lib/moorings && mount -t tmpfs labs /var/lib/moorings && exec "$@"', "sh"]
+"""The machine's root is an overlay. On it, containerd would copy the image for each container."""
 WITH_LOOP = ["sh", "-c", 'modprobe loop && exec "$@"', "sh"]
 WITH_SCTP = ["sh", "-c", 'modprobe sctp && exec "$@"', "sh"]
 WITH_TUN = ["sh", "-c", 'modprobe tun && exec "$@"', "sh"]
@@ -68,9 +70,10 @@ def main() -> None:
     if words == ["sctp"]:
         command = [*WITH_SCTP, *PYTEST, "-k", "sctp", "tests/netns/cni/test_cluster_policy.py"]
     if words[:1] == ["policy"]:
-        command = [*WITH_CGROUP_V2, *WITH_SCTP, "python", "-m", "tests.conformance_policy", "--sctp", *(f"--focus={w}" for w in words[1:])]
+        command = [*WITH_CGROUP_V2, *WITH_SCTP, *WITH_LABS_IN_MEMORY, "python", "-m", "tests.conformance_policy", "--sctp"]
+        command += [f"--focus={focus}" for focus in words[1:]]
         seconds = 4 * SECONDS
-        memory = 4096
+        memory = 6144
     if len(words) == 2 and words[0] == "storage":
         command = [
             *WITH_CGROUP_V2,
@@ -83,7 +86,7 @@ def main() -> None:
         seconds = 4 * SECONDS  # csi-sanity runs hundreds of LVM commands, each about a second under emulation
         memory = 4096
     try:
-        sys.exit(machine.run(command, seconds=seconds, memory=memory))
+        sys.exit(machine.run(command, seconds=seconds, memory=memory, counted_time=words[:1] == ["policy"]))
     except machine.MachineError as error:
         sys.exit(f"tests.vm: {error}")
 

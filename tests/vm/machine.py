@@ -31,6 +31,8 @@ WORD = "moorings.machine"
 SOCKET_SECONDS = 20.0
 PROCESSOR = ("-accel", "tcg,thread=single", "-cpu", "Westmere,+rdrand", "-smp", "1")
 """Emulating AVX or a second CPU costs more than it gains. With `norandmaps`, QEMU also reuses its translation of a program's code."""
+COUNTED_TIME = ("-icount", "shift=0")
+"""One instruction takes a nanosecond on the machine's clocks, however slow the host is (QEMU's docs/devel/tcg-icount.rst)."""
 INIT = """#!/bin/busybox sh
 export PATH=/bin
 /bin/busybox --install -s /bin
@@ -79,14 +81,17 @@ def version() -> str:
     return found[-1].name
 
 
-def run(command: Sequence[str], *, seconds: float, memory: int = 1024, network: bool = False) -> int:
+def run(command: Sequence[str], *, seconds: float, memory: int = 1024, network: bool = False, counted_time: bool = False) -> int:
     """Run a command in the machine, as root in this repository, its output on stdout; return its exit code. Raises MachineError.
 
     network: it has a card behind NAT, and reaches what the caller reaches. Call it from a closed network namespace.
+    counted_time: its clocks follow the instructions that it runs. Use it for programs whose timeouts can't be raised.
     """
+    options = ["-nic", "user,model=virtio-net-pci"] if network else []
+    options += COUNTED_TIME if counted_time else ()
     with tempfile.TemporaryDirectory(prefix="machine") as scratch, _file_server(Path(scratch)) as socket:
         initramfs = _initramfs(Path(scratch), command)
-        return _boot(initramfs, socket, memory, seconds, network=network)
+        return _boot(initramfs, socket, memory, seconds, options)
 
 
 @contextlib.contextmanager
@@ -107,7 +112,7 @@ def _file_server(scratch: Path) -> Iterator[Path]:
         server.wait(timeout=20)
 
 
-def _boot(initramfs: Path, socket: Path, memory: int, seconds: float, *, network: bool) -> int:
+def _boot(initramfs: Path, socket: Path, memory: int, seconds: float, options: Sequence[str]) -> int:
     kernel = next((KERNEL / "boot").glob("vmlinuz-*"))
     arguments = [
         "qemu-system-x86_64", *PROCESSOR, "-m", str(memory), "-nodefaults", "-no-reboot",
@@ -116,7 +121,7 @@ def _boot(initramfs: Path, socket: Path, memory: int, seconds: float, *, network
         "-object", f"memory-backend-memfd,id=memory,size={memory}M,share=on", "-numa", "node,memdev=memory",
         "-chardev", f"socket,id=files,path={socket}", "-device", "vhost-user-fs-pci,chardev=files,tag=host",
     ]  # fmt: skip
-    arguments += ["-nic", "user,model=virtio-net-pci"] if network else []
+    arguments += options
     lines: list[str] = []
     machine = subprocess.Popen(arguments, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL, text=True)
     watchdog = subprocess.Popen([sys.executable, "-c", f"import time, os, signal; time.sleep({seconds}); os.kill({machine.pid}, 9)"])
