@@ -70,8 +70,9 @@ def server(
     installed = _installed("server", "data", foreground=foreground)
     given = Flags.parse([*_given("data", data), *_given("advertise", advertise), *_given("config", config), *more])
     plan = server_installation.plan(installed, given, data, reset=reset_flags)
-    if not foreground:
+    if dry_run or not foreground:  # in the foreground, the program itself reports a wrong flag
         _check_syntax("server", plan.flags)
+    if not foreground:
         plan = server_installation.as_unit(installed, plan)
     if dry_run:
         click.echo(f"would start: moorings server {shlex.join(plan.flags.words())}")
@@ -127,8 +128,9 @@ def agent(
     flags = Flags.parse([*_given("credentials", credentials), *more])
     request = agent_installation.AgentRequest(flags, credentials, node, is_given("node"), given, url, token)
     plan = agent_installation.plan(installed, request, reset=reset_flags)
-    if not foreground:
+    if dry_run or not foreground:  # in the foreground, the program itself reports a wrong flag
         _check_syntax("agent", plan.flags)
+    if not foreground:
         agent_installation.check_unit(plan)
     if dry_run:
         if plan.must_join():

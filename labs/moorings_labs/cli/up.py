@@ -77,9 +77,8 @@ def up(
         publish = [published_ports.parse(port) for port in ports]
     except ValueError as error:
         raise click.UsageError(f"--port: {error}") from error
-    word = click.get_current_context().params.get("lab") or ""
-    if file is None and word.endswith((".yaml", ".yml")) and ("/" in word or layout.load(word) is None):
-        raise click.UsageError(f"the argument is the lab's name; to use a cluster file, run `moorings up -f {word}`")
+    if file is None:
+        _refuse_file_as_name(click.get_current_context().params.get("lab") or "")
     text = read(file) if file else ""
     config = lab_lifecycle.check(text, str(file or "cluster.yaml"))
     doctor.require(doctor.NEEDED)
@@ -108,6 +107,18 @@ def up(
     if lab.platform:
         like_options.say_how_to_use(lab, file)
     gc.freeze()  # the process is about to end, and its last collections would visit every imported object
+
+
+def _refuse_file_as_name(word: str) -> None:
+    """Raise UsageError for `up cluster.yaml`, which would create the default lab. A lab may still have such a name if no file has it."""
+    from moorings_labs import layout
+
+    if not word.endswith((".yaml", ".yml")) or ("/" not in word and layout.load(word) is not None):
+        return
+    advice = f"the argument is the lab's name; to use a cluster file, run `moorings up -f {word}`"
+    if "/" in word or os.path.isfile(word):
+        raise click.UsageError(advice)
+    click.echo(f"note: {advice}", err=True)
 
 
 def _start_network_builder() -> None:

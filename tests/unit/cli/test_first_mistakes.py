@@ -59,7 +59,9 @@ def test_the_error_says_what_to_run(fail, words, code, advice):
 
 
 @pytest.mark.parametrize("file", ["cluster.yaml", "./racks.yml"])
-def test_up_does_not_take_a_cluster_file_for_a_name(fail, monkeypatch, file):
+def test_up_does_not_take_a_cluster_file_for_a_name(fail, monkeypatch, tmp_path, file):
+    (tmp_path / "cluster.yaml").touch()
+    monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("moorings_labs.cli.up._start_network_builder", lambda: None)
     monkeypatch.setattr("moorings_labs.lifecycle.lab_lifecycle.up", lambda *_, **__: pytest.fail("a lab is created"))
     exit_code, message = fail("up", file)

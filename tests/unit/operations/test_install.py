@@ -82,6 +82,8 @@ def test_the_name_comes_from_the_certificate_and_a_lost_address_is_replaced(host
         ("agent --node-name other", "this host is the node worker"),
         ("agent -- --root other", "does not contain the node's pods"),
         ("agent -- --lable a=b", "No such option"),
+        ("agent --foreground -- --lable a=b", "No such option"),
+        ("server --foreground -- --bnd ::", "No such option"),
         ("agent -- --cpu many", "not a valid float"),
         ("agent -- --help", "No such option"),
         ("agent -- --taint gpu=true", "expected KEY=VALUE:EFFECT"),
