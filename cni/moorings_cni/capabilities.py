@@ -48,7 +48,7 @@ def bandwidth(asked: Mapping[str, Any]) -> Bandwidth:
     except (TypeError, ValueError) as error:
         raise CniError(INVALID_CONFIG, f"runtimeConfig.bandwidth: {error}") from None
     if min(found.ingress_rate, found.ingress_burst, found.egress_rate, found.egress_burst) < 0:
-        raise CniError(INVALID_CONFIG, "runtimeConfig.bandwidth: rates and bursts are not negative")
+        raise CniError(INVALID_CONFIG, "runtimeConfig.bandwidth: rates and bursts must not be negative")
     return found
 
 

@@ -91,7 +91,7 @@ VXLAN = Declaration(
         Parameter(
             "checksumOffload",
             parameter_types.TRUE_OR_FALSE,
-            "false where network cards corrupt tunnelled packets",
+            "set it to false if network cards corrupt tunnelled packets",
             "true",
             parameter_types.flag,
         ),
@@ -126,7 +126,12 @@ ROUTED = Declaration(
     filters_pods=True,
 )
 UNDERLAY = Declaration(
-    (*COMMON, Parameter("outside", parameter_types.TRUE_OR_FALSE, "the network itself routes to the pods", "false", parameter_types.flag)),
+    (
+        *COMMON,
+        Parameter(
+            "outside", parameter_types.TRUE_OR_FALSE, "the network outside the nodes has routes to the pods", "false", parameter_types.flag
+        ),
+    ),
     meaning="pods in the nodes' own network",
     routed_outside_if="outside",
     filters_pods=True,

@@ -130,7 +130,7 @@ IMAGE = Declaration(
     ),
     "a volume is a file behind a loop device",
 )
-BTRFS = Declaration((*_file_pool(("btrfs",)), *_pool(_not_shared)), "a volume is a subvolume of a btrfs")
+BTRFS = Declaration((*_file_pool(("btrfs",)), *_pool(_not_shared)), "a volume is a btrfs subvolume")
 HOSTPATH = Declaration(_pool(parameter_types.word_flag), meaning="a volume is a directory, whose size is not enforced")
 EXTERNAL = Declaration(
     (

@@ -25,7 +25,7 @@ def type_of(directory: Path) -> str:
     """Return the type of the file system that a directory is on."""
     found = mounts.mount_of(directory)
     if found is None:
-        raise StorageError(f"{directory} is on no mount that is seen here")
+        raise StorageError(f"{directory} is not on any visible mount")
     return found.fs_type
 
 

@@ -102,7 +102,7 @@ class Staging:
 def _bind_directory(source: Path, target: Path, flags: list[str]) -> None:
     unknown = set(flags) - BIND_OPTIONS
     if unknown:
-        raise InvalidRequest(f"mount options {', '.join(sorted(unknown))} are not for volumes that are directories")
+        raise InvalidRequest(f"mount options {', '.join(sorted(unknown))} don't apply to volumes that are directories")
     mounts.bind(source, target)
     if set(flags) - {"rw", "defaults"}:
         mounts.remount_bind(target, flags)

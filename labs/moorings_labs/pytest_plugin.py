@@ -187,7 +187,7 @@ def take_down(name: str) -> None:
     run([*MOORINGS, "down", name], timeout=60)
     left = [f"{r.kind} {r.name}" for r in leak_check.leftovers(leak_check.read(), leak_check.living()) if r.lab == own]
     if left:
-        pytest.fail(f"lab {name} is down and has left: {'; '.join(left)}")
+        pytest.fail(f"lab {name} is down, but left these behind: {'; '.join(left)}")
 
 
 def _require_root() -> None:

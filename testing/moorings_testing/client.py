@@ -115,7 +115,7 @@ class UserClient:
             case Create():
                 if write.resource.group in REVIEWS or write.subresource not in CREATED:
                     what = "/".join(part for part in (write.resource.kind, write.subresource) if part)
-                    raise NotImplementedError(f"{what}: no part of the API in memory answers it, a lab's API does")
+                    raise NotImplementedError(f"{what}: the in-memory API does not serve this; use a lab's API")
                 self._check("create", write.resource, write.object.get("metadata", {}).get("namespace", ""), write.name, write.subresource)
             case Update():
                 key = key_of(write.object)

@@ -77,7 +77,7 @@ class Modifications:
                 continue  # whether it has begun is seen by the next look
             self._wait(volume_id)
             return until(lambda: self._reached(volume_id, values), self._patience, f"{volume_id} is changed")
-        raise DiskError(f"EC2 does not answer to changes of {volume_id}")
+        raise DiskError(f"EC2 does not respond to requests to modify {volume_id}")
 
     def _reached(self, volume_id: str, values: Values) -> Item | None:
         volume = self._reads.existing_volume(volume_id)

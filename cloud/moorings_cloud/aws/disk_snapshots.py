@@ -48,7 +48,7 @@ class Snapshots:
             except OutcomeUnknown:
                 if found := self._look_again(name, min(self._patience, LOOK_SECONDS)):
                     return found
-        raise DiskError(f"EC2 does not answer to snapshots of {volume_id}")
+        raise DiskError(f"EC2 does not respond to requests for snapshots of {volume_id}")
 
     def _look_again(self, name: str, seconds: float) -> Item | None:
         try:

@@ -94,7 +94,7 @@ def load_balancer(service: Object, view: ClusterView, subnets: Sequence[str] = (
 def facts_in(view: ClusterView) -> Facts:
     """Return the facts of a view. Raises InvalidConfiguration while there are none."""
     if not isinstance(view.facts, Facts):
-        raise InvalidConfiguration("nothing has been read of AWS yet")
+        raise InvalidConfiguration("the state of AWS has not been read yet")
     return view.facts
 
 

@@ -110,7 +110,7 @@ class TargetGroups:
         for chunk in _chunks(removed):
             self._remove(arn, chunk)
         if refused:
-            raise CloudError(f"instances that do not run can't get traffic: {', '.join(refused)}")
+            raise CloudError(f"instances that are not running can't receive traffic: {', '.join(refused)}")
 
     def _add(self, arn: str, targets: Sequence[str]) -> Sequence[str]:
         """Register targets and return those that AWS refuses: one of them fails the call for all."""

@@ -97,7 +97,10 @@ def warnings_of(service: Object) -> Sequence[str]:
         TIER: (internal, "has no effect: internal load balancers are in the premium tier"),
         WEIGHTED: (internal or not local, "needs an external load balancer and externalTrafficPolicy: Local"),
         STRONG: (internal, "has an effect on external load balancers only"),
-        DRAINING: (_seconds(notes.get(DRAINING, "")) is None, f"is no time from 0s to 1h in whole seconds: {DRAINING_SECONDS}s are used"),
+        DRAINING: (
+            _seconds(notes.get(DRAINING, "")) is None,
+            f"is not a duration from 0s to 1h in whole seconds: {DRAINING_SECONDS}s are used",
+        ),
         SPILLOVER: (
             not internal or not spec.get("trafficDistribution"),
             "needs an internal load balancer and trafficDistribution: PreferSameZone",

@@ -54,7 +54,7 @@ class HeartbeatSocket:
             for datagram in datagrams:
                 self._socket.sendto(datagram, self._to)
         except PermissionError as error:
-            self._denied(f"a firewall keeps heartbeats from other nodes: allow UDP port {PORT}", error=str(error))
+            self._denied(f"a firewall blocks heartbeats from other nodes: allow UDP port {PORT}", error=str(error))
         except OSError as error:
             log.warning("sending a heartbeat failed", error=str(error))
             return False

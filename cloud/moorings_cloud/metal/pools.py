@@ -161,7 +161,7 @@ def parse_range(path: str, text: object, *, whole: bool = False) -> Range:
         if "-" in str(text):
             first, last = (ip_address(part.strip()) for part in str(text).split("-"))
             if first.version != last.version or int(first) > int(last):
-                raise ValueError("the first address is not below the last")
+                raise ValueError("the first address must be lower than the last")
             return Range(first, last)
         network = ip_network(str(text), strict=not whole)
     except ValueError as error:

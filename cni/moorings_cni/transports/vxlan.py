@@ -169,7 +169,7 @@ class Vxlan:
             if link is None:
                 return name
             if link.kind != "vxlan":
-                raise NetworkError(f"interface {name} is there already and is a {link.kind or 'device'}")
+                raise NetworkError(f"interface {name} already exists and is a {link.kind or 'device'}")
             if not self._is_ours(link):
                 raise NetworkError(f"interface {name} belongs to another program: choose another network.parameters.device")
         raise NetworkError(f"the interfaces {self._device}, {', '.join(SPARE_DEVICES)} are all in use: delete the last one")

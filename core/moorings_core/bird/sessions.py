@@ -128,7 +128,7 @@ def check_fields(path: str, given: object, known: Sequence[str] = FIELDS) -> Non
 def _peer(given: Mapping[str, Any], hold: int) -> BgpPeer:
     password, multihop = str(given.get("password", "")), given.get("ebgpMultihop")
     if set('"\n\\') & set(password):
-        raise ValueError("a password has no quotes, backslashes or line ends")
+        raise ValueError("a password must not contain quotes, backslashes or line breaks")
     return BgpPeer(
         str(ip_address(given["address"])),
         as_number(given["asn"]),

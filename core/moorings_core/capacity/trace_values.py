@@ -76,7 +76,7 @@ def amount(resource: str, cell: str) -> int:
     if resource in (MEMORY, STORAGE) and (suffix == "m" or (not suffix and 0 < value < 4096)):
         raise ValueError(f"that would be {float(value):g} bytes; give a unit, as in {example}")
     if value * (1000 if resource == CPU else 1) > MAX_AMOUNT:
-        raise ValueError("that is more than the scheduler counts")
+        raise ValueError("that exceeds the largest value that the scheduler supports")
     if resource not in (CPU, MEMORY, STORAGE) and value.denominator != 1:
         raise ValueError("expected a whole number")
     return -int(-value * (1000 if resource == CPU else 1) // 1)

@@ -44,7 +44,7 @@ def command(cluster: ChosenCluster, only: tuple[str, ...], skip: tuple[str, ...]
 
     settings = Settings(checks=frozenset(only or CHECKS) - set(skip), **options)
     if not settings.checks:
-        raise click.UsageError("--only and --skip leave no check")
+        raise click.UsageError("--only and --skip exclude every check")
     if len(settings.nodes) > MAX_NODES:
         raise click.UsageError(f"--node: at most {MAX_NODES} nodes in one run")
     with ended_by_signals():

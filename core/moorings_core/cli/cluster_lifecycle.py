@@ -28,7 +28,7 @@ BUNDLES = click.option(
     type=EXISTING_FILE,
     multiple=True,
     envvar="MOORINGS_BUNDLE",
-    help="a file from `moorings cluster bundle` to install on hosts instead of this moorings; one per platform",
+    help="a file from `moorings cluster bundle` to install on hosts instead of the version that runs here; one per platform",
 )
 CHECK = click.option("--check/--no-check", default=True, help="test the cluster with real pods, as `moorings check` does")
 CHECK_IMAGE = click.option(
@@ -129,7 +129,7 @@ def delete(file: Path, dry_run: bool, yes: bool, delete_data: bool) -> None:
 )
 @click.option("--add", "additions", type=EXISTING_FILE, multiple=True, help="also include this wheel, such as your own backend; repeatable")
 def bundle(output: Path, file: Path | None, python: str, architecture: str, glibc: str, additions: tuple[Path, ...]) -> None:
-    """Write this moorings and its dependencies to one file, for --bundle on a machine without a package index.
+    """Write the installed moorings and its dependencies to one file, for --bundle on a machine without a package index.
 
     Example: moorings cluster bundle moorings.bundle --python 3.12 --architecture aarch64
     """

@@ -95,7 +95,10 @@ def network(mtu: str | None, force: bool, drain: int | None) -> Spec:
 @_swap_verb("proxy", 60.0)
 @click.option("--force", is_flag=True, help="don't probe the new proxy")
 def proxy(force: bool) -> Spec:
-    """Swap the service proxy without dropping connections. Example: moorings swap proxy ipvs"""
+    """Swap the service proxy without dropping connections. `swap proxy` and `swap services` are the same command.
+
+    Example: moorings swap proxy ipvs
+    """
     return {"port": "services", "options": {"force": force}}
 
 
@@ -191,7 +194,7 @@ async def _swap(client: Client, cluster: ChosenCluster, spec: Spec, *, dry_run: 
     nodes = "all Ready nodes" if absent else "all nodes"
     result = RESULTS[spec["port"]].format(backend=spec["backend"], nodes=nodes, seconds=time.monotonic() - started)
     has_left_a_cloud = spec["port"] == "cloud" and status["source"]["backend"] != spec["backend"]
-    click.echo(f"{result}, and nothing is left in the one before" if has_left_a_cloud else result)
+    click.echo(f"{result}, and nothing is left in the previous one" if has_left_a_cloud else result)
     if absent:
         say(f"not confirmed by {', '.join(absent)}: not Ready")
 

@@ -18,27 +18,27 @@ PLACES = ("--data", "--credentials", "--root", "--kubelet-dir", "--run", "--cont
 
 
 @click.command()
-@click.option("--yes", is_flag=True, help="do not ask")
+@click.option("--yes", is_flag=True, help="do not ask for confirmation")
 @click.option("--delete-data", is_flag=True, help="also delete the volumes in the agent's directory, and the audit log")
 @DRY_RUN
 @click.argument("more", nargs=-1, metavar="[-- FLAGS]", type=click.UNPROCESSED)
 def command(yes: bool, delete_data: bool, dry_run: bool, more: tuple[str, ...]) -> None:
     """Remove the server and the agent from this host, with their pods, network, keys and the server's store. Volumes are kept.
 
-    FLAGS name the directories that they used, such as --data and --root, and are needed only if there is no systemd unit.
+    FLAGS, such as --data and --root, name the directories of the server and the agent. They are needed only without a systemd unit.
 
     Example: moorings uninstall --dry-run
     """
     flags = Flags.parse(more)
     if wrong := [flag for flag, values in flags.values.items() if flag not in PLACES or not all(values or [""])]:
-        raise BadArgument(f"{wrong[0]}: after -- only {', '.join(PLACES)} are expected, each with a value")
+        raise BadArgument(f"{wrong[0]}: only {', '.join(PLACES)} may follow --, each with a value")
     if os.geteuid():
         raise BadArgument("only root can see and remove an installation: try sudo")
     host = installed.read(flags)
     work = Uninstallation.of(host, delete_data=delete_data)
     steps = work.preview()
     if not steps:
-        click.echo("nothing of moorings is installed on this host")
+        click.echo("moorings is not installed on this host")
         return
     if dry_run or not yes:
         click.echo("\n".join(f"would {step}" for step in steps))

@@ -56,7 +56,7 @@ def reference(kind: str, parameters: Mapping[str, str], words: Mapping[str, str]
     places = {word: value for word, value in words.items() if word in IN_NAMESPACES}
     found = Key(_filled(namespace, places, kind), _filled(name, words, kind))
     if not _LABEL.fullmatch(found.namespace) or not _SUBDOMAIN.fullmatch(found.name):
-        raise ValueError(f"the {kind} secret {found} has no name that a secret can have")
+        raise ValueError(f"the {kind} secret {found} is not a valid Secret name")
     return found
 
 

@@ -109,7 +109,7 @@ def _beside(pods: Sequence[Network], services: Sequence[Network]) -> Iterator[Pr
     for i, pod in enumerate(pods):
         if other := _overlap(pod, services):
             yield Problem(
-                f"network.podCIDRs[{i}]", f"{pod} overlaps {other} of services.CIDRs: pods that get an address there are not reached"
+                f"network.podCIDRs[{i}]", f"{pod} overlaps {other} of services.CIDRs: pods that get an address there are unreachable"
             )
 
 
@@ -134,7 +134,7 @@ def _pools(config: ClusterConfig, ranges: Sequence[Network]) -> Iterator[Problem
             if other := next((found for part in _parts(text) if (found := _overlap(part, ranges))), None):
                 yield Problem(
                     f"cloud.parameters.{declared.address_pools}[{i}]",
-                    f"{text} overlaps {other}, which is the cluster's own: give balancers their own range",
+                    f"{text} overlaps {other}, which pods or Services use: give load balancers their own range",
                 )
 
 

@@ -120,7 +120,7 @@ def _rewrite_problem(name: str, config: DnsConfig, patterns: set[str]) -> str:
         pattern = best_match(patterns, current)
         if pattern not in config.rewrites or not (current := rewritten(current, pattern, config.rewrites[pattern])):
             return ""
-    return f"leads in a circle, or through more than {MAX_DNS_ALIASES} rewrites"
+    return f"leads into a loop, or through more than {MAX_DNS_ALIASES} rewrites"
 
 
 def _entry(section: Cursor, field: str, name: str) -> Cursor:

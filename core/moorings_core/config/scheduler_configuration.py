@@ -89,7 +89,7 @@ def _problem(found: Object) -> str:
     rules = (
         (len(profiles) > MAX_PROFILES, f"at most {MAX_PROFILES} profiles"),
         (len(extenders) > MAX_EXTENDERS, f"at most {MAX_EXTENDERS} extenders"),
-        (len(profiles) > 1 and not all("schedulerName" in each for each in profiles), "of several profiles each needs a schedulerName"),
+        (len(profiles) > 1 and not all("schedulerName" in each for each in profiles), "with several profiles, each needs a schedulerName"),
         (sum(bool(each.get("bindVerb")) for each in extenders) > 1, "only one extender can have a bindVerb"),
         (len(set(managed)) < len(managed), "a resource can be among the managedResources only once"),
         (

@@ -127,7 +127,7 @@ def _related(one: str, other: str) -> bool:
 def _nodes(config: ClusterConfig, cursor: Cursor | None, machine: Machine | None) -> Iterator[Problem]:
     """Validate the nodes of a lab."""
     if machine and len(config.lab.nodes) > machine.most_nodes:
-        yield Problem("lab.nodes", f"a lab has room for {machine.most_nodes} nodes, and these are {len(config.lab.nodes)}")
+        yield Problem("lab.nodes", f"a lab has room for {machine.most_nodes} nodes, but the file has {len(config.lab.nodes)}")
     groups = cursor.fields()["lab"].fields().get("nodes") if cursor and "lab" in cursor.fields() else None
     for group in groups.items() if groups else ():
         fields = group.fields()
@@ -159,7 +159,9 @@ def _backups(config: ClusterConfig) -> Iterator[Problem]:
     if not backups.to and backups != BackupsConfig():
         yield Problem("server.backups", "expected a field `to`: without it no backups are created")
     if backups.scheme and backups.scheme not in (known := sorted(installed("backup"))):
-        yield Problem("server.backups.to", f"no backups to {backups.scheme}://; there are directories, and {', '.join(known)}")
+        yield Problem(
+            "server.backups.to", f"no backups to {backups.scheme}://; use a directory, or one of these schemes: {', '.join(known)}"
+        )
     if backups.to and config.server.store.backend == "memory":
         yield Problem("server.backups", "the store `memory` can't be backed up: choose `sqlite` or `etcd`")
 

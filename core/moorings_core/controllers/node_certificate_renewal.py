@@ -35,4 +35,4 @@ class NodeCertificateRenewal:
             certificate = renewal.answer(self._authority, request, now)
         except renewal.NotRenewable as error:
             return Result([refuse(request, "NotRenewable", str(error), now)])
-        return Result([grant(request, certificate, "the node has shown its present certificate and key", now)])
+        return Result([grant(request, certificate, "the node has presented its current certificate and key", now)])

@@ -71,7 +71,7 @@ class NodeJoin:
                 return _take(secret, asked, now)
             if used_by != f"{asked.node} {asked.digest}":
                 raise ValueError(f"the token was used by {used_by.partition(' ')[0]}: run `moorings token create` for each node")
-            return grant(request, self._sign(asked.pem, join_request.USAGES, None, now), "the node has shown a join token", now)
+            return grant(request, self._sign(asked.pem, join_request.USAGES, None, now), "the node has presented a join token", now)
         except ValueError as error:
             return refuse(request, "JoinRefused", str(error), now)
 
@@ -84,7 +84,7 @@ class NodeJoin:
             raise ValueError(f"the node {name} exists: to replace it, run `moorings token create --node {name}`")
         labels = name.split(".")
         if name in ("localhost", "kubernetes", "kubernetes.default") or "svc" in labels[1:] or labels[-1].isdigit():
-            raise ValueError(f"{name} may be taken for a Service or an address: give another --node-name")
+            raise ValueError(f"{name} could be mistaken for a Service or an address: give another --node-name")
         for address in asked.addresses:
             if owner := self._owner(address, name, view):
                 raise ValueError(f"{address} is {owner}: give another --node-ip, or use `moorings credentials`")

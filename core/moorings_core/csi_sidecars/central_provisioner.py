@@ -100,7 +100,7 @@ class CentralProvisioner(Provisioner):
             if places := await self._places_with_source(claim, storage_class, driver):
                 await self._annotate(claim, {SELECTED_NODE: random.choice(places)[0]})
                 return None
-            text = f"no node with {driver.name} is where the class and the claim's source allow the volume"
+            text = f"no node with {driver.name} is in a topology that the class and the claim's source allow"
             self._events.event(claim, "Warning", "ProvisioningFailed", text, every=60)
         return wait_for(claim)
 

@@ -43,7 +43,7 @@ class DataSources:
             volume = await self._volume(claim, reference["name"])
             if (volume["spec"].get("csi") or {}).get("driver") != driver.name:
                 advice = f"a clone needs the class of its volume, {volume['spec'].get('storageClassName', '')!r}"
-                raise SourceNotReady(f"claim {reference['name']!r} is of another driver than {driver.name}: {advice}")
+                raise SourceNotReady(f"claim {reference['name']!r} uses a different driver than {driver.name}: {advice}")
             source = csi.VolumeContentSource.VolumeSource(volume_id=volume["spec"]["csi"]["volumeHandle"])
             return csi.VolumeContentSource(volume=source)
         if reference["kind"] == "VolumeSnapshot":

@@ -30,7 +30,7 @@ class WriteTrace:
     def __init__(self, device: int) -> None:
         self._disk, self._first = _whole_disk(device)
         if (self._disk / "queue/iostats").read_text().strip() != "1":
-            raise OSError(errno.EOPNOTSUPP, "the device counts no requests (queue/iostats)", str(self._disk))
+            raise OSError(errno.EOPNOTSUPP, "the device does not count requests (queue/iostats)", str(self._disk))
         tracepoint = tracepoints.find("block/block_rq_complete" if (self._disk / "mq").exists() else "block/block_bio_complete")
         self._sector_at = tracepoint.offsets["sector"]
         self._count_at = tracepoint.offsets["nr_sector"]

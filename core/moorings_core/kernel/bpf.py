@@ -107,7 +107,7 @@ def load(data: bytes) -> Iterator[Loaded]:
         opened.callback(library.bpf_object__close, handle)
         failed = -library.bpf_object__load(handle)
         if failed:
-            raise BpfError(f"the kernel does not take the programs: {os.strerror(failed)}")
+            raise BpfError(f"the kernel rejects the programs: {os.strerror(failed)}")
         maps, programs = {}, {}
         each = None
         while each := library.bpf_object__next_map(handle, each):

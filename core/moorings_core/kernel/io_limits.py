@@ -26,7 +26,7 @@ def enable(cgroup: Path) -> str:
             if "io" not in _words(parent / "cgroup.subtree_control"):
                 (parent / "cgroup.subtree_control").write_text("+io")
     except OSError as error:
-        return f"the controller io is not for {cgroup}: {error.strerror}"
+        return f"the io controller is not available for {cgroup}: {error.strerror}"
     return "" if (cgroup / "io.max").exists() else f"{cgroup} has no io.max"
 
 

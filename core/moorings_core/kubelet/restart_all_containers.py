@@ -51,5 +51,5 @@ def condition(pod: Object, observed: RuntimePodStatus, phase: str) -> list[Objec
         return [{"type": CONDITION, "status": "False", "reason": OVER[phase]}]
     if not any(observed.is_over(run) for run in observed.running):
         return [{"type": CONDITION, "status": "False"}]
-    text = "a container ended with an exit code that starts all again"
+    text = "a container exited with a code that restarts all containers"
     return [{"type": CONDITION, "status": "True", "reason": "RestartAllContainersStarted", "message": text}]

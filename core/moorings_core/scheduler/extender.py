@@ -133,7 +133,7 @@ class Extender:
             self._context = None  # certificates may have been renewed
             raise ExtenderError(f"{where}: {error}") from error
         except (KeyError, TypeError, AttributeError) as error:
-            raise ExtenderError(f"{where}: its answer has not the form of extender/v1 ({type(error).__name__}: {error})") from error
+            raise ExtenderError(f"{where}: its response is not valid extender/v1 ({type(error).__name__}: {error})") from error
 
     async def _post(self, path: str, body: bytes) -> bytes:
         response = await self._pool.send("POST", path, {"Host": self._host, "Content-Type": "application/json"}, body)

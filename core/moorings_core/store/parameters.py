@@ -38,5 +38,5 @@ ETCD = Declaration(
             _transaction,
         ),
     ),
-    "an etcd, which several servers may share",
+    "an etcd cluster, which several servers can share",
 )

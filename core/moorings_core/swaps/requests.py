@@ -20,7 +20,7 @@ from .choice import Choice
 
 SILENCE_SECONDS = 120.0
 """How long a client waits for an API server that does not answer, or for a controller to take up the swap"""
-OUTCOMES = {Phase.REFUSED: "; nothing was changed", Phase.ROLLED_BACK: "; the choice was taken back"}
+OUTCOMES = {Phase.REFUSED: "; nothing was changed", Phase.ROLLED_BACK: "; the swap was rolled back"}
 
 
 class SwapRefused(MooringsError):

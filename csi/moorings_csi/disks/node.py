@@ -153,7 +153,7 @@ class Node(DeviceNode):
         try:
             machine = await self._machine.get()
         except ApiError as error:
-            raise Unavailable(f"which machine this is is not known: {error}") from error
+            raise Unavailable(f"this machine can't be identified: {error}") from error
         place = csi.Topology(segments=dict.fromkeys((self._disks.topology_key, ZONE), machine.zone))
         limit = min(self._attach_limit or machine.limit, machine.limit)
         return csi.NodeGetInfoResponse(node_id=machine.id, accessible_topology=place, max_volumes_per_node=limit)

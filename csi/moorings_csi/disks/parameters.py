@@ -98,7 +98,7 @@ GCE = disks_declaration(
     in_server=True,
 )
 AWS = disks_declaration(
-    "a volume is one of EBS",
+    "a volume is an EBS volume",
     (
         *_texts(
             type="type of volume, such as gp3, io2 or st1",
@@ -126,7 +126,7 @@ AWS = disks_declaration(
 )
 LIBVIRT = disks_declaration(
     "a volume is a qcow2 file in a storage pool of the hypervisor",
-    (*_texts(pool="storage pool of the volumes, `default` without one"),),
+    (*_texts(pool="storage pool of the volumes; if unset, the pool `default`"),),
     (Parameter("hypervisors", "list of URIs, or {name: URI}", "libvirt daemons", "as in `cloud`, or the local hypervisor"),),
     luks_switch=encryption.ENCRYPTED,
     in_server=True,

@@ -52,7 +52,7 @@ async def swap_cloud(kubeconfig: Path, backend: str, parameters: Mapping[str, ob
 def raise_refusal(backend: str, said: Mapping[str, str]) -> None:
     """Raise SwapRefused if nodes refuse this backend. said: each node's annotation, "BACKEND: REASON; BACKEND: REASON"."""
     if refusals := [f"{node}: {text}" for node, text in sorted(said.items()) if f"; {backend}: " in f"; {text}"]:
-        raise SwapRefused(f"{'; '.join(refusals)}; the choice was taken back")
+        raise SwapRefused(f"{'; '.join(refusals)}; the swap was rolled back")
 
 
 async def _swap(kubeconfig: Path, spec: Spec) -> float:

@@ -128,7 +128,7 @@ def _rolling_update(lab: Cluster) -> None:
             output, errors = client.communicate(timeout=30)
         finally:
             client.kill()
-        _claim(not set(old) & set(_hello(lab)), "pods of before are still there")
+        _claim(not set(old) & set(_hello(lab)), "the old pods still exist")
         _claim(client.returncode == 0, errors)
         requests, failed = map(int, output.split())
         _claim(failed == 0, f"{failed} of {requests} requests failed")

@@ -33,7 +33,7 @@ def load(images: tuple[str, ...], name: str | None, output: str, **options: Any)
     """
     if "://" in images[0]:  # no image reference has it
         if len(images) > 2 or "://" in "".join(images[1:]):
-            raise click.UsageError("give one URL, and perhaps the lab")
+            raise click.UsageError("expected one URL, optionally followed by the lab")
         load_requests.run(images[0], one_of(images[1] if images[1:] else None, name), output, **options)
     elif any(click.get_current_context().get_parameter_source(option) == click.core.ParameterSource.COMMANDLINE for option in options):
         raise click.UsageError(f"these options are for requests, and {images[0]!r} is not a URL such as http://shop/")

@@ -25,7 +25,7 @@ def verify(output: str) -> None:
     found = [*_half_made(), *leak_check.leftovers(leak_check.read(), leak_check.living())]
     rows: list[Row] = [{"kind": r.kind, "lab": r.lab, "name": r.name} for r in found]
     show(output, {"leftovers": rows}, rows, ["kind", "lab", "name"])
-    say(f"{len(found) or 'nothing'} left of labs that are gone")
+    say(f"{len(found) or 'nothing'} left behind by deleted labs")
     sys.exit(1 if found else 0)
 
 

@@ -25,7 +25,7 @@ class Drop(NetworkKind):
         if fault.options.component:
             return fault
         if set(fault.devices) & set(fault.peer_devices) or (fault.kind == "loss" and set(fault.pods) & set(fault.peer_pods)):
-            raise FaultError(f"--peer {fault.options.peer}: expected another node than {fault.target}, or pods that it does not select")
+            raise FaultError(f"--peer {fault.options.peer}: expected a node other than {fault.target}, or pods that it does not select")
         return super().prepare(lab, fault, others)
 
     def inputs(self, lab: Lab, fault: FaultRecord, others: Sequence[FaultRecord]) -> list[drop_rules.Rule]:

@@ -275,7 +275,7 @@ NEEDED = (
     Check("CAP_NET_ADMIN", partial(capability, "CAP_NET_ADMIN"), NODE, True),
     _program_check("containerd", "containerd", "pods", True),
     _program_check("runc", "runc", "pods", True),
-    Check("/etc/hosts", partial(_path, "/etc/hosts"), "pods: containerd copies it to each", True),
+    Check("/etc/hosts", partial(_path, "/etc/hosts"), "pods (containerd copies it into each)", True),
     _program_check("ip", "iproute2", "lab networks", True),
     _program_check("unshare", "util-linux", NODE, True),
     _program_check("nsenter", "util-linux", NODE, True),

@@ -28,7 +28,7 @@ class UnknownName(InstrumentError):
 
 
 class IncompleteMeasurement(UserWarning):
-    """A capture has missed packets, or a load has not held its rate."""
+    """A capture has missed packets, or a load has not sustained its rate."""
 
 
 def require_range(name: str, value: float, lowest: float, highest: float) -> None:

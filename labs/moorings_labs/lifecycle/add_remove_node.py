@@ -79,7 +79,7 @@ async def remove(name: str, node: str, timeout: float, *, force: bool = False, d
         if plan.is_server and len(lab.servers) > 1:
             raise LabError(f"the servers of lab {name} are fixed: `moorings node poweroff {name}/{node}` switches one off")
         if plan.is_server:
-            raise LabError(f"{node} is the server of lab {name}: without it there is no lab (`moorings down {name}`)")
+            raise LabError(f"{node} is the server of lab {name}: it can't be removed; `moorings down {name}` deletes the whole lab")
         if plan.is_node and len([n for n in lab.config.lab.nodes if "node" in n.roles]) == 1 and not force:
             raise LabError(f"{node} is the last node that pods of lab {name} can run on: --force removes it anyway")
         if plan.ceph_daemons and not force:

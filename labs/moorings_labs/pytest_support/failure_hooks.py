@@ -103,7 +103,7 @@ def _collect(item: pytest.Item, call: pytest.CallInfo[None], report: pytest.Test
     config = item.config
     config.stash[_FAILURES] = config.stash.get(_FAILURES, 0) + 1
     if config.stash[_FAILURES] > MAX_FOLDERS:
-        return f"no folder: only the first {MAX_FOLDERS} failed tests leave one"
+        return f"no folder was saved: only the first {MAX_FOLDERS} failed tests get one"
     option = config.getoption("--lab-failures")
     root = config.invocation_params.dir / option if option else config.rootpath / DEFAULT_FOLDER
     starts = item.stash[_RUN].starts

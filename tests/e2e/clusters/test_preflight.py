@@ -39,7 +39,7 @@ def test_one_run_names_every_problem_and_changes_no_host(hosts):
         "host-3: the user needs sudo without a password",
         "host-4: its host key is not known",
         "host-1, host-5 have the same machine ID",
-        "host-6: it has an installation or data of moorings that `moorings cluster create` did not create",
+        "host-6: it has a moorings installation or data that `moorings cluster create` did not create",
     ):
         assert problem in output
     assert hosts.leftovers("host-1") == hosts.leftovers("host-5") == ""

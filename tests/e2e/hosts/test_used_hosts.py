@@ -152,7 +152,7 @@ def uninstall_the_node(hosts, before):
     hosts.on("host-2", f"mkfifo /root/out; {hosts.programs}/moorings uninstall --yes >/root/out 2>&1 & {kill} || true; wait")
     assert "moorings-agent.service" in moorings(hosts, "host-2", "uninstall --yes")
     assert state(hosts, "host-2") == before
-    assert "nothing of moorings is installed" in moorings(hosts, "host-2", "uninstall --yes")
+    assert "moorings is not installed" in moorings(hosts, "host-2", "uninstall --yes")
 
 
 def uninstall_the_server(hosts, before):

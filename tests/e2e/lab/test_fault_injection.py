@@ -154,7 +154,7 @@ def test_a_frozen_node_can_be_powered_off_and_heal_starts_it(faulty):
     [
         (("kill", "node-9"), 4, "has no node 'node-9'"),
         (("kill", "server", "--program", "agent"), 4, "node server has no agent; it has server"),
-        (("partition", "node-1", "--peer", "node-1"), 2, "expected another node"),
+        (("partition", "node-1", "--peer", "node-1"), 2, "expected a node other than"),
         (("partition", "node-1", "--peer", "server", "--component", "dns"), 2, "give --component or --peer, not both"),
         (("flush", "server", "--component", "proxy"), 4, "node server has no proxy"),
         (("truncate", "node-1", "--program", "agent", "--file", "../../state.json"), 2, "expected a file below"),

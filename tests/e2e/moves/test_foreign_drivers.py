@@ -73,5 +73,5 @@ def test_a_class_is_swapped_away_from_a_foreign_driver(make_lab):
     lab.moorings("swap", "storage", "first", "image", "--keep", "0s")
     assert [(db.backend(f"data-db-{number}"), db.has_every_record(f"db-{number}")) for number in range(2)] == [("image", True)] * 2
     lab.wait_for("it has deleted its volumes", lambda: len(db.volumes()) == 2)
-    assert "the driver of external has no volumes left, and ends" in db.moorings("forget", "--all").stdout
+    assert "the driver of external has no volumes left, and stops" in db.moorings("forget", "--all").stdout
     assert [each["metadata"]["name"] for each in lab.get("storageclasses")["items"]] == ["first"]

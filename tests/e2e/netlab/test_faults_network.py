@@ -189,7 +189,7 @@ def test_heal_ends_a_partition_of_the_former_release(lab):
         ("link-down a:c", 4, "has no link 'a:c'"),
         ("partition app=nothing", 4, "no running pod"),
         ("freeze spine-1", 2, "can't hit the router spine-1"),
-        ("partition rack-1 --peer a", 2, "expected another node"),
+        ("partition rack-1 --peer a", 2, "expected a node other than"),
         ("mtu a --mtu 1200", 2, "at least 1280"),
         ("delay switch", 2, "ends on this machine"),
         ("rate a --rate 10", 2, "such as 10Mbit"),

@@ -97,7 +97,7 @@ def test_what_tcp_repeats_is_counted(lab):
 
 def test_a_generator_that_was_held_up_says_so(lab):
     with (
-        pytest.warns(IncompleteMeasurement, match="not held its rate"),
+        pytest.warns(IncompleteMeasurement, match="did not sustain its rate"),
         lab.load("udp://shop:7777", "visitor", rate=100) as load,
         stopped(load.pid),
     ):

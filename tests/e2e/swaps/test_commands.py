@@ -109,7 +109,7 @@ def test_a_node_that_is_off_blocks_nothing_and_catches_up(own, file):
     wanted = file(f"{KUBELET}network: {{backend: routed}}")
     own.moorings("node", "poweroff", "node-1")
     progress = own.moorings("apply", wanted).stderr
-    assert "node-1: not running; it takes the settings when it starts" in progress
+    assert "node-1: not running; it applies the settings when it starts" in progress
     assert "node-2: back after" in progress
     own.moorings("node", "start", "node-1")
     own.wait_for("node-1 follows", lambda: own.moorings("diff", wanted, check=False).returncode == 0)

@@ -77,7 +77,7 @@ def test_dns_names_change_by_swap_and_by_apply(lab, tmp_path):
         "swap", "dns", "builtin", "--host=nas.example=192.0.2.5", "--host=b.example=192.0.2.9", "--rewrite=a.example=nas.example"
     )
     assert "192.0.2.5" in resolve("a.example")
-    assert "circle" in refusal(cluster, "dns", "builtin", "--rewrite=x.example=y.example", "--rewrite=y.example=x.example")
+    assert "into a loop" in refusal(cluster, "dns", "builtin", "--rewrite=x.example=y.example", "--rewrite=y.example=x.example")
     cluster.moorings("swap", "dns", "builtin", "--host=b.example=")
     assert "192.0.2.5" in resolve("a.example") and "192.0.2.9" not in resolve("b.example")
     stored = yaml.safe_load(cluster.get("configmap", "moorings", "-n", "kube-system")["data"]["cluster.yaml"])

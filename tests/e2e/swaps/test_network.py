@@ -104,7 +104,7 @@ def test_port_vni_and_device_are_swapped(net):
 
 
 @pytest.mark.parametrize(
-    ("other", "reason"), [("id 1", "device other uses"), ("external", "device other uses"), ("id 9 gbp", "taken back")]
+    ("other", "reason"), [("id 1", "device other uses"), ("external", "device other uses"), ("id 9 gbp", "swap was rolled back")]
 )
 def test_a_port_of_another_program_is_left_alone(net, other, reason):
     net.swap("routed")

@@ -151,7 +151,7 @@ async def test_a_swap_that_is_taken_back_leaves_everything_as_it_was(api, clouds
         await watch_swap(api.client, swap, until=lambda status: "to serve default/two (" in status.get("waitingFor", ""))
     async with served(api, text):  # another server rolls it back
         await api.client.delete(BACKEND_SWAPS, swap["metadata"]["name"])
-        with pytest.raises(SwapRefused, match="taken back"):
+        with pytest.raises(SwapRefused, match="swap was rolled back"):
             await watch_swap(api.client, swap)
         assert clouds["south"].resources == {}
         assert await addresses(api, "two") == old

@@ -57,7 +57,7 @@ def member(number, servers=(1,), cluster="shop", uid="u"):
         ({"routes": {"tun0": [ip_network("10.96.4.0/24")]}}, "error: host-2: 10.96.0.0/16 of services.CIDRs contains its route"),
         ({"routes": {"tun0": [ip_network("10.0.0.0/8")]}}, "warning: host-2: 10.64.0.0/16 of network.podCIDRs hides a part"),
         ({"membership": member(2, cluster="other")}, "error: host-2: it belongs to another cluster, other"),
-        ({"data": {"server"}}, "error: host-2: it has an installation or data of moorings"),
+        ({"data": {"server"}}, "error: host-2: it has a moorings installation or data"),
     ],
 )
 def test_each_obstacle_is_named(facts, message):

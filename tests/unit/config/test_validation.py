@@ -20,7 +20,7 @@ LAB = "\nlab: {nodes: [{name: server, roles: [server]}, {count: 3}]}"
 WRONG = [
     ("server: {backups: {to: backups}}", 1, "server.backups.to", "an absolute directory"),
     ("server: {backups: {to: 's3://key:secret@bucket'}}", 1, "server.backups.to", "without credentials"),
-    ("server: {backups: {to: 'ftp://host/x'}}", 1, "server.backups.to", "there are directories, and s3"),
+    ("server: {backups: {to: 'ftp://host/x'}}", 1, "server.backups.to", "one of these schemes: s3"),
     ("server: {backups: {every: 1d}}", 1, "server.backups", "expected a field `to`"),
     ("server: {backups: {to: /b, every: 60}}", 1, "server.backups.every", "a duration such as 15m"),
     ("server: {backups: {to: /b, maxAge: 0s}}", 1, "server.backups.maxAge", "a duration such as 15m"),
@@ -82,7 +82,7 @@ def test_a_range_for_one_node_is_enough_where_nodes_join_later():
     assert validate(one, "cluster.yaml").config.network.pod_cidrs == ("10.64.0.0/24",)
     with pytest.raises(ConfigError, match="room for 1 node with a /24 each, and there are 3"):
         validate(one, "cluster.yaml", Machine(Path("/"), {}, 190))
-    with pytest.raises(ConfigError, match="a lab has room for 190 nodes, and these are 201"):
+    with pytest.raises(ConfigError, match="a lab has room for 190 nodes, but the file has 201"):
         validate("lab: {nodes: [{name: s, roles: [server]}, {count: 200}]}", "cluster.yaml", Machine(Path("/"), {}, 190))
 
 

@@ -68,7 +68,10 @@ async def test_what_would_pass_for_another_is_refused_and_leaves_the_token_unuse
         ("new", "192.0.2.5", "the address of the node old"),
         ("new", "192.0.2.1", "the address of an API server"),
         *(("new", address, "no address of a node") for address in ("10.96.0.1", "10.64.0.7", "127.0.0.1", "::ffff:192.0.2.1")),
-        *((name, "192.0.2.9", "may be taken for a Service") for name in ("kubernetes", "hook.d.svc", "a.d.svc.cluster.local", "192.0.2.1")),
+        *(
+            (name, "192.0.2.9", "could be mistaken for a Service")
+            for name in ("kubernetes", "hook.d.svc", "a.d.svc.cluster.local", "192.0.2.1")
+        ),
         ("*.example", "192.0.2.9", "not a node's request"),
     ):
         with pytest.raises(ValueError, match=why):

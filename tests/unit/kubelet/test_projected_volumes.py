@@ -116,7 +116,7 @@ def test_a_sub_path_replaced_by_a_link_is_not_followed(tmp_path, monkeypatch):
         return found
 
     monkeypatch.setattr(os.path, "realpath", resolved_then_exchanged)
-    with pytest.raises(subpaths.SubPathError, match="became a link"), subpaths.opened(volume, "sub"):
+    with pytest.raises(subpaths.SubPathError, match="became a symbolic link"), subpaths.opened(volume, "sub"):
         pass
 
 

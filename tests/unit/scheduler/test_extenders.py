@@ -106,7 +106,7 @@ async def test_other_pods_do_not_wait_for_an_extender_that_manages_a_resource(ap
     ("answer", "expected"),
     [
         (lambda _: {"Error": "out of order"}, "out of order"),
-        (lambda _: [1], "has not the form"),
+        (lambda _: [1], "is not valid extender/v1"),
         (lambda _: {"NodeNames": ["z"]}, "which it was not given"),
         (lambda _: asyncio.sleep(1), "no answer within 0.3 s"),
     ],

@@ -34,8 +34,8 @@ def test_secret_templates_are_resolved(name, namespace, secret):
         ("", "alone", "only one of name and namespace"),
         ("${pvc.nothing}", "storage", r"\$\{pvc.nothing\}"),
         ("fixed", "${pvc.name}", r"\$\{pvc.name\}"),
-        ("Not A Name", "storage", "no name that a secret can have"),
-        ("fixed", "a.b", "no name that a secret can have"),
+        ("Not A Name", "storage", "not a valid Secret name"),
+        ("fixed", "a.b", "not a valid Secret name"),
     ],
 )
 def test_invalid_secret_parameters_are_rejected(name, namespace, problem):

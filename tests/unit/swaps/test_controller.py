@@ -38,7 +38,7 @@ async def test_no_node_enters_a_stage_before_all_have_done_the_one_before(world)
 @pytest.mark.parametrize("stage", FORWARD[:-1])
 async def test_a_nodes_error_leaves_the_old_backend(world, stage):
     world.answers["n2", "network", stage] = "no way"
-    with pytest.raises(SwapRefused, match="n2: no way; " + ("nothing was changed" if stage == "check" else "the choice was taken back")):
+    with pytest.raises(SwapRefused, match="n2: no way; " + ("nothing was changed" if stage == "check" else "the swap was rolled back")):
         await run_swap(world.client, ROUTED)
     assert (await world.config()).network.backend == "vxlan"
     assert (("n1", "network", "discard") in world.stages) is (stage != "check")
@@ -69,7 +69,7 @@ async def test_a_rollback_keeps_what_changed_in_other_sections(world):
     await run_swap(world.client, {"port": "storage", "name": "local", "backend": "hostpath"})
     await edit_file(world.client, lambda text: with_backend(text, "services", "ebpf"))
     await world.client.delete(BACKEND_SWAPS, network["metadata"]["name"])
-    with pytest.raises(SwapRefused, match="cancelled; the choice was taken back"):
+    with pytest.raises(SwapRefused, match="cancelled; the swap was rolled back"):
         await watch_swap(world.client, network)
     config = await world.config()
     assert (config.network.backend, config.services.backend, config.storage[0].backend) == ("vxlan", "ebpf", "hostpath")
@@ -102,7 +102,7 @@ async def test_the_same_request_joins_the_running_swap_and_a_deleted_queued_one_
 
 async def test_a_time_out_names_the_node_and_rolls_back(world):
     world.hold("n2", "network", "prepare")
-    with pytest.raises(SwapTimeout, match="waiting for n2 to prepare; the choice was taken back"):
+    with pytest.raises(SwapTimeout, match="waiting for n2 to prepare; the swap was rolled back"):
         await run_swap(world.client, ROUTED | {"timeoutSeconds": 2})
 
 

@@ -227,7 +227,7 @@ async def test_a_crash_after_any_write_changes_neither_the_switch_nor_the_rollba
     results = []
     for writes in count(1):
         steps = world.steps["storage"] = CrashingSteps(world, writes)
-        with pytest.raises(SwapRefused, match="as planned; the choice was taken back"):
+        with pytest.raises(SwapRefused, match="as planned; the swap was rolled back"):
             await swap(world, name, **spec)
         assert await everything(world) == before
         results.append(steps.switched)

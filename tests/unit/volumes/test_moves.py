@@ -52,7 +52,7 @@ async def test_ended_after_any_write_a_move_completes_or_is_undone_and_the_claim
             world = await World(api).create()
             async with world.running():
                 await world.move("first", **({"storageClassName": "fast"} if returns else {"volumeName": "none"}))
-                await (settled(world, "first") if returns else world.says("no former volume", "first"))
+                await (settled(world, "first") if returns else world.says("not a former volume", "first"))
                 await world.client.delete(VOLUME_MOVES, "first", "default")
                 before, _ = await settled(world, "first")
             await world.move(**({"volumeName": "old"} if returns else {"storageClassName": "fast"}))

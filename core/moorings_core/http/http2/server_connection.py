@@ -224,7 +224,7 @@ class ServerConnection(Http2Endpoint):
             self._authenticated(user)
         else:
             self._going_away = True
-            self._send_goaway(self._last_stream, ErrorCodes.NO_ERROR, "a connection without credentials has one request")
+            self._send_goaway(self._last_stream, ErrorCodes.NO_ERROR, "a connection without credentials may send only one request")
         self._read_soon()
 
     def _authenticated(self, user: str) -> None:

@@ -67,7 +67,7 @@ def _variable(spec: ContainerSpec, variable: str) -> ContainerSpec:
 def _mount(spec: ContainerSpec, mount: Object) -> ContainerSpec:
     host, inside, options = _path(mount["hostPath"]), _path(mount["containerPath"]), mount.get("options") or ()
     if mount.get("type") != "bind" and not {"bind", "rbind"} & set(options):
-        raise CdiError(f"the mount at {inside} is no bind mount, and {NEEDS_RUNTIME}")
+        raise CdiError(f"the mount at {inside} is not a bind mount, and {NEEDS_RUNTIME}")
     if unknown := sorted(set(options) - MOUNT_OPTIONS):
         raise CdiError(f"the option {unknown[0]} of the mount at {inside} {NEEDS_RUNTIME}")
     os.stat(host)  # containerd would make a directory there
@@ -89,7 +89,7 @@ def _require_same(node: Object, host: str) -> None:
     found = os.stat(host)
     kind = {stat.S_IFCHR: "c", stat.S_IFBLK: "b"}.get(stat.S_IFMT(found.st_mode))
     if kind is None:
-        raise CdiError(f"{host} is no character or block device")
+        raise CdiError(f"{host} is not a character or block device")
     numbers = {"major": os.major(found.st_rdev), "minor": os.minor(found.st_rdev)} if node.get("major") else {}
     actual = {"type": kind, "fileMode": found.st_mode & 0o777, "uid": found.st_uid, "gid": found.st_gid, **numbers}
     given = {**node, "fileMode": node["fileMode"] & 0o777} if node.get("fileMode") else node

@@ -79,7 +79,7 @@ def _below(directory: int, name: str, sub: str, mode: int | None) -> int:
         raise SubPathError(f"subPath {sub!r}: a part of it is not a directory") from error
     if stat.S_ISLNK(os.fstat(found).st_mode):
         os.close(found)
-        raise SubPathError(f"subPath {sub!r} became a link while it was looked at")
+        raise SubPathError(f"subPath {sub!r} became a symbolic link while it was being checked")
     return found
 
 

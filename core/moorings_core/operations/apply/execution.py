@@ -73,7 +73,7 @@ class Execution:
     async def check(self) -> None:
         """Have the cluster check every swap and every setting. Changes nothing. Raises MooringsError."""
         if self._plan.lines(ApplyMethod.NEVER):
-            raise NotChangeable("the cluster can't follow this file; nothing was changed")
+            raise NotChangeable("this file can't be applied to the cluster; nothing was changed")
         if self._has_restarts:
             try:
                 await self._restarts.check(self._plan.text)
@@ -122,7 +122,7 @@ class Execution:
 
         status = await swapping.follow(self._client, self._spec(section), say, may_go_on_alone)
         if status["phase"] != Phase.COMPLETED:
-            say("the volumes move while their pods run: `moorings volume moves` shows how far they are")
+            say("the volumes move while their pods run: `moorings volume moves` shows their progress")
             return "going on in the cluster"
         return None
 
@@ -153,11 +153,11 @@ class Execution:
         if not paths:
             return True
         if not process.is_running:
-            outlook = "repeat this command when it is back" if process.is_server else "it takes the settings when it starts"
+            outlook = "repeat this command when it is back" if process.is_server else "it applies the settings when it starts"
             say(f"  {process.title}: not running; {outlook}")
             return not process.is_server
         if process.report is None:
-            say(f"  {process.title}: of an earlier release, which does not restart on request")
+            say(f"  {process.title}: runs an earlier release, which does not restart on request")
             return await self._site.restart_by_signal(process, self._options.timeout)
         if kept := [path for path in paths if is_within(path, process.kept)]:
             say(f"  {process.title}: with several servers, each takes {some(kept)} from its own --config")

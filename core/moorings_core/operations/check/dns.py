@@ -31,4 +31,4 @@ def _lookup(probe: Probe, service: str, address: str) -> Hop:
 def _cause(probe: Probe, answer: str) -> str:
     if "NXDOMAIN" in answer or "Name:" in answer:
         return "the DNS server answers, but does not follow the API or serves another domain"
-    return f"the DNS server is down, or the service proxy or a firewall on {probe.node} keeps UDP port 53 from it"
+    return f"the DNS server is down, or the service proxy or a firewall on {probe.node} blocks UDP port 53"

@@ -140,7 +140,7 @@ async def _check_storage(context: Context, classes: Sequence[Object], chosen: Se
 
     async def check(number: int, storage_class: Object) -> str:
         if not chosen:
-            raise Skipped("no node takes pods: name one with --node")
+            raise Skipped("no node accepts pods: name one with --node")
         if number >= MAX_CLASSES:
             raise Skipped(f"one run checks at most {MAX_CLASSES} classes: name this one with --storage-class")
         has_free_volumes = storage_class["metadata"]["name"] in await with_free_volumes

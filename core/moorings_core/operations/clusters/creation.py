@@ -71,7 +71,7 @@ async def apply(file: ClusterFile, options: Options, settings: execution.ApplyOp
         if growth.api and growth.client:
             site = Site(growth.api.kubeconfig, await growth.text())
             if lines := (await make_plan(growth.client, site)).lines(ApplyMethod.NEVER):
-                raise NotChangeable(listing("the cluster can't follow this file; nothing was changed", lines))
+                raise NotChangeable(listing("this file can't be applied to the cluster; nothing was changed", lines))
             shrinking = Shrinking(session, growth, growth.client)
             await shrinking.inspect()
             if options.dry_run:

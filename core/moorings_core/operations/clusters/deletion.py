@@ -66,7 +66,7 @@ async def _delete_in_cloud(
     with step("load balancers, routes, firewall and network"):
         await in_thread(partial(cloud.provisioner.destroy, delete_disks=delete_disks))
     left = await in_thread(cloud.provisioner.resources)
-    heading = f"these remain of the cluster {session.uid}, and may still cost money"
+    heading = f"these resources of the cluster {session.uid} remain, and may still cost money"
     show(listing(heading, map(str, left)) if left else "nothing of the cluster is left in the cloud")
 
 
@@ -90,7 +90,7 @@ async def _delete_on_hosts(session: Session, show: Say, proceed: Callable[[Seque
         await for_all("uninstalling nodes", by_name(host for host in members if host.name in listed and not host.is_server), uninstall)
     if unreachable:
         raise StepFailed(listing("these hosts may still run moorings: repeat this command when they are back", unreachable))
-    show(f"no host has anything installed of the cluster {session.config.name}")
+    show(f"no host has any part of the cluster {session.config.name}")
 
 
 def _foreign(session: Session, host: Host) -> str:

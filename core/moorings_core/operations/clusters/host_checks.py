@@ -40,7 +40,7 @@ def check_host(config: ClusterConfig, host: Host) -> Iterator[Finding]:
     """Yield what is in the way on a host. What only matters for a first installation is not checked again."""
     yield from check_platform(config, host)
     if names.subdomain(host.name) or len(host.name) > MAX_NODE_NAME or host.name.partition(".")[0] == "localhost":
-        yield Finding(f"its host name {host.name!r} can't name a node: give it a `name` in the file")
+        yield Finding(f"its host name {host.name!r} is not a valid node name: give it a `name` in the file")
     yield from _clock(host)
     yield from _ports(config, host)
     if host.is_node and "agent" not in host.facts.units:

@@ -41,9 +41,7 @@ def foreign_reason(config: ClusterConfig, host: Host, uid: str) -> str:
     if facts.membership is None:
         is_restored = bool(uid) and facts.stored_cluster == uid
         if (facts.units or facts.data) and not is_restored:
-            return (
-                "it has an installation or data of moorings that `moorings cluster create` did not create: `moorings uninstall` removes it"
-            )
+            return "it has a moorings installation or data that `moorings cluster create` did not create: `moorings uninstall` removes it"
     elif (facts.membership.cluster, facts.membership.uid) != (config.name, uid):
         other = f"{facts.membership.cluster} ({facts.membership.uid})"
         advice = f"check metadata.name, or remove it from that cluster; if that is gone, run `moorings uninstall && rm -r {ROOT}` on it"
@@ -58,7 +56,7 @@ def _identity(host: Host) -> Iterator[Finding]:
     if "server" in facts.units and not host.is_server:
         yield Finding(f"it is a server, and {FIXED_SERVERS}: give it its role back")
     if "agent" in facts.units and not host.is_node:
-        yield Finding("it is a node, and can't lose that role alone: keep the role, and give it a taint to keep pods away")
+        yield Finding("it is a node, and that role can't be removed on its own: keep the role, and give it a taint to keep pods away")
 
 
 def _addresses(config: ClusterConfig, host: Host, hosts: Sequence[Host]) -> Iterator[Finding]:

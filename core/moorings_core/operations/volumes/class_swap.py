@@ -79,7 +79,7 @@ async def swap_class(client: Client, spec: Spec, *, wait: bool) -> None:
                 showing.cancel()
                 await asyncio.gather(showing, return_exceptions=True)
         if count:
-            say(OLD_VOLUMES if wait else "`moorings volume moves` shows how far it is")
+            say(OLD_VOLUMES if wait else "`moorings volume moves` shows its progress")
     except (asyncio.CancelledError, KeyboardInterrupt):
         with suppress(OSError):  # after SIGHUP the terminal is gone
             say(

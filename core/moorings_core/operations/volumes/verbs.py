@@ -82,7 +82,7 @@ async def forget(client: Client, claim: Key | None, timeout: float, *, namespace
         except (Refused, SwapTimeout, Conflict) as error:
             failures.append(error)
     for backend in () if dry_run else await drop_unused_drivers(client):
-        print(f"the driver of {backend} has no volumes left, and ends")
+        print(f"the driver of {backend} has no volumes left, and stops")
     if failures:
         raise failures[0] if len(failures) == 1 else Refused("\n  ".join(map(str, failures)))
 
@@ -109,7 +109,7 @@ async def await_moves(client: Client, made: Sequence[Object], *, wait: bool) -> 
         await following.follow(client, made)
         say(OLD_VOLUMES)
     elif made:
-        say("`moorings volume moves` shows how far it is")
+        say("`moorings volume moves` shows its progress")
 
 
 async def _unfinished(client: Client, claim: Key) -> list[Object]:

@@ -96,7 +96,7 @@ class DnsSteps(Steps):
 
 async def _check_external(run: SwapRun) -> None:
     if _is_handover(run) and (pods := await blocked_pods(run.client, await KubeDns(run.client).pod_servers())):
-        problem = f"NetworkPolicies keep {some(pods)} from the external DNS"
+        problem = f"NetworkPolicies keep {some(pods)} from reaching the external DNS"
         if not run.options.get("force"):
             raise SwapFailed(f"{problem}: allow egress to its pods as docs/guides/services.md shows, or force the swap")
         await run.note(problem)

@@ -83,7 +83,9 @@ class Generator:
         while cause := await self._attempt():
             if self._now() >= self._plan.wait:
                 server = f"{self._plan.target.host} port {self._plan.target.port}"
-                raise InstrumentTimeout(f"no good answer from {server} in {self._plan.wait:g} s ({cause}); set wait to 0 to begin anyway")
+                raise InstrumentTimeout(
+                    f"no successful response from {server} in {self._plan.wait:g} s ({cause}); set wait to 0 to begin anyway"
+                )
             await asyncio.sleep(PROBE_SECONDS)
         self._client.retransmits = 0
 

@@ -55,7 +55,9 @@ class Load(Measurement):
         self._record_outages(report.failures)
         journal.append(self._layout, "load", f"{self._title}: {report}")
         if report.skipped:
-            message = f"load of {self._title} has not held its rate: {report.skipped} of {report.sent + report.skipped} requests not sent"
+            message = (
+                f"load of {self._title} did not sustain its rate: {report.skipped} of {report.sent + report.skipped} requests not sent"
+            )
             warnings.warn(message, IncompleteMeasurement, stacklevel=3)
         return report
 

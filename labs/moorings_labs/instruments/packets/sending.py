@@ -51,7 +51,7 @@ def send(
 
 def _send_here(templates: Sequence[Packet], timeout: float, interface: str) -> Answers:
     if not all(isinstance(template, Packet) for template in templates):
-        raise BadArgument("a packet is one of scapy's, or a text in its notation; for bytes write Ether(data) or IP(data)")
+        raise BadArgument("a packet must be a scapy object, or text in scapy's notation; for bytes write Ether(data) or IP(data)")
     packets = list(islice(chain.from_iterable(templates), MAX_PACKETS + 1))  # a field with a list or a range stands for several
     if not 0 < len(packets) <= MAX_PACKETS:
         raise BadArgument(f"one call sends 1 to {MAX_PACKETS} packets")

@@ -121,14 +121,14 @@ def test_a_bad_choice_is_refused_or_rolled_back(shop):
             ("haproxy", {"nodeSelector": {"edge": "c"}}, "matches no Ready node"),
             ("haproxy", {"defaultCertificate": "default/missing"}, "does not exist"),
             ("haproxy", {"serviceAnnotations": {"a b": "c"}}, "serviceAnnotations"),
-            ("haproxy", {"nodePorts": "21000-21009"}, "node-2: another program holds port 21000.*taken back"),
-            ("skiff", {"fault": "everywhere"}, "404.*taken back"),
+            ("haproxy", {"nodePorts": "21000-21009"}, "node-2: another program holds port 21000.*swap was rolled back"),
+            ("skiff", {"fault": "everywhere"}, "404.*swap was rolled back"),
         ):
             with pytest.raises(SwapRefused, match=message):
                 swap(shop, backend, **parameters)
         with pytest.raises(SwapTimeout, match=r"192\.0\.2\.1"):
             swap(shop, "haproxy", seconds=8, address="192.0.2.1")
-    with pytest.raises(SwapRefused, match=r"404.*taken back"):
+    with pytest.raises(SwapRefused, match=r"404.*swap was rolled back"):
         swap(shop, "skiff", fault="in-service")
     shop.wait_for("the shop", lambda: seen_by_pod(shop))
     assert (address(shop), listeners(shop, "node-1")) == (before, [28000, 28001])

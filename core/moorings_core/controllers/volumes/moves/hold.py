@@ -32,7 +32,7 @@ def copying(state: MoveState, target: Object) -> Result:
     if len(nodes) == 1 and state.side("source")["node"] not in nodes:
         if is_node_path(target) or is_node_path(state.volume("source") or target):
             return state.fail(f"the pods have left node {state.side('source')['node']}, and the volume's path has other data elsewhere")
-        unused = {"unused": "the pods have gone to another node"} if state.side("snapshot").get("volume") else state.side("snapshot")
+        unused = {"unused": "the pods have moved to another node"} if state.side("snapshot").get("volume") else state.side("snapshot")
         return _again(state, "", sender=None, receiver=None, snapshot=unused, **sides(state, nodes.pop()))
     if intents := [*sync_movers(state), *([] if state.side("snapshot").get("volume") else drop_snapshot_claim(state))]:
         return state.do(intents)
@@ -49,7 +49,7 @@ def holding(state: MoveState) -> Result:
     """Switch once the agent has verified this attempt; whatever delays that for an unknown time lets the pods go on."""
     sender = state.side("sender")
     if state.hold != state.token:
-        return _again(state, f"the annotation {HOLD} was taken off the claim")
+        return _again(state, f"the annotation {HOLD} was removed from the claim")
     if sender.get("verifiedAttempt") == state.status["attempt"]:
         return state.update(phase=SWITCHING, message="")
     if sender.get("session") != state.status.get("session") or sender.get("error"):

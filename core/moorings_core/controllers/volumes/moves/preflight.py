@@ -130,7 +130,9 @@ def _former(spec: Object, claim: Object, view: View) -> Wanted:
     name = spec["volumeName"]
     volume = view.get(PERSISTENT_VOLUMES, name)
     if volume is None or not is_former(volume) or volume["spec"]["claimRef"]["uid"] != claim["metadata"]["uid"]:
-        raise Refused(f"{name} is no former volume of claim {claim['metadata']['name']}: `moorings volume moves` lists those that are kept")
+        raise Refused(
+            f"{name} is not a former volume of claim {claim['metadata']['name']}: `moorings volume moves` lists those that are kept"
+        )
     capacity = str(volume["spec"]["capacity"]["storage"])
     if size(capacity) < size(requested(claim)):
         raise Refused(

@@ -19,7 +19,7 @@ def switching(state: MoveState, source: Object, target: Object) -> Result:
     claim = state.claim
     assert claim is not None
     if state.hold != state.token:
-        return state.fail(f"the annotation {HOLD} was taken off the claim before it got the new volume")
+        return state.fail(f"the annotation {HOLD} was removed from the claim before it got the new volume")
     intents = []
     if role_of(source) != OUTGOING:
         intents.append(patch(PERSISTENT_VOLUMES, source, _retained(source, OUTGOING, claim)))
