@@ -153,6 +153,40 @@ def test_retention_leaves_other_schedules_claims_and_manual_backups(jobs, source
     assert jobs.ids() == [*others, newest["id"]]
 
 
+def test_a_backup_that_retention_cannot_delete_keeps_its_data(jobs, source, target):
+    own = {"keep": {"last": 1}, "schedule-uid": "a"}
+    (source / "file").write_bytes(content := os.urandom(MIB))
+    protected = jobs.back_up(source, **own)
+    (source / "file").unlink()
+    snapshot = Path(jobs.repository["url"], "snapshots", protected["id"])
+    subprocess.run(["chattr", "+i", snapshot], check=True)
+    try:
+        result = jobs.try_backup(source, **own)
+    finally:
+        subprocess.run(["chattr", "-i", snapshot], check=True)
+    assert jobs.restore(protected, target).get("done")
+    assert (target / "file").read_bytes() == content
+    assert protected["id"][:8] in result["warning"]
+
+    newest = jobs.back_up(source, **own)
+    assert (jobs.ids(), jobs.stored_bytes() < MIB) == ([newest["id"]], True)
+
+
+def test_files_that_vanish_during_a_backup_do_not_fail_it(jobs, source):
+    for number in range(200):  # restic reads the names first, and then a few files at a time
+        with (source / f"{number:03}").open("wb") as file:
+            file.truncate(1 << 36)
+    (source / "stays").write_text("12345")
+    with jobs.start("backup", source, jobs.backup_options(source)) as process:
+        for message in jobs.messages(process):
+            if message.get("progress", {}).get("doneBytes"):
+                for path in sorted(source.glob("[0-9]*"), reverse=True):
+                    os.truncate(path, 0)
+                    path.unlink()
+    names = by_hand(jobs, "ls", message["result"]["backups"][0]["id"]).splitlines()
+    assert ("/data/000" in names, "/data/199" in names, "/data/stays" in names) == (True, False, True)
+
+
 def test_full_disks_and_missing_repositories_are_named(jobs, source, target, tmp_path):
     (source / "file").write_bytes(os.urandom(8 * MIB))
     backup = jobs.back_up(source)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import errno
+import json
 import os
 import stat
 import time
@@ -52,10 +53,8 @@ def back_up(session: Session, tags: dict[str, str], keep: dict[str, int], *, tru
         _require_whole_device(session, snapshots[-1])
     result: Object = {"backups": [catalog.entry_of(snapshots[-1])]}
     if keep and tags.get("schedule-uid"):
-        selector = catalog.selector({name: tags[name] for name in ("schedule-uid", "namespace", "claim")})
-        policy = [f"--keep-{period}={keep[period]}" for period in PERIODS if period in keep]
-        try:  # claims with the same schedule would otherwise find the largest one's lock every night, and never lose a backup
-            session.run_locked(Call(["forget", "--tag", selector, "--group-by=", "--prune", *policy]), BACKUP_LOCK_SECONDS)
+        try:
+            _apply_retention(session, {name: tags[name] for name in ("schedule-uid", "namespace", "claim")}, keep)
         except JobFailed as error:
             result["warning"] = f"old backups were not deleted: {error}"
     return result
@@ -93,6 +92,26 @@ def delete_and_list(session: Session, delete: list[str], prefix: str) -> Object:
         session.run_locked(Call(["prune"]), PRUNE_LOCK_SECONDS)
     entries = [catalog.entry_of(each) for each in session.snapshots({}) if each["id"].startswith(prefix)]
     return {"backups": entries[-MAX_LISTED_BACKUPS:], "unlisted": max(len(entries) - MAX_LISTED_BACKUPS, 0)}
+
+
+def _apply_retention(session: Session, tags: dict[str, str], keep: dict[str, int]) -> None:
+    """Delete the expired backups among those with some tags, and then their data.
+
+    `forget --prune` is not used: restic 0.18 exits with 0 if the storage refuses to delete a snapshot, and prunes that snapshot's data
+    all the same (cmd/restic/cmd_forget.go). The wait for the lock is long because claims with the same schedule would otherwise
+    find the largest one's lock every night, and never lose a backup.
+    """
+    policy = [f"--keep-{period}={keep[period]}" for period in PERIODS if period in keep]
+    forget = Call(["forget", "--tag", catalog.selector(tags), "--group-by=", *policy])
+    session.run_locked(forget, BACKUP_LOCK_SECONDS, [INCOMPLETE])
+    expired = {snapshot["id"] for group in json.loads(forget.last_line or "[]") for snapshot in group.get("remove") or ()}
+    if not expired:
+        return
+    refused = sorted(expired & {snapshot["id"] for snapshot in session.snapshots(tags)})
+    if len(refused) < len(expired):
+        session.run_locked(Call(["prune"]), BACKUP_LOCK_SECONDS)
+    if refused:
+        raise JobFailed("AccessDenied", f"the storage has refused to delete {len(refused)} of them, such as {refused[0][:8]}")
 
 
 def _back_up_files(session: Session, tags: dict[str, str], *, trust_timestamps: bool) -> None:
