@@ -47,3 +47,4 @@ def test_failures_name_their_cause(jobs, source, change, reason, words):
     jobs.repository |= change
     result = jobs.try_backup(source)
     assert (result.get("reason"), words in result.get("error", "")) == (reason, True), result
+    assert "retrying" not in result["error"]

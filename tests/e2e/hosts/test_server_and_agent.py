@@ -127,7 +127,7 @@ def test_a_node_joins_with_a_token_that_no_other_can_use_afterwards(hosts, monke
     hosts.kubectl("cordon", "node-1")
     status = moorings("cluster", "status", "-o", "json", *admin)
     found = json.loads(status.stdout)
-    assert [each["text"] for each in found if each["advice"]] == ["node-1 is cordoned", "none are made"]
+    assert [each["text"] for each in found if each["advice"]] == ["node-1 is cordoned", "the store is not backed up"]
     assert ([each["text"] for each in found[:3]], status.returncode) == ([f"1 running: {SERVER}", "sqlite", "1 of 1 Ready"], 1)
 
 

@@ -48,7 +48,12 @@ def test_certificates_need_attention_in_their_last_month(days, warnings):
 
 @pytest.mark.parametrize(
     ("newest", "texts"),
-    [(None, ["none are made"]), (0, ["no backup has been created yet"]), (-4000, []), (-9000, ["the newest is 150 minutes old"])],
+    [
+        (None, ["the store is not backed up"]),
+        (0, ["no backup has been created yet"]),
+        (-4000, []),
+        (-9000, ["the newest is 150 minutes old"]),
+    ],
 )
 def test_backups_need_attention_when_two_are_missed(newest, texts):
     assert attention(findings.backups(BackupsConfig(), newest and NOW.timestamp() + newest, "s", NOW)) == texts

@@ -6,11 +6,19 @@ from datetime import UTC, datetime
 import pytest
 
 from moorings_core.api.apiextensions import volume_backup_crds
-from moorings_core.client.resources import BACKUP_REPOSITORIES, PERSISTENT_VOLUME_CLAIMS, SECRETS, VOLUME_BACKUPS, VOLUME_RESTORES
+from moorings_core.client.resources import (
+    BACKUP_REPOSITORIES,
+    PERSISTENT_VOLUME_CLAIMS,
+    REPOSITORY_REQUESTS,
+    SECRETS,
+    VOLUME_BACKUPS,
+    VOLUME_RESTORES,
+)
 from moorings_core.operations.status.backup_findings import volume_backups
 from moorings_core.operations.volumes import backups
 from moorings_core.operations.volumes.repositories import Address, BackupError, connect, new_object
 from moorings_core.pki.authority import Authority
+from moorings_core.ports.errors import Forbidden
 from moorings_core.ports.objects import Key
 from moorings_testing import until
 
@@ -124,3 +132,40 @@ async def test_a_failed_reconnection_keeps_the_password_that_was_there_before(cl
         await backups.show(client, backups.Source("default", Address(URL)), "", "json")
     assert (await client.list(BACKUP_REPOSITORIES, "default")).items == []
     await client.get(SECRETS, repository["spec"]["passwordSecretName"], "default")
+
+
+@pytest.mark.parametrize(
+    "verb",
+    [
+        lambda client, source: backups.restore(client, source, "0000", "default", {}, wait=False),
+        lambda client, source: backups.delete(client, source, "0000", dry_run=False),
+    ],
+    ids=["restore", "delete-backup"],
+)
+async def test_an_interruption_during_the_search_says_that_nothing_has_started(client, capsys, verb):
+    async def requests():
+        return (await client.list(REPOSITORY_REQUESTS, "default")).items
+
+    await opened(client, Address(URL))
+    command = asyncio.create_task(verb(client, backups.Source("default", Address())))
+    await until(requests, "the search")
+    await asyncio.sleep(0)
+    command.cancel()
+    with pytest.raises(asyncio.CancelledError):
+        await command
+    messages = capsys.readouterr().err
+    assert ("run the command again" in messages, "continues" in messages) == (True, False)
+
+
+async def test_an_unknown_name_of_a_repository_is_repeated_in_the_error(client):
+    with pytest.raises(BackupError, match=r"has no BackupRepository 'backups'.*absolute directory"):
+        await connect(client, "default", Address("backups"), may_create=True)
+
+
+async def test_a_user_without_the_role_is_told_its_name(client, monkeypatch):
+    async def refuse(*_):
+        raise Forbidden("cannot list")
+
+    monkeypatch.setattr(client, "list", refuse)
+    with pytest.raises(BackupError, match=r"(?s)cannot list.*kubectl -n shop create rolebinding .* moorings:volume-backups"):
+        await connect(client, "shop", Address(URL), may_create=True)

@@ -87,7 +87,7 @@ async def test_admission_keeps_addresses_passwords_and_the_nodes_credentials_saf
         await client.patch(BACKUP_REPOSITORIES, "store", "default", {"spec": {"url": "/etc"}})
     with pytest.raises(Forbidden, match="credentials of nodes"):
         await api.create(new_object(BACKUP_REPOSITORIES, "default", "b", spec={"url": "s3://bucket", "passwordSecretName": "a"}))
-    for wrong in ({"schedule": "daily"}, {"schedule": "@daily", "timeZone": "../Mars"}):
+    for wrong in ({"schedule": "daily"}, {"schedule": "0 3 30 2 *"}, {"schedule": "@daily", "timeZone": "../Mars"}):
         with pytest.raises(Forbidden, match="not valid"):
             await client.create(BACKUP_SCHEDULES, new_object(BACKUP_SCHEDULES, "default", "a", spec=BACKUP | wrong))
     await client.create(SECRETS, new_object(SECRETS, "default", "password", data={"password": "YQ=="}))
@@ -129,7 +129,14 @@ async def test_the_status_shows_an_overdue_schedule_and_the_last_failure_only(ap
     assert await problems(3) == ["the backup of default/data failed at 2030-01-01T00:00:00Z: RepositoryFull: full"]
     await finish("a", "Completed")
     assert await problems(3) == []
-    assert await problems(4) == ["BackupSchedule default/a is overdue: no backup of claim data has succeeded since 2030-01-01T03:05:00Z"]
+    assert await problems(4) == ["BackupSchedule default/a is overdue: it has not backed up claim data since 2030-01-01T03:05:00Z"]
+
+
+async def test_the_advice_for_an_overdue_schedule_runs_it_with_its_settings(api, store):
+    spec = BACKUP | {"schedule": "0 3 * * *", "live": True}
+    await api.client.create(BACKUP_SCHEDULES, new_object(BACKUP_SCHEDULES, "default", "a", spec=spec))
+    (finding,) = await volume_backups(api.client, datetime(2100, 1, 1, tzinfo=UTC))
+    assert finding.advice.endswith("moorings volume backup data -n default --to store --schedule '0 3 * * *' --live")
 
 
 async def test_restores_keep_the_claims_of_a_node_together_and_spread_the_others(api, store):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from calendar import monthrange
 from zoneinfo import ZoneInfo
 
 from moorings_core.component_helpers import volume_backups as backups
@@ -16,6 +17,7 @@ from .plugin import ClusterView, PluginStep
 
 PLUGIN = "VolumeBackups"
 REPOSITORIES = "backuprepositories"
+LEAP_YEAR = 2000
 
 
 def check_repository(cluster: ClusterView, a: Attributes) -> None:
@@ -34,14 +36,16 @@ def check_immutable(cluster: ClusterView, a: Attributes) -> None:
 
 
 def check_schedule(cluster: ClusterView, a: Attributes) -> None:
-    """Refuse a cron expression or time zone that can't be read. Raises Forbidden."""
+    """Refuse a cron expression or time zone that can't be read, and a date that never comes. Raises Forbidden."""
     spec = a.new["spec"]
     try:
         zone, expression = cron.split_zone(spec["schedule"].strip())
-        cron.parse(expression)
+        times = cron.parse(expression)
         ZoneInfo(zone or spec.get("timeZone") or "UTC")
     except (ValueError, KeyError, OSError) as error:
         raise a.forbidden(f"the schedule {spec['schedule']!r} or its time zone is not valid: {error}") from error
+    if not times.every and not times.either_day and all(min(times.days) > monthrange(LEAP_YEAR, month)[1] for month in times.months):
+        raise a.forbidden(f"the schedule {spec['schedule']!r} is not valid: none of its months has such a day, so it would never run")
 
 
 def protect_password(cluster: ClusterView, a: Attributes) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Collection, Iterator, Sequence
 from datetime import datetime
 
@@ -65,4 +66,13 @@ def _overdue(schedules: Sequence[Object], backups: Sequence[Object], now: dateti
             metadata = schedule["metadata"]
             message = overdue_message(schedule, by_schedule.get(metadata["uid"], []))
             text = f"BackupSchedule {metadata['namespace']}/{metadata['name']} is overdue: {message}"
-            yield Finding(AREA, text, f"kubectl -n {metadata['namespace']} get volumebackups")
+            cause = f"remove the cause (kubectl -n {metadata['namespace']} get volumebackups)"
+            yield Finding(AREA, text, f"{cause}, then wait for its next time or run it now: {_command_of(schedule)}")
+
+
+def _command_of(schedule: Object) -> str:
+    """Return the command that takes a backup for a schedule, and leaves its settings as they are."""
+    spec = schedule["spec"]
+    words = [spec["claimName"], "-n", schedule["metadata"]["namespace"], "--to", spec["repositoryName"], "--schedule", spec["schedule"]]
+    flags = [flag for field, flag in (("live", "--live"), ("trustTimestamps", "--trust-timestamps")) if spec.get(field)]
+    return shlex.join(["moorings", "volume", "backup", *words, *flags])

@@ -142,10 +142,9 @@ async def follow(client: Client, task: Object) -> Object:
     except NotFound:
         raise BackupError(f"{resource.kind} {metadata['name']} was deleted") from None
     except asyncio.CancelledError:
-        say(
-            f"\nthe operation continues in the cluster: `kubectl -n {metadata['namespace']} delete {resource.plural} {metadata['name']}` "
-            "cancels"
-        )
+        if not is_quiet or task["spec"].get("delete"):
+            removal = f"kubectl -n {metadata['namespace']} delete {resource.plural} {metadata['name']}"
+            say(f"\nthe operation continues in the cluster: `{removal}` cancels it")
         raise
     status = task["status"]
     if status["phase"] != COMPLETED:
@@ -218,7 +217,11 @@ async def _running_restore(client: Client, claim: Key, backup: str) -> Object | 
 
 
 async def _find(client: Client, source: Source, prefix: str) -> Listed:
-    listed, failures = await _list(client, source, prefix)
+    try:
+        listed, failures = await _list(client, source, prefix)
+    except asyncio.CancelledError:
+        say(f"\ninterrupted while looking for backup {prefix}, so this command has started nothing: run the command again")
+        raise
     matching = list({each.entry["id"]: each for each in listed}.values())
     if len(matching) > 1:
         raise BackupError(f"several backups have an ID that starts with {prefix}: give more of it")

@@ -17,7 +17,7 @@ from moorings_core.client.resources import BACKUP_REPOSITORIES, SECRETS
 from moorings_core.component_helpers import volume_backups as backups
 from moorings_core.limits import MAX_BACKUP_PASSWORD_BYTES
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import AlreadyExists, ApiError, MooringsError, NotFound
+from moorings_core.ports.errors import AlreadyExists, ApiError, Forbidden, MooringsError, NotFound
 from moorings_core.ports.objects import Object, Resource
 from moorings_core.terminal.progress import say
 
@@ -51,8 +51,12 @@ class Address:
 
 
 async def repositories_of(client: Client, namespace: str) -> list[Object]:
-    """Return the BackupRepositories of a namespace. Raises ApiError."""
-    return list((await client.list(BACKUP_REPOSITORIES, namespace)).items)
+    """Return the BackupRepositories of a namespace. Raises BackupError, ApiError."""
+    try:
+        return list((await client.list(BACKUP_REPOSITORIES, namespace)).items)
+    except Forbidden as error:
+        binding = f"kubectl -n {namespace} create rolebinding backups --clusterrole moorings:volume-backups --user NAME"
+        raise BackupError(f"{error}\n  choose another namespace with -n, or ask an administrator to run `{binding}`") from error
 
 
 async def connect(client: Client, namespace: str, address: Address, *, may_create: bool) -> Object:
@@ -110,7 +114,8 @@ def _named(known: list[Object], namespace: str, name: str) -> Object:
     matching = [each for each in known if name in ("", each["metadata"]["name"])]
     if len(matching) != 1:
         choices = f", or one of the repositories of namespace {namespace}: {_names(known)}" if known else ""
-        raise BackupError(f"name the repository with --to or --from: s3://BUCKET/PREFIX, an absolute directory{choices}")
+        cause = f"namespace {namespace} has no BackupRepository {name[:253]!r}; " if name else ""
+        raise BackupError(f"{cause}name the repository with --to or --from: s3://BUCKET/PREFIX, an absolute directory{choices}")
     return matching[0]
 
 

@@ -119,6 +119,7 @@ class Restic:
 
     def failure(self, text: str, code: int = 1) -> JobFailed:
         """Return the failure for what restic has said."""
+        text = re.sub(rf"{RETRY} \S+:", "failed:", text)
         words = QUOTED_URL.sub("", text)
         reason = EXIT_REASONS.get(code) or next((name for name, pattern in CAUSES if pattern.search(words)), "ResticFailed")
         advice = "; give its certificate authority with --ca-file, or as ca.crt in its Secret" if "unknown authority" in words else ""

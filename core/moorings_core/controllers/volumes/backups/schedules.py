@@ -71,7 +71,7 @@ def overdue_message(schedule: Object, backups: Sequence[Object]) -> str:
     last = (schedule.get("status") or {}).get("lastSuccessTime")
     newest = (max(backups, key=timestamps.created).get("status") or {}) if backups else {}
     cause = f"; the newest is {newest.get('phase', 'Pending')}: {newest.get('message') or 'no message'}" if backups else ""
-    return f"no backup of claim {schedule['spec']['claimName']} has succeeded {f'since {last}' if last else 'yet'}{cause}"
+    return f"it has not backed up claim {schedule['spec']['claimName']} {f'since {last}' if last else 'yet'}{cause}"
 
 
 def backup_spec(schedule: Object) -> Object:
