@@ -65,7 +65,15 @@ def test_a_raw_block_volume_goes_to_a_directory_and_into_another_namespace(tenan
 
     words = ("restore", done.stdout.strip(), "--from-namespace", owner.namespace)
     assert "forbidden" in other.volume(*words, check=False).stderr
-    other.admin(*words, "--node", "node-2")
+    (repository,), (secret,) = owner.names("backuprepositories"), owner.names("secrets")
+    for role, *rule in (  # as in the guide
+        ("backups-read", "--verb=get,list", "--resource=backuprepositories"),
+        ("backups-search", "--verb=create,get,delete", "--resource=repositoryrequests"),
+        ("backups-keys", "--verb=get", "--resource=secrets", f"--resource-name={secret}"),
+    ):
+        owner.lab.kubectl("-n", owner.namespace, "create", "role", role, *rule)
+        owner.lab.kubectl("-n", owner.namespace, "create", "rolebinding", role, "--role", role, f"--serviceaccount={other.namespace}:user")
+    other.volume(*words, "--from", repository, "--node", "node-2")
     other.apply(BLOCK_POD.format(name="disk"))
     other.lab.wait_ready("disk", namespace=other.namespace)
     assert other.shell("disk", "md5sum /dev/disk") == owner.shell("disk", "md5sum /dev/disk")
