@@ -72,7 +72,7 @@ def test_it_passes_the_contract_as_docs_extending_tells_its_author(installed, tm
     (example,) = (code for code in re.findall(r"```python\n(.*?)```", page, re.DOTALL) if '"ferry"' in code)
     (tmp_path / "test_ferry.py").write_text(example)
     ran = subprocess.run([sys.executable, "-m", "pytest", "-q"], cwd=tmp_path, capture_output=True, text=True, timeout=120, check=False)
-    assert (ran.returncode, re.findall(r"\d+ passed", ran.stdout)) == (0, ["12 passed"]), ran.stdout + ran.stderr
+    assert (ran.returncode, re.findall(r"\d+ passed", ran.stdout)) == (0, ["14 passed"]), ran.stdout + ran.stderr
 
 
 def test_with_the_package_it_carries_pods_by_its_own_routes_and_can_be_exchanged(installed, make_lab):
