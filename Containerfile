@@ -4,8 +4,8 @@ ARG BASE=docker.io/library/debian:12-slim
 FROM ${BASE} AS system
 RUN apt-get update -q \
  && DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends \
-    python3 ca-certificates nftables iproute2 libbpf1 bird2 wireguard-go \
-    e2fsprogs xfsprogs btrfs-progs lvm2 cryptsetup-bin nfs-common mount \
+    python3 ca-certificates kmod nftables iproute2 libbpf1 bird2 wireguard-go \
+    e2fsprogs xfsprogs btrfs-progs lvm2 thin-provisioning-tools cryptsetup-bin nfs-common netbase mount udev \
  && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 
 FROM system AS build
@@ -31,7 +31,7 @@ RUN /opt/uv/bin/uv pip install --no-deps --target /package . \
  && printf '#!/opt/moorings/bin/python\nfrom moorings_core.cli import main\nmain()\n' > /package/bin/moorings
 
 FROM system
-# More of Debian's packages, such as "ceph-common ceph-fuse".
+# More of Debian's packages, such as ceph-common for the storage backends ceph and cephfs.
 ARG PACKAGES=""
 RUN if [ -n "$PACKAGES" ]; then \
       apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends $PACKAGES \

@@ -53,6 +53,7 @@ spec:
         - {name: state, mountPath: /var/lib/moorings/proxy}
         - {name: cgroups, mountPath: /sys/fs/cgroup}
         - {name: bpf, mountPath: /sys/fs/bpf, mountPropagation: Bidirectional}
+        - {name: modules, mountPath: /lib/modules, readOnly: true}
         {{- if $proxy.dns }}
         - {name: values, mountPath: /etc/moorings, readOnly: true}
         {{- end }}
@@ -62,6 +63,7 @@ spec:
       # For `ebpf`: its programs are attached to the host's root cgroup, and pinned so that they outlive this pod.
       - {name: cgroups, hostPath: {path: /sys/fs/cgroup, type: Directory}}
       - {name: bpf, hostPath: {path: /sys/fs/bpf, type: Directory}}
+      - {name: modules, hostPath: {path: /lib/modules}} # `ipvs` loads ip_vs
       {{- if $proxy.dns }}
       - {name: values, secret: {secretName: moorings-values}}
       {{- end }}
