@@ -85,9 +85,13 @@ def csi(
     elif root is None:
         raise click.UsageError(f"--pool {pool} needs --root: the directory of volumes and journal")
     elif pool in CEPH:
+        from .ceph.backend import require_clients
         from .ceph.driver import CephDriver
 
-        check("storage", pool, given)
+        if (pool, role) == ("ceph", "controller"):  # it maps no image
+            require_clients()
+        else:
+            check("storage", pool, given)
         ceph = partial(CephDriver, pool, node_id, root.absolute(), Path(path), registration_directory, part, given)
         work = _serve_disks(ceph, kubeconfig)
     else:

@@ -65,7 +65,7 @@ speaker:
 
 csi:
   enabled: false
-  backend: image # image, btrfs, hostpath, lvm, nfs, gce or aws
+  backend: image # image, btrfs, hostpath, lvm, nfs, ceph, cephfs, gce or aws
   parameters: {} # of the driver, such as poolSize; see docs/reference/configuration.md
   statusPort: 9646
   controllerStatusPort: 9647

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from .driver import CephDriver
 
 CLIENTS = {"ceph": "ceph-common", "rados": "ceph-common", "rbd": "ceph-common"}
-ADVICE = "in a clone, `scripts/setup.sh ceph` unpacks what labs need"
+ADVICE = "build the chart's image with PACKAGES=ceph-common; in a clone, `scripts/setup.sh ceph` unpacks what labs need"
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,7 +37,7 @@ class Rbd:
         """Return the driver's part in the server."""
         from .driver import CephDriver
 
-        _require(CLIENTS)
+        require_clients()
         return CephDriver("ceph", "", context.socket.parent, context.socket, None, "controller", parameters, context.client)
 
     def check(self, parameters: Mapping[str, Any]) -> None:
@@ -65,6 +65,11 @@ class Cephfs:
         """Raise StorageError where this machine can't mount CephFS."""
         if not _is_in_kernel(parameters, "ceph", lambda: filesystems.is_known("ceph")):
             _require({"ceph": "ceph-common", "ceph-fuse": "ceph-fuse"})
+
+
+def require_clients() -> None:
+    """Raise StorageError where this machine lacks the programs that manage images."""
+    _require(CLIENTS)
 
 
 def _on_node(backend: str, context: NodeContext, role: Role, parameters: Mapping[str, Any]) -> CephDriver:

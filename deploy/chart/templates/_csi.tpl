@@ -3,19 +3,28 @@
 {{- if has .Values.csi.backend (list "image" "btrfs" "hostpath" "lvm") }}true{{ end -}}
 {{- end }}
 
+{{- define "moorings.csi.isCeph" -}}
+{{- if has .Values.csi.backend (list "ceph" "cephfs") }}true{{ end -}}
+{{- end }}
+
 {{- define "moorings.csi.attaches" -}}
-{{- if not (or (include "moorings.csi.isLocal" .) (eq .Values.csi.backend "nfs")) }}true{{ end -}}
+{{- if not (or (include "moorings.csi.isLocal" .) (has .Values.csi.backend (list "nfs" "cephfs"))) }}true{{ end -}}
 {{- end }}
 
 {{/* Upstream's resizer has no node deployment: on several nodes each would judge the others' volumes. */}}
 {{- define "moorings.csi.resizes" -}}
 {{- if kindIs "bool" .Values.csi.resizer }}{{ if .Values.csi.resizer }}true{{ end }}
-{{- else }}{{ include "moorings.csi.attaches" . }}{{ end -}}
+{{- else }}{{ or (include "moorings.csi.attaches" .) (include "moorings.csi.isCeph" .) }}{{ end -}}
 {{- end }}
 
 {{- define "moorings.csi.args" -}}
 {{ include "moorings.argument" (print "--pool=" .Values.csi.backend) }}
-{{- range $name, $value := .Values.csi.parameters }}
+{{- $parameters := .Values.csi.parameters }}
+{{- if include "moorings.csi.isCeph" . }}
+{{- $parameters = merge (dict "client" "kernel" "secret" (include "moorings.ceph.secret" .)) (omit $parameters "pool" "fsType" "encrypted" "keyDerivation") }}
+{{- end }}
+{{- range $name, $value := $parameters }}
+{{- if kindIs "slice" $value }}{{ $value = join "," $value }}{{ end }}
 {{ include "moorings.argument" (printf "--parameter=%s=%s" $name (include "moorings.text" $value)) }}
 {{- end }}
 {{- include "moorings.items" .Values.csi.extraArgs }}

@@ -12,7 +12,9 @@ rules:
 - {apiGroups: [""], resources: [events], verbs: [list, watch, create, update, patch]}
 - {apiGroups: [storage.k8s.io], resources: [storageclasses, csinodes, volumeattachments, volumeattributesclasses], verbs: [get, list, watch]}
 {{- if include "moorings.csi.attaches" . }}
+{{- if not (include "moorings.csi.isCeph" .) }}
 - {apiGroups: [""], resources: [namespaces], verbs: [get, list]} # disks are labelled with the UID of kube-system
+{{- end }}
 - {apiGroups: [storage.k8s.io], resources: [volumeattachments, volumeattachments/status], verbs: [patch]}
 {{- end }}
 {{- if include "moorings.csi.resizes" . }}

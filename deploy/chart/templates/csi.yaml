@@ -1,10 +1,10 @@
 {{- if .Values.csi.enabled }}
 {{- $csi := .Values.csi }}
-{{- if has $csi.backend (list "ceph" "cephfs") }}{{ fail "the chart does not deploy csi.backend ceph or cephfs: see docs/guides/ceph.md" }}{{ end }}
 {{- $component := list . "csi" $csi }}
 {{- $driver := printf "%s.csi.moorings.dev" $csi.backend }}
 {{- $sockets := printf "%s/plugins/%s" (clean $csi.kubeletDir) $driver }}
 {{- $isLocal := not (empty (include "moorings.csi.isLocal" .)) }}
+{{- $isCeph := not (empty (include "moorings.csi.isCeph" .)) }}
 {{- $attaches := not (empty (include "moorings.csi.attaches" .)) }}
 {{- $resizes := not (empty (include "moorings.csi.resizes" .)) }}
 apiVersion: storage.k8s.io/v1
@@ -26,7 +26,7 @@ metadata:
   name: {{ .name | default (printf "moorings-%s" $csi.backend) | quote }}
   annotations: {storageclass.kubernetes.io/is-default-class: {{ quote .default }}}
 provisioner: {{ $driver }}
-parameters: {{ include "moorings.textMap" .parameters }}
+parameters: {{ if $isCeph }}{{ include "moorings.ceph.classParameters" $ }}{{ else }}{{ include "moorings.textMap" .parameters }}{{ end }}
 reclaimPolicy: {{ .reclaimPolicy }}
 volumeBindingMode: WaitForFirstConsumer
 allowVolumeExpansion: {{ $resizes }}
@@ -55,18 +55,22 @@ spec:
         {{ include "moorings.argument" (printf "--registration-directory=%s/plugins_registry" (clean $csi.kubeletDir)) }}
         - --node-id=$(NODE_NAME)
         {{ include "moorings.argument" ($isLocal | ternary (printf "--root=%s/pool" (clean $csi.dataDir)) "--role=node") }}
+        {{- if $isCeph }}
+        {{ include "moorings.argument" (printf "--root=%s/%s" (clean $csi.dataDir) $csi.backend) }}
+        {{- end }}
         {{- include "moorings.csi.args" . | nindent 8 }}
         {{- include "moorings.status" (pick $csi "statusPort") | nindent 8 }}
         securityContext: {privileged: true}
         volumeMounts:
         - {name: kubelet, mountPath: {{ quote $csi.kubeletDir }}, mountPropagation: Bidirectional}
         - {name: dev, mountPath: /dev}
-        {{- if $isLocal }}
+        - {name: modules, mountPath: /lib/modules, readOnly: true}
+        - {name: udev, mountPath: /run/udev}
+        {{- if or $isLocal $isCeph }}
         - {name: data, mountPath: {{ quote $csi.dataDir }}, mountPropagation: Bidirectional}
         {{- end }}
         {{- if eq $csi.backend "lvm" }}
         - {name: lvm-locks, mountPath: /run/lock/lvm}
-        - {name: udev, mountPath: /run/udev}
         {{- end }}
         {{- include "moorings.items" $csi.extraVolumeMounts | indent 8 }}
       {{- if $isLocal }}
@@ -78,13 +82,16 @@ spec:
       volumes:
       - {name: kubelet, hostPath: {path: {{ quote $csi.kubeletDir }}, type: Directory}}
       - {name: dev, hostPath: {path: /dev, type: Directory}}
+      - {name: modules, hostPath: {path: /lib/modules}} # for rbd, and the device-mapper's targets
+      - {name: udev, hostPath: {path: /run/udev, type: DirectoryOrCreate}} # for LVM, and the rule for encrypted volumes
       {{- if $isLocal }}
       - {name: socket, hostPath: {path: {{ quote $sockets }}, type: DirectoryOrCreate}}
+      {{- end }}
+      {{- if or $isLocal $isCeph }}
       - {name: data, hostPath: {path: {{ quote $csi.dataDir }}, type: DirectoryOrCreate}}
       {{- end }}
       {{- if eq $csi.backend "lvm" }}
       - {name: lvm-locks, hostPath: {path: /run/lock/lvm, type: DirectoryOrCreate}}
-      - {name: udev, hostPath: {path: /run/udev, type: DirectoryOrCreate}}
       {{- end }}
       {{- include "moorings.items" $csi.extraVolumes | indent 6 }}
 {{- if not $isLocal }}
@@ -111,9 +118,12 @@ spec:
         - csi
         - --endpoint=unix:///csi/csi.sock
         - --role=controller
+        {{- if $isCeph }}
+        - --root=/run/moorings-csi
+        {{- end }}
         {{- include "moorings.csi.args" . | nindent 8 }}
         {{- include "moorings.status" $controller | nindent 8 }}
-        securityContext: {privileged: {{ not $attaches }}} # nfs mounts the export to create directories
+        securityContext: {privileged: {{ not $attaches }}} # nfs and cephfs mount the file system to create directories
         volumeMounts:
         - {name: socket, mountPath: /csi}
         {{- include "moorings.items" $csi.extraVolumeMounts | indent 8 }}

@@ -15,11 +15,16 @@ from tests.unit.cloud.memory_cloud import MemoryCloud
 from .images import render
 
 NETWORK = {"network": {"podCIDRs": ["10.244.0.0/16"]}}
+MONITORS = {"monitors": ["192.0.2.1", "[2001:db8::1]:3300"]}
 GCE = NETWORK | {
     "cni": {"enabled": False},
     "cloudController": {"enabled": True},
     "cloud": {"backend": "gce", "parameters": {"project": "my-project", "region": "europe-west4"}},
 }
+
+
+def storage(backend, **parameters):
+    return {"cni": {"enabled": False}, "csi": {"enabled": True, "backend": backend, "parameters": parameters}}
 
 
 def cluster_file(values):
@@ -54,6 +59,9 @@ def test_each_switch_works_alone(values, workloads):
         (NETWORK | {"image": {"repository": "registry.example:5000/moorings:0.2.0"}}, "repository"),
         ({"network": {"podCIDRs": "10.244.0.0/16"}}, "podCIDRs"),
         ({"network": NETWORK["network"] | {"parameters": {"binDir": "/usr/lib/cni"}}}, "set cni.binDir"),
+        (storage("ceph"), "set csi.parameters.monitors"),
+        (storage("cephfs", client="userspace", **MONITORS), "would stop with the driver's pod"),
+        (storage("ceph", secret="ceph", **MONITORS), "expected NAMESPACE/NAME"),
     ],
 )
 def test_a_missing_or_wrong_value_is_named(values, message):
@@ -80,6 +88,32 @@ def test_values_stay_text():
     driver = pod["spec"]["containers"][0]
     assert driver["image"] == "registry.example:5000/moorings:20261229"
     assert {"--root=/mnt/disk #1: $$(a)/pool", "--parameter=name=$$(NODE_NAME)"} <= set(driver["args"])
+
+
+@pytest.mark.parametrize(
+    ("values", "argument"),
+    [
+        (storage("lvm", devices=["/dev/sdb", "/dev/sdc"]), "devices=/dev/sdb,/dev/sdc"),
+        (storage("nfs", mountOptions=["nfsvers=4.1", "port=2050"]), "mountOptions=nfsvers=4.1,port=2050"),
+        (storage("ceph", **MONITORS), "monitors=192.0.2.1,[2001:db8::1]:3300"),
+        (storage("cephfs", client="auto", **MONITORS), "client=kernel"),
+    ],
+)
+def test_the_driver_gets_parameters_as_its_command_line_takes_them(values, argument):
+    daemon_set = next(document for document in render(values) if document["kind"] == "DaemonSet")
+    assert f"--parameter={argument}" in daemon_set["spec"]["template"]["spec"]["containers"][0]["args"]
+
+
+def test_cephs_class_has_the_pool_and_only_its_secret_is_readable():
+    documents = render(storage("ceph", pool="fast", encrypted=True, secret="storage/key", **MONITORS))
+    parameters = next(document for document in documents if document["kind"] == "StorageClass")["parameters"]
+    calls = ("provisioner", "controller-publish", "controller-expand", "node-stage", "node-expand")
+    secret = {
+        f"csi.storage.k8s.io/{call}-secret-{key}": name for call in calls for key, name in (("namespace", "storage"), ("name", "key"))
+    }
+    assert parameters == {"pool": "fast", "encrypted": "true", **secret}
+    rules = [(document["metadata"].get("namespace"), rule) for document in documents for rule in document.get("rules") or ()]
+    assert [(namespace, rule["resourceNames"]) for namespace, rule in rules if "secrets" in rule["resources"]] == [("storage", ["key"])]
 
 
 def test_the_claims_of_blocks_outlast_an_upgrade_without_block_size():
