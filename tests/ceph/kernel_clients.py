@@ -33,8 +33,8 @@ ADDRESS, PORT = "192.0.2.1", 7000
 MOUNT = csi.VolumeCapability(mount={}, access_mode={"mode": "SINGLE_NODE_WRITER"})
 
 
-def outside():
-    """Run Ceph and the machine, and do what the machine asks of a controller."""
+def outside(arguments=(__spec__.name,), seconds=1800):
+    """Run Ceph and the machine with a module in it, and do what the machine asks of a controller."""
     from .loopback_ceph import LoopbackCeph
 
     with tempfile.TemporaryDirectory() as directory, socket.create_server((ADDRESS, PORT)) as listener:
@@ -42,7 +42,7 @@ def outside():
         try:
             cluster.start()
             threading.Thread(target=_control, args=(cluster, listener, Path(directory)), daemon=True).start()
-            return machine.run([sys.executable, "-m", __spec__.name], seconds=1800, memory=2048, network=True)
+            return machine.run([sys.executable, "-m", *arguments], seconds=seconds, memory=2048, network=True)
         finally:
             cluster.stop()
 
@@ -64,7 +64,7 @@ def _control(cluster, listener, directory):
             connection.sendall(json.dumps(actions[connection.recv(64).decode()]()).encode())
 
 
-def _ask(action):
+def ask(action):
     print("asking the controller:", action, flush=True)
     with socket.create_connection((ADDRESS, PORT), timeout=300) as connection, connection.makefile() as answer:
         connection.sendall(action.encode())
@@ -89,28 +89,28 @@ async def _rbd(credentials, secrets, image):
     secrets = {**secrets, "encryptionPassphrase": "a passphrase"}
     common = {"volume_id": image, "staging_target_path": str(staging)}
     stage = csi.NodeStageVolumeRequest(volume_capability=MOUNT, secrets=secrets, volume_context={"luks": "minimal"}, **common)
-    _ask("attach")
+    ask("attach")
     await node.NodeStageVolume(stage)
     (device,) = Path("/sys/bus/rbd/devices").iterdir()
     client = (device / "client_addr").read_text().strip()
     _write(staging / "file", "acknowledged")
-    size = _ask("grow")
+    size = ask("grow")
     await node.NodeExpandVolume(csi.NodeExpandVolumeRequest(volume_path=str(staging), capacity_range={"required_bytes": size}, **common))
     assert _bytes(staging) > 90 * MIB
-    assert client in _ask("detach")
+    assert client in ask("detach")
     try:
         _write(staging / "file2", "late")
     except OSError as error:
         print(f"krbd: {client} is fenced: {error}")
     else:
         raise AssertionError("a fenced client has written")
-    _ask("attach")
+    ask("attach")
     await node.NodeStageVolume(stage)
     assert {file.name for file in staging.iterdir()} == {"file", "lost+found"}
     assert (staging / "file").read_text() == "acknowledged"
     await node.NodeUnstageVolume(csi.NodeUnstageVolumeRequest(**common))
     assert list(Path("/sys/bus/rbd/devices").iterdir()) == []
-    assert list(_ask("detach")) == [client]
+    assert list(ask("detach")) == [client]
     print("krbd: passed")
 
 
@@ -142,14 +142,24 @@ async def _cephfs(credentials, secrets, volume):
     print("CephFS: passed;", refusal)
 
 
+def connect():
+    """Set up the machine's network."""
+    network = "modprobe virtio_net; ip link set eth0 up; ip address add 10.0.2.15/24 dev eth0; ip route add default via 10.0.2.2"
+    subprocess.run(["sh", "-ec", network], check=True)
+
+
+def isolated(*arguments):
+    """Return the command that runs a module in a network namespace that has only Ceph's address."""
+    script = f'ip link set lo up && ip address add {ADDRESS}/32 dev lo && exec "$@"'
+    return ["unshare", "--net", "sh", "-c", script, "sh", sys.executable, "-m", *arguments]
+
+
 async def inside():
     """Use one volume of each backend."""
     packages.install("lvm")
-    network = (
-        "modprobe virtio_net; modprobe dm_mod; ip link set eth0 up; ip address add 10.0.2.15/24 dev eth0; ip route add default via 10.0.2.2"
-    )
-    subprocess.run(["sh", "-ec", network], check=True)
-    monitor, secrets, image, shared = _ask("facts")
+    packages.run("modprobe", "dm_mod")
+    connect()
+    monitor, secrets, image, shared = ask("facts")
     credentials = Credentials([monitor], "", None)
     await _cephfs(credentials, secrets["cephfs"], shared)
     await _rbd(credentials, secrets["ceph"], image)
@@ -161,5 +171,4 @@ if __name__ == "__main__":
     elif sys.argv[1:] == ["isolated"]:
         sys.exit(outside())
     else:
-        script = f'ip link set lo up && ip address add {ADDRESS}/32 dev lo && exec "$@"'
-        os.execvp("unshare", ["unshare", "--net", "sh", "-c", script, "sh", sys.executable, "-m", __spec__.name, "isolated"])
+        os.execvp("unshare", isolated(__spec__.name, "isolated"))

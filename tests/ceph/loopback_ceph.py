@@ -23,8 +23,9 @@ def free_port():
 
 
 class LoopbackCeph:
-    def __init__(self, directory, address="127.0.0.1"):
-        self.daemons = daemons.Daemons(directory / "ceph", address, free_port())
+    def __init__(self, directory, address="127.0.0.1", prefix=()):
+        """prefix: the words that run a command where the address is."""
+        self.daemons = daemons.Daemons(directory / "ceph", address, free_port(), prefix)
         self.processes = {}
         self.secrets = {}
 
@@ -33,7 +34,8 @@ class LoopbackCeph:
         self.daemons.make()
         for name, command in self.daemons.commands().items():
             with (self.daemons.directory / f"{name}.log").open("w") as log:
-                self.processes[name] = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *command], stdout=log, stderr=log)
+                words = [*self.daemons.prefix, "setpriv", "--pdeathsig", "KILL", *command]
+                self.processes[name] = subprocess.Popen(words, stdout=log, stderr=log)
         self.secrets["ceph"] = setup.provide_pools(self.daemons, [POOL])
         self.secrets["cephfs"] = setup.provide_filesystem(self.daemons, FILESYSTEM, DIRECTORY)
 

@@ -112,6 +112,8 @@ SUITES = (
     _chart("chart-flows", "test_flows.py", "etcd kube-apiserver"),
     _chart("chart", "test_chart.py", f"{CONTROL_PLANE} kubelet csi-provisioner"),
     _chart("chart-parameters", "test_parameters.py", f"{CONTROL_PLANE} kubelet kube-proxy policy-conformance.test"),
+    _chart("chart-ceph", "test_ceph.py", f"{CONTROL_PLANE} kubelet csi-provisioner csi-attacher csi-resizer"),
+    Suite("vm", "chart", command="python -m tests.upstream.deploy.on_debians_kernel", programs="helm"),
     _chart("chart-migration", "test_migration.py", f"{CONTROL_PLANE} kubelet flannel"),
     _upstream("control-plane", "control_plane clients/test_http2.py", CONTROL_PLANE),
     _upstream("cluster-policy", CLUSTER_POLICY_TESTS, f"{API_SERVER} policy-conformance.test"),

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import subprocess
-from functools import cache
 from pathlib import Path
 
 import pytest
@@ -21,10 +20,9 @@ def require(*programs: str) -> None:
         pytest.fail(f"not built: `scripts/upstream.sh {missing}` builds them")
 
 
-@cache
-def chart_image() -> Path:
+def chart_image(packages: str = "") -> Path:
     """Build the Containerfile as `make image` does, without the clouds' SDKs; return the archive."""
-    subprocess.run([REPOSITORY / "scripts/image.sh", "--build-arg=EXTRAS="], check=True, timeout=2400)
+    subprocess.run([REPOSITORY / "scripts/image.sh", "--build-arg=EXTRAS=", f"--build-arg=PACKAGES={packages}"], check=True, timeout=2400)
     return REPOSITORY / "build/image/moorings.tar"
 
 

@@ -1,26 +1,39 @@
-"""The parameters that need rights or files of their own, under upstream's kube-apiserver and kubelet. The lab's client is the router."""
+"""The parameters that need rights or files of their own, in a dual-stack cluster with upstream's kube-apiserver and kubelet.
+
+The lab's client is the router.
+"""
 
 import json
+from functools import partial
 from ipaddress import ip_network
+from itertools import product
 
 import pytest
 
+from moorings_core.kernel import ipvs
+from moorings_labs.cluster import CommandFailed
 from moorings_labs.like.handle import PlatformLab
 from moorings_labs.platform_record import CLIENT
 from tests.conformance_policy.__main__ import CRD
 
 from .images import UPSTREAM, require
-from .upstream_cluster import DIRECTORY, HOSTS, NAMESPACE, PODS, SERVER, start_unit
-from .workloads import downloads, node_annotations, reach_each_other, start_web, web_pods
+from .upstream_cluster import DIRECTORY, HOSTS, IPV6_PODS, NAMESPACE, PODS, SERVER, start_unit
+from .workloads import check, downloads, node_annotations, reach_each_other, start_web, web_pods
 
 pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.timeout(3600)]
+CLUSTER_OPTIONS = {"dual_stack": True, "allocates": False}
 OUTSIDE = "203.0.113.2"
 EGRESS = "192.168.77.40"
 BALANCER = "192.168.77.200"
 BGP = {"peers": [{"address": OUTSIDE, "asn": 64513}]}
 BESIDE_KUBE_PROXY = {
     "apiServer": {"host": SERVER},
-    "network": {"backend": "routed", "podCIDRs": [PODS], "allocateNodeCIDRs": False, "parameters": {"blockSize": 28, "bgp": BGP}},
+    "network": {
+        "backend": "routed",
+        "podCIDRs": [PODS, IPV6_PODS],
+        "allocateNodeCIDRs": False,
+        "parameters": {"blockSize": 28, "bgp": BGP},
+    },
     "services": {"backend": "external"},
     "cni": {"binDir": "/usr/lib/cni", "flows": True},
     "proxy": {"enabled": True},
@@ -54,6 +67,10 @@ kind: BGPPeer
 metadata: {{name: absent}}
 spec: {{myASN: 64512, peerASN: 64514, peerAddress: 192.168.77.99, passwordSecret: {{name: password}}}}
 """
+CHAINED = {"blockSize": 28, "chained": [{"type": "tuning", "sysctl": {"net.core.somaxconn": "1234"}}]}
+IPV6_SERVICE = (
+    "{apiVersion: v1, kind: Service, metadata: {name: six}, spec: {ipFamilies: [IPv6], selector: {app: web}, ports: [{port: 80}]}}"
+)
 SERVICE = "{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {type: LoadBalancer, selector: {app: web}, ports: [{port: 80}]}}"
 POLICY = """
 apiVersion: policy.networking.k8s.io/v1beta1
@@ -74,6 +91,9 @@ def test_parameters_work_with_the_charts_rights(cluster):
     adds_metal_and_takes_over_from_kube_proxy(cluster)
     serves_metallbs_objects(cluster)
     leaves_by_an_egress_address(cluster)
+    serves_ipv6(cluster)
+    swaps_to_underlay_with_a_chained_plugin(cluster)
+    swaps_to_ipvs_if_the_kernel_has_it(cluster)
     shows_the_drops_of_a_cluster_policy(cluster)
     refuses_to_switch_off_what_is_in_use(cluster)
     assert cluster.forbidden_requests() == set()
@@ -81,19 +101,12 @@ def test_parameters_work_with_the_charts_rights(cluster):
 
 
 def prepare(cluster):
-    """Nodes without spec.podCIDRs, with kube-proxy."""
+    """Start kube-proxy and the router."""
     require("kube-proxy")
     assert CRD.exists(), "`scripts/upstream.sh policy-conformance.test` fetches it"
-    unit = "/etc/systemd/system/kube-controller-manager.service"
-    cluster.shell(
-        "host-1", f"sed -i 's/--allocate-node-cidrs//' {unit}; systemctl daemon-reload; systemctl restart kube-controller-manager"
-    )
-    cluster.kubectl("delete", "nodes", "--all")
     for host in HOSTS:
-        cluster.shell(host, "systemctl restart kubelet")
         flags = f"--kubeconfig={DIRECTORY}/proxy --proxy-mode=nftables --cluster-cidr={PODS} --conntrack-max-per-core=0"
         start_unit(cluster, host, "kube-proxy", flags, {"proxy": cluster.kubeconfig.read_text()})
-    cluster.wait_for("both Nodes", lambda: len(cluster.get("nodes")["items"]) == 2, timeout=300)
     cluster.shell(CLIENT, f"echo '{ROUTER}' > /tmp/bird.conf; bird -c /tmp/bird.conf -s /tmp/bird.ctl")
 
 
@@ -103,11 +116,15 @@ def routers_of(cluster, cidr):
     return [host for host, address in HOSTS.items() if f"from {address}]" in routes]
 
 
+def ipv4_blocks(cluster):
+    return [block for ranges in node_annotations(cluster, "pod-ranges") for block in ranges.split(",") if ":" not in block]
+
+
 def claims_blocks(cluster):
     cluster.release(BESIDE_KUBE_PROXY)
     start_web(cluster)
     cluster.wait_for("traffic", lambda: reach_each_other(cluster), timeout=120)
-    for host, block in zip(HOSTS, node_annotations(cluster, "pod-ranges"), strict=True):
+    for host, block in zip(HOSTS, ipv4_blocks(cluster), strict=True):
         assert ip_network((web_pods(cluster)[host][1], 28), strict=False) == ip_network(block)
         cluster.wait_for("the block's route", lambda host=host, block=block: routers_of(cluster, block) == [host], timeout=120)
 
@@ -129,7 +146,7 @@ def serves_metallbs_objects(cluster):
     cluster.apply(METALLB, "metallb-system")
     cluster.wait_for("the load balancer", lambda: PlatformLab(cluster.name).fetch(BALANCER, "/bulk").endswith("30000\n"), timeout=120)
     cluster.wait_for("its routes", lambda: routers_of(cluster, f"{BALANCER}/32") == list(HOSTS), timeout=120)
-    assert [routers_of(cluster, block) for block in node_annotations(cluster, "pod-ranges")] == [[host] for host in HOSTS]
+    assert [routers_of(cluster, block) for block in ipv4_blocks(cluster)] == [[host] for host in HOSTS]
     assert 'password "tide"' in cluster.shell("host-2", "cat /run/moorings-cni/bgp/bird.conf")
 
 
@@ -140,6 +157,38 @@ def leaves_by_an_egress_address(cluster):
     request = ["timeout", "5", "wget", "-qO-", f"http://{OUTSIDE}:8080/cgi-bin/peer"]
     for pod, _ in web_pods(cluster).values():
         cluster.wait_for("the egress address", lambda pod=pod: EGRESS in cluster.exec(pod, *request, check=False).stdout, timeout=120)
+
+
+def serves_ipv6(cluster):
+    cluster.apply(IPV6_SERVICE)
+    pods = cluster.get("pods", "-l", "app=web")["items"]
+    addresses = [*(pod["status"]["podIPs"][1]["ip"] for pod in pods), cluster.get("service/six")["spec"]["clusterIP"]]
+    for pod, address in product((pod["metadata"]["name"] for pod in pods), addresses):
+        cluster.wait_for(f"{address} from {pod}", partial(downloads, cluster, pod, f"[{address}]"), timeout=60)
+
+
+def swaps_to_underlay_with_a_chained_plugin(cluster):
+    cluster.release(WITH_METAL | {"network": WITH_METAL["network"] | {"backend": "underlay", "parameters": CHAINED}})
+    assert node_annotations(cluster, "network-sends") == ["underlay", "underlay"]
+    assert reach_each_other(cluster)
+    assert "via" not in cluster.shell("host-1", f"ip route get {web_pods(cluster)['host-2'][1]}")
+    cluster.kubectl("delete", "pod", web_pods(cluster)["host-2"][0])
+    cluster.wait_for("the new pod", lambda: web_pods(cluster).get("host-2", ("", ""))[1], timeout=120)
+    cluster.wait_ready(web_pods(cluster)["host-2"][0], timeout=120)
+    assert cluster.exec(web_pods(cluster)["host-2"][0], "cat", "/proc/sys/net/core/somaxconn").stdout == "1234\n"
+    serves_ipv6(cluster)
+    assert check(cluster, "pods", "service", "mtu") >= {"pods", "service", "mtu"}
+
+
+def swaps_to_ipvs_if_the_kernel_has_it(cluster):
+    """`on_debians_kernel` shows that the pod can load the module."""
+    if ipvs.is_there():
+        cluster.command("swap", "proxy", "ipvs", "--timeout=300")
+    else:
+        with pytest.raises(CommandFailed, match="no IP virtual servers"):
+            cluster.command("swap", "proxy", "ipvs", "--timeout=300")
+    assert node_annotations(cluster, "proxy") == ["ipvs" if ipvs.is_there() else "nftables"] * 2
+    assert downloads(cluster, web_pods(cluster)["host-1"][0], cluster.get("service/web")["spec"]["clusterIP"])
 
 
 def shows_the_drops_of_a_cluster_policy(cluster):
@@ -155,7 +204,7 @@ def shows_the_drops_of_a_cluster_policy(cluster):
 
 
 def refuses_to_switch_off_what_is_in_use(cluster):
-    assert "nodes still use nftables" in cluster.release(WITH_METAL | {"proxy": {"enabled": False}}, check=False).stderr
+    assert "but nodes still use" in cluster.release(WITH_METAL | {"proxy": {"enabled": False}}, check=False).stderr
     cluster.get("daemonset/moorings-proxy", "-n", NAMESPACE)
     cluster.apply(OWN_POOL)
     assert "IPAddressPool own" in cluster.release(WITH_METAL | {"cloudController": {"enabled": False}}, check=False).stderr

@@ -23,6 +23,9 @@ MACHINES = {"machines": {"hosts": [{"name": name, "address": address} for name, 
 SERVER = HOSTS["host-1"]
 PODS = "10.244.0.0/16"
 SERVICES = "10.111.0.0/16"
+IPV6_HOSTS = {"host-1": "fd77::11", "host-2": "fd77::12"}
+IPV6_PODS = "fd44::/56"
+IPV6_SERVICES = "fd11::/112"
 PROGRAMS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "helm")
 DIRECTORY = "/etc/kubernetes"
 CA = f"{DIRECTORY}/apiserver.crt"
@@ -72,11 +75,11 @@ class UpstreamCluster(Cluster):
         command = self.in_network(str(UPSTREAM / "helm"), f"--kubeconfig={self.kubeconfig}", f"--namespace={NAMESPACE}", *words)
         return run(command, check=check, timeout=900, env={"HOME": str(self.directory)})
 
-    def release(self, values: dict, *, check: bool = True):
+    def release(self, values: dict, *, check: bool = True, wait: bool = True):
         """Install or upgrade the chart."""
         file = self.directory / "values.yaml"
         file.write_text(yaml.safe_dump(values))
-        flags = ["--install", "--create-namespace", f"--values={file}", "--wait", "--timeout=14m"]
+        flags = ["--install", "--create-namespace", f"--values={file}", "--timeout=14m", *(["--wait"] if wait else [])]
         return self.helm("upgrade", "moorings", str(CHART), *flags, check=check)
 
     def command(self, *words: str):
@@ -96,30 +99,38 @@ class UpstreamCluster(Cluster):
         return {f"{event['user']['username']} {event['verb']} {event['requestURI']}" for event in events}
 
 
-def start(name: str, directory: Path) -> UpstreamCluster:
-    """Start the cluster on an empty lab of MACHINES, with busybox and the chart's image on its nodes."""
+def start(name: str, directory: Path, *, packages: str = "", dual_stack: bool = False, allocates: bool = True) -> UpstreamCluster:
+    """Start the cluster on an empty lab of MACHINES, with busybox and the chart's image on its nodes.
+
+    packages: more of Debian's for the image; allocates: Nodes get spec.podCIDRs.
+    """
     require(*PROGRAMS)
     cluster = UpstreamCluster(name, directory)
     cluster.kubeconfig.write_text(_kubeconfig("admin"))
-    _start_api_server(cluster)
+    image = chart_image(packages)
+    _start_api_server(cluster, f"{SERVICES},{IPV6_SERVICES}" if dual_stack else SERVICES)
     busybox = directory / "busybox.tar"
     write_archive(busybox, Image(("docker.io/library/busybox:1.37",)))
-    for archive in (busybox, chart_image()):
+    for archive in (busybox, image):
         cluster.load_image(archive)
     cluster.wait_for("the API server", lambda: not cluster.kubectl("get", "--raw=/readyz", check=False).returncode, timeout=300)
     common = f"--kubeconfig={DIRECTORY}/admin --secure-port=0 --leader-elect=false"
     keys = f"--service-account-private-key-file={DIRECTORY}/sa.key --root-ca-file={CA}"
-    ranges = f"--allocate-node-cidrs --cluster-cidr={PODS} --node-monitor-grace-period=300s"
+    pods = f"{PODS},{IPV6_PODS}" if dual_stack else PODS
+    ranges = f"--allocate-node-cidrs={str(allocates).lower()} --cluster-cidr={pods} --node-monitor-grace-period=300s"
     start_unit(cluster, "host-1", "kube-controller-manager", f"{common} {keys} {ranges}", {"admin": _kubeconfig("admin")})
     start_unit(cluster, "host-1", "kube-scheduler", common)
     for host, address in HOSTS.items():
-        flags = f"--config={DIRECTORY}/kubelet.yaml --kubeconfig={DIRECTORY}/node --node-ip={address} --housekeeping-interval=60s"
+        if dual_stack:
+            cluster.shell(host, f"ip address add {IPV6_HOSTS[host]}/64 dev $(ip -o address show to {address} | cut -d' ' -f2) nodad")
+        addresses = f"{address},{IPV6_HOSTS[host]}" if dual_stack else address
+        flags = f"--config={DIRECTORY}/kubelet.yaml --kubeconfig={DIRECTORY}/node --node-ip={addresses} --housekeeping-interval=60s"
         start_unit(cluster, host, "kubelet", flags, {"kubelet.yaml": json.dumps(KUBELET), "node": _kubeconfig(f"system:node:{host}")})
-    cluster.wait_for("both Nodes", lambda: sum("podCIDR" in node["spec"] for node in cluster.get("nodes")["items"]) == 2, timeout=300)
+    cluster.wait_for("both Nodes", lambda: ["podCIDR" in node["spec"] for node in cluster.get("nodes")["items"]] == [allocates] * 2, 300)
     return cluster
 
 
-def _start_api_server(cluster: UpstreamCluster) -> None:
+def _start_api_server(cluster: UpstreamCluster, services: str) -> None:
     start_unit(cluster, "host-1", "etcd", "--data-dir=/run/etcd --unsafe-no-fsync --log-level=error")
     front_proxy = Authority.create("front-proxy")
     certificate, key = front_proxy.issue("front-proxy-client").write(cluster.directory, "front-proxy")
@@ -132,7 +143,7 @@ def _start_api_server(cluster: UpstreamCluster) -> None:
         "audit.yaml": json.dumps(AUDIT_POLICY),
     }
     flags = f"""
-        --etcd-servers=http://127.0.0.1:2379 --advertise-address={SERVER} --cert-dir={DIRECTORY} --service-cluster-ip-range={SERVICES}
+        --etcd-servers=http://127.0.0.1:2379 --advertise-address={SERVER} --cert-dir={DIRECTORY} --service-cluster-ip-range={services}
         --token-auth-file={DIRECTORY}/tokens.csv --authorization-mode=Node,RBAC --enable-admission-plugins=NodeRestriction
         --service-account-issuer=https://kubernetes.default.svc --service-account-key-file={DIRECTORY}/sa.key
         --service-account-signing-key-file={DIRECTORY}/sa.key --allow-privileged --kubelet-preferred-address-types=InternalIP
