@@ -5,7 +5,9 @@ Source: k8s.io/component-helpers/storage/volume, GetPersistentVolumeClaimClass a
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+import json
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 
 from moorings_core.ports.objects import Object
 
@@ -13,12 +15,37 @@ DEFAULT = ("storageclass.kubernetes.io/is-default-class", "storageclass.beta.kub
 ANNOTATION = "volume.beta.kubernetes.io/storage-class"
 MADE_WITH = "storage.moorings.dev/class-parameters"
 """Annotation of a volume: the parameters of the StorageClass that made it, as JSON"""
+STAGE_SECRET = ("csi.storage.k8s.io/node-stage-secret-name", "csi.storage.k8s.io/node-stage-secret-namespace")
 
 
 def class_of(obj: Object) -> str:
     """Return the name of the StorageClass of a PersistentVolumeClaim or a PersistentVolume; "" without one."""
     annotated = (obj["metadata"].get("annotations") or {}).get(ANNOTATION)
     return str((obj["spec"].get("storageClassName") or "") if annotated is None else annotated)
+
+
+def noted_parameters(volume: Object) -> dict[str, str] | None:
+    """Return the class parameters that a volume was created with, or None if it has no valid note of them."""
+    with suppress(ValueError, TypeError, RecursionError):
+        return dict(json.loads((volume["metadata"].get("annotations") or {}).get(MADE_WITH, "")))
+    return None
+
+
+def restoring_class(volume: Object, classes: Iterable[Object]) -> Object | None:
+    """Return the best class of a volume's driver for a copy from its snapshot, or None.
+
+    The volume's own class may have been replaced since. A copy of an encrypted volume opens only with its source's Secret.
+    """
+    noted = noted_parameters(volume)
+
+    def has_secret(storage_class: Object) -> bool:
+        return noted is None or all((storage_class.get("parameters") or {}).get(name) == noted.get(name) for name in STAGE_SECRET)
+
+    def rank(storage_class: Object) -> tuple[bool, bool, str]:
+        name = storage_class["metadata"]["name"]
+        return name != class_of(volume), (storage_class.get("parameters") or {}) != noted, name
+
+    return min(filter(has_secret, classes), key=rank, default=None)
 
 
 def asks_for_class(claim: Object) -> bool:

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from moorings_core.api.bootstrap import storage_objects
 from moorings_core.client.resources import CSI_DRIVERS, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, STORAGE_CLASSES
-from moorings_core.component_helpers.storage_class import MADE_WITH, class_of, is_default
+from moorings_core.component_helpers.storage_class import MADE_WITH, class_of, is_default, noted_parameters
 from moorings_core.component_helpers.volume_moves import RETURNED, annotation, move_of
 from moorings_core.config.storage_choice import OF_CLASS, OF_CSI_DRIVER
 from moorings_core.controllers.volumes.moves.preflight import driver_of, is_ephemeral
@@ -84,8 +84,8 @@ def made_with(volume: Object, live: Object) -> dict[str, str]:
     Without a note they are those of its live class, because classes are immutable and a swap notes all volumes before it replaces
     one. Where the class was replaced by other means, only the file system that the volume names can show that.
     """
-    with suppress(ValueError, TypeError, RecursionError):
-        return dict(json.loads(annotation(volume, MADE_WITH)))
+    if (noted := noted_parameters(volume)) is not None:
+        return noted
     parameters = dict(live.get("parameters") or {})
     fs_type = (volume["spec"].get("csi") or {}).get("fsType", "")
     shows_fs_type = fs_type or (annotation(volume, "pv.kubernetes.io/provisioned-by") and volume["spec"].get("volumeMode") != "Block")

@@ -13,7 +13,7 @@ from moorings_core.client.resources import (
     VOLUME_SNAPSHOT_CONTENTS,
     VOLUME_SNAPSHOTS,
 )
-from moorings_core.component_helpers.storage_class import class_of
+from moorings_core.component_helpers.storage_class import restoring_class
 from moorings_core.component_helpers.volume_matching import size
 from moorings_core.component_helpers.volume_moves import HOLD, annotation, move_of
 from moorings_core.controllers import pods, timestamps, writes
@@ -64,6 +64,9 @@ def prepare(state: TaskState) -> Result:
     classes = [each for each in state.view.all(STORAGE_CLASSES) if each["provisioner"] == driver_of(volume)]
     if not classes:
         return state.run(snapshot={"unused": "it has no CSI driver with a StorageClass"})
+    storage_class = restoring_class(volume, classes)
+    if storage_class is None:
+        return state.run(snapshot={"unused": "no StorageClass has the Secret that it was created with"})
     if (copy := state.own_claim(state.name_of(SNAPSHOT))) is not None:
         return _await_copy(state, copy)
     reads = LiveRead(VOLUME_SNAPSHOT_CLASSES, ""), _snapshot_read(state)
@@ -77,7 +80,7 @@ def prepare(state: TaskState) -> Result:
         return _take_snapshot(state, snapshot_classes.items if isinstance(snapshot_classes, ObjectList) else (), driver_of(volume))
     if move_of(snapshot) != state.uid:
         return _snapshot_failed(state, f"another VolumeSnapshot has the name {name_of(snapshot)}")
-    return _copy_snapshot(state, snapshot, volume, min(classes, key=lambda each: (name_of(each) != class_of(volume), name_of(each))))
+    return _copy_snapshot(state, snapshot, volume, storage_class)
 
 
 def mounted_claims(state: TaskState) -> list[str]:

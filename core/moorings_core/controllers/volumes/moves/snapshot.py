@@ -6,7 +6,7 @@ It is restored into a claim of the move. Whatever goes wrong with it, the move r
 from __future__ import annotations
 
 from moorings_core.client.resources import STORAGE_CLASSES, VOLUME_SNAPSHOT_CLASSES, VOLUME_SNAPSHOTS
-from moorings_core.component_helpers.storage_class import class_of
+from moorings_core.component_helpers.storage_class import restoring_class
 from moorings_core.component_helpers.volume_moves import annotation, move_of
 from moorings_core.controllers import timestamps
 from moorings_core.controllers.framework import Intent, LiveRead, Result
@@ -27,7 +27,8 @@ UNANSWERED_SECONDS, LOOK_SECONDS = 15.0, 0.2
 def prepare(state: MoveState, source: Object) -> Result:
     """Do the next step towards status.snapshot."""
     classes = [each for each in state.view.all(STORAGE_CLASSES) if each["provisioner"] == driver_of(source)]
-    if not state.users or not classes:
+    storage_class = restoring_class(source, classes)
+    if not state.users or storage_class is None:
         return _unused(state, "no StorageClass restores it" if state.users else "no pod writes")
     if timestamps.since(state.status.get("startTime"), state.now) > PATIENCE_SECONDS:
         return _unused(state, f"it was not ready after {PATIENCE_SECONDS:g} s")
@@ -45,7 +46,7 @@ def prepare(state: MoveState, source: Object) -> Result:
         )
     if move_of(snapshot) != state.uid:
         return _unused(state, f"another VolumeSnapshot has the name {state.name_of(SNAPSHOT)}")
-    return _restore(state, snapshot, source, min(classes, key=lambda each: each["metadata"]["name"] != class_of(source)))
+    return _restore(state, snapshot, source, storage_class)
 
 
 def _take(state: MoveState, kinds: list[Object]) -> Result:
