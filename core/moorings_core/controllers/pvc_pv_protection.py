@@ -90,8 +90,12 @@ def _refers(pod: Object | None) -> bool:
 
 
 def _uses(pod: Object) -> bool:
-    """A pod that waits for a node, or has finished, holds no volume: while the claim is being deleted, the first gets no node."""
-    return bool(pod["spec"].get("nodeName")) and not pods.is_finished(pod)
+    """A pod that waits for a node, or has finished, holds no volume: while the claim is being deleted, the first gets no node.
+
+    A pod that was deleted while it ran gets its last phase before its volumes are unmounted. The node then ends its grace period.
+    """
+    is_being_unmounted = bool(pod["metadata"].get("deletionGracePeriodSeconds"))
+    return bool(pod["spec"].get("nodeName")) and (is_being_unmounted or not pods.is_finished(pod))
 
 
 def _claim_names(pod: Object) -> Sequence[str]:

@@ -333,6 +333,24 @@ async def test_claims_and_volumes_in_use_are_kept():
     assert not api.all(PERSISTENT_VOLUMES)
 
 
+async def test_a_claim_is_kept_until_the_node_has_unmounted_the_volumes_of_a_deleted_pod():
+    """The node reports the pod's last phase first, then unmounts, and then removes the pod."""
+    api = Api()
+    sim = World(api, [ClaimProtection()])
+    api.create(PERSISTENT_VOLUME_CLAIMS, {"metadata": {"name": "c", "namespace": "d"}, "spec": {}})
+    volumes = [{"name": "x", "persistentVolumeClaim": {"claimName": "c"}}]
+    api.create(PODS, {"metadata": {"name": "p", "namespace": "d"}, "spec": {"nodeName": "n", "volumes": volumes}})
+    await sim.settle()
+    api.delete(PERSISTENT_VOLUME_CLAIMS, "c", "d")
+    api.delete(PODS, "p", "d")
+    api.update(PODS, {**api.read(PODS, "p", "d"), "status": {"phase": "Succeeded"}}, "status")
+    await sim.settle()
+    assert api.all(PERSISTENT_VOLUME_CLAIMS)
+    api.delete(PODS, "p", "d", grace=0)
+    await sim.settle()
+    assert not api.all(PERSISTENT_VOLUME_CLAIMS)
+
+
 async def test_a_claim_does_not_wait_for_a_pod_that_waits_for_a_node():
     """It gets none while its claim is being deleted. Source: upstream's pvc_protection_controller.go, podUsesPVCForDeletion."""
     api = Api()
