@@ -251,8 +251,9 @@ class Provisioner:
             if error.code == "ALREADY_EXISTS":
                 text = f"the driver still has a volume {asked['name']} with different properties: {error}"
                 self._events.event(claim, "Warning", "VolumeFailedDelete", text)
-            if error.final or error.code == "NOT_FOUND":
+            if error.final or error.code in ("NOT_FOUND", "FAILED_PRECONDITION"):
                 return
+            self._events.event(claim, "Warning", "VolumeFailedDelete", f"waiting until the driver can tell if it created a volume: {error}")
             raise
         await driver.client.call("DeleteVolume", volume_id=made.volume.volume_id, secrets=asked["secrets"])
 
