@@ -96,7 +96,8 @@ class Snapshotter:
         chosen = self._class_of(snapshot, driver)
         if chosen is None:
             name = snapshot["spec"].get("volumeSnapshotClassName")
-            reason = f"class {name!r} not found for {driver.name}" if name else f"no default class for {driver.name}"
+            advice = f'create a VolumeSnapshotClass with that driver and the annotation {DEFAULT_CLASS}: "true"'
+            reason = f"class {name!r} not found for {driver.name}" if name else f"no default class for {driver.name}; {advice}"
             return await self._failed(snapshot, f"volume snapshot class: {reason}")
         snapshot = await self.protected(await self._controller.with_class(snapshot, chosen))
         if not has(claim, CLAIM_SOURCE):
