@@ -14,7 +14,7 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
-from . import block_devices, filesystems
+from . import block_devices, filesystems, mounts
 
 NODES = Path("/dev/mapper")
 LUKS_PREFIX = "moorings-luks-"
@@ -65,7 +65,7 @@ def is_released(name: str) -> bool:
     """Whether a device is not mounted, opened by a process, or below another device; waits a moment for that."""
     deadline = time.monotonic() + BUSY_SECONDS
     while _call(DEV_STATUS, name) > 0:
-        if time.monotonic() > deadline:
+        if time.monotonic() > deadline or _is_mounted(name):
             return False
         time.sleep(0.02)
     return True
@@ -86,7 +86,7 @@ def remove(name: str) -> bool:
         except OSError as error:
             if error.errno != errno.EBUSY:
                 raise
-            if time.monotonic() > deadline:
+            if time.monotonic() > deadline or _is_mounted(name):
                 return False
             time.sleep(0.02)
     (NODES / name).unlink(missing_ok=True)  # without udev nothing else removes it
@@ -117,6 +117,15 @@ def name_of(number: int) -> str:
     with suppress(FileNotFoundError):
         return _name(Path(f"/sys/dev/block/{os.major(number)}:{os.minor(number)}"))
     return ""
+
+
+def _is_mounted(name: str) -> bool:
+    """Waiting does not help then, and the caller may hold a lock that the unmounting needs."""
+    device = find(name)
+    if device is None:
+        return False
+    number = device.stat().st_rdev
+    return any(mount.device == f"{os.major(number)}:{os.minor(number)}" for mount in mounts.mount_table())
 
 
 def _call(request: int, name: str, flags: int = 0) -> int:

@@ -92,6 +92,20 @@ async def test_a_raw_device_has_the_size_of_its_claim_and_grows_in_use(host, dri
     assert PLAINTEXT not in content_of(backing_device())
 
 
+@pytest.mark.parametrize("kind", [{}, ENCRYPTED], ids=["plain", "encrypted"])
+async def test_deleting_a_mounted_volume_is_refused_at_once(host, drivers, kind):
+    """The call holds the volume's lock. If it waited, its retries would keep the node from unmounting the volume."""
+    mounted = volume(await start("lvm", host, drivers), size=32 * MIB, **kind)
+    await mounted.create()
+    await mounted.stage()
+    begun = time.monotonic()
+    async with refused("FAILED_PRECONDITION", "is in use"):
+        await mounted.delete()
+    assert time.monotonic() - begun < device_mapper.BUSY_SECONDS
+    await mounted.unstage()
+    await mounted.delete()
+
+
 @pytest.mark.parametrize(("backend", "kind"), [("lvm", THIN), ("lvm", {}), ("image-xfs", {})], ids=["thin", "thick", "image"])
 async def test_snapshots_and_clones_are_consistent_and_stay_encrypted(host, drivers, backend, kind):
     driver = await start(backend, host, drivers)
