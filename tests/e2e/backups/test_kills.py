@@ -38,6 +38,7 @@ def test_work_goes_on_after_copier_agent_and_server_are_killed(tenant, tmp_path)
     lab = tenant.lab
     tenant.start(storage_class="subvolumes", size="256Mi")
     tenant.shell("data", "cd /data; head -c 60000000 /dev/urandom > random; truncate -s 300M zeros; sync")
+    content = tenant.shell("data", CONTENT)  # now: the pod is evicted if its agent takes more than a few seconds to return
     tenant.admin("backup", "data", "--to", str(tmp_path / "repository"), "--no-wait")
     lab.wait_for("the repository is open", lambda: task(tenant, "volumebackups").get("mover", {}).get("repositoryID"), timeout=120)
     node, _ = stop_copiers(tenant, "volumebackups", 1)
@@ -71,4 +72,4 @@ def test_work_goes_on_after_copier_agent_and_server_are_killed(tenant, tmp_path)
     tenant.volume("restore", backup["id"], "--as", "copy")
     assert task(tenant, "volumerestores")["mover"]["attempt"] == 2
     lab.wait_ready("copy", namespace=tenant.namespace, timeout=90)
-    assert tenant.shell("copy", CONTENT) == tenant.shell("data", CONTENT)
+    assert tenant.shell("copy", CONTENT) == content
