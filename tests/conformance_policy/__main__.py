@@ -1,7 +1,7 @@
 """`make conformance-policy`: the conformance suite of ClusterNetworkPolicy against a lab, with its experimental features.
 
 The CRD is installed after the agents have started. On a kernel without SCTP sockets, tests/upstream/rawsctp sends the SCTP probes.
-`python -m tests.vm policy` runs the tests that use SCTP with agnhost alone, on Debian's kernel.
+`python -m tests.vm policy` runs the tests of SCTP with real sockets, on Debian's kernel.
 """
 
 from __future__ import annotations
@@ -29,7 +29,6 @@ PROGRAM = UPSTREAM / "policy-conformance.test"
 CRD = UPSTREAM / "policy-conformance.test-crds/experimental/policy.networking.k8s.io_clusternetworkpolicies.yaml"
 LOG = UPSTREAM.parent / "conformance-policy/log"
 IMAGE = f"{TESTS}/agnhost:2.45"
-WITH_SCTP = "SCTP|Gress|InlineCIDR|NodePeers|PortRange"
 LONGEST = "Gress|InlineCIDR|SCTP"
 PARTS = ((f"Admin.*({LONGEST})", ""), (f"Baseline.*({LONGEST})", ""), ("Admin", LONGEST), ("Baseline", LONGEST))
 """Which tests each runs, and which of those it leaves out. Each takes about five minutes"""
@@ -59,7 +58,7 @@ def _options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python -m tests.conformance_policy")
     parser.add_argument("--focus", metavar="REGEX", default=".", help="run the tests whose short names match")
     parser.add_argument("--part", metavar="I/N", default="1/1", help=f"run one of {len(PARTS)} parts")
-    parser.add_argument("--sctp", action="store_true", help="require SCTP sockets; without --focus, run the tests that use SCTP")
+    parser.add_argument("--sctp", action="store_true", help="require SCTP sockets; without --focus, run the four tests of SCTP")
     parser.add_argument("--lab", metavar="NAME", default="", help="run on this lab, which is up, and leave the suite's pods in it")
     parser.add_argument("--minutes", type=int, default=90, help="the bound of the run")
     options = parser.parse_args()
@@ -68,7 +67,7 @@ def _options() -> argparse.Namespace:
     if options.sctp and not _has_sctp():
         parser.error("this kernel has no SCTP sockets: use `python -m tests.vm policy`")
     if options.sctp and options.focus == ".":
-        options.focus = WITH_SCTP
+        options.focus = "SCTP"
     options.skip = ""
     part, parts = map(int, options.part.split("/"))
     if parts not in (1, len(PARTS)):
@@ -100,8 +99,7 @@ def _lab(options: argparse.Namespace) -> Iterator[Cluster]:
 
 
 def _load_image(lab: Cluster) -> None:
-    agnhost = UPSTREAM / "agnhost"
-    files = {"agnhost": agnhost} if _has_sctp() else {"agnhost": UPSTREAM / "raw-sctp", "agnhost-upstream": agnhost}
+    files = {"agnhost": UPSTREAM / "raw-sctp", "agnhost-upstream": UPSTREAM / "agnhost"}
     with tempfile.TemporaryDirectory() as directory:
         bash = Path(directory) / "bash"
         bash.write_text(BASH)

@@ -91,7 +91,7 @@ SUITES = (
     Suite("vm", "ipvs", command="python -m tests.vm ipvs", setup="vm"),
     *(Suite("vm", name, command=f"python -m tests.vm {name}") for name in ("node", "install", "eviction", "links", "disks", "cluster")),
     Suite("vm", "sctp", command="python -m tests.vm sctp", setup="vm"),
-    Suite("vm", "policy", command="python -m tests.vm policy", setup="go vm", programs="policy-conformance.test agnhost"),
+    Suite("vm", "policy", command="python -m tests.vm policy", setup="go vm", programs="policy-conformance.test agnhost raw-sctp"),
     Suite("vm", "wireguard", command="python -m tests.vm wireguard"),
     *(Suite("vm", name, command=f"python -m tests.vm storage {name}") for name in STORAGE_IN_VM),
     _specs("conformance", "", 10),

@@ -6,7 +6,8 @@ eviction: a lab whose node runs out of memory and process ids, and the memory li
 cluster: `moorings cluster create` and `delete` over SSH, under systemd.
 disks: the disks of a lab's nodes and their faults, on cgroup v2.
 links: rate, delay and loss by netem, in namespaces without a cluster.
-sctp: ClusterNetworkPolicy with SCTP sockets, in namespaces. policy [FOCUS]: the tests of its conformance suite that use SCTP, on a lab.
+sctp: ClusterNetworkPolicy with SCTP sockets, in namespaces.
+policy [FOCUS]: the four SCTP tests of its conformance suite, on a lab. 'Gress|InlineCIDR|NodePeers|PortRange' also send some SCTP.
 wireguard: that transport with the kernel's module, and with IPVS.
 storage: tests/contracts/storage_vm/test_FILE.py, for LVM, encryption and NFS.
 """

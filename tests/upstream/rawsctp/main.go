@@ -1,5 +1,8 @@
 // Stands before agnhost on kernels without SCTP sockets. It does SCTP's handshake (RFC 9260, 5.1) on a raw IPv4 socket for
 // `porter` and `connect --protocol=sctp`, so nftables and conntrack see real SCTP packets. Everything else goes to agnhost.
+//
+// On kernels with SCTP sockets it replaces only `porter`. That one closes without reading (test/images/agnhost/porter in Kubernetes),
+// so on a single CPU the write of agnhost's own client fails with EPIPE.
 package main
 
 import (
@@ -25,10 +28,13 @@ const (
 var big = binary.BigEndian
 
 func main() {
+	socket, refusal := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, syscall.IPPROTO_SCTP)
 	switch {
+	case slices.Contains(os.Args, "porter") && refusal == nil:
+		serveByKernel(socket, servedPort())
 	case slices.Contains(os.Args, "porter"):
-		serve()
-	case slices.Contains(os.Args, "--protocol=sctp"):
+		serve(servedPort())
+	case slices.Contains(os.Args, "--protocol=sctp") && refusal != nil:
 		connect()
 	default:
 		check(syscall.Exec("/agnhost-upstream", os.Args, os.Environ()))
@@ -57,13 +63,31 @@ func opening(tag uint32) []byte {
 	return append(big.AppendUint32(nil, tag), 0, 1, 0, 0, 0, 1, 0, 1, 0, 0, 0, 1)
 }
 
-func serve() {
+func servedPort() int {
 	port := 0
 	for _, variable := range os.Environ() {
 		if rest, ok := strings.CutPrefix(variable, "SERVE_SCTP_PORT_"); ok {
 			port, _ = strconv.Atoi(strings.Split(rest, "=")[0])
 		}
 	}
+	return port
+}
+
+func serveByKernel(listener, port int) {
+	check(syscall.Bind(listener, &syscall.SockaddrInet4{Port: port}))
+	check(syscall.Listen(listener, syscall.SOMAXCONN))
+	for {
+		descriptor, _, err := syscall.Accept(listener)
+		check(err)
+		go func(connection *os.File) {
+			defer connection.Close()
+			connection.Read(make([]byte, 1500))
+			connection.WriteString("served")
+		}(os.NewFile(uintptr(descriptor), "connection"))
+	}
+}
+
+func serve(port int) {
 	socket, err := net.ListenPacket("ip4:132", "")
 	check(err)
 	for data := make([]byte, 1500); ; {
