@@ -10,10 +10,11 @@ import subprocess
 import sys
 import tempfile
 import time
+import traceback
 from contextlib import asynccontextmanager
 from pathlib import Path
 
-from moorings_core.kubelet.csi.client import CsiClient
+from moorings_core.kubelet.csi.client import CsiClient, CsiError
 from moorings_core.protos import csi_pb2 as csi
 from tests.ceph.kernel_clients import MOUNT, ask, connect, isolated, outside
 from tests.ceph.loopback_ceph import MIB, write
@@ -152,9 +153,15 @@ async def inside(directory, *parts):
     packages.run("sh", "-ec", "mount -t cgroup2 none /sys/fs/cgroup; mount -t bpf none /sys/fs/bpf; mount --make-rshared /")
     packages.install_lvm()
     node = Node(Path(directory))
+    failed = []
     for part in parts or ("ipvs", *DRIVERS):
-        await getattr(node, part)()
-        print(f"{part}: passed", flush=True)
+        try:
+            await getattr(node, part)()
+            print(f"{part}: passed", flush=True)
+        except (AssertionError, CsiError, OSError):  # a boot takes minutes, so the other parts still run
+            traceback.print_exc()
+            failed.append(part)
+    return f"failed: {', '.join(failed)}" if failed else 0
 
 
 def main(arguments):

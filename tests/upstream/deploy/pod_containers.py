@@ -15,8 +15,7 @@ from tests.vm import machine
 PATH = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 VARIABLES = {"$(NODE_NAME)": "vm", "$(HOST_IP)": "127.0.0.1"}
 PROPAGATION = {"Bidirectional": "rshared", "HostToContainer": "rslave", None: "rprivate"}
-SOURCES = {"/lib/modules": str(machine.KERNEL / "lib/modules")}
-"""The machine has only a link there"""
+MODULES = "/lib/modules"
 FILE_RIGHTS = ("CHOWN", "DAC_OVERRIDE", "FOWNER", "FSETID", "MKNOD", "SETGID", "SETUID")
 SYSTEM_RIGHTS = ("IPC_LOCK", "KILL", "NET_ADMIN", "NET_BIND_SERVICE", "SYS_ADMIN", "SYS_MODULE", "SYS_NICE", "SYS_RESOURCE")
 CAPABILITIES = [f"CAP_{name}" for name in (*FILE_RIGHTS, *SYSTEM_RIGHTS)]
@@ -25,11 +24,14 @@ EMPTY_DIRECTORIES = Path("/tmp/empty")
 
 
 def unpack(archive: Path, root: Path) -> None:
-    """Extract the layers of an image."""
+    """Extract the layers of an image, and the node's modules to `node` in it: the machine's own lack the indexes that kmod reads."""
     root.mkdir()
     with tarfile.open(archive) as image:
         for layer in json.load(image.extractfile("manifest.json"))[0]["Layers"]:
             subprocess.run(["tar", "-x", "-C", root], input=image.extractfile(layer).read(), check=True)
+    (root / "node/lib").mkdir(parents=True)
+    subprocess.run(["cp", "--archive", "--link", machine.KERNEL / "lib/modules", root / "node/lib"], check=True)
+    subprocess.run(["chroot", root, "depmod", "--basedir", "/node", machine.version()], check=True)
 
 
 @contextmanager
@@ -55,7 +57,7 @@ def _configuration(root: Path, pod: dict, command: Sequence[str]) -> dict:
     mounts = [{"destination": "/proc", "type": "proc", "source": "proc"}, {"destination": "/sys", "type": "sysfs", "source": "sysfs"}]
     mounts += [] if "/dev" in (mount["mountPath"] for mount in container["volumeMounts"]) else [{"destination": "/dev", "type": "tmpfs"}]
     volumes = {volume["name"]: volume for volume in pod["volumes"]}
-    mounts += [_bind(mount, volumes[mount["name"]]) for mount in container["volumeMounts"]]
+    mounts += [_bind(root, mount, volumes[mount["name"]]) for mount in container["volumeMounts"]]
     return {
         "ociVersion": "1.0.2",
         "root": {"path": str(root)},
@@ -74,9 +76,9 @@ def _configuration(root: Path, pod: dict, command: Sequence[str]) -> dict:
     }
 
 
-def _bind(mount: dict, volume: dict) -> dict:
+def _bind(root: Path, mount: dict, volume: dict) -> dict:
     path = volume["hostPath"]["path"] if "hostPath" in volume else str(EMPTY_DIRECTORIES / volume["name"])
-    source = Path(SOURCES.get(path, path))
+    source = root / f"node{path}" if path == MODULES else Path(path)
     source.mkdir(parents=True, exist_ok=True)
     options = ["rbind", PROPAGATION[mount.get("mountPropagation")], "ro" if mount.get("readOnly") else "rw"]
     return {"destination": mount["mountPath"], "type": "bind", "source": str(source), "options": options}

@@ -22,7 +22,7 @@ CLAIM = """
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata: {{name: data}}
-spec: {{accessModes: [{mode}], storageClassName: moorings-{backend}, resources: {{requests: {{storage: 64Mi}}}}}}
+spec: {{accessModes: [{mode}], storageClassName: moorings-{backend}, resources: {{requests: {{storage: 320Mi}}}}}}
 """
 POD = """
 apiVersion: v1
@@ -65,7 +65,8 @@ def prepare(cluster, ceph):
 
 
 def values(ceph, backend, *arguments):
-    csi = {"enabled": True, "backend": backend, "parameters": {"monitors": [ceph.daemons.monitor]}, "extraArgs": list(arguments)}
+    parameters = {"monitors": [ceph.daemons.monitor]} | ({"fsType": "xfs"} if backend == "ceph" else {})  # growing ext4 needs more rights
+    csi = {"enabled": True, "backend": backend, "parameters": parameters, "extraArgs": list(arguments)}
     return {"apiServer": {"host": SERVER}, "network": {"podCIDRs": [PODS]}, "cni": {"binDir": "/usr/lib/cni"}, "csi": csi}
 
 
@@ -85,9 +86,9 @@ def grow(cluster, pod):
     def mebibytes():
         return int(cluster.exec(pod, "sh", "-c", "df -Pm /data | awk 'END {print $2}'").stdout)
 
-    assert mebibytes() <= 64
-    cluster.kubectl("patch", "pvc/data", "-p", json.dumps({"spec": {"resources": {"requests": {"storage": "128Mi"}}}}))
-    cluster.wait_for("the larger volume", lambda: mebibytes() > 100, timeout=300)
+    assert mebibytes() <= 320
+    cluster.kubectl("patch", "pvc/data", "-p", json.dumps({"spec": {"resources": {"requests": {"storage": "640Mi"}}}}))
+    cluster.wait_for("the larger volume", lambda: mebibytes() > 500, timeout=300)
 
 
 def delete_claim(cluster):
@@ -121,13 +122,13 @@ def fences_a_node_that_still_writes(cluster, ceph):
     lost = {"status": {"conditions": [{"type": "Ready", "status": "Unknown"}]}}  # as after the grace period
     cluster.kubectl("patch", "node/host-2", "--subresource=status", "-p", json.dumps(lost))
     assert ceph.blocklist().keys() == set()
-    cluster.kubectl("taint", "node/host-2", OUT_OF_SERVICE)
+    cluster.kubectl("taint", "node", "host-2", OUT_OF_SERVICE)
     start_pod(cluster, "host-1")
     assert [client.partition(":")[0] for client in ceph.blocklist()] == [HOSTS["host-2"]]
     assert any(error in cluster.shell("host-2", write) for error in ("Input/output error", "Read-only file system"))
     assert cluster.exec("host-1", "cat", "/data/file").stdout == "acknowledged\n"
 
-    cluster.kubectl("taint", "node/host-2", f"{OUT_OF_SERVICE}-")
+    cluster.kubectl("taint", "node", "host-2", f"{OUT_OF_SERVICE}-")
     cluster.shell("host-2", "systemctl start kubelet")
     notes = "find /var/lib/moorings-csi/ceph -name '*.json' -o -name '*.ended'"
     cluster.wait_for("the old node to unmap", lambda: [name[-6:] for name in cluster.shell("host-2", notes).split()] == [".ended"], 300)
