@@ -45,6 +45,7 @@ def test_claims_are_provisioned_grow_and_go(make_lab, tmp_path):
     node = layout.find(lab.name).node_root("node-1")
     parameters = {"poolSize": "4Gi", "poolFsType": "xfs"}
     csi = {"enabled": True, "resizer": True, "parameters": parameters, "dataDir": str(node / "csi-pool")}
+    csi["storageClass"] = {"parameters": {"csi.storage.k8s.io/fstype": "xfs"}}  # growing a mounted ext4 needs CAP_SYS_RESOURCE
     lab.apply(yaml.safe_dump_all(render({"cni": {"enabled": False}, "csi": csi})), "kube-system")
     lab.kubectl("rollout", "status", "daemonset/moorings-csi", "-n", "kube-system", "--timeout=120s", timeout=130)
     lab.wait_for("the driver to register", lambda: [d["name"] for d in lab.get("csinode", "node-1")["spec"].get("drivers") or ()])
