@@ -7,7 +7,7 @@
 
 {{/* The parameters of the StorageClass, as JSON: those that the driver takes only from there, and the Secret for each call. */}}
 {{- define "moorings.ceph.classParameters" -}}
-{{- $parameters := pick .Values.csi.parameters "pool" "fsType" "encrypted" "keyDerivation" }}
+{{- $parameters := pick (include "moorings.csi.parameters" . | fromJson) "pool" "fsType" "encrypted" "keyDerivation" }}
 {{- $secret := include "moorings.ceph.secret" . | splitList "/" }}
 {{- $calls := list "provisioner" "controller-expand" "node-stage" }}
 {{- if eq .Values.csi.backend "ceph" }}{{ $calls = concat $calls (list "controller-publish" "node-expand") }}{{ end }}

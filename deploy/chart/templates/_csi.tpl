@@ -17,9 +17,25 @@
 {{- else }}{{ or (include "moorings.csi.attaches" .) (include "moorings.csi.isCeph" .) }}{{ end -}}
 {{- end }}
 
+{{/* As JSON, without those set to null: Helm removes a null only where values.yaml has a default. */}}
+{{- define "moorings.csi.parameters" -}}
+{{- $parameters := dict }}
+{{- range $name, $value := .Values.csi.parameters }}{{ if not (kindIs "invalid" $value) }}{{ $_ := set $parameters $name $value }}{{ end }}{{ end }}
+{{- toJson $parameters }}
+{{- end }}
+
+{{- define "moorings.csi.className" -}}
+{{- .Values.csi.storageClass.name | default (print "moorings-" .Values.csi.backend) }}
+{{- end }}
+
+{{- define "moorings.csi.classParameters" -}}
+{{- if include "moorings.csi.isCeph" . }}{{ include "moorings.ceph.classParameters" . }}
+{{- else }}{{ include "moorings.textMap" .Values.csi.storageClass.parameters }}{{ end }}
+{{- end }}
+
 {{- define "moorings.csi.args" -}}
 {{ include "moorings.argument" (print "--pool=" .Values.csi.backend) }}
-{{- $parameters := .Values.csi.parameters }}
+{{- $parameters := include "moorings.csi.parameters" . | fromJson }}
 {{- if include "moorings.csi.isCeph" . }}
 {{- $parameters = merge (dict "client" "kernel" "secret" (include "moorings.ceph.secret" .)) (omit $parameters "pool" "fsType" "encrypted" "keyDerivation") }}
 {{- end }}

@@ -23,10 +23,10 @@ spec:
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata:
-  name: {{ .name | default (printf "moorings-%s" $csi.backend) | quote }}
+  name: {{ include "moorings.csi.className" $ | quote }}
   annotations: {storageclass.kubernetes.io/is-default-class: {{ quote .default }}}
 provisioner: {{ $driver }}
-parameters: {{ if $isCeph }}{{ include "moorings.ceph.classParameters" $ }}{{ else }}{{ include "moorings.textMap" .parameters }}{{ end }}
+parameters: {{ include "moorings.csi.classParameters" $ }}
 reclaimPolicy: {{ .reclaimPolicy }}
 volumeBindingMode: WaitForFirstConsumer
 allowVolumeExpansion: {{ $resizes }}

@@ -2,6 +2,7 @@
 
 import base64
 import subprocess
+from contextlib import closing
 
 import pytest
 
@@ -9,10 +10,14 @@ from moorings_core.client.resources import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES,
 from moorings_core.config.validation import validate
 from moorings_core.ports.client import Create
 from moorings_core.ports.objects import Resource
+from moorings_csi.disks.parameters import AWS as EBS
+from moorings_csi.disks.parameters import GCE as PERSISTENT_DISKS
+from tests.differential import peers
 from tests.unit.cloud.controlled import balanced, controlled, given, gone, machine_node, reason
 from tests.unit.cloud.memory_cloud import MemoryCloud
+from tests.upstream.control_plane.programs import token_kubeconfig
 
-from .images import render
+from .images import CHART, UPSTREAM, render, require
 
 NETWORK = {"network": {"podCIDRs": ["10.244.0.0/16"]}}
 MONITORS = {"monitors": ["192.0.2.1", "[2001:db8::1]:3300"]}
@@ -62,6 +67,16 @@ def test_each_switch_works_alone(values, workloads):
         (storage("ceph"), "set csi.parameters.monitors"),
         (storage("cephfs", client="userspace", **MONITORS), "would stop with the driver's pod"),
         (storage("ceph", secret="ceph", **MONITORS), "expected NAMESPACE/NAME"),
+        (storage("ceph", reclaimPolicy="Retain", **MONITORS), "set csi.storageClass.reclaimPolicy"),
+        (storage("ceph", driver="rbd.example", **MONITORS), "csi.parameters.driver is not supported"),
+        (storage("nfs", volumeBindingMode="Immediate"), "csi.parameters.volumeBindingMode is not supported"),
+        (storage("cephfs", pool="volumes", **MONITORS), "cephfs has no parameter pool"),
+        (storage("cephfs", encrypted=True, **MONITORS), "cephfs has no parameter encrypted"),
+        (storage("lvm", encrypted=True), "set csi.storageClass.parameters.encrypted"),
+        (storage("image", encryptionSecret="storage/key"), "csi.parameters.encryptionSecret is not supported"),
+        (storage("image", root="/mnt/pool"), "set csi.dataDir"),
+        (storage("lvm", devices={"data": ["/dev/sdb"]}), "csi.parameters.devices: expected a value or a list"),
+        ({"cni": {"enabled": False}, "csi": {"enabled": True, "backend": "nfs", "snapshots": True}}, "nfs has no snapshots"),
     ],
 )
 def test_a_missing_or_wrong_value_is_named(values, message):
@@ -114,6 +129,62 @@ def test_cephs_class_has_the_pool_and_only_its_secret_is_readable():
     assert parameters == {"pool": "fast", "encrypted": "true", **secret}
     rules = [(document["metadata"].get("namespace"), rule) for document in documents for rule in document.get("rules") or ()]
     assert [(namespace, rule["resourceNames"]) for namespace, rule in rules if "secrets" in rule["resources"]] == [("storage", ["key"])]
+
+
+@pytest.mark.parametrize(("backend", "declaration"), [("aws", EBS), ("gce", PERSISTENT_DISKS)])
+def test_a_disks_settings_are_not_given_to_a_driver_that_ignores_them(backend, declaration):
+    for name in (parameter.name for parameter in declaration.parameters if parameter.in_class):
+        with pytest.raises(subprocess.CalledProcessError) as failure:
+            render(storage(backend, **{name: "true"}))
+        assert f"set csi.storageClass.parameters.{name} " in failure.value.stderr
+    assert render(storage(backend, **{parameter.name: "1" for parameter in declaration.parameters if parameter.shared}))
+
+
+@pytest.mark.parametrize(("backend", "removed"), [("ceph", "pool"), ("cephfs", "pool"), ("lvm", "thinPool"), ("aws", "luks")])
+def test_null_removes_a_parameter(backend, removed):
+    kept = MONITORS if backend.startswith("ceph") else {}
+    assert render(storage(backend, **kept, **{removed: None})) == render(storage(backend, **kept))
+
+
+@pytest.mark.oracle
+def test_an_upgrade_that_would_strand_volumes_changes_nothing(tmp_path):
+    require("helm", "etcd", "kube-apiserver")
+    with closing(peers.upstream(tmp_path / "peer")) as peer:
+        kubeconfig = token_kubeconfig(tmp_path / "kubeconfig", f"https://127.0.0.1:{peer.port}", peers.TOKEN)
+
+        def upgrade(values):
+            flags = ["--install", "--reuse-values", "--namespace=kube-system", f"--kubeconfig={kubeconfig}", f"--set={values}"]
+            result = subprocess.run([UPSTREAM / "helm", "upgrade", "moorings", CHART, *flags], capture_output=True, text=True, timeout=120)
+            return result.stderr if result.returncode else ""
+
+        def ask(method, path, body=None):
+            answer = peer.ask(peers.Request(method, path, body))
+            assert answer.code < 300, answer.body
+            return answer.body
+
+        assert upgrade("cni.enabled=false,csi.enabled=true,csi.backend=ceph,csi.parameters.monitors=192.0.2.1") == ""
+        assert upgrade("csi.parameters.monitors={192.0.2.1,[2001:db8::1]:3300},csi.snapshots=true,csi.storageClass.default=true") == ""
+        source = {"driver": "ceph.csi.moorings.dev", "volumeHandle": "volumes/data"}
+        spec = {"capacity": {"storage": "1Gi"}, "accessModes": ["ReadWriteOnce"], "csi": source}
+        ask("POST", "/api/v1/persistentvolumes", {"metadata": {"name": "data"}, "spec": spec})
+
+        refusal = upgrade("csi.parameters.secret=kube-system/other")
+        role = ask("GET", "/apis/rbac.authorization.k8s.io/v1/namespaces/kube-system/roles/moorings-csi-ceph")
+        assert role["rules"][0]["resourceNames"] == ["ceph"]
+        assert "kubectl delete storageclass moorings-ceph" in refusal
+        assert "kubectl delete storageclass moorings-ceph" in upgrade("csi.storageClass.reclaimPolicy=Retain")
+        assert "PersistentVolume data" in upgrade("csi.backend=cephfs")
+        assert "PersistentVolume data" in upgrade("csi.enabled=false")
+
+        ask("DELETE", "/apis/storage.k8s.io/v1/storageclasses/moorings-ceph")
+        assert upgrade("csi.parameters.pool=fast") == ""
+        assert ask("GET", "/apis/storage.k8s.io/v1/storageclasses/moorings-ceph")["parameters"]["pool"] == "fast"
+
+        volume = ask("DELETE", "/api/v1/persistentvolumes/data")
+        volume["metadata"]["finalizers"] = []
+        ask("PUT", "/api/v1/persistentvolumes/data", volume)
+        assert upgrade("csi.backend=image,csi.parameters.pool=null,csi.parameters.monitors=null") == ""
+        assert upgrade("csi.parameters.capacity=1Gi") == ""  # a class without parameters is unchanged, too
 
 
 def test_the_claims_of_blocks_outlast_an_upgrade_without_block_size():
