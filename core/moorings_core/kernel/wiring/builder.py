@@ -1,4 +1,4 @@
-"""The process that builds: reads pickled requests, and answers each. Every step can be repeated after a kill.
+"""The process that builds: reads requests as lines of JSON, and answers each. Every step can be repeated after a kill.
 
 Source: pyroute2's IPRoute; iproute2, ip/ipnetns.c (a name is a bind mount); rtnetlink(7).
 """
@@ -7,8 +7,8 @@ from __future__ import annotations
 
 import asyncio
 import errno
+import json
 import os
-import pickle
 import socket
 import sys
 from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
@@ -18,7 +18,7 @@ from pyroute2 import AsyncIPRoute, NetlinkError, netns
 
 from moorings_core.kernel import namespaces, sysctl
 
-from .plan import Interface, Namespace, Route, RouteTable
+from .plan import Interface, Namespace, Route, RouteTable, namespace_of
 
 IFF_UP = 1
 IFA_F_NODAD = 2
@@ -152,19 +152,20 @@ async def _ensure_route(netlink: AsyncIPRoute, route: Route) -> None:
 
 
 async def _serve() -> None:
-    while True:
-        request = pickle.load(sys.stdin.buffer)  # noqa: S301  from the parent
-        answer: object
+    for line in sys.stdin.buffer:
+        request = json.loads(line)
+        answer: dict[str, object] = {}
         try:
-            answer = await (routes(request) if isinstance(request, str) else build(request))
+            if isinstance(request, str):
+                answer["routes"] = {destination: sorted(gateways) for destination, gateways in (await routes(request)).items()}
+            else:
+                await build([namespace_of(fields) for fields in request])
         except OSError as error:
-            answer = error
+            answer["error"] = [error.errno, error.strerror, error.filename] if error.errno else [str(error)]
         namespaces.enter(_home)
-        pickle.dump(answer, sys.stdout.buffer)
-        sys.stdout.buffer.flush()
+        print(json.dumps(answer, default=str), flush=True)
 
 
 if __name__ == "__main__":
     _home = os.open(namespaces.own(), os.O_RDONLY)
-    with suppress(EOFError):
-        asyncio.run(_serve())
+    asyncio.run(_serve())

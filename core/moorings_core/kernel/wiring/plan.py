@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Literal
+from typing import Any, Literal
 
 RouteTable = dict[str, frozenset[str]]
 """The gateways of each destination"""
@@ -52,3 +53,10 @@ class Namespace:
     interfaces: tuple[Interface, ...] = ()
     routes: tuple[Route, ...] = ()
     sysctls: tuple[tuple[str, int], ...] = ()
+
+
+def namespace_of(fields: Mapping[str, Any]) -> Namespace:
+    """Return the namespace whose `asdict` went through JSON."""
+    interfaces = (Interface(**link | {"addresses": tuple(link["addresses"]), "peer": tuple(link["peer"])}) for link in fields["interfaces"])
+    routes = (Route(route["destination"], tuple(NextHop(**hop) for hop in route["hops"])) for route in fields["routes"])
+    return Namespace(fields["name"], tuple(interfaces), tuple(routes), tuple((name, value) for name, value in fields["sysctls"]))

@@ -6,20 +6,28 @@ That process can also change namespaces freely, which one with threads can't.
 
 from __future__ import annotations
 
-import pickle
+import json
 import subprocess
 import sys
 import threading
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
-from typing import cast
+from dataclasses import asdict
+from typing import NotRequired, TypedDict
 
 from moorings_core.kernel import parent_death_signal
 
 from .plan import Namespace, RouteTable
 
 _current: ContextVar[Builder | None] = ContextVar("builder", default=None)
+
+
+class Answer(TypedDict):
+    """A line from the builder. error: the arguments of an OSError."""
+
+    routes: NotRequired[dict[str, list[str]]]
+    error: NotRequired[list[object]]
 
 
 class Builder:
@@ -31,24 +39,24 @@ class Builder:
 
     def build(self, plan: Sequence[Namespace]) -> None:
         """Create what is missing of a plan. Raises OSError."""
-        self._ask(tuple(plan))
+        self._ask([asdict(namespace) for namespace in plan])
 
     def routes(self, namespace: str) -> RouteTable:
         """Return a namespace's main table. Raises OSError."""
-        return cast("RouteTable", self._ask(namespace))
+        return {destination: frozenset(gateways) for destination, gateways in self._ask(namespace)["routes"].items()}
 
-    def _ask(self, request: object) -> object:
+    def _ask(self, request: object) -> Answer:
         assert self._process.stdin
         assert self._process.stdout
         with self._lock:
             try:
-                pickle.dump(request, self._process.stdin)
+                self._process.stdin.write(json.dumps(request).encode() + b"\n")
                 self._process.stdin.flush()
-                answer = pickle.load(self._process.stdout)  # noqa: S301  from our own child
-            except (BrokenPipeError, EOFError):
+                answer: Answer = json.loads(self._process.stdout.readline())
+            except (BrokenPipeError, json.JSONDecodeError):
                 raise OSError(f"the process that builds the network ended with exit code {self._process.wait()}") from None
-        if isinstance(answer, OSError):
-            raise answer
+        if "error" in answer:
+            raise OSError(*answer["error"])
         return answer
 
 
