@@ -14,6 +14,7 @@ from pathlib import Path
 
 import pytest
 
+from moorings_core.operations.cis import source_code
 from moorings_core.operations.cis.rows import ROWS
 from moorings_core.scheme.custom_resources.value_validation import validate
 from moorings_core.store import backup
@@ -38,6 +39,11 @@ def test_the_lint_refuses_a_shell_pickle_and_unsafe_yaml(rule):
     command = [sys.executable, "-m", "ruff", "check", "--no-cache", "--stdin-filename", "core/moorings_core/new.py", "-"]
     done = subprocess.run(command, input=UNSAFE[rule], cwd=TESTS.parent, capture_output=True, text=True, check=False)
     assert done.returncode == 1 and rule in done.stdout
+
+
+@pytest.mark.security(18)
+async def test_the_installed_source_passes_its_row_even_where_the_lint_is_silenced():
+    assert (await source_code.unsafe_calls(None)).startswith("no shell, pickle or unsafe YAML")
 
 
 @pytest.mark.security(18)
