@@ -55,7 +55,7 @@ def machine():
 
 @contextmanager
 def recorded(text):
-    lab = lab_lifecycle._prepare(f"wiring-{os.getpid()}-{next(NUMBERS)}", text, load_text(text), unnamed=False)
+    lab = lab_lifecycle._prepare(f"wiring-{os.getpid()}-{next(NUMBERS)}", text, load_text(text), None, unnamed=False)
     try:
         yield lab
     finally:

@@ -126,7 +126,7 @@ def test_it_serves_what_the_api_says_tells_its_metrics_and_health_and_outlives_a
             with node.proxy() as proxy:
                 node.until(lambda: answered(lab, "p3", VIP, 80, 0.5) == "p1")
                 assert answered(lab, "world", "172.30.0.2", 30080) == "p1"
-                code, body = node.until(lambda: (page := node.page(10256, "/healthz"))[0] and page)
+                code, body = node.until(lambda: (page := node.page(10256, "/healthz"))[0] == 200 and page)
                 health = json.loads(body)
                 assert code == 200 and health["healthy"] and health["nodeEligible"] and set(health["status"]) == {"IPv4", "IPv6"}
                 assert node.page(10249, "/proxyMode") == (200, "nftables")
