@@ -129,6 +129,8 @@ async def test_a_node_is_behind_nat_if_it_has_another_source_and_cannot_be_diall
             server.close()
         traversal = NatTraversal(agent, "home", [own])
         assert await traversal._public_address(await admin.get(NODES, "home")) == after
+        if listens:
+            await until(dialled.is_set)
         assert dialled.is_set() == listens
 
         async def is_annotated():
