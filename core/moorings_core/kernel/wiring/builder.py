@@ -18,7 +18,7 @@ from pyroute2 import AsyncIPRoute, NetlinkError, netns
 
 from moorings_core.kernel import namespaces, sysctl
 
-from .plan import Interface, Namespace, Route, RouteTable, namespace_of
+from .plan import Answer, Interface, Namespace, Route, RouteTable, namespace_of
 
 IFF_UP = 1
 IFA_F_NODAD = 2
@@ -154,7 +154,7 @@ async def _ensure_route(netlink: AsyncIPRoute, route: Route) -> None:
 async def _serve() -> None:
     for line in sys.stdin.buffer:
         request = json.loads(line)
-        answer: dict[str, object] = {}
+        answer: Answer = {}
         try:
             if isinstance(request, str):
                 answer["routes"] = {destination: sorted(gateways) for destination, gateways in (await routes(request)).items()}

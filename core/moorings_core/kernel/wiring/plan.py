@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any, Literal
+from typing import Any, Literal, NotRequired, TypedDict
 
 RouteTable = dict[str, frozenset[str]]
 """The gateways of each destination"""
@@ -53,6 +53,13 @@ class Namespace:
     interfaces: tuple[Interface, ...] = ()
     routes: tuple[Route, ...] = ()
     sysctls: tuple[tuple[str, int], ...] = ()
+
+
+class Answer(TypedDict):
+    """A line from the builder. error: the arguments of an OSError."""
+
+    routes: NotRequired[dict[str, list[str]]]
+    error: NotRequired[list[object]]
 
 
 def namespace_of(fields: Mapping[str, Any]) -> Namespace:

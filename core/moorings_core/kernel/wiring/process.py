@@ -14,20 +14,12 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from dataclasses import asdict
-from typing import NotRequired, TypedDict
 
 from moorings_core.kernel import parent_death_signal
 
-from .plan import Namespace, RouteTable
+from .plan import Answer, Namespace, RouteTable
 
 _current: ContextVar[Builder | None] = ContextVar("builder", default=None)
-
-
-class Answer(TypedDict):
-    """A line from the builder. error: the arguments of an OSError."""
-
-    routes: NotRequired[dict[str, list[str]]]
-    error: NotRequired[list[object]]
 
 
 class Builder:
