@@ -40,7 +40,7 @@ class InMemoryApi:
         """The server's own parts, for tests of moorings itself"""
         self._definitions = definitions
         self._access = UnionAuthorizer({"rbac": RbacAuthorizer(core.cache)})
-        self.client = UserClient(core, self._access, ADMINISTRATOR)
+        self.client = UserClient(core, self._access, ADMINISTRATOR, definitions=definitions)
         """A client that may do everything"""
 
     def client_of(self, user: str, *groups: str) -> UserClient:
@@ -51,7 +51,7 @@ class InMemoryApi:
         """
         if user.startswith(SERVICE_ACCOUNT):
             groups = (*groups, "system:serviceaccounts", f"system:serviceaccounts:{user.removeprefix(SERVICE_ACCOUNT).partition(':')[0]}")
-        return UserClient(self.core, self._access, User(user, (*groups, AUTHENTICATED)))
+        return UserClient(self.core, self._access, User(user, (*groups, AUTHENTICATED)), definitions=self._definitions)
 
     async def create(self, *objects: Object) -> Object:
         """Create objects of any kind in order, with their status if they have one, and return the last as stored.

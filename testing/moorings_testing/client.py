@@ -8,11 +8,12 @@ from typing import Any, cast
 
 from moorings_core.api.access.attributes import Attributes
 from moorings_core.api.access.authorizer import UnionAuthorizer
+from moorings_core.api.apiextensions.crd_controller import CrdController
 from moorings_core.api.context import Guard, User
 from moorings_core.api.json_body import deep_copy
 from moorings_core.api.local_client import LocalClient
 from moorings_core.api.rest_storage import RestStorage
-from moorings_core.client.resources import NAMESPACES
+from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS, NAMESPACES
 from moorings_core.ports.client import Create, Delete, ObjectList, Patch, PatchType, Propagation, Update, WatchEvent, Write
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Object, Resource, key_of
@@ -24,11 +25,14 @@ CREATED = ("", "binding", "eviction")
 class UserClient:
     """`ports.client.Client` of one user. Every method raises Forbidden for what no role allows, and NotFound for unknown kinds.
 
-    guard: refuses writes by their content.
+    guard: refuses writes by their content. definitions: the controller that serves new CustomResourceDefinitions.
     """
 
-    def __init__(self, core: RestStorage, access: UnionAuthorizer, user: User, guard: Guard | None = None) -> None:
+    def __init__(
+        self, core: RestStorage, access: UnionAuthorizer, user: User, guard: Guard | None = None, definitions: CrdController | None = None
+    ) -> None:
         self._client, self._core, self._access, self._user = LocalClient(core, user, guard), core, access, user
+        self._definitions = definitions
 
     async def get(self, resource: Resource, name: str, namespace: str = "", *, subresource: str = "") -> Object:
         """Return one object. Raises NotFound."""
@@ -52,9 +56,12 @@ class UserClient:
                 yield event._replace(object=_own(event.object))
 
     async def create(self, resource: Resource, obj: Object, *, subresource: str = "", name: str = "") -> Object:
-        """Create an object."""
+        """Create an object. As over HTTPS, a CustomResourceDefinition is served on return."""
         self._check_write(Create(resource, obj, subresource, name))
-        return _own(await self._client.create(resource, obj, subresource=subresource, name=name))
+        created = _own(await self._client.create(resource, obj, subresource=subresource, name=name))
+        if self._definitions and resource == CUSTOM_RESOURCE_DEFINITIONS:
+            await self._definitions.wait_until_served(key_of(created).name)
+        return created
 
     async def update(self, resource: Resource, obj: Object, *, subresource: str = "") -> Object:
         """Replace an object."""

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from moorings_core.client.resources import CONFIG_MAPS, NAMESPACES, PODS, SERVICE_ACCOUNTS, TOKEN_REVIEWS
+from moorings_core.client.resources import CONFIG_MAPS, CUSTOM_RESOURCE_DEFINITIONS, NAMESPACES, PODS, SERVICE_ACCOUNTS, TOKEN_REVIEWS
 from moorings_core.ports.client import Create
 from moorings_core.ports.errors import BadRequest, Forbidden, Invalid, NotFound
 from moorings_core.ports.objects import Resource
@@ -56,6 +56,11 @@ async def test_watches_deliver_changes_in_order(api):
     async with asyncio.timeout(10):
         assert [(await anext(events)).object["metadata"]["name"] for _ in range(2)] == ["a", "b"]
     await events.aclose()
+
+
+async def test_a_client_can_use_a_custom_kind_as_soon_as_it_has_created_the_definition(api):
+    await api.client.create(CUSTOM_RESOURCE_DEFINITIONS, DEFINITION)
+    assert (await api.client.list(WIDGETS, "default")).items == []
 
 
 async def test_a_custom_kind_is_served_as_soon_as_its_definition_is_created(api):
