@@ -1,6 +1,7 @@
 """Test client for a running lab: kubectl, commands inside nodes, waits that report the last observed state.
 
-Synchronous on purpose: a program that drives a lab from outside waits for one thing at a time. Every wait has a bound.
+Synchronous on purpose: a program that drives a lab from outside waits for one thing at a time. Every wait has a bound,
+which stretches up to fivefold while the machine is overloaded.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar
 
+from moorings_core import patience
 from moorings_core.ports.errors import MooringsError
 
 from . import layout as layouts
@@ -52,7 +54,7 @@ class WaitTimeout(MooringsError):
 def run(command: list[str], *, stdin: str = "", check: bool = True, timeout: float = 60, env: dict[str, str] | None = None) -> Done:
     """Run a command and return it with its output. Raises CommandFailed with check."""
     environment = {**os.environ, **(env or {})}
-    done = subprocess.run(command, input=stdin, capture_output=True, text=True, check=False, timeout=timeout, env=environment)
+    done = patience.run(command, timeout, stdin, env=environment)
     if check and done.returncode != 0:
         raise CommandFailed(done)
     return done
@@ -169,8 +171,9 @@ class Cluster:
 
     def wait_for(self, what: str, look: Callable[[], Any], timeout: float = 30) -> Any:
         """Call look until it returns something true; return that. Raises WaitTimeout."""
-        end, seen = time.monotonic() + timeout, None
-        while time.monotonic() < end:
+        deadline = patience.Deadline(timeout)
+        seen = None
+        while not deadline.has_passed:
             token = _is_polling.set(True)
             try:
                 if found := look():

@@ -26,6 +26,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.ports.errors import MooringsError
 
 from .bundled import cluster_files
@@ -113,11 +114,11 @@ class Watchdog:
 
     def dismiss(self) -> None:
         """Call it off."""
-        self._process.communicate(b"bye\n", timeout=10)
+        patience.communicate(self._process, 10, b"bye\n")
 
     def act(self) -> None:
         """Let it take the lab down now, and wait for that."""
-        self._process.communicate(timeout=UNDO_SECONDS)
+        patience.communicate(self._process, UNDO_SECONDS)
 
 
 def make(name: str, file: Path, *flags: str) -> Watchdog:
@@ -128,10 +129,10 @@ def make(name: str, file: Path, *flags: str) -> Watchdog:
     with tempfile.TemporaryFile("w+") as words:  # no pipe: `up` must be able to write while it undoes its work after our end
         up = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=words, stderr=words, start_new_session=True, env=environment)
         try:
-            up.wait(UP_SECONDS)
+            patience.communicate(up, UP_SECONDS)
         except BaseException:
             up.send_signal(signal.SIGINT)
-            up.wait(UNDO_SECONDS)
+            patience.communicate(up, UNDO_SECONDS)
             watchdog.act()
             raise
         if up.returncode != 0:

@@ -7,6 +7,7 @@ import inspect
 from collections.abc import Awaitable, Callable
 from typing import Any, TypeVar, overload
 
+from moorings_core import patience
 from moorings_core.ports.errors import NotFound
 
 T = TypeVar("T")
@@ -21,11 +22,11 @@ async def until(condition: Callable[[], Any], message: str = "the condition", *,
     """Call a function, which may be a coroutine function, until it returns something true; return that.
 
     NotFound counts as "not yet": the object may still be created. Raises TimeoutError after `timeout` seconds, with the message and
-    the last result.
+    the last result. On an overloaded machine it waits up to five times as long.
     """
     last: object = "no result"
     try:
-        async with asyncio.timeout(timeout) as bound:
+        async with patience.timeout(timeout) as bound:
             while True:
                 try:
                     result = condition()
