@@ -1,0 +1,1 @@
+"""Line coverage of the source over test runs, subprocesses included (`make coverage`)."""
