@@ -3,7 +3,8 @@
 Without arguments it runs the specs that passing.txt lists, all of which must pass; with `--quick` those of quick.txt, quick ones of
 that list, which run in CI, and some of passing-more.txt at random, others at each commit. `--focus REGEX` runs others and says
 which pass; `--record` adds those to the list. `--more` is about upstream's specs that are not part of conformance (network policy, for
-one), and passing-more.txt; with `--untried` it runs those that are not in that list and that skip.txt has no reason against. `--storage`
+one), and passing-more.txt, of which it leaves out repeats (`lists.thinned`) unless `--focus` names them;
+with `--untried` it runs those that are not in that list and that skip.txt has no reason against. `--storage`
 is about the specs that upstream has for any CSI driver, with the image driver as storage.yaml tells of it, and passing-storage.txt.
 `--ceph` is the same with the backend ceph, storage-ceph.yaml and passing-ceph.txt.
 """
@@ -23,7 +24,24 @@ from moorings_labs.pytest_plugin import Watchdog
 from tests.gates.rotation import Part, offset
 
 from . import programs, suite
-from .lists import CEPH, FOLDER, LAB, MORE, PASSING, QUICK, SLOW, SLOW_SECONDS, STORAGE, cost, lab_of, lines, record, sample, untried
+from .lists import (
+    CEPH,
+    FOLDER,
+    LAB,
+    MORE,
+    PASSING,
+    QUICK,
+    SLOW,
+    SLOW_SECONDS,
+    STORAGE,
+    cost,
+    lab_of,
+    lines,
+    record,
+    sample,
+    thinned,
+    untried,
+)
 from .suite import NOT_RUN, RESULTS, Outcome
 
 DRIVER = FOLDER / "storage.yaml"
@@ -38,6 +56,8 @@ def main() -> None:
     programs.build(programs.ALWAYS)
     known = suite.storage_names(driver) if (driver := _driver(options)) else suite.names(more=options.more)
     wanted = untried(known, lines(passing)) if options.untried else chosen(known, options.focus, lines(listed))
+    if options.more and not (options.focus or options.untried):
+        wanted = thinned(wanted)
     wanted = options.part.of(wanted, functools.partial(cost, slow=lines(SLOW)))
     if not wanted:
         sys.exit(f"no spec matches {options.focus!r}" if options.focus else f"{listed} lists no spec")

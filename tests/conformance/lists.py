@@ -21,6 +21,9 @@ WIDE = re.compile(r"\[sig-autoscaling\]|MaxContainerBackOff|Traffic Distribution
 """What wants more nodes, larger ones or slower timers than the lab of all others has"""
 LONG = re.compile(r"\[(Serial|Slow|Disruptive|Feature:HPA)\]|CSI Mock|MutableCSINodeAllocatableCount")
 """What takes minutes, the whole cluster for itself, or images of upstream's sidecars, which take as long to build"""
+VOLUME_KIND = re.compile(r"(?<=\[LocalVolumeType: )[\w-]+|(?<=\[Driver: )hostPathSymlink")
+FOR_EVERY_KIND = re.compile(r"should store data|support existing directory$|subpath directory is outside|at the same time")
+"""Of the patterns that upstream repeats for each kind of local volume, those that depend on how its path is resolved and mounted"""
 
 
 def lines(path: Path) -> set[str]:
@@ -35,6 +38,17 @@ def lab_of(name: str) -> Path:
     if COREDNS in name or CREDENTIAL_PROVIDER in name:
         return ADDONS_LAB
     return WIDE_LAB if WIDE.search(name) else LAB
+
+
+def thinned(names: Sequence[str]) -> list[str]:
+    """Return the specs without those that only repeat, on another kind of local volume, one that is among them for a plain directory."""
+    present = set(names)
+    repeats = {name for name in names if (plain := _on_plain_directory(name)) != name and plain in present}
+    return [name for name in names if name not in repeats or FOR_EVERY_KIND.search(name)]
+
+
+def _on_plain_directory(name: str) -> str:
+    return VOLUME_KIND.sub(lambda kind: "hostPath" if kind[0] == "hostPathSymlink" else "dir", name)
 
 
 def cost(name: str, slow: Collection[str]) -> int:
