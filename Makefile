@@ -5,10 +5,9 @@ unexport PYTHONDONTWRITEBYTECODE
 .DEFAULT_GOAL := help
 AREAS := differential upstream runtimes clouds libvirt upgrades
 SPECS := conformance conformance-more conformance-storage conformance-gateway conformance-policy
-TESTS := test test-all test-share test-vm test-ipvs unit conformance-quick landing faults fuzz security bench bench-peers bench-growth $(AREAS) $(SPECS)
+TESTS := test test-own test-release test-all test-changed coverage test-vm test-ipvs unit conformance-quick landing faults fuzz security bench bench-peers bench-growth $(AREAS) $(SPECS)
 .PHONY: help setup python demo image lint conformance-programs facts cli-reference clean $(TESTS)
 $(TESTS): export MOORINGS_LAB_EGRESS := closed
-SHARE = $(shell cat .ci/share)
 ALL := python -m tests.gates all
 export FOCUS
 FOCUSED = $(if $(FOCUS),--arguments='--focus "$$FOCUS"')
@@ -33,11 +32,21 @@ test:  ## set up, then run lint, type checks and every package's quick tests; ne
 	@scripts/setup.sh quick
 	@python -m tests.gates quick
 
-test-all: python $(if $(AREA),,lint)  ## run every test, which takes hours; or only AREA='e2e vm/ipvs'
+test-own: python $(if $(AREA),,lint)  ## run every test that needs neither QEMU nor a foreign build, in about an hour; or only AREA=e2e/lab
+	@python -m tests.gates own $(if $(RECORD),--record) $(AREA)
+
+test-release: python  ## run all other tests, which takes most of a day; a second call resumes; or only AREA=vm
+	@python -m tests.gates release $(AREA)
+
+test-all: python $(if $(AREA),,lint)  ## run the tests of test-own and test-release; or only AREA='e2e vm/ipvs'
 	@$(ALL) $(AREA)
 
-test-share: python  ## run the share of test-all that .ci/share names, or SHARE=number
-	@python -m tests.gates share $(SHARE)
+test-changed: python  ## run CI's selection from test-own: first the suites that cover what changed, since CI_BASE=commit if given
+	@python -m tests.gates ci $(if $(STARTED),--started=$(STARTED))
+
+coverage: python  ## run test-own or its AREA, and print the line coverage of each source file; needs Python 3.12 or later
+	@python -m tests.line_coverage start
+	@python -m tests.gates own $(AREA); code=$$?; python -m tests.line_coverage report && exit $$code
 
 unit: python  ## run the quick unit tests; needs only the Python environment, no root or containers
 	@python -m tests.gates unit
@@ -118,7 +127,7 @@ conformance-programs:
 conformance-quick: conformance-programs  ## run the conformance specs that CI runs
 	@timeout --foreground --kill-after=60 1000 python -m tests.conformance --quick --minutes 10
 
-landing: conformance-quick
+landing: conformance-quick  ## run the quick specs, the Gateway API's, and the tests of third-party clients
 	@$(ALL) conformance-gateway upstream/clients upstream/helm upstream/charts upstream/control-plane
 
 facts:  ## regenerate the facts about Kubernetes and Gateway API kinds from upstream's Go modules

@@ -1,107 +1,153 @@
-"""Runs `make test`, `make unit`, `make test-all` and CI's share of it. The exit code is 0 only if every command passed."""
+"""Runs the tiers of tests, and CI's selection. The exit code is 0 only if nothing failed."""
 
 from __future__ import annotations
 
 import argparse
 import os
-import shlex
+import signal
 import subprocess
 import sys
-import tempfile
 import time
-from collections.abc import Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Callable, Sequence
 
-from . import quick
-from .catalog import SUITES
-from .suite import ROOT, Share, shares
+from . import changes, ci, durations, job_queue, jobs, quarantine, quick
+from .catalog import OWN, RELEASE, SAMPLES, SUITES
+from .job_queue import Job, Result, State
+from .progress import Progress
+from .suite import ROOT, Suite, all_files
 
-HANG_SECONDS = 1500
-"""After this time a lane or a share is interrupted. Each test has its own limit, but what it leaves running has none."""
+WORKERS = min(2 * len(os.sched_getaffinity(0)), 8)
+"""Two for each core, because labs wait about half of the time"""
 
 
 def main() -> None:
     """Run what the command line names."""
     options = _options()
     os.umask(0o022)  # tests share files with other users; those about a strict umask set their own
-    rotation = shares(SUITES)
+    signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell's background job ignores it, and our jobs would inherit that
     if options.verb == "list":
-        print(*(f"{number:4} {share}" for number, share in enumerate(rotation)), sep="\n")
+        _list()
         return
-    if options.verb in ("quick", "unit"):
-        if options.verb == "quick" and os.geteuid() != 0:
-            sys.exit("`make test` needs root, because nodes are namespaces; `make unit` and `make lint` don't")
-        failures = run_lanes(quick.lanes() if options.verb == "quick" else quick.unit_lanes())
-    elif options.verb == "share":
-        failures = run_shares([rotation[options.number % len(rotation)]], "")
-    else:
-        failures = run_shares(_selected(options.areas), options.arguments)
-    if failures:
+    if options.verb != "unit" and os.geteuid() != 0:
+        sys.exit("these tests need root, because nodes are namespaces; `make unit` and `make lint` don't")
+    start = time.monotonic()
+    results = options.run(options)
+    print(quarantine.summary())
+    if left_out := [result.job.name for result in results if result.state == State.LEFT_OUT]:
+        print(f"== left out for lack of time: {', '.join(left_out)}")
+    passed = sum(result.state == State.PASSED for result in results)
+    print(f"== {passed} of {len(results)} jobs passed in {(time.monotonic() - start) / 60:.1f} minutes", flush=True)
+    if failures := [result.job.name for result in results if result.is_failure]:
         sys.exit(f"FAILED: {', '.join(failures)}")
 
 
 def _options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python -m tests.gates", description=__doc__)
     verbs = parser.add_subparsers(dest="verb", required=True)
-    verbs.add_parser("quick", help="lint and the tests of `make test`")
-    verbs.add_parser("unit", help="the unit tests of `make test`")
-    verbs.add_parser("list", help="print the number, area and suite of each share")
-    verbs.add_parser("share", help="one share; numbers wrap around").add_argument("number", type=int)
-    whole = verbs.add_parser("all", help="whole suites")
-    whole.add_argument("areas", nargs="*", metavar="AREA[/SUITE]", help="default: all")
+
+    def add(name: str, run: Callable[[argparse.Namespace], list[Result]], text: str) -> argparse.ArgumentParser:
+        verb = verbs.add_parser(name, help=text)
+        verb.set_defaults(run=run)
+        return verb
+
+    verbs.add_parser("list", help="print each suite with its tier, and its recorded time or its limit")
+    add("quick", lambda _: _run_lanes(quick.lanes()), "lint and the tests of `make test`")
+    add("unit", lambda _: _run_lanes(quick.unit_lanes()), "the unit tests of `make test`")
+    own = add("own", _own, "the suites that need neither QEMU nor a foreign build, side by side")
+    own.add_argument("--record", action="store_true", help="write the measured times to tests/gates/durations.txt")
+    release = add("release", _release, "the other suites, except what has passed with this source")
+    whole = add("all", _all, "suites of both tiers")
     whole.add_argument("--arguments", default="", help="shell words to append to each suite's command")
+    for verb in (own, release, whole):
+        verb.add_argument("areas", nargs="*", metavar="AREA[/SUITE]", help="default: all")
+    selection = add("ci", _ci, "the own suites that cover the change, then the others in rotation")
+    selection.add_argument("--started", type=float, default=time.time(), metavar="TIME", help="when CI started, in seconds since the epoch")
     return parser.parse_args()
 
 
-def _selected(areas: Sequence[str]) -> list[Share]:
-    suites = [Share(suite) for suite in SUITES]
-    known_areas = {suite.area for suite in SUITES}
+def _list() -> None:
+    for suite in OWN:
+        print(f"own      {suite!s:32}{_machine_seconds(suite) / 60:5.1f} minutes")
+    for suite in RELEASE:
+        print(f"release  {suite!s:32}{suite.parts:3} x {suite.minutes:g} minutes at most")
+
+
+def _selected(suites: Sequence[Suite], areas: Sequence[str]) -> list[Suite]:
+    known_areas = {suite.area for suite in suites}
     if unknown := set(areas) - known_areas - set(map(str, suites)):
-        sys.exit(f"no such area: {', '.join(sorted(unknown))}; the areas are {', '.join(sorted(known_areas))}")
-    return [share for share in suites if not areas or share.suite.area in areas or str(share) in areas]
+        sys.exit(f"no such area in this tier: {', '.join(sorted(unknown))}; the areas are {', '.join(sorted(known_areas))}")
+    return [suite for suite in suites if not areas or suite.area in areas or str(suite) in areas]
 
 
-def run_shares(selection: Sequence[Share], arguments: str) -> list[str]:
-    """Set up and run one share after another; return the names of those that failed."""
-    failures = []
-    for share in selection:
-        print(f"== {share}", flush=True)
-        steps = [f"scripts/setup.sh {stage}" for stage in share.suite.setup.split()]
-        if share.suite.programs:
-            steps.append(f"scripts/upstream.sh {share.suite.programs}")
-        steps.append(_bounded(f"{share.command(SUITES)} {arguments}", HANG_SECONDS * share.suite.parts // share.parts))
-        start = time.monotonic()
-        code = subprocess.call(" && ".join(steps), shell=True, cwd=ROOT)
-        print(_verdict(str(share), code, start), flush=True)
-        if code != 0:
-            failures.append(str(share))
-    return failures
+def _run_lanes(lanes: Sequence[Job]) -> list[Result]:
+    print(f"== running side by side: {', '.join(lane.name for lane in lanes)}", flush=True)
+    return job_queue.run(lanes, len(lanes))
 
 
-def run_lanes(lanes: Mapping[str, Sequence[str]]) -> list[str]:
-    """Run commands side by side and print the output of each when it ends; return the names of those that failed."""
-    print(f"== running side by side: {', '.join(lanes)}", flush=True)
-    with ThreadPoolExecutor(len(lanes)) as pool:
-        codes = list(pool.map(_run_lane, lanes, lanes.values()))
-    return [name for name, code in zip(lanes, codes, strict=True) if code != 0]
+def _own(options: argparse.Namespace) -> list[Result]:
+    results = _run_own(_selected(OWN, options.areas))
+    if options.record:
+        passed = [result for result in results if result.state == State.PASSED]
+        reports = [job_queue.result_file(result.job.name, "xml") for result in passed]
+        measured = durations.in_reports(filter(os.path.exists, reports)) | {result.job.name: result.seconds for result in passed}
+        durations.record(measured, {*all_files(), *map(str, OWN)})
+    return results
 
 
-def _run_lane(name: str, command: Sequence[str]) -> int:
-    start = time.monotonic()
-    with tempfile.TemporaryFile("w+", errors="replace") as log:  # a process that a test leaves behind would keep a pipe open
-        script = _bounded(shlex.join(command), HANG_SECONDS)
-        code = subprocess.call(script, shell=True, cwd=ROOT, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        log.seek(0)
-        print(f"{log.read()}{_verdict(name, code, start)}", flush=True)
-    return code
+def _release(options: argparse.Namespace) -> list[Result]:
+    progress = Progress()
+    results = []
+    for suite in _selected(RELEASE, options.areas):
+        parts = jobs.in_parts(suite)
+        results += [Result(job, State.PASSED) for job in parts if job.name in progress.passed]
+        if left := [job for job in parts if job.name not in progress.passed]:
+            results += _set_up([suite]) or job_queue.run(left, 1, on_result=progress.note)
+        else:
+            print(f"== {suite}: passed in an earlier run")
+    return results
 
 
-def _bounded(command: str, seconds: int) -> str:
-    return f"exec timeout --foreground --verbose --signal=INT --kill-after=60 {seconds} {command}"
+def _all(options: argparse.Namespace) -> list[Result]:
+    suites = [suite for suite in _selected(SUITES, options.areas) if options.areas or suite.area != SAMPLES]
+    results = _run_own([suite for suite in suites if suite in OWN], options.arguments)
+    for suite in suites:
+        if suite in RELEASE:
+            results += _set_up([suite]) or job_queue.run(jobs.in_parts(suite, options.arguments), 1)
+    return results
 
 
-def _verdict(name: str, code: int, start: float) -> str:
-    return f"== {name}: {'passed' if code == 0 else f'FAILED with exit code {code}'} after {time.monotonic() - start:.0f} s"
+def _ci(options: argparse.Namespace) -> list[Result]:
+    files = ci.changed_files()
+    covering = OWN if files is None else changes.covering(OWN, files)
+    print(f"== turn {ci.turn()}; suites that cover the change: {', '.join(map(str, covering)) or 'none'}")
+    folders = set(map(changes.folder_of, files or []))
+    if others := [str(suite) for suite in RELEASE if any(changes.covers(suite, folder) for folder in folders)]:
+        print(f"== these cover it too, but only `make test-release` runs them: {', '.join(others)}")
+    if failures := _set_up(OWN):
+        return failures
+    budget = ci.budget(options.started)
+    stages = ci.stages({suite: _machine_seconds(suite) for suite in OWN}, covering, ci.turn(), budget.last_start - time.time())
+    return job_queue.run([job for stage in stages for job in jobs.longest_first(stage)], WORKERS, budget)
+
+
+def _machine_seconds(suite: Suite) -> float:
+    return jobs.expected_seconds(suite) / (1 if suite.is_alone else durations.WORKERS)
+
+
+def _run_own(suites: Sequence[Suite], arguments: str = "") -> list[Result]:
+    return _set_up(suites) or job_queue.run(jobs.longest_first(suites, arguments), WORKERS)
+
+
+def _set_up(suites: Sequence[Suite]) -> list[Result]:
+    """Install and build what the suites need; return a failure if that does not work."""
+    stages = dict.fromkeys(stage for suite in suites for stage in suite.setup.split())
+    steps = [f"scripts/setup.sh {stage}" for stage in stages]
+    steps += [f"scripts/upstream.sh {suite.programs}" for suite in suites if suite.programs]
+    sys.stdout.flush()
+    for step in steps:
+        if subprocess.call(step, shell=True, cwd=ROOT) != 0:
+            return [Result(Job(f"set-up ({step})", step, 0), State.FAILED)]
+    return []
 
 
 if __name__ == "__main__":

@@ -1,19 +1,24 @@
-"""Every suite of `make test-all`."""
+"""Every suite, in the two tiers that make up `make test-all`."""
 
 from .suite import PYTEST, Suite
 
-PARALLEL = f"{PYTEST} -n 2 --dist loadfile"
 ON_LOOPBACK = f"""unshare --net sh -c 'ip link set lo up && exec "$@"' sh {PYTEST}"""
 EVERY_CRASH = f"env MOORINGS_EVERY_CRASH={{parts}} MOORINGS_TEST_OFFSET={{part}} {PYTEST} --timeout=3600"
 WITH_LIBVIRT = f"env MOORINGS_TEST_LIBVIRT=1 {PYTEST}"
 WITH_NODE_IMAGE = """sh -c '[ -e build/node-image/image.qcow2 ] || scripts/node-image.sh && exec "$@"' sh"""
 WITH_CLOUD_IMAGE = """sh -c '[ -e build/cloud-image/image.qcow2 ] || scripts/cloud-image.sh && exec "$@"' sh"""
 SPECS = "python -m tests.conformance --part {part}/{parts}"
+FAULTS = "python -m tests.faults --part {part}/{parts}"
+FAULT_SAMPLES = 17
 POLICY_SPECS = "python -m tests.conformance_policy --part {part}/{parts}"
 
 RUNTIME_TESTS = (
     "tests/contracts/runtime tests/e2e/lab/test_node_housekeeping.py tests/e2e/lab/test_registry.py tests/e2e/egress/test_pulls.py"
 )
+MOVE_CRASHES = "e2e/moves/test_kills.py"
+SWAP_CRASHES = "e2e/swaps/test_storage.py"
+AWS_CLUSTER_CRASHES = "contracts/cloud/test_aws_provisioner_crashes.py"
+GCE_CLUSTER_CRASHES = "contracts/cloud/gce/test_provisioner_crashes.py"
 CLOUD_CRASHES = "contracts/cloud/test_crashes.py contracts/cloud/test_aws_crashes.py contracts/cloud/disks/test_crashes.py"
 LIBVIRT_TESTS = "unit/cloud/test_libvirt_machines.py contracts/cloud/test_libvirt_machines.py contracts/cloud/disks/test_libvirt.py"
 LIBVIRT_TESTS += " contracts/cloud/test_libvirt_provisioner.py contracts/cloud/disks/test_libvirt_in_server.py"
@@ -32,7 +37,7 @@ def _upstream(name: str, paths: str, programs: str, area: str = "upstream", comm
 
 def _chart(name: str, files: str, programs: str) -> Suite:
     paths = " ".join(f"upstream/deploy/{file}" for file in files.split())
-    return Suite("upstream", name, paths, setup="tests", programs=f"helm {programs}".strip())
+    return Suite("upstream", name, paths, minutes=60, programs=f"helm {programs}".strip(), covers="deploy/chart proxy/deploy")
 
 
 def _differential(name: str, words: str) -> Suite:
@@ -45,59 +50,102 @@ def _runtime(name: str) -> Suite:
 
 
 def _specs(area: str, flags: str, parts: int, setup: str = "go") -> Suite:
-    return Suite(area, "specs", command=f"{SPECS} {flags}", parts=parts, setup=setup)
+    return Suite(area, "specs", command=f"{SPECS} {flags}", parts=parts, minutes=65, setup=setup)
 
 
-UNIT = Suite("unit", "all", "unit interface", PARALLEL, parts=3)
-SUITES = (
-    Suite("e2e", "clients", "e2e/clients e2e/controllers", PARALLEL, setup="quick"),
+def _own(name: str, paths: str, covers: str, **options) -> Suite:
+    area, _, name = name.partition("/")
+    return Suite(area, name, paths, covers=covers, **options)
+
+
+def _vm(name: str, minutes: float = 35, **options) -> Suite:
+    return Suite("vm", name, command=f"python -m tests.vm {name}", minutes=minutes, **options)
+
+
+API = "core/api core/apis core/cel core/client core/http core/scheme core/server core/store core/values"
+NODE = "core/agent core/cri core/kernel core/kubelet core/protos"
+NETWORK = "cni cni/* proxy proxy/* core/pod_network core/kernel"
+STORAGE = "csi csi/disks core/csi_sidecars core/kubelet core/kernel"
+COMMANDS = "core core/cli core/config core/operations core/ports core/terminal"
+LAB = "labs labs/access labs/host labs/image labs/lifecycle labs/networking labs/node"
+INSTRUMENTS = "labs/disks labs/faults labs/instruments labs/links labs/picture labs/topology labs/tracing"
+CLOUDS = "cloud cloud/* labs/clouds labs/like"
+MOVES = "core/volume_copy core/volume_mover core/controllers"
+
+ONLY_UNIT_TESTS = "core/capacity core/component_helpers core/simulated_nodes labs/_released"
+UNIT = _own("unit/all", "unit interface", f"{ONLY_UNIT_TESTS} {API} core/controllers core/scheduler testing scripts docs")
+SAMPLES = "samples"
+"""The area whose suites run a part of a search, another one for each MOORINGS_TEST_OFFSET. RELEASE has the whole searches."""
+
+OWN = (
     UNIT,
-    Suite("e2e", "lab", "e2e/lab", parts=8),
-    Suite("contracts", "all", "contracts", PARALLEL, parts=2, programs="etcd"),
-    Suite("netns", "all", "netns", PARALLEL, parts=2),
+    _own("contracts/cloud", "contracts/cloud contracts/clusters contracts/disks", f"{CLOUDS} csi/disks testing/contracts"),
+    _own("contracts/gateway", "contracts/gateway", "gateway gateway/* testing/contracts"),
+    _own("contracts/storage", "contracts/storage contracts/storage_vm contracts/volume_copy", f"{STORAGE} {MOVES} testing/contracts"),
+    _own("contracts/store", "contracts/store contracts/store/test_etcd_watch.py", "core/store testing/contracts"),
+    _own("contracts/node", "contracts", f"{NETWORK} core/cri testing/contracts"),
+    _own("netns/cni", "netns/cni", "cni cni/* core/bird core/kernel core/pod_network core/standalone testing"),
+    _own("netns/others", "netns", "proxy proxy/* cloud/metal core/bird core/kernel labs/links testing"),
+    _own("e2e/api", "e2e/api e2e/access", f"{API} core/pki core/monitoring"),
+    _own("e2e/clients", "e2e/clients e2e/controllers", "core/api core/client core/controllers"),
+    _own("e2e/lab", "e2e/lab", f"{NODE} {NETWORK} {LAB} core/api core/controllers core/scheduler core/swaps core/monitoring"),
+    _own("e2e/storage", "e2e/storage e2e/store", f"{STORAGE} core/store"),
+    _own("e2e/moves", "e2e/moves", f"{MOVES} csi"),
+    _own("e2e/backups", "e2e/backups contracts/volume_backups", f"{MOVES} csi"),
+    _own("e2e/swaps", "e2e/swaps", f"core/swaps core/restarts core/operations {NETWORK} gateway gateway/*"),
+    _own("e2e/netlab", "e2e/netlab", f"{INSTRUMENTS} labs/bundled labs/networking labs/examples labs/topologies core/bird"),
+    _own("e2e/hosts", "e2e/hosts", f"{COMMANDS} core/agent core/pki core/restarts core/server"),
+    _own("e2e/clusters", "e2e/clusters", f"{COMMANDS} labs/like"),
+    _own("e2e/cli", "e2e/cli e2e/cli/test_what_if.py", f"{COMMANDS} {LAB} labs/cli labs/diagnostics labs/pytest_support core/capacity"),
+    _own("e2e/egress", "e2e/egress", "labs/egress labs/image", uses_proxy=True),
+    _own("e2e/check", "e2e/check", "core/operations"),
+    _own("e2e/tutorials", "e2e/tutorials", "docs/tutorials core/cli labs/cli labs/bundled labs/examples"),
+    _own("e2e/others", "e2e", "proxy proxy/* gateway gateway/* core/ports core/standalone labs/_released"),
+    _own("install/all", "e2e/install", "scripts", uses_proxy=True),
+    _own("clouds/labs", "e2e/clouds", f"{CLOUDS} csi/disks"),
+    _own("ceph/drivers", "ceph", "csi csi/ceph"),
+    _own("ceph/labs", "ceph/labs", "csi/ceph labs/ceph"),
+    _own("samples/move-crashes", MOVE_CRASHES, MOVES),
+    _own("samples/swap-crashes", SWAP_CRASHES, f"{MOVES} core/swaps"),
+    _own("samples/cloud-crashes", f"{CLOUD_CRASHES} {AWS_CLUSTER_CRASHES} {GCE_CLUSTER_CRASHES}", f"{CLOUDS} core/operations"),
+    _own("samples/faults", "", f"{NODE} core/server labs/faults", command=FAULTS, parts=FAULT_SAMPLES, is_alone=True),
+    _own("samples/upgrades", "", "core core/agent core/server core/store", command="python -m tests.upgrades", is_alone=True),
+)
+"""The suites of `make test-own`: all that need neither QEMU nor a program that scripts/upstream.sh builds"""
+
+RELEASE = (
+    Suite("upgrades", "lab", command="python -m tests.upgrades", minutes=45, setup="quick"),
+    Suite("faults", "matrix", command=FAULTS, parts=10),
+    Suite("crashes", "moves", MOVE_CRASHES, EVERY_CRASH, parts=4, minutes=65, setup="quick"),
+    Suite("crashes", "swaps", SWAP_CRASHES, EVERY_CRASH, parts=2, minutes=65),
+    Suite("crashes", "clouds", CLOUD_CRASHES, EVERY_CRASH, parts=7, minutes=65, setup="quick"),
+    Suite("crashes", "aws-cluster", AWS_CLUSTER_CRASHES, EVERY_CRASH, parts=2, minutes=65, setup="quick"),
+    Suite("crashes", "gce-cluster", GCE_CLUSTER_CRASHES, EVERY_CRASH, parts=2, minutes=65, setup="quick"),
     Suite(
         "conformance-gateway",
         "specs",
         command="python -m tests.conformance_gateway",
+        minutes=45,
         setup="go",
         programs="gateway-conformance.test echo-basic coredns",
     ),
     Suite("conformance-policy", "specs", command=POLICY_SPECS, parts=4, setup="go", programs="policy-conformance.test agnhost raw-sctp"),
-    Suite("e2e", "api", "e2e/api e2e/access", parts=3),
-    Suite("e2e", "storage", "e2e/storage e2e/store", parts=3),
-    Suite("e2e", "moves", "e2e/moves", setup="quick"),
-    Suite("e2e", "backups", "e2e/backups contracts/volume_backups", parts=2, setup="quick backups"),
-    Suite("e2e", "swaps", "e2e/swaps", parts=3),
-    Suite("e2e", "netlab", "e2e/netlab", parts=4),
-    Suite("e2e", "hosts", "e2e/hosts", parts=3),
-    Suite("e2e", "clusters", "e2e/clusters", parts=3),
-    Suite("e2e", "egress", "e2e/egress"),
-    Suite("e2e", "check", "e2e/check"),
-    Suite("e2e", "tutorials", "e2e/tutorials"),
-    Suite("install", "all", "e2e/install", parts=2),
-    Suite("e2e", "others", "e2e", parts=3),
-    Suite("upgrades", "lab", command="python -m tests.upgrades", setup="quick"),
-    Suite("faults", "matrix", command="python -m tests.faults --part {part}/{parts}", parts=10),
-    Suite("clouds", "labs", "e2e/clouds", parts=5, setup="quick"),
     _upstream("aws", "clouds/test_aws.py", "aws-cloud-controller-manager aws-ebs-csi-driver", "clouds", ON_LOOPBACK),
     _upstream("gce", "clouds", "gce-controller-manager gce-pd-csi-driver", "clouds", ON_LOOPBACK),
-    Suite("crashes", "moves", "e2e/moves/test_kills.py", EVERY_CRASH, parts=4, setup="quick"),
-    Suite("crashes", "clouds", CLOUD_CRASHES, EVERY_CRASH, parts=7, setup="quick"),
-    Suite("crashes", "aws-cluster", "contracts/cloud/test_aws_provisioner_crashes.py", EVERY_CRASH, parts=2, setup="quick"),
-    Suite("crashes", "gce-cluster", "contracts/cloud/gce/test_provisioner_crashes.py", EVERY_CRASH, parts=2, setup="quick"),
-    Suite("ceph", "drivers", "ceph", parts=2),
-    Suite("ceph", "labs", "ceph/labs", parts=2),
-    Suite("vm", "ceph", command="python -m tests.ceph.kernel_clients"),
-    Suite("vm", "ipvs", command="python -m tests.vm ipvs", setup="vm"),
-    *(Suite("vm", name, command=f"python -m tests.vm {name}") for name in ("node", "install", "eviction", "links", "disks", "cluster")),
-    Suite("vm", "sctp", command="python -m tests.vm sctp", setup="vm"),
-    Suite("vm", "policy", command="python -m tests.vm policy", setup="go vm", programs="policy-conformance.test agnhost raw-sctp"),
-    Suite("vm", "wireguard", command="python -m tests.vm wireguard"),
-    *(Suite("vm", name, command=f"python -m tests.vm storage {name}") for name in STORAGE_IN_VM),
+    # Each of these limits is above the one that the suite gives its virtual machine.
+    Suite("vm", "machine", "vm", setup="vm"),
+    Suite("vm", "ceph", command="python -m tests.ceph.kernel_clients", minutes=35),
+    _vm("ipvs", setup="vm"),
+    _vm("sctp", setup="vm"),
+    *map(_vm, ("node", "install", "eviction", "links", "disks", "wireguard")),
+    _vm("cluster", minutes=65),
+    _vm("policy", minutes=125, setup="go vm", programs="policy-conformance.test agnhost raw-sctp"),
+    *(Suite("vm", name, command=f"python -m tests.vm storage {name}", minutes=125, covers="csi/lvm csi/nfs") for name in STORAGE_IN_VM),
+    Suite("upstream", "etcd", "contracts/store/test_etcd_watch.py", setup="go", programs="etcd"),
     _specs("conformance", "", 10),
     _specs("conformance-storage", "--storage", 6),
     _specs("conformance-ceph", "--ceph", 6, "go ceph"),
-    _specs("conformance-more", "--more --minutes 240", 48),
+    _specs("conformance-more", "--more", 42),
     _upstream("clients", "clients", "informer operator mock-csi dra-test-driver"),
     _upstream("helm", "clients/test_helm.py", "helm"),
     _upstream(
@@ -113,7 +161,7 @@ SUITES = (
     _chart("chart", "test_chart.py", f"{CONTROL_PLANE} kubelet csi-provisioner"),
     _chart("chart-parameters", "test_parameters.py", f"{CONTROL_PLANE} kubelet kube-proxy policy-conformance.test"),
     _chart("chart-ceph", "test_ceph.py", f"{CONTROL_PLANE} kubelet csi-provisioner csi-attacher csi-resizer"),
-    Suite("vm", "chart", command="python -m tests.upstream.deploy.on_debians_kernel", programs="helm"),
+    Suite("vm", "chart", command="python -m tests.upstream.deploy.on_debians_kernel", minutes=65, programs="helm"),
     _chart("chart-migration", "test_migration.py", f"{CONTROL_PLANE} kubelet flannel"),
     _upstream("control-plane", "control_plane clients/test_http2.py", CONTROL_PLANE),
     _upstream("cluster-policy", CLUSTER_POLICY_TESTS, f"{API_SERVER} policy-conformance.test"),
@@ -129,6 +177,11 @@ SUITES = (
     _runtime("containerd-1.7"),
     _runtime("containerd-2"),
     Suite("libvirt", "contracts", LIBVIRT_TESTS, f"{WITH_LIBVIRT} {LIBVIRT_AMONG_OTHERS}", setup="quick libvirt"),
-    Suite("libvirt", "nodes", "e2e/hosts/test_machines_of_libvirt.py", f"{WITH_NODE_IMAGE} {WITH_LIBVIRT}", setup="quick libvirt"),
-    Suite("libvirt", "cluster", "e2e/clusters/test_libvirt.py", f"{WITH_CLOUD_IMAGE} {WITH_LIBVIRT}", setup="quick libvirt"),
+    Suite(
+        "libvirt", "nodes", "e2e/hosts/test_machines_of_libvirt.py", f"{WITH_NODE_IMAGE} {WITH_LIBVIRT}", minutes=90, setup="quick libvirt"
+    ),
+    Suite("libvirt", "cluster", "e2e/clusters/test_libvirt.py", f"{WITH_CLOUD_IMAGE} {WITH_LIBVIRT}", minutes=90, setup="quick libvirt"),
 )
+"""The suites of `make test-release`"""
+
+SUITES = (*OWN, *RELEASE)

@@ -4,18 +4,20 @@ Each lane is one pytest process that collects only its own files; every worker o
 belongs here if it needs only `scripts/setup.sh quick` and passes on a busy machine beside other labs.
 """
 
-from .catalog import SUITES, UNIT
-from .suite import Share
+import shlex
+from collections.abc import Mapping, Sequence
 
-MARKERS = "not (slow or long or full_setup or libvirt or cloud_labs)"
+from .catalog import SUITES, UNIT
+from .job_queue import Job
+from .jobs import OWN_MOUNTS, WITHOUT_PROXY
+
+MARKERS = "not (alone or slow or long or full_setup or libvirt or cloud_labs)"
 PYTEST = ("pytest", "-q", "-p", "no:cacheprovider", "--hypothesis-profile=quick", "-m", MARKERS)
 UNIT_LANES = 2
+LANE_SECONDS = 600
+"""Each test has its own limit, but what it leaves running has none."""
 SOAKS = ("endpoints_come_and_go", "affinity_expires", "gets_its_share", "a_restart_loses_nothing")
 """Parts of the names of slow contract tests. The test kit can't mark them, because its users' projects don't know our markers."""
-OWN_MOUNTS = ("unshare", "--mount", "sh", "-c", 'mkdir -p /run/netns && mount -t tmpfs netns /run/netns && exec "$@"', "sh")
-"""A node that starts in another lane copies the machine's mounts, and would keep the file systems and loop devices of these tests busy"""
-WITHOUT_PROXY = ("env", *(f"--unset={name}" for lower in ("http_proxy", "https_proxy", "all_proxy") for name in (lower, lower.upper())))
-"""The clients in tests would ask the user's proxy for the tests' own servers"""
 
 # Folders, files and node ids below tests/. pytest fails if one of them does not exist.
 KERNEL = """
@@ -66,22 +68,32 @@ INSTALLATIONS = "e2e/egress e2e/install"
 """These keep the user's proxy to reach the package index. Their labs get an environment of their own."""
 
 
-def unit_lanes() -> dict[str, list[str]]:
-    """Return the commands that run the quick unit and interface tests."""
-    command = [*WITHOUT_PROXY, *PYTEST]
-    return {f"unit {part}": [*command, *Share(UNIT, part, UNIT_LANES).files(SUITES)] for part in range(1, UNIT_LANES + 1)}
+def unit_lanes() -> list[Job]:
+    """Return the jobs that run the quick unit and interface tests."""
+    return _jobs(_unit_commands())
 
 
-def lanes() -> dict[str, list[str]]:
-    """Return all commands of `make test`, by name."""
+def lanes() -> list[Job]:
+    """Return all jobs of `make test`."""
     kernel = [*WITHOUT_PROXY, *_pytest(KERNEL), "-k", f"not ({' or '.join(SOAKS)})"]
-    without_labs = {**unit_lanes(), "contracts and kernel": kernel}
-    return {
-        "lint": ["make", "--no-print-directory", "lint"],
-        **{name: [*OWN_MOUNTS, *command] for name, command in without_labs.items()},
-        **{name: [*WITHOUT_PROXY, *_pytest(tests)] for name, tests in LABS.items()},
-        "egress and install": _pytest(INSTALLATIONS),
-    }
+    without_labs = {**_unit_commands(), "contracts and kernel": kernel}
+    return _jobs(
+        {
+            "lint": ["make", "--no-print-directory", "lint"],
+            **{name: [*OWN_MOUNTS, *command] for name, command in without_labs.items()},
+            **{name: [*WITHOUT_PROXY, *_pytest(tests)] for name, tests in LABS.items()},
+            "egress and install": _pytest(INSTALLATIONS),
+        }
+    )
+
+
+def _unit_commands() -> dict[str, list[str]]:
+    files = UNIT.files(SUITES)
+    return {f"unit {lane + 1}": [*WITHOUT_PROXY, *PYTEST, *files[lane::UNIT_LANES]] for lane in range(UNIT_LANES)}
+
+
+def _jobs(commands: Mapping[str, Sequence[str]]) -> list[Job]:
+    return [Job(name, shlex.join(command), LANE_SECONDS) for name, command in commands.items()]
 
 
 def _pytest(tests: str) -> list[str]:

@@ -15,6 +15,8 @@ from typing import TypeVar
 from .suite import ROOT
 
 T = TypeVar("T")
+SMALLEST_COST = 0.1
+"""A last case that costs nothing would begin where the last part ends."""
 
 
 @functools.cache
@@ -46,7 +48,7 @@ class Part:
             raise argparse.ArgumentTypeError(f"{text!r} is not I/N with I from 1 to N")
         return cls(int(match[1]), int(match[2]))
 
-    def of(self, cases: Sequence[T], cost: Callable[[T], int] = lambda _: 1) -> list[T]:
+    def of(self, cases: Sequence[T], cost: Callable[[T], float] = lambda _: 1) -> list[T]:
         """Return consecutive cases, which tend to share their lab and programs. All parts cost about the same."""
-        *starts, total = itertools.accumulate(map(cost, cases), initial=0)
+        *starts, total = itertools.accumulate((max(cost(case), SMALLEST_COST) for case in cases), initial=0)
         return [case for case, start in zip(cases, starts, strict=True) if start * self.count // total == self.number - 1]

@@ -1,4 +1,4 @@
-"""A suite of tests, and the shares into which it is divided for CI."""
+"""A suite of tests, and the files that belong to it."""
 
 from __future__ import annotations
 
@@ -18,51 +18,38 @@ class Suite:
     area: str
     name: str
     paths: str = ""
-    """Files and folders below tests/. A test file belongs to the suite that names it most exactly."""
+    """Files and folders below tests/. A test file belongs to the suites that name it most exactly."""
     command: str = PYTEST
-    """May use {files}, the test files of a share, or {part} and {parts}, its number from 1 and the number of shares"""
+    """May use {files}, or {part} and {parts}: the number of a part from 1, and the number of parts"""
     parts: int = 1
-    """The number of shares; each should take about five minutes on two cores"""
+    """The parts run one after another, and `make test-release` resumes between them."""
+    minutes: float = 25
+    """The time limit of each part, or of each batch of files"""
     setup: str = "tests"
     """Stages of scripts/setup.sh"""
     programs: str = ""
     """Arguments of scripts/upstream.sh"""
-
-
-@dataclass(frozen=True, slots=True)
-class Share:
-    """One of several parts of a suite, or by default the whole suite."""
-
-    suite: Suite
-    part: int = 1
-    parts: int = 1
+    covers: str = ""
+    """The source folders that it tests, as `changes.folder_of` names them; `*` matches any text."""
+    is_alone: bool = False
+    """Whether it judges by time, so that nothing may run beside it. Single tests have the marker `alone`."""
+    uses_proxy: bool = False
+    """Whether it needs the user's proxy for a package index. Other tests would ask that proxy for their own servers."""
 
     def __str__(self) -> str:
-        return f"{self.suite.area}/{self.suite.name}" + (f" {self.part}/{self.parts}" if self.parts > 1 else "")
+        return f"{self.area}/{self.name}"
 
     def files(self, suites: Sequence[Suite]) -> list[str]:
         """Return its test files, without those that another of the suites names more exactly."""
-        own_files = [file for file in all_files() if owner(file, [self.suite]) and owner(file, suites) == self.suite]
-        return own_files if "{part}" in self.suite.command else own_files[self.part - 1 :: self.parts]
+        candidates = [file for file in all_files() if self._claim(file)]
+        return [file for file in candidates if all(other._claim(file) <= self._claim(file) for other in suites)]
 
-    def command(self, suites: Sequence[Suite]) -> str:
-        """Return the shell command that runs it."""
-        return self.suite.command.format(files=" ".join(self.files(suites)), part=self.part, parts=self.parts)
+    def _claim(self, file: str) -> int:
+        """Return the length of its longest path that contains a file, or 0."""
+        return max((len(path) for path in self.paths.split() if f"{file}/".startswith(f"tests/{path}/")), default=0)
 
 
 @functools.cache
 def all_files() -> list[str]:
     """Return all test files, relative to the repository."""
     return sorted(str(file.relative_to(ROOT)) for file in (ROOT / "tests").rglob("test_*.py"))
-
-
-def owner(file: str, suites: Sequence[Suite]) -> Suite | None:
-    """Return the suite with the longest path that contains a file."""
-    claims = {len(path): suite for suite in suites for path in suite.paths.split() if f"{file}/".startswith(f"tests/{path}/")}
-    return claims[max(claims)] if claims else None
-
-
-def shares(suites: Sequence[Suite]) -> list[Share]:
-    """Return all shares in the order in which CI runs them: each suite once, then the remaining parts evenly mixed."""
-    unordered = [Share(suite, part, suite.parts) for suite in suites for part in range(1, suite.parts + 1)]
-    return sorted(unordered, key=lambda share: (share.part - 1) / share.parts)

@@ -15,7 +15,7 @@ from tests.relay import Relay
 ROUNDS = 6
 
 
-@pytest.fixture(params=["Debian's", "current"])
+@pytest.fixture(params=["Debian's", pytest.param("current", marks=pytest.mark.oracle)])
 def etcd(request, tmp_path):
     path = program() if request.param == "Debian's" else CURRENT
     if not Path(path).exists():

@@ -1,6 +1,7 @@
 """Each gate fails when it should, and passes otherwise."""
 
 import os
+import shlex
 import shutil
 import subprocess
 import sys
@@ -11,8 +12,10 @@ from tests.conformance import __main__ as conformance
 from tests.conformance import lists
 from tests.conformance.suite import Outcome
 from tests.gates import __main__ as runner
+from tests.gates import job_queue
 from tests.gates.expected_skips import is_expected
-from tests.gates.suite import ROOT, Suite
+from tests.gates.job_queue import Job
+from tests.gates.suite import ROOT
 from tests.vm import machine
 
 from moorings_core.kernel import ipvs
@@ -29,7 +32,7 @@ CI_STEPS = [
     "tests.gates all vm/ipvs",
     "tests.conformance.programs",
     "tests.conformance --quick",
-    "tests.gates share 7",
+    "tests.gates ci --started=",
 ]
 
 
@@ -83,7 +86,6 @@ def test_make_lint(project, source, code, message):
 def test_ci_fails_with_each_of_its_steps(tmp_path, broken_step):
     shutil.copy(ROOT / "Makefile", tmp_path)
     shutil.copytree(ROOT / ".ci", tmp_path / ".ci")
-    (tmp_path / ".ci/share").write_text("7\n")
     script(tmp_path / "scripts/setup.sh", "")
     script(tmp_path / ".venv/bin/python", f'echo "$MOORINGS_LAB_EGRESS $*"; case "$*" in *"{broken_step}"*) exit 1; esac')
     result = run(".ci/run", cwd=tmp_path, PATH=f"{tmp_path}/.venv/bin:{os.environ['PATH']}", MOORINGS_LAB_EGRESS="open")
@@ -112,13 +114,15 @@ def test_a_lane_of_pytest(tmp_path, monkeypatch, capsys, source, failure):
     (tmp_path / "test_validation.py").write_text(f"import pytest\n{source}\n")
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
     command = [sys.executable, "-m", "pytest", "-p", "tests.gates.skip_plugin", f"--rootdir={tmp_path}", str(tmp_path)]
-    monkeypatch.setattr(runner.quick, "unit_lanes", lambda: {"first": command, "last": ["true"]})
+    monkeypatch.setattr(runner.quick, "unit_lanes", lambda: [Job("first", shlex.join(command), 120), Job("last", "true", 120)])
+    monkeypatch.setattr(job_queue, "RESULTS", tmp_path)
     assert fails(monkeypatch, runner.main, "unit") == bool(failure)
     assert failure in capsys.readouterr().out
 
 
-def test_this_run_checks_its_skips(pytestconfig):
-    assert pytestconfig.pluginmanager.has_plugin("tests.gates.skip_plugin")
+@pytest.mark.parametrize("plugin", ["skip_plugin", "timeout_plugin", "quarantine"])
+def test_this_run_has_the_plugins_of_the_gates(pytestconfig, plugin):
+    assert pytestconfig.pluginmanager.has_plugin(f"tests.gates.{plugin}")
 
 
 def test_a_backend_can_not_excuse_itself_from_its_contract(monkeypatch):
@@ -126,20 +130,6 @@ def test_a_backend_can_not_excuse_itself_from_its_contract(monkeypatch):
     assert not is_expected("tests/contracts/storage/test_drivers.py::TestBtrfs::test", "the driver does not offer CREATE_DELETE_SNAPSHOT")
     monkeypatch.setattr(machine, "is_inside", lambda: True)
     assert not is_expected("tests/contracts/proxy/test_ipvs.py::TestIpvs::test", ipvs.MISSING)
-
-
-@pytest.mark.parametrize(
-    ("words", "is_failure"),
-    [("share 0", False), ("share 1", True), ("share 2", False), ("all", True), ("all good", False), ("all misspelled", True)],
-)
-def test_shares_and_areas(monkeypatch, words, is_failure):
-    monkeypatch.setattr(runner, "SUITES", [Suite("good", "a", command="true", setup=""), Suite("bad", "a", command="false", setup="")])
-    assert fails(monkeypatch, runner.main, *words.split()) == is_failure
-
-
-def test_a_lane_that_hangs_fails(monkeypatch):
-    monkeypatch.setattr(runner, "HANG_SECONDS", 0.1)
-    assert runner.run_lanes({"hanging": ["sleep", "60"]}) == ["hanging"]
 
 
 @pytest.mark.parametrize(
@@ -156,9 +146,16 @@ def test_the_quick_conformance_specs(monkeypatch, tmp_path, first, others, is_fa
     assert fails(monkeypatch, conformance.main, "--quick")
 
 
-@pytest.mark.full_setup
-@pytest.mark.timeout(300)
-@pytest.mark.parametrize(("command", "code"), [("exit 0", 0), ("exit 3", 3), ("busybox poweroff -f", 1)])
-def test_the_virtual_machine_fails_with_its_command_and_when_it_ends_early(command, code):
-    result = run(sys.executable, "-m", "tests.vm", "sh", "-c", f"grep -q {machine.WORD} /proc/cmdline && {command}", cwd=ROOT)
+@pytest.mark.parametrize(("listed", "code"), [("test_a.py::test_b", 0), ("test_a.py::test_b[1]", 1), ("test_a.py::test_other", 1)])
+def test_only_failures_in_quarantine_do_not_count(tmp_path, listed, code):
+    (tmp_path / "test_a.py").write_text("import pytest\n@pytest.mark.parametrize('n', [1, 2])\ndef test_b(n): assert False\n")
+    (tmp_path / "conftest.py").write_text(f"from tests.gates.quarantine import *\nQUARANTINE[{listed!r}] = 'a cause'\n")
+    result = run(sys.executable, "-m", "pytest", cwd=tmp_path, PYTHONPATH=str(ROOT), PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")
     assert result.returncode == code, result.stdout
+
+
+def test_a_test_that_hangs_still_fails_at_its_stretched_limit(tmp_path):
+    (tmp_path / "test_a.py").write_text("import signal\ndef test():\n    while True: signal.pause()\n")
+    command = [sys.executable, "-m", "pytest", "-p", "pytest_timeout", "-p", "tests.gates.timeout_plugin", "--timeout=0.1"]
+    result = run(*command, cwd=tmp_path, PYTHONPATH=str(ROOT), PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")
+    assert (result.returncode, "Failed: Timeout" in result.stdout) == (1, True), result.stdout

@@ -1,0 +1,61 @@
+"""Which suites cover the files that a submission changes."""
+
+from __future__ import annotations
+
+import fnmatch
+import subprocess
+from collections.abc import Collection, Sequence
+from pathlib import PurePosixPath
+
+from .catalog import SUITES
+from .suite import ROOT, Suite
+
+PACKAGE_PREFIX = "moorings_"
+SHARED = ("tests", "tests/gates")
+"""Folders whose support code all tests use"""
+DEPENDENCIES = ("pyproject.toml", "uv.lock")
+
+
+def git(*words: str) -> str:
+    """Return the output of git. Raises CalledProcessError."""
+    return subprocess.run(["git", *words], cwd=ROOT, capture_output=True, text=True, check=True).stdout
+
+
+def since(commit: str) -> list[str]:
+    """Return the files that differ from a commit; for a renamed one, both names. Raises CalledProcessError."""
+    return git("diff", "--name-only", "--no-renames", "-z", commit, "--").split("\0")[:-1]
+
+
+def folder_of(file: str) -> str:
+    """Return the first two folders of a path, without its Python package: "core/api" for core/moorings_core/api/access/rbac.py."""
+    folders = [name for name in PurePosixPath(file).parent.parts if not name.startswith(PACKAGE_PREFIX)]
+    return "/".join(folders[:2])
+
+
+def covers(suite: Suite, folder: str) -> bool:
+    """Whether a suite tests a source folder."""
+    return any(fnmatch.fnmatchcase(folder, pattern) for pattern in suite.covers.split())
+
+
+def covering(suites: Sequence[Suite], files: Collection[str]) -> list[Suite]:
+    """Return the suites that test any of the files, or whose own tests or support code they are."""
+    if any(file in DEPENDENCIES or _is_shared(file) for file in files):
+        return list(suites)
+    folders = set(map(folder_of, files))
+    tests = [file for file in files if file.startswith("tests/")]
+    return [suite for suite in suites if any(covers(suite, folder) for folder in folders) or _uses(suite, tests)]
+
+
+def _is_shared(file: str) -> bool:
+    return file.endswith(".py") and folder_of(file) in SHARED
+
+
+def _uses(suite: Suite, changed: Sequence[str]) -> bool:
+    """Whether it runs one of the changed files, has tests beside or below a changed support file, or imports one."""
+    own = suite.files(SUITES)
+    support = [PurePosixPath(file) for file in changed if not PurePosixPath(file).name.startswith("test_")]
+    if set(own) & set(changed) or any(file.startswith(f"{path.parent}/") for file in own for path in support):
+        return True
+    packages = {".".join(PurePosixPath(file).parent.parts) for file in changed}
+    texts = [suite.command, *((ROOT / file).read_text() for file in own)]
+    return any(package in text for package in packages - {"tests"} for text in texts)

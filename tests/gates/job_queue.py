@@ -1,0 +1,155 @@
+"""One queue of shell commands for all workers."""
+
+from __future__ import annotations
+
+import enum
+import math
+import re
+import signal
+import subprocess
+import time
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from moorings_core.patience import Deadline
+
+from .suite import ROOT
+
+RESULTS = ROOT / "build/gates"
+POLL_SECONDS = 0.1
+CLEANUP_SECONDS = 90
+"""For an interrupted job to take its labs down, before it is killed"""
+
+
+@dataclass(frozen=True, slots=True)
+class Job:
+    """A shell command. `limit` and `expected` are in seconds."""
+
+    name: str
+    command: str
+    limit: float
+    expected: float = 0
+    is_alone: bool = False
+    passing_codes: tuple[int, ...] = (0,)
+
+    @property
+    def log(self) -> Path:
+        return result_file(self.name, "log")
+
+
+def result_file(job: str, extension: str) -> Path:
+    """Return the path of a job's log or report."""
+    stem = re.sub(r"\W+", "-", job)
+    return RESULTS / f"{stem}.{extension}"
+
+
+class State(enum.StrEnum):
+    PASSED = "passed"
+    FAILED = "FAILED"
+    TIMED_OUT = "FAILED at its time limit"
+    LEFT_OUT = "left out"
+
+
+@dataclass(frozen=True, slots=True)
+class Result:
+    job: Job
+    state: State
+    seconds: float = 0
+
+    @property
+    def is_failure(self) -> bool:
+        return self.state in (State.FAILED, State.TIMED_OUT)
+
+
+@dataclass(frozen=True, slots=True)
+class Budget:
+    """Times since the epoch. No job starts after `last_start`, and those that still run at `end` are left out."""
+
+    last_start: float = math.inf
+    end: float = math.inf
+
+
+UNLIMITED = Budget()
+
+
+def run(
+    jobs: Sequence[Job], workers: int, budget: Budget = UNLIMITED, on_result: Callable[[Result], None] = lambda _: None
+) -> list[Result]:
+    """Start jobs in their order as workers become free. A single worker prints output at once, several when a job ends."""
+    RESULTS.mkdir(parents=True, exist_ok=True)
+    waiting = list(jobs)
+    running: list[_Process] = []
+    results: list[Result] = []
+    try:
+        while waiting or running:
+            if time.time() >= budget.last_start:
+                results += [Result(job, State.LEFT_OUT) for job in waiting]
+                waiting = []
+            while waiting and _has_room(waiting[0], running, workers):
+                running.append(_Process(waiting.pop(0), is_live=workers == 1))
+            time.sleep(POLL_SECONDS)
+            for process in list(running):
+                if result := process.poll(budget):
+                    running.remove(process)
+                    results.append(result)
+                    on_result(result)
+    except KeyboardInterrupt:
+        for process in running:
+            process.wait()  # the terminal has interrupted it, too
+        raise
+    return results
+
+
+def _has_room(job: Job, running: Sequence[_Process], workers: int) -> bool:
+    if job.is_alone or any(process.job.is_alone for process in running):
+        return not running
+    return len(running) < workers
+
+
+class _Process:
+    """A job that has started."""
+
+    def __init__(self, job: Job, is_live: bool) -> None:
+        self.job = job
+        self._start = time.monotonic()
+        self._deadline = Deadline(job.limit)
+        self._interruption: State | None = None
+        self._kill_time = math.inf
+        if is_live:
+            print(f"== {job.name}", flush=True)
+        with job.log.open("w") as log:  # a process that a test leaves behind would keep a pipe open
+            output = None if is_live else log
+            self._process = subprocess.Popen(
+                f"exec {job.command}", shell=True, cwd=ROOT, stdin=subprocess.DEVNULL, stdout=output, stderr=output
+            )
+
+    def poll(self, budget: Budget) -> Result | None:
+        """Return the result once the job has ended, and interrupt it when its time is up."""
+        if self._process.poll() is not None:
+            return self._result()
+        if self._interruption:
+            if time.monotonic() >= self._kill_time:
+                self._process.kill()
+        elif self._deadline.has_passed:
+            self._interrupt(State.TIMED_OUT)
+        elif time.time() >= budget.end - CLEANUP_SECONDS:
+            self._interrupt(State.LEFT_OUT)
+        return None
+
+    def wait(self) -> None:
+        self._process.wait()
+
+    def _interrupt(self, state: State) -> None:
+        self._interruption = state
+        self._kill_time = time.monotonic() + CLEANUP_SECONDS
+        self._process.send_signal(signal.SIGINT)
+
+    def _result(self) -> Result:
+        output = self.job.log.read_text(errors="replace")
+        state = self._interruption or (State.PASSED if self._process.returncode in self.job.passing_codes else State.FAILED)
+        if state == State.LEFT_OUT and re.search(r"^FAILED tests/", output, re.MULTILINE):
+            state = State.FAILED  # pytest had seen a failure before the budget ended
+        seconds = time.monotonic() - self._start
+        print(f"{output}== {self.job.name}: {state} after {seconds:.0f} s", flush=True)
+        return Result(self.job, state, seconds)

@@ -1,0 +1,92 @@
+"""CI runs what a change can break, and everything else within three turns."""
+
+import itertools
+import subprocess
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+from tests.gates import changes, ci, progress
+from tests.gates.catalog import OWN
+from tests.gates.suite import Suite
+
+
+def covering(*files):
+    return set(map(str, changes.covering(OWN, files)))
+
+
+def order(seconds, changed, turn, available):
+    return list(itertools.chain.from_iterable(ci.stages(seconds, changed, turn, available)))
+
+
+@pytest.fixture
+def commit(tmp_path, monkeypatch):
+    """Return a function that commits files to an empty repository."""
+    for module in (changes, progress):
+        monkeypatch.setattr(module, "ROOT", tmp_path)
+    monkeypatch.delenv("CI_BASE", raising=False)
+    changes.git("init", "-q")
+
+    def write(files):
+        for name, text in files.items():
+            (tmp_path / name).parent.mkdir(exist_ok=True)
+            (tmp_path / name).write_text(text)
+        changes.git("add", ".")
+        changes.git("-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false", "commit", "-m", "change")
+
+    return write
+
+
+def test_a_source_file_selects_the_suites_of_its_folder():
+    assert covering("csi/moorings_csi/ceph/attachments.py") == {"ceph/drivers", "ceph/labs"}
+    assert covering("README.md") == set()
+
+
+def test_a_test_file_selects_its_suite_and_support_code_its_users():
+    assert "e2e/check" in covering("tests/e2e/check/test_check.py")
+    assert "e2e/lab" not in covering("tests/e2e/check/test_check.py")
+    assert {"samples/faults", "contracts/cloud"} <= covering("tests/faults/trial.py", "tests/cloud_doubles/crash_search.py")
+    assert covering("tests/conftest.py") == covering("uv.lock") == set(map(str, OWN))
+
+
+def test_the_change_is_what_follows_the_previous_turn(commit, monkeypatch):
+    commit({".ci/turn": "1", "old": ""})
+    assert ci.changed_files() is None
+    commit({"first step": ""})
+    commit({".ci/turn": "2", "second step": ""})
+    assert ci.changed_files() == [".ci/turn", "first step", "second step"]
+    monkeypatch.setenv("CI_BASE", "HEAD~1")
+    assert ci.changed_files() == [".ci/turn", "second step"]
+    monkeypatch.setenv("CI_BASE", "misspelled")
+    with pytest.raises(subprocess.CalledProcessError):
+        ci.changed_files()
+
+
+def test_every_edit_gives_the_source_another_identity(commit, tmp_path):
+    commit({"tracked": "1"})
+    identities = [progress.source_identity()]
+    for name, text in [("tracked", "2"), ("untracked", "1"), ("untracked", "2")]:
+        (tmp_path / name).write_text(text)
+        identities.append(progress.source_identity())
+    assert len(set(identities)) == 4
+    assert progress.source_identity() == identities[-1]
+
+
+def test_the_covering_suites_come_first():
+    seconds = {Suite("area", str(number)): 100 for number in range(9)}
+    changed = set(list(seconds)[3:6])
+    for turn in range(ci.TURNS):
+        assert set(order(seconds, changed, turn, available=600)[:3]) == changed
+
+
+@given(st.lists(st.integers(1, 300), min_size=1, max_size=30), st.integers(0, 100), st.data())
+def test_three_turns_in_a_row_run_everything_whatever_changes(costs, first_turn, data):
+    seconds = {Suite("area", str(number)): cost for number, cost in enumerate(costs)}
+    available = sum(costs) / ci.TURNS + max(costs)
+    finished = set()
+    for turn in range(first_turn, first_turn + ci.TURNS):
+        suites = order(seconds, data.draw(st.sets(st.sampled_from(list(seconds)))), turn, available)
+        assert sorted(suites, key=str) == sorted(seconds, key=str)
+        ends = itertools.accumulate(seconds[suite] for suite in suites)
+        finished |= {suite for suite, end in zip(suites, ends, strict=True) if end <= available}
+    assert finished == set(seconds)

@@ -1,0 +1,143 @@
+"""The queue's order and limits, and how the tiers end and resume."""
+
+import json
+import os
+import sys
+import time
+
+import pytest
+from tests.gates import __main__ as runner
+from tests.gates import durations, job_queue, jobs, progress, quarantine
+from tests.gates.job_queue import Budget, Job, State
+from tests.gates.suite import Suite
+
+
+@pytest.fixture(autouse=True)
+def own_results(tmp_path, monkeypatch):
+    monkeypatch.setattr(job_queue, "RESULTS", tmp_path / "results")
+    monkeypatch.setattr(job_queue, "ROOT", tmp_path)
+    monkeypatch.setattr(job_queue, "POLL_SECONDS", 0.005)
+    monkeypatch.setattr(progress, "FILE", tmp_path / "results/release.json")
+    monkeypatch.setattr(progress, "source_identity", lambda: "first")
+    monkeypatch.setattr(jobs, "OWN_MOUNTS", ())
+    monkeypatch.setattr(os, "geteuid", lambda: 0)
+
+
+def job(name, script, limit=60, **options):
+    return Job(name, f"sh -c '{script}'", limit, **options)
+
+
+def states(results):
+    return {result.job.name: result.state for result in results}
+
+
+def tiers(monkeypatch, own=(), release=()):
+    monkeypatch.setattr(runner, "OWN", own)
+    monkeypatch.setattr(runner, "RELEASE", release)
+    monkeypatch.setattr(runner, "SUITES", (*own, *release))
+
+
+def fails(monkeypatch, *words):
+    monkeypatch.setattr(sys, "argv", ["runner", *words])
+    try:
+        runner.main()
+    except SystemExit as end:
+        return bool(end.code)
+    return False
+
+
+def test_a_free_worker_takes_the_next_job_while_another_is_busy(tmp_path):
+    os.mkfifo(tmp_path / "pipe")
+    results = job_queue.run([job("reader", "cat pipe"), job("failing", "exit 1"), job("writer", "echo > pipe")], workers=2)
+    assert states(results) == {"reader": State.PASSED, "failing": State.FAILED, "writer": State.PASSED}
+
+
+def test_nothing_runs_beside_a_job_that_needs_the_machine_alone(monkeypatch):
+    events = []
+
+    class Noted(job_queue._Process):
+        def __init__(self, job, is_live):
+            events.append(f"start {job.name}")
+            super().__init__(job, is_live)
+
+    monkeypatch.setattr(job_queue, "_Process", Noted)
+    selection = [job("a", "true"), job("b", "true", is_alone=True), job("c", "true")]
+    job_queue.run(selection, workers=4, on_result=lambda result: events.append(f"end {result.job.name}"))
+    assert events == ["start a", "end a", "start b", "end b", "start c", "end c"]
+
+
+def test_a_job_that_hangs_fails_even_if_it_ignores_the_interruption(monkeypatch):
+    monkeypatch.setattr(job_queue, "CLEANUP_SECONDS", 0.05)
+    [result] = job_queue.run([job("hanging", 'trap "" INT; exec sleep 1000', limit=0.05)], workers=2)
+    assert (result.state, result.is_failure) == (State.TIMED_OUT, True)
+
+
+def test_jobs_after_the_last_start_are_left_out(tmp_path):
+    [result] = job_queue.run([job("late", "touch ran")], 2, Budget(last_start=time.time()))
+    assert (result.state, result.is_failure, (tmp_path / "ran").exists()) == (State.LEFT_OUT, False, False)
+
+
+@pytest.mark.parametrize(("output", "state"), [("3 passed", State.LEFT_OUT), ("FAILED tests/test_a.py::test", State.FAILED)])
+def test_a_job_is_cut_at_the_end_of_the_budget_but_keeps_its_failures(tmp_path, monkeypatch, output, state):
+    started = tmp_path / "started"
+    clock = type("Clock", (), {"time": lambda: 1000 * started.exists(), "monotonic": time.monotonic, "sleep": time.sleep})
+    monkeypatch.setattr(job_queue, "time", clock)
+    results = job_queue.run([job("long", f"echo {output}; : > started; exec sleep 1000")], 2, Budget(last_start=500, end=1000))
+    assert states(results) == {"long": state}
+
+
+@pytest.mark.parametrize(
+    ("words", "is_failure"),
+    [
+        *((words, False) for words in ("own good", "release good", "all good", "all good/own")),
+        *((words, True) for words in ("own", "release", "all", "all bad/own", "all bad/release", "all misspelled", "own good/release")),
+    ],
+)
+def test_tiers_and_areas(monkeypatch, words, is_failure):
+    own, release = (
+        [Suite("good", name, command="true", setup=""), Suite("bad", name, command="false", setup="")] for name in ("own", "release")
+    )
+    tiers(monkeypatch, own, release)
+    assert fails(monkeypatch, *words.split()) == is_failure
+
+
+@pytest.mark.parametrize("tier", ["own", "release"])
+def test_a_failed_set_up_fails_the_tier(monkeypatch, tmp_path, tier):
+    monkeypatch.setattr(runner, "ROOT", tmp_path)
+    tiers(monkeypatch, **{tier: [Suite("good", "a", command="touch ran", setup="absent")]})
+    assert fails(monkeypatch, tier)
+    assert not (tmp_path / "ran").exists()
+
+
+def test_the_release_tier_resumes_after_the_parts_that_passed_with_the_same_source(monkeypatch, tmp_path):
+    command = "sh -c 'echo {part} >> runs; test {part} != 2 -o -e repaired'"
+    tiers(monkeypatch, release=[Suite("long", "a", command=command, parts=3, setup="")])
+    assert fails(monkeypatch, "release")
+    (tmp_path / "repaired").touch()
+    assert not fails(monkeypatch, "release")
+    assert not fails(monkeypatch, "release")
+    assert (tmp_path / "runs").read_text().split() == ["1", "2", "3", "2"]
+    monkeypatch.setattr(progress, "source_identity", lambda: "second")
+    assert not fails(monkeypatch, "release")
+    assert (tmp_path / "runs").read_text().split()[4:] == ["1", "2", "3"]
+    assert json.loads(progress.FILE.read_text())["source"] == "second"
+
+
+def test_each_release_suite_has_its_own_limit():
+    suite = Suite("vm", "slow", command="run {part}/{parts}", parts=2, minutes=125)
+    assert [(job.command.strip(), job.limit) for job in jobs.in_parts(suite)] == [("run 1/2", 7500), ("run 2/2", 7500)]
+    assert [(job.command, job.limit) for job in jobs.in_parts(suite, "word")] == [("run 1/1 word", 15000)]
+
+
+def test_durations_are_summed_by_file_even_for_inherited_tests(tmp_path):
+    cases = [("tests.a.test_b", 1), ("tests.a.test_b.TestC", 2), ("tests.test_d", 4)]
+    text = "".join(f'<testcase classname="{name}" time="{seconds}"/>' for name, seconds in cases)
+    (tmp_path / "report.xml").write_text(f"<testsuite>{text}</testsuite>")
+    assert durations.in_reports([tmp_path / "report.xml"]) == {"tests/a/test_b.py": 3, "tests/test_d.py": 4}
+
+
+def test_every_run_prints_the_quarantine(monkeypatch, capsys):
+    monkeypatch.setitem(quarantine.QUARANTINE, "tests/test_a.py::test_b", "a race in the kernel")
+    tiers(monkeypatch, [Suite("good", "a", command="true", setup="")])
+    assert not fails(monkeypatch, "own")
+    assert "tests/test_a.py::test_b: a race in the kernel" in capsys.readouterr().out
