@@ -108,6 +108,8 @@ def test_every_installed_storage_backend_is_under_contract():
         "external",
         "lvm",  # these two are in tests/contracts/storage_vm
         "nfs",
+        "ceph",  # these two are in tests/ceph
+        "cephfs",
         *installed("disks"),
         "gce",
         "aws",

@@ -23,7 +23,7 @@ from . import zygote
 Mode = csi.VolumeCapability.AccessMode
 
 
-RECONNECT = (("grpc.initial_reconnect_backoff_ms", 20), ("grpc.max_reconnect_backoff_ms", 20), ("grpc.min_reconnect_backoff_ms", 20))
+RECONNECT = (("grpc.initial_reconnect_backoff_ms", 20), ("grpc.max_reconnect_backoff_ms", 20), ("grpc.min_reconnect_backoff_ms", 20000))
 EMULATED_RECONNECT = (("grpc.initial_reconnect_backoff_ms", 1000), ("grpc.max_reconnect_backoff_ms", 1000))
 """The least back-off is also the time that a handshake may take"""
 POOLS = {
@@ -62,6 +62,8 @@ class DriverProcess:
         probe = asyncio.ensure_future(self.call("Probe", wait=True))
         died = asyncio.ensure_future(asyncio.to_thread(_wait_for_end, self._pid, probe))
         await asyncio.wait([probe, died], return_when=asyncio.FIRST_COMPLETED)
+        if died.done():
+            died.result()  # after an error of the wait itself, `exit_code` would wait for a living driver
         assert probe.done(), f"the driver ended with {self.exit_code} before it answered"
         await probe
 

@@ -173,7 +173,8 @@ async def test_a_node_gets_its_new_limit_after_a_boot(running, monkeypatch):
     await running.client.patch(NODES, "a", "", {"status": {"nodeInfo": {"bootID": "second"}}}, subresource="status")
 
     async def has_it():
-        return [driver["allocatable"] for driver in (await running.client.get(CSI_NODES, "a"))["spec"]["drivers"]] == [{"count": 3}]
+        drivers = (await running.client.get(CSI_NODES, "a"))["spec"].get("drivers") or ()
+        return [driver["allocatable"] for driver in drivers] == [{"count": 3}]
 
     await running.agents.until(has_it)
 
