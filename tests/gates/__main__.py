@@ -16,15 +16,14 @@ from .job_queue import Job, Result, State
 from .progress import Progress
 from .suite import ROOT, Suite, all_files
 
-WORKERS = min(2 * len(os.sched_getaffinity(0)), 8)
-"""Two for each core, because labs wait about half of the time"""
+WORKERS = min(len(os.sched_getaffinity(0)) + 1, 8)
+"""One more than cores keeps them busy. Further ones only add the cost of idle labs and of their traffic."""
 
 
 def main() -> None:
     """Run what the command line names."""
     options = _options()
     os.umask(0o022)  # tests share files with other users; those about a strict umask set their own
-    signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell's background job ignores it, and our jobs would inherit that
     if options.verb == "list":
         _list()
         return
@@ -151,6 +150,8 @@ def _set_up(suites: Sequence[Suite]) -> list[Result]:
 
 
 if __name__ == "__main__":
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, signal.default_int_handler)  # jobs have their own sessions, so only the queue can end them
     try:
         main()
     except KeyboardInterrupt:

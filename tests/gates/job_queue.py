@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import enum
 import math
+import os
 import re
 import signal
 import subprocess
@@ -94,10 +95,11 @@ def run(
                     running.remove(process)
                     results.append(result)
                     on_result(result)
-    except KeyboardInterrupt:
+    finally:
         for process in running:
-            process.wait()  # the terminal has interrupted it, too
-        raise
+            process.interrupt(State.LEFT_OUT)
+        while not all(process.has_ended() for process in running):
+            time.sleep(POLL_SECONDS)
     return results
 
 
@@ -120,30 +122,37 @@ class _Process:
             print(f"== {job.name}", flush=True)
         with job.log.open("w") as log:  # a process that a test leaves behind would keep a pipe open
             output = None if is_live else log
+            # The scheduler divides time between sessions and labs' cgroups (sched(7), "autogroup"). In one session, all
+            # jobs together would get as much as a single lab.
             self._process = subprocess.Popen(
-                f"exec {job.command}", shell=True, cwd=ROOT, stdin=subprocess.DEVNULL, stdout=output, stderr=output
+                f"exec {job.command}", shell=True, cwd=ROOT, stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True
             )
 
     def poll(self, budget: Budget) -> Result | None:
         """Return the result once the job has ended, and interrupt it when its time is up."""
-        if self._process.poll() is not None:
+        if self.has_ended():
             return self._result()
-        if self._interruption:
-            if time.monotonic() >= self._kill_time:
-                self._process.kill()
-        elif self._deadline.has_passed:
-            self._interrupt(State.TIMED_OUT)
+        if self._deadline.has_passed:
+            self.interrupt(State.TIMED_OUT)
         elif time.time() >= budget.end - CLEANUP_SECONDS:
-            self._interrupt(State.LEFT_OUT)
+            self.interrupt(State.LEFT_OUT)
         return None
 
-    def wait(self) -> None:
-        self._process.wait()
+    def has_ended(self) -> bool:
+        """Whether it has ended. Kills it if its time to clean up is over."""
+        if self._process.poll() is not None:
+            return True
+        if time.monotonic() >= self._kill_time:
+            os.killpg(self._process.pid, signal.SIGKILL)
+        return False
 
-    def _interrupt(self, state: State) -> None:
+    def interrupt(self, state: State) -> None:
+        """Do what Ctrl-C at its terminal would, once."""
+        if self._interruption or self.has_ended():
+            return
         self._interruption = state
         self._kill_time = time.monotonic() + CLEANUP_SECONDS
-        self._process.send_signal(signal.SIGINT)
+        os.killpg(self._process.pid, signal.SIGINT)
 
     def _result(self) -> Result:
         output = self.job.log.read_text(errors="replace")
