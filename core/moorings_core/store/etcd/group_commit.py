@@ -56,7 +56,7 @@ class GroupCommitter:
     async def close(self) -> None:
         """Finish what is under way."""
         while self._flights:
-            await asyncio.gather(*self._flights, return_exceptions=True)
+            await asyncio.wait(self._flights)  # since Python 3.12, `gather` of finished tasks returns without letting their callbacks run
 
     def _pump(self) -> None:
         while self._waiting and len(self._recent) < MAX_IN_FLIGHT:
