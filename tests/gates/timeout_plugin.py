@@ -19,6 +19,7 @@ def pytest_timeout_set_timer(settings):
     def on_alarm(number, frame):
         __tracebackhide__ = True
         if deadline.has_passed:
+            signal.setitimer(signal.ITIMER_REAL, settings.timeout)  # an event loop swallows what is raised in one of its callbacks
             fail(number, frame)
         else:
             signal.setitimer(signal.ITIMER_REAL, max(deadline.remaining, SHORTEST_WAIT))
