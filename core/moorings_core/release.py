@@ -12,7 +12,12 @@ from pathlib import Path
 from moorings_core import atomic_files
 from moorings_core.ports.errors import MooringsError
 
-VERSION, FIRST_VERSION = "0.2.0", "0.1.0"
+VERSION = "0.4.0.dev0"
+"""It also ends a node's kubeletVersion, so it has to be valid build metadata of Semantic Versioning"""
+FIRST_VERSION = "0.1.0"
+SECOND_VERSION = "0.2.0"
+THIRD_VERSION = "0.3.0"
+"""Its servers and agents report SECOND_VERSION, and are recognized by what else they report"""
 CLUSTER_FORMATS = dict.fromkeys(("sqlite", "etcd", "backup", "pki", "cni", "csi", "dra", "gateway"), 1)
 """What servers and agents store"""
 LAB_FORMATS = {"lab": 2}
@@ -28,6 +33,16 @@ class UnknownFormat(MooringsError):
     """Data was written by a later release; it is left as it is."""
 
     exit_code = 2
+
+
+def is_earlier(version: str, other: str) -> bool:
+    """Whether a version comes before another by PEP 440: 0.4.0.dev0 before 0.4.0. Text that is no version comes before all."""
+    from packaging.version import InvalidVersion, Version  # here: every server and agent imports this module
+
+    try:
+        return Version(version) < Version(other)
+    except InvalidVersion:
+        return True
 
 
 def require_format(name: str, found: object, where: object) -> None:

@@ -17,6 +17,7 @@ RECORDS = Path(__file__).with_name("records")
 class Release:
     """modules: the lab's, the test kit's, and those that the release's documentation tells users to import or implement."""
 
+    version: str
     commit: str
     checksum: str
     modules: tuple[str, ...]
@@ -63,8 +64,9 @@ SECOND_MODULES = (
     "moorings_proxy.ebpf.compiler",
 )
 RELEASES = (
-    Release("94d2a0b", "19c7ce4c04d2b231", FIRST_MODULES),
-    Release("06c70b10", "5757ba66703d03c1", SECOND_MODULES),
+    Release("0.1.0", "94d2a0b", "19c7ce4c04d2b231", FIRST_MODULES),
+    Release("0.2.0", "06c70b10", "5757ba66703d03c1", SECOND_MODULES),
+    Release("0.3.0", "700cb9c1", "3194e81b04aea52d", SECOND_MODULES),
 )
 
 

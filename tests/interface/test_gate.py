@@ -4,7 +4,9 @@ import re
 import subprocess
 
 import pytest
+from packaging.version import Version
 
+from moorings_core.release import VERSION
 from tests.interface import comparison, snapshot
 from tests.interface.accepted import ACCEPTED
 from tests.interface.releases import RECORDS, RELEASES, released_names
@@ -26,6 +28,11 @@ def test_the_released_interface_is_kept(release, current):
             "\n".join([f"programs written for {release.commit} would break (docs/guides/upgrading.md):", *unexpected]), pytrace=False
         )
     assert accepted - breaks == set(), "these no longer occur: remove them from accepted.py"
+
+
+@each_release
+def test_the_tree_has_a_later_version(release):
+    assert Version(VERSION) > Version(release.version), "`moorings upgrade plan` could not tell this tree from that release"
 
 
 def test_every_record_is_in_the_gate():

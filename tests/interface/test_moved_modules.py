@@ -48,15 +48,16 @@ def test_an_old_name_runs_as_a_program_with_its_arguments(tmp_path):
 
 
 @pytest.mark.slow
-def test_every_module_of_the_last_release_imports():
+@pytest.mark.parametrize("commit", ["06c70b10", "700cb9c1"])
+def test_every_module_of_a_release_imports(commit):
     """Of 94d2a0b only the recorded modules are kept: 06c70b10 had already renamed its internal ones."""
-    listing = subprocess.run(["git", "ls-tree", "-r", "--name-only", "06c70b10"], cwd=ROOT, capture_output=True, text=True)
+    listing = subprocess.run(["git", "ls-tree", "-r", "--name-only", commit], cwd=ROOT, capture_output=True, text=True)
     if listing.returncode:
         pytest.skip("needs the repository's history: git fetch --unshallow")
     names = [".".join(Path(file).with_suffix("").parts[1:]) for file in listing.stdout.split() if file.endswith(".py")]
     modules = [name.removesuffix(".__init__") for name in names if name.startswith("moorings_") and not name.endswith("__main__")]
     assert len(modules) > 1000
-    assert {module for module in modules if not _imports(module)} == DELETED
+    assert {module for module in modules if not _imports(module)} == DELETED.intersection(modules)
 
 
 def _imports(module):

@@ -1,12 +1,16 @@
 """Every stored format has a version; data of a later release is refused by name and left as it is."""
 
 import json
+import re
 import sqlite3
 import tomllib
 from contextlib import closing
+from itertools import pairwise
 from pathlib import Path
 
 import pytest
+import yaml
+from packaging.version import Version
 
 from moorings_cni.ipam import Ipam
 from moorings_cni.journal import Journal
@@ -14,9 +18,34 @@ from moorings_core import release
 from moorings_core.store.sqlite import SqliteStore
 from moorings_labs import layout
 
+ROOT = Path(__file__).parents[2]
+IDENTIFIERS = r"[0-9A-Za-z-]+(\.[0-9A-Za-z-]+)*"
+"""A pre-release or build metadata. Source: Semantic Versioning 2.0.0"""
+
 
 def test_the_version_is_that_of_the_package():
-    assert tomllib.loads((Path(__file__).parents[2] / "pyproject.toml").read_text())["project"]["version"] == release.VERSION
+    assert tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["version"] == release.VERSION
+    locked = tomllib.loads((ROOT / "uv.lock").read_text())["package"]
+    assert [package["version"] for package in locked if package["name"] == "moorings"] == [release.VERSION]
+
+
+def test_the_chart_has_the_version_in_a_form_that_helm_takes():
+    chart = yaml.safe_load((ROOT / "deploy/chart/Chart.yaml").read_text())
+    assert chart["appVersion"] == release.VERSION
+    assert Version(chart["version"]) == Version(release.VERSION)
+    assert re.fullmatch(rf"\d+\.\d+\.\d+(-{IDENTIFIERS})?", chart["version"])
+
+
+def test_the_version_fits_into_the_kubelets():
+    assert re.fullmatch(IDENTIFIERS, release.VERSION)
+
+
+def test_versions_are_ordered_as_pip_orders_them():
+    for earlier, later in pairwise(["0.3.0", "0.4.0.dev0", "0.4.0.dev1", "0.4.0rc1", "0.4.0", "0.10.0"]):
+        assert release.is_earlier(earlier, later)
+        assert not release.is_earlier(later, earlier)
+        assert not release.is_earlier(later, later)
+    assert release.is_earlier("unknown", "0.1.0")
 
 
 async def test_sqlite(tmp_path):
