@@ -115,11 +115,17 @@ def address_of(lease: Object) -> str:
 
 
 def status_of(lease: Object) -> dict[str, Any]:
-    """Return a server's status. Release 0.1.0 reports none, and leaves the annotation of a later release unchanged."""
+    """Return a server's status.
+
+    Release 0.1.0 reports none, and leaves the annotation of a later release unchanged. 0.3.0 is the first that reports its startTime.
+    """
     with suppress(LookupError, TypeError, ValueError):
         found = json.loads(lease["metadata"]["annotations"][STATUS])
         if found["renewTime"] == lease["spec"]["renewTime"]:
-            return OF_FIRST_RELEASE | dict(found)
+            status = OF_FIRST_RELEASE | dict(found)
+            if status["version"] == release.SECOND_VERSION and "startTime" in status:
+                status["version"] = release.THIRD_VERSION
+            return status
     return OF_FIRST_RELEASE
 
 

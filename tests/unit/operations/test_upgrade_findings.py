@@ -6,6 +6,7 @@ from moorings_core.api.identity_lease import ADDRESS, STATUS
 from moorings_core.operations.status import upgrade_findings as findings
 from moorings_core.ports import network
 from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.node import FOLLOWS_SWAPS
 from moorings_core.release import VERSION
 
 
@@ -40,6 +41,18 @@ def test_mixed_versions_are_named_and_only_what_is_behind_has_a_step():
         "one at a time on a",
         "one at a time on n, o",
     ]
+
+
+def test_the_third_release_is_told_from_the_second_although_both_report_0_2_0():
+    servers = [server("second", version="0.2.0"), server("third", version="0.2.0", startTime=1.0)]
+    nodes = [node("second", ".0.2.0"), node("third", ".0.2.0")]
+    nodes[1]["status"]["declaredFeatures"] = [FOLLOWS_SWAPS]
+    expected = [f"0.2.0, upgrade to {VERSION}: second", f"0.3.0, upgrade to {VERSION}: third"]
+    assert [each.text for each in findings.versions(servers, nodes)] == expected * 2
+
+
+def test_a_lab_is_upgraded_by_one_command():
+    assert [each.text for each in findings.steps([server("a")], [node("n")], is_lab=True)][1:] == ["in a lab: moorings up LAB"]
 
 
 def test_a_later_format_is_in_the_way():

@@ -13,6 +13,7 @@ from moorings_core.config import cloud_choice
 from moorings_core.pki.trust_bundle import RETIRE, TRUST, TrustBundle
 from moorings_core.pki.validity import WARNING
 from moorings_core.ports.cluster import BackupsConfig
+from moorings_core.ports.node import FOLLOWS_SWAPS
 from moorings_core.ports.objects import Object
 
 AGENT_LOG, SERVER_LOG = "journalctl -u moorings-agent, on {}", "journalctl -u moorings-server, on {}"
@@ -35,9 +36,15 @@ def some(names: Collection[str]) -> str:
 
 
 def version_of(node: Object) -> str:
-    """Return the release of a node's agent, "" for a node of another kind."""
-    _, ours, version = ((node.get("status") or {}).get("nodeInfo") or {}).get("kubeletVersion", "").partition("+moorings")
-    return str(version.removeprefix(".") or release.FIRST_VERSION) if ours else ""
+    """Return the release of a node's agent, "" for a node of another kind. 0.3.0 is the first that declares FOLLOWS_SWAPS."""
+    status = node.get("status") or {}
+    _, ours, suffix = (status.get("nodeInfo") or {}).get("kubeletVersion", "").partition("+moorings")
+    if not ours:
+        return ""
+    version = str(suffix.removeprefix(".") or release.FIRST_VERSION)
+    if version == release.SECOND_VERSION and FOLLOWS_SWAPS in (status.get("declaredFeatures") or ()):
+        return release.THIRD_VERSION
+    return version
 
 
 def servers(leases: Sequence[Object], now: datetime) -> Iterator[Finding]:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
@@ -14,9 +13,14 @@ from moorings_core.kubelet import sysctls
 from moorings_core.ports import network
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.objects import Object, key_of
-from moorings_core.release import FIRST_VERSION, FORMATS, LAB_FORMATS, VERSION
+from moorings_core.release import FIRST_VERSION, FORMATS, LAB_FORMATS, VERSION, is_earlier
 
 from .cluster_findings import Finding, some, version_of
+
+
+def running_releases(servers: Sequence[Object], nodes: Sequence[Object]) -> set[str]:
+    """Return the releases of all servers and agents. servers: their Leases."""
+    return {status_of(lease)["version"] for lease in servers} | set(filter(None, map(version_of, nodes)))
 
 
 def versions(servers: Sequence[Object], nodes: Sequence[Object]) -> Iterator[Finding]:
@@ -27,7 +31,7 @@ def versions(servers: Sequence[Object], nodes: Sequence[Object]) -> Iterator[Fin
     for node in filter(version_of, nodes):
         running["nodes", version_of(node)].append(node["metadata"]["name"])
     for (area, version), names in running.items():
-        direction = "upgrade" if _number(version) < _number(VERSION) else "downgrade"
+        direction = "upgrade" if is_earlier(version, VERSION) else "downgrade"
         change = "as this release" if version == VERSION else f"{direction} to {VERSION}"
         yield Finding(area, f"{version}, {change}: {some(names)}")
     if silent := [node["metadata"]["name"] for node in nodes if not is_ready(node)]:
@@ -78,17 +82,16 @@ def under_way(config_map: Object, nodes: Sequence[Object], moves: Sequence[Objec
         yield Finding("swaps", f"volumes are moving: {some(moving)}", "moorings volume moves")
 
 
-def steps(servers: Sequence[Object], nodes: Sequence[Object]) -> Iterator[Finding]:
+def steps(servers: Sequence[Object], nodes: Sequence[Object], *, is_lab: bool = False) -> Iterator[Finding]:
     """Yield what is to be done."""
     hosts = {
         "server": [address_of(lease) for lease in servers if status_of(lease)["version"] != VERSION],
         "agent": [node["metadata"]["name"] for node in filter(version_of, nodes) if version_of(node) != VERSION],
     }
     yield Finding("steps", "read CHANGELOG.md, then: moorings backup FILE" if any(hosts.values()) else f"none: all run {VERSION}")
+    if is_lab and any(hosts.values()):
+        yield Finding("steps", "in a lab: moorings up LAB")
+        return
     for role, names in hosts.items():
         if names:
             yield Finding("steps", f"one at a time on {some(names)}: install the package, systemctl restart moorings-{role}")
-
-
-def _number(version: str) -> list[int]:
-    return [int(part) for part in re.findall(r"\d{1,9}", version)]

@@ -1,26 +1,42 @@
-"""Reads what `upgrade_findings` judges, and tries the store with this release."""
+"""Reads what `upgrade_findings` and `upgrade_actions` judge, and tries the store with this release."""
 
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Iterable
 from pathlib import Path
 
 from moorings_core.api.identity_lease import list_live_leases
 from moorings_core.client.http import HttpClient
 from moorings_core.client.paging import pages_of
-from moorings_core.client.resources import CONFIG_MAPS, NODES, PODS, VOLUME_MOVES
-from moorings_core.config import ConfigError, cluster_map, installation, load_file
+from moorings_core.client.resources import (
+    CLUSTER_NETWORK_POLICIES,
+    CONFIG_MAPS,
+    INGRESSES,
+    NAMESPACES,
+    NODES,
+    PERSISTENT_VOLUME_CLAIMS,
+    PODS,
+    SERVICES,
+    VOLUME_MOVES,
+)
+from moorings_core.component_helpers.source_ranges import requested_ranges
+from moorings_core.component_helpers.volume_moves import MOVED_FROM
+from moorings_core.config import ConfigError, cluster_map, installation, load_file, with_lab
 from moorings_core.config.validation import validate
 from moorings_core.operations.admin_client import cluster_config
+from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.network import EGRESS_ADDRESSES
+from moorings_core.ports.objects import Object, Resource, key_of
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.server.store_choice import existing_store
 from moorings_core.store import active_store
 
 from . import cluster_findings, upgrade_findings
 from .cluster_findings import Finding
+from .upgrade_actions import Usage, required_actions
 
 
 async def upgrade_plan(data: Path, client: HttpClient) -> list[Finding]:
@@ -33,14 +49,16 @@ async def upgrade_plan(data: Path, client: HttpClient) -> list[Finding]:
     except ConfigError as error:
         return [*found, *upgrade_findings.cluster_file(error, is_fatal=True)]
     pods = [pod async for pod in pages_of(client, PODS) if (pod["spec"].get("securityContext") or {}).get("sysctls")]
+    usage = await _usage(client, config, config_map["data"][cluster_map.FILE], data)
     return [
         *found,
         *await asyncio.to_thread(_validate, config_map["data"][cluster_map.FILE]),
         *await _open_store(config, data),
         *upgrade_findings.changes(config, nodes, pods),
-        *upgrade_findings.under_way(config_map, nodes, await _moves(client)),
+        *required_actions(upgrade_findings.running_releases(servers, nodes), usage),
+        *upgrade_findings.under_way(config_map, nodes, await _served(client, VOLUME_MOVES)),
         *cluster_findings.ca_rotation(config_map),
-        *upgrade_findings.steps(servers, nodes),
+        *upgrade_findings.steps(servers, nodes, is_lab=usage.is_lab),
     ]
 
 
@@ -67,8 +85,42 @@ async def _open_store(config: ClusterConfig, data: Path) -> list[Finding]:
         return [Finding("store", "this release can't open it", str(error))]
 
 
-async def _moves(client: HttpClient) -> list[Object]:
+async def _usage(client: Client, config: ClusterConfig, text: str, data: Path) -> Usage:
+    claims = await _served(client, PERSISTENT_VOLUME_CLAIMS)
+    policies = [policy for version in CLUSTER_NETWORK_POLICIES for policy in await _served(client, version)]
+    services = await _served(client, SERVICES)
+    namespaces = await _served(client, NAMESPACES)
+    return Usage(
+        config,
+        store=_store_in_use(config, data),
+        is_lab=with_lab(text) == text,
+        moved_volumes=_names(claim for claim in claims if _has_annotation(claim, MOVED_FROM)),
+        cluster_policies=_names(policies),
+        ingresses=_names(await _served(client, INGRESSES)),
+        restricted_services=_names(service for service in services if requested_ranges(service) or service["spec"].get("externalIPs")),
+        egress_namespaces=_names(namespace for namespace in namespaces if _has_annotation(namespace, EGRESS_ADDRESSES)),
+    )
+
+
+def _store_in_use(config: ClusterConfig, data: Path) -> str:
+    """A swap of releases before 0.3.0 is recorded only beside the server's data."""
     try:
-        return [move async for move in pages_of(client, VOLUME_MOVES)]
-    except NotFound:  # release 0.1.0 has no such kind
+        return active_store.load(data, config.server.store).backend
+    except (MooringsError, OSError):  # `_open_store` reports it
+        return config.server.store.backend
+
+
+def _has_annotation(obj: Object, name: str) -> bool:
+    return name in (obj["metadata"].get("annotations") or {})
+
+
+def _names(objects: Iterable[Object]) -> list[str]:
+    return sorted({str(key_of(obj)) for obj in objects})
+
+
+async def _served(client: Client, resource: Resource) -> list[Object]:
+    """Return all objects; none of a kind that the running release lacks, or whose CRD is not installed."""
+    try:
+        return [obj async for obj in pages_of(client, resource)]
+    except NotFound:
         return []
