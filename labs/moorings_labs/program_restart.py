@@ -6,6 +6,8 @@ import asyncio
 import signal
 from collections.abc import Callable
 
+from moorings_core import patience
+
 from .lab import LabTimeout
 from .layout import Layout
 from .node import node_processes
@@ -18,7 +20,7 @@ async def restart(layout: Layout, node: str, program: str, timeout: float, is_re
     pid = node_processes.program_of(layout, node, program)
     node_processes.send(pid, signal.SIGTERM)
     try:
-        async with asyncio.timeout(timeout):
+        async with patience.timeout(timeout):
             while node_processes.program_of(layout, node, program) in (0, pid) or not is_ready():
                 await asyncio.sleep(POLL_SECONDS)
     except TimeoutError:

@@ -1,1 +1,1 @@
-"""Upgrades and downgrades between the released commit and the working tree, on a lab at work (`make upgrades`)."""
+"""Upgrades and downgrades between each release and the working tree, on a lab at work (`make upgrades`)."""

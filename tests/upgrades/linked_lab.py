@@ -6,13 +6,11 @@ import os
 import signal
 from collections.abc import Iterator
 from contextlib import contextmanager
-from functools import partial
 from pathlib import Path
 
-from moorings_labs import pytest_plugin
+from moorings_labs import layout, pytest_plugin
 from moorings_labs.cluster import Cluster, run
-from moorings_labs.faults import processes
-from moorings_labs.lab import find_lab
+from moorings_labs.node import node_processes
 
 from . import release
 
@@ -34,14 +32,28 @@ def lab_of_release(directory: Path, text: str, commit: str = release.COMMIT) -> 
         pytest_plugin.finish(lab.name, watchdog)
 
 
-def restart(lab: Cluster, directory: Path, node: str, environment: Path) -> None:
-    """Restart the server or agent of a node in an environment, and wait until it answers."""
+def point_at(directory: Path, environment: Path) -> None:
+    """Move the link, as an upgrade of the package would replace its files."""
     (directory / "next").symlink_to(environment)
     (directory / "next").replace(directory / "environment")
-    find = partial(processes.process_of, find_lab(lab.name), node, "server" if node == "server" else "agent")
-    before = find()
+
+
+def restart(lab: Cluster, directory: Path, node: str, environment: Path) -> None:
+    """Restart the server or agent of a node in an environment, and wait until it answers."""
+    point_at(directory, environment)
+    before = pid_of(lab, node)
     os.kill(before, signal.SIGTERM)
-    processes.wait_until(lambda: find() != before, f"{node} has not restarted")
+    lab.wait_for(f"{node} has restarted", lambda: pid_of(lab, node) not in (0, before), 60)
     path = "/readyz" if node == "server" else f"/api/v1/nodes/{node}/proxy/healthz"
     lab.wait_for(f"{node} answers", lambda: lab.kubectl("get", "--raw", path).stdout, 60)
-    assert f"{environment.resolve()}/" in Path(f"/proc/{find()}/maps").read_text(), f"{node} does not run from {environment}"
+    assert runs_from(lab, node, environment), f"{node} does not run from {environment}"
+
+
+def pid_of(lab: Cluster, node: str) -> int:
+    """Return the ID of a node's server or agent, 0 while there is none."""
+    return node_processes.program_of(layout.find(lab.name), node, "server" if node == "server" else "agent")
+
+
+def runs_from(lab: Cluster, node: str, environment: Path) -> bool:
+    """Whether a node's server or agent has loaded its libraries from an environment."""
+    return f"{environment.resolve()}/" in Path(f"/proc/{pid_of(lab, node)}/maps").read_text()

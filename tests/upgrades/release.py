@@ -1,4 +1,4 @@
-"""The released commit, installed below build/ with an environment of its own."""
+"""The released commits, each installed below build/ with an environment of its own."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from pathlib import Path
 ROOT = Path(__file__).parents[2]
 COMMIT = "94d2a0b"
 SECOND = "06c70b10"
+THIRD = "700cb9c1"
 FOR_LINUX_7 = {
     "cni/moorings_cni/policy/layout.py": "meta priority . meta l4proto . th dport @$D_range$V goto done",
     "proxy/moorings_proxy/layout.py": "daddr . meta l4proto . th dport . $FAMILY saddr != @fw drop",

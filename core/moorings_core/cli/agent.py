@@ -14,6 +14,7 @@ from moorings_core.kernel import core_dumps, malloc_trim, open_file_limit
 from moorings_core.log import setup_logging
 from moorings_core.pki.node_credentials import NodeCredentials
 from moorings_core.ports.errors import MooringsError
+from moorings_core.restarts import code_stamp
 from moorings_core.restarts.reexec import RestartDue, reap_inherited_children, reexec
 from moorings_core.supervise import until_stopped
 
@@ -102,6 +103,7 @@ def command(
     Example: moorings agent --credentials /etc/moorings --node-name node-1 --node-ip 192.0.2.11
     """
     setup_logging(log_level)
+    code_stamp.mark_this_process()
     malloc_trim.share_heap()
     open_file_limit.raise_limit()
     core_dumps.disable()

@@ -9,6 +9,7 @@ import click
 
 from moorings_core.log import setup_logging
 from moorings_core.moved_modules import names_moved_to
+from moorings_core.restarts import code_stamp
 from moorings_core.server.main import Identity, run_server
 from moorings_core.values.names import certificate_name
 
@@ -45,6 +46,7 @@ def command(
 ) -> None:
     """Run a control plane: store, API, controllers, scheduler."""
     setup_logging(log_level)
+    code_stamp.mark_this_process()
     run_server(config_file, data, advertise, bind, Identity(str(cluster_uid or ""), names))
 
 

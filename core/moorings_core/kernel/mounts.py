@@ -173,6 +173,15 @@ def bind(source: str | Path, target: str | Path, *, read_only: bool = False, rec
         raise
 
 
+def cover(source: Path, target: Path) -> None:
+    """Mount a file on another one. Unlike `bind`, it covers a symbolic link itself. Raises OSError. Source: move_mount(2)."""
+    tree = _checked(_libc.syscall(_OPEN_TREE, _AT_FDCWD, os.fsencode(source), _CLONE_TREE | os.O_CLOEXEC), str(source))
+    try:
+        _checked(_libc.syscall(_MOVE_MOUNT, tree, b"", _AT_FDCWD, os.fsencode(target), _FROM_DESCRIPTOR), str(target))
+    finally:
+        os.close(tree)
+
+
 def call_in(namespace: str, function: Callable[[], T]) -> T:
     """Call a function in another mount namespace. Raises OSError."""
 

@@ -58,6 +58,8 @@ def up(
 ) -> None:
     """Create a lab, or complete an existing one. After a reboot, `moorings up LAB` starts all of its nodes.
 
+    In a running lab it restarts the servers and agents that run other code than is installed, one at a time. Pods keep running.
+
     It returns when the nodes are Ready and their storage can be used. The name is the cluster file's metadata.name unless you give one.
     The context moorings-LAB is added to your kubeconfig. The lab reaches what this machine reaches, unless the file has
     `lab.egress: closed` or MOORINGS_LAB_EGRESS is `closed`.
@@ -101,6 +103,10 @@ def up(
             if begun and not retain and layout.load(name) is not None:
                 _undo(name)
             raise
+    if not begun:
+        from moorings_labs.faults import keeper_process
+
+        asyncio.run(keeper_process.restart_outdated(lab.layout))
     if lab.servers:
         _say_how_to_use(lab, kubeconfig, merge)
         _say_how_to_reach_ingresses(lab)

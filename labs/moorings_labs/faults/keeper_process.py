@@ -6,8 +6,10 @@ import os
 import subprocess
 import sys
 
+from moorings_core.restarts import code_stamp
 from moorings_labs import layout as layouts
 from moorings_labs.layout import FAULT_KEEPER, Layout
+from moorings_labs.lifecycle.locks import faults_locked
 from moorings_labs.node import node_processes
 
 GATE = 'read -r word && exec "$@"'
@@ -27,7 +29,18 @@ def ensure(layout: Layout) -> None:
     environment = {**os.environ, layouts.ROOT: str(layouts.root().absolute())}
     reader, writer = os.pipe()
     with open(reader, "rb") as gate, open(writer, "wb", buffering=0) as opener, (logs / "faults.log").open("ab") as log:
-        keeper = subprocess.Popen(command, stdin=gate, stdout=log, stderr=log, start_new_session=True, cwd="/", env=environment)
+        with code_stamp.mark_for_child() as mark:
+            keeper = subprocess.Popen(
+                command, stdin=gate, stdout=log, stderr=log, start_new_session=True, cwd="/", env=environment, pass_fds=[mark]
+            )
         keeper.returncode = 0  # it outlives this process, so Popen is not to warn that it still runs
         node_processes.write_pid(layout, FAULT_KEEPER, keeper.pid)
         opener.write(b"go\n")
+
+
+async def restart_outdated(layout: Layout) -> None:
+    """Replace a keeper that runs other code; the faults stay. Raises LabTimeout."""
+    if code_stamp.is_outdated(node_processes.pid_of(layout, FAULT_KEEPER)):
+        with faults_locked(layout.name):
+            await node_processes.kill_alone(layout, FAULT_KEEPER)
+            ensure(layout)

@@ -46,7 +46,7 @@ from moorings_labs.node import bytecode, identity, node_files, node_namespaces, 
 from moorings_labs.node.node_files import NodePlan
 from moorings_labs.platform_record import Platform
 
-from . import api_readiness, ceph_host, certificates, convergence, lab_needs, name_validation, preflight, removal, routers
+from . import api_readiness, ceph_host, certificates, convergence, lab_needs, name_validation, preflight, removal, routers, upgrade
 from .lab_status import is_ready
 from .locks import faults_locked, locked, numbering
 from .storage_readiness import poll_seconds, wait_for_storage
@@ -76,8 +76,9 @@ async def up(
     platform: Platform | None = None,
     connected: Callable[[Lab], Awaitable[None]] | None = None,
 ) -> Lab:
-    """Create or complete a lab; return when every node is Ready. Raises LabError, BadName, BadPort, PortTaken, ConfigError, UnknownBackend.
+    """Create, complete or upgrade a lab; return when every node is Ready.
 
+    Raises LabError, BadName, BadPort, PortTaken, ConfigError, UnknownBackend.
     unnamed: verbs without a name are to mean this lab. publish: ports of the machine, in addition to those of the cluster file.
     begun: is called with the name of a lab that was not there, before anything of it is made.
     platform: what a new lab imitates. connected: is awaited when the network exists, before machines start.
@@ -105,6 +106,9 @@ async def up(
         port_publishing.save(lab.layout, publish)
         await asyncio.gather(*(provide_disk(plan) for plan in lab.plans if plan.node.disk))
         starting = [node for node, _ in lab.state.nodes if lab.state.incomplete or not node_processes.pid_of(lab.layout, node)]
+        running = [plan for plan in lab.plans if node_processes.pid_of(lab.layout, plan.node.name)]
+        if state is not None:
+            await upgrade.end_outdated_daemons(lab.layout)
         with step("network"):
             await asyncio.to_thread(Shaper(lab.layout.run).repair)
             await connect(lab, dict(lab.state.nodes), timeout)
@@ -122,9 +126,12 @@ async def up(
         if not lab.servers:
             replace(lab.state, incomplete=False).save(lab.layout)
             return lab
+        api_port.reserve(lab)
+        await _publish_api(changed)
+        if running:
+            await asyncio.to_thread(publish_ports, changed)  # an outdated forwarder has ended, and the restarts take a while
+            await upgrade.restart_outdated(lab, running, timeout)
         with step("API"):
-            api_port.reserve(lab)
-            await _publish_api(changed)
             await api_readiness.wait(lab, lab.servers, timeout)
         await ceph_host.provide(lab, storage)
         with step("nodes ready"):

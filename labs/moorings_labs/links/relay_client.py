@@ -13,6 +13,8 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
+from moorings_core.restarts import code_stamp
+
 from .directions import Counters
 from .ends import LinkError
 
@@ -39,10 +41,10 @@ def start(directory: Path) -> None:
     It stays in the caller's cgroup, because a new one has no real-time budget. Source: the kernel's sched-rt-group.rst.
     """
     (directory / SOCKET).unlink(missing_ok=True)
-    with _socket() as listener, (directory / LOG).open("ab") as log:
+    with _socket() as listener, (directory / LOG).open("ab") as log, code_stamp.mark_for_child() as mark:
         listener.bind(str(directory / SOCKET))
         command = [sys.executable, "-P", "-m", "moorings_labs.links.relay", str(directory)]
-        subprocess.run(command, stdin=listener.fileno(), stdout=log, stderr=log, start_new_session=True, check=False)
+        subprocess.run(command, stdin=listener.fileno(), stdout=log, stderr=log, start_new_session=True, pass_fds=[mark], check=False)
     deadline = time.monotonic() + TIMEOUT_SECONDS
     while not pid(directory) and time.monotonic() < deadline:
         time.sleep(POLL_SECONDS)

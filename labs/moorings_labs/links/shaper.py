@@ -91,6 +91,10 @@ class Shaper:
             self.repair()
             raise LinkError("; ".join(problems))
 
+    def relay_pid(self) -> int:
+        """Return the relay's process ID, 0 if it does not run."""
+        return relay_client.pid(self._directory)
+
     def stop(self) -> None:
         """End the relay, before the lab's namespaces are deleted. Raises LinkError."""
         if self._directory.exists():

@@ -12,6 +12,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from moorings_core import atomic_files
+from moorings_core.restarts import code_stamp
 from moorings_labs.host import cgroups
 from moorings_labs.layout import Layout
 
@@ -41,8 +42,10 @@ def start_beside_nodes(
     logs = layout.node_root(name) / "logs"
     logs.mkdir(parents=True, exist_ok=True)
     joined = cgroups.joined(cgroups.make(layout.cgroup, name, first=first), command)
-    with (logs / f"{name.lstrip('.')}.log").open("ab") as log:
-        process = subprocess.Popen(joined, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True, env=environment)
+    with (logs / f"{name.lstrip('.')}.log").open("ab") as log, code_stamp.mark_for_child() as mark:
+        process = subprocess.Popen(
+            joined, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True, env=environment, pass_fds=[mark]
+        )
     write_pid(layout, name, process.pid)
 
 

@@ -18,6 +18,7 @@ from typing import Any, NoReturn
 
 from moorings_core import cli
 from moorings_core.kernel import namespaces, parent_death_signal, process_title
+from moorings_core.restarts import code_stamp
 from moorings_labs.layout import Layout
 
 from . import node_init
@@ -82,6 +83,7 @@ def _be_waiting_agent(spec: dict[str, Any], channel: socket.socket) -> NoReturn:
 def preload() -> None:
     """Import the agent. The garbage collector must not visit these objects later: it would write to every shared page."""
     gc.disable()
+    code_stamp.loaded()
     for name in PRELOADED:
         import_module(name)
     gc.freeze()

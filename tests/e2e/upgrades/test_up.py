@@ -1,0 +1,106 @@
+"""`moorings up` restarts exactly those processes of a running lab that have other code than is installed, and keeps the pods."""
+
+import socket
+import sys
+from pathlib import Path
+
+import pytest
+
+from moorings_core.release import VERSION
+from moorings_labs.access.port_publishing import FORWARDER
+from moorings_labs.cluster import run
+from moorings_labs.lab import find_lab
+from moorings_labs.layout import FAULT_KEEPER
+from moorings_labs.links.shaper import Shaper
+from moorings_labs.node import node_processes
+from tests.e2e.lab.pods_support import Room, container, pod
+from tests.interface.releases import RELEASES
+from tests.upgrades import release
+from tests.upgrades.linked_lab import lab_of_release, pid_of, point_at, restart, runs_from
+
+pytestmark = [
+    pytest.mark.lab,
+    pytest.mark.timeout(400),
+    pytest.mark.skipif(not release.is_in_history(), reason="needs the repository's history"),
+]
+NEW = Path(sys.prefix)
+NODES = ("server", "node-1")
+LAB = "storage: []\nlab: {nodes: [{name: server, roles: [server]}, {name: node-1}]}\n"
+"""With the profile fast, which evicts the pods of a node that is silent for six seconds"""
+
+
+def up(lab):
+    return lab.moorings("up", "--no-merge", timeout=200).stderr
+
+
+def pids(lab):
+    return {node: pid_of(lab, node) for node in NODES}
+
+
+def plan(lab):
+    return run([*release.command(NEW), "upgrade", "plan", "--kubeconfig", str(lab.kubeconfig)]).stdout
+
+
+@pytest.mark.parametrize("released", RELEASES, ids=lambda released: released.version)
+def test_a_lab_of_another_installation_is_upgraded_once(tmp_path, released):
+    with lab_of_release(tmp_path, LAB, released.commit) as lab:
+        pods = Room(lab, "default")
+        pods.apply(pod("kept", container(script="sleep 9999"), terminationGracePeriodSeconds=0))
+        pods.ready("kept")
+        running = pods.status("kept")["containerID"]
+        before = plan(lab)
+        assert f"{released.version}, upgrade to {VERSION}: node-1" in before
+        assert before.count(f"{released.version}, upgrade to") == len(NODES)
+
+        said = up(lab)
+        assert said.index("server: restarting") < said.index("node-1: restarting")
+        assert all(runs_from(lab, node, NEW) for node in NODES)
+        assert f"none: all run {VERSION}" in plan(lab)
+
+        upgraded = pids(lab)
+        assert "restarting" not in up(lab)
+        assert pids(lab) == upgraded
+        assert pods.status("kept")["containerID"] == running
+        assert "deletionTimestamp" not in pods.get("kept")["metadata"]
+
+
+def test_after_an_upgrade_in_place_only_what_is_behind_restarts(tmp_path):
+    with lab_of_release(tmp_path, LAB, release.THIRD) as lab:
+        with socket.create_server(("127.0.0.1", 0)) as free:
+            port = free.getsockname()[1]
+        old = release.command(tmp_path / "environment")
+        run([*old, "up", "--no-merge", "--name", lab.name, "-p", f"{port}:30080"], timeout=200)
+        run([*old, "fault", "delay", "node-1", "--name", lab.name], timeout=60)
+        restart(lab, tmp_path, "server", NEW)
+        before, daemons = pids(lab), daemon_pids(lab)
+        assert all(daemons.values())
+
+        up(lab)
+        assert pid_of(lab, "server") == before["server"]
+        assert runs_from(lab, "node-1", NEW)
+        renewed = daemon_pids(lab)
+        assert [name for name in daemons if renewed.get(name, 0) in (0, daemons[name])] == []
+        socket.create_connection(("127.0.0.1", port), timeout=30).close()
+
+        up(lab)
+        assert daemon_pids(lab) == renewed
+
+
+def daemon_pids(lab):
+    layout = find_lab(lab.name).layout
+    found = {name: node_processes.pid_of(layout, name) for name in (FORWARDER, FAULT_KEEPER)}
+    if relay := Shaper(layout.run).relay_pid():  # only on a kernel without netem
+        found["relay"] = relay
+    return found
+
+
+@pytest.mark.parametrize(("store", "reason"), [("memory", "loses all objects"), ("sqlite", "is missing")])
+def test_a_server_that_would_not_come_back_whole_keeps_running(tmp_path, store, reason):
+    with lab_of_release(tmp_path, LAB + f"server: {{store: {{backend: {store}}}}}", release.THIRD) as lab:
+        if store == "sqlite":
+            point_at(tmp_path, tmp_path / "deleted")
+        before = pids(lab)
+        said = up(lab)
+        assert "other code keeps running on server, node-1" in said
+        assert reason in said
+        assert pids(lab) == before
