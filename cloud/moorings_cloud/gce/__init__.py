@@ -12,6 +12,7 @@ from importlib.util import find_spec
 from typing import Any
 
 from moorings_cloud import controller
+from moorings_cloud.controller.backend import needs_routes
 from moorings_cloud.engine.provider import Provider
 from moorings_cloud.parameters import GCE
 from moorings_core import extras
@@ -28,7 +29,8 @@ def create(context: NodeContext | ServerContext, parameters: Mapping[str, Any]) 
     """Return the controllers beside the API server, None on a node. Raises MooringsError for a wrong parameter."""
     if isinstance(context, ServerContext):
         network = context.config.network
-        parameters = {"podRanges": network.pod_cidrs, "tunnelPort": network.tunnel_port, **parameters}
+        routed = network.pod_cidrs if needs_routes(context.config, parameters) else ()
+        parameters = {"podRanges": routed, "tunnelPort": network.tunnel_port, **parameters}
     return controller.create(context, parameters, create_provider, GCE)
 
 

@@ -23,10 +23,10 @@ from .instances import FIELDS, filters_for, instance_of
 from .kinds import BACKEND_SERVICE, FIREWALL, HEALTH_CHECK, ROUTE
 from .load_balancer import build_load_balancer
 from .paths import Json, last, machine_of, path_of
-from .pod_network import CANNOT_FORWARD, TUNNEL_CLOSED, admits_udp
+from .pod_network import CANNOT_FORWARD, NODE_CLOSED, TUNNEL_CLOSED, admits_pods, admits_udp
 from .pod_network import FIELDS as POD_FIELDS
 from .resources import JsonResources
-from .routes import build_pod_firewalls, build_routes
+from .routes import build_pod_firewalls, build_routes, range_without_rule_to_nodes
 from .settings import Settings
 from .shared import build_shared, families_of, member_of, unusual_port
 
@@ -115,14 +115,19 @@ class GceProvider:
         return {name: CANNOT_FORWARD.format(name=machine["name"]) for name, machine in machines.items() if not machine.get("canIpForward")}
 
     def network_warnings(self, nodes: Sequence[Object], peers: Sequence[Object]) -> Mapping[str, str]:
-        """Return the nodes that the tunnel of a peer can't reach; none if the firewall rules may not be read."""
+        """Return the nodes that the tunnel of a peer, or routed pods, can't reach; none if the firewall rules may not be read."""
         settings = self._settings
-        if not settings.tunnel_port:
+        pods = range_without_rule_to_nodes(settings)
+        if not settings.tunnel_port and not pods:
             return {}
         try:
             rules = self._api.list_all("firewalls", project=settings.network_project, filter=f'network eq ".*/{last(settings.network)}"')
         except AccessDenied:
             return {}
+        if pods:
+            targets = self._machines_by_node(nodes)
+            closed = {name: target for name, target in targets.items() if not admits_pods(rules, pods, target)}
+            return {name: NODE_CLOSED.format(name=target["name"], pods=pods) for name, target in closed.items()}
         machines = self._machines_by_node([*nodes, *peers])
         sources = [machines[name] for peer in peers if (name := peer["metadata"]["name"]) in machines]
         return {

@@ -41,6 +41,14 @@ def build_pod_firewalls(settings: Settings, nodes: Sequence[Object], cluster: st
     return rules
 
 
+def range_without_rule_to_nodes(settings: Settings) -> str:
+    """Return the IPv4 range of routed pods if `build_pod_firewalls` does not admit them to the nodes' own addresses; otherwise nothing."""
+    is_routed = settings.routes != "none" and not settings.tunnel_port
+    if not is_routed or (settings.firewalls and settings.node_tags):
+        return ""
+    return next((cidr for cidr in settings.pod_cidrs if ":" not in cidr), "")
+
+
 def _ranges(node: Object) -> list[str]:
     spec = node["spec"]
     return [str(ipaddress.ip_network(each)) for each in spec.get("podCIDRs") or filter(None, [spec.get("podCIDR")])]

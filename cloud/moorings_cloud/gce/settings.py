@@ -17,7 +17,7 @@ class Settings:
     """`cloud.parameters` of the backend gce. network: as a path, "projects/P/global/networks/N"; the others as they are written.
 
     routes: "auto", "alias" or "none". pod_range: the secondary range that alias ranges are taken from, "" where pod ranges get routes.
-    pod_cidrs, tunnel_port: from the section `network`; the port is 0 unless pods' packets are tunnelled.
+    pod_cidrs, tunnel_port: from the section `network`; the ranges that the VPC routes, and 0 unless pods' packets are tunnelled.
     """
 
     project: str

@@ -19,17 +19,19 @@ PARAMETERS: dict[Like, dict[str, str]] = {
 def parameters(like: Like, config: ClusterConfig, *, is_empty: bool) -> dict[str, str]:
     """Return where the cloud's double is: in the file's project, region and network, or in those of PARAMETERS.
 
-    zones and images: those that pools name, separated by spaces. podRange and podCIDR: a secondary range that the lab's network needs.
+    zones and images: those that pools name, separated by spaces. podCIDR: what the firewall has to admit.
+    podRange: a secondary range that the lab's network needs for it.
     """
     given = config.cloud.parameters if config.cloud.backend == like else {}
     place = {name: str(given.get(name) or default) for name, default in PARAMETERS[like].items()}
     if is_empty:
         place = {name: value for name, value in place.items() if name in ("project", "region")}
-    elif like == "gce" and given.get("podRange"):
-        place |= {"podRange": str(given["podRange"]), "podCIDR": config.network.pod_cidrs[0]}
-    elif like == "aws":
-        place["clusterName"] = str(given.get("clusterName") or config.name)
-        place["podCIDR"] = config.network.pod_cidrs[0]  # on AWS the security group's rule for pods is the user's job
+    elif like != "metal":
+        place["podCIDR"] = config.network.pod_cidrs[0]  # in a network of the user's, the rule from pods to machines is the user's job
+        if like == "gce" and given.get("podRange"):
+            place["podRange"] = str(given["podRange"])
+        if like == "aws":
+            place["clusterName"] = str(given.get("clusterName") or config.name)
     if like == "gce" and (images := sorted({pool.image for pool in config.machines.pools if pool.image})):
         place["images"] = " ".join(images)
     zones = sorted({zone for pool in config.machines.pools for zone in pool.zones if zone.startswith(place.get("region", ""))})

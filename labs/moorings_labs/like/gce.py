@@ -39,6 +39,7 @@ class Gce:
         self._tunnel_port = tunnel_port
         self._region = parameters["region"]
         self._network = parameters.get("network", "")
+        self._pod_cidr = parameters.get("podCIDR", "")
         self._pod_ranges = [{"rangeName": parameters["podRange"], "ipCidrRange": parameters["podCIDR"]}] if "podRange" in parameters else []
         usual = REGIONS.get(self._region) or usual_zones(self._region)
         self.zones: Sequence[str] = sorted({*usual, *parameters.get("zones", "").split()})
@@ -75,6 +76,9 @@ class Gce:
             )
             internal = {"name": f"{self._network}-allow-internal", "sourceRanges": [subnet], "allowed": [{"IPProtocol": "all"}]}
             self.double.add("global/firewalls", network=network, priority=65534, **internal)
+            if self._pod_cidr:  # only to the machines: the rule between pods is the server's
+                pods = {"name": f"{self._network}-allow-pods", "sourceRanges": [self._pod_cidr], "destinationRanges": [subnet]}
+                self.double.add("global/firewalls", network=network, priority=65534, allowed=[{"IPProtocol": "all"}], **pods)
             if self._sites:
                 allowed = [{"IPProtocol": "tcp", "ports": [str(self._port)]}, {"IPProtocol": "udp", "ports": [str(self._tunnel_port)]}]
                 name = f"{self._network}-allow-sites"

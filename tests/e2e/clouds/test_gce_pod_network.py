@@ -23,6 +23,11 @@ def conditions(lab):
     return {condition["type"]: condition for condition in lab.get("node", "node-1")["status"]["conditions"]}
 
 
+def test_the_default_lab_passes_the_check(make_lab):
+    """Its node port check goes from a pod to another node's own address, which the server's rule for pods does not admit."""
+    make_lab({}, like="gce").moorings("check", timeout=300)
+
+
 def test_pods_pass_the_firewall_and_a_machine_that_does_not_forward_is_reported(make_lab, tmp_path):
     lab = make_lab({"storage": [], "lab": TWO_NODES}, like="gce")
     reaches = two_pods(lab)

@@ -111,6 +111,32 @@ def test_which_rules_admit_the_tunnels(double, rules, is_open):
     assert sorted(provider_of(double, tunnelPort=8472).network_warnings(nodes, nodes)) == ([] if is_open else ["n1", "n2"])
 
 
+@pytest.mark.parametrize(
+    ("parameters", "rules", "closed"),
+    [
+        ({}, [], ["n1", "n2"]),
+        ({}, [rule(protocol="all", ports=(), sourceRanges=["10.64.0.0/16"], destinationRanges=["10.64.0.0/16"])], ["n1", "n2"]),
+        ({}, [rule(protocol="all", ports=(), sourceTags=["nodes"])], ["n1", "n2"]),
+        ({}, [rule(protocol="all", ports=(), sourceRanges=["10.64.0.0/16"], destinationRanges=["10.128.0.0/9"])], []),
+        ({}, [rule(protocol="tcp", ports=("30000-32767",), sourceRanges=["10.0.0.0/8"])], []),
+        ({"nodeTags": ["nodes"]}, [], []),
+        ({"nodeTags": ["nodes"], "firewalls": False}, [], ["n1", "n2"]),
+        ({"routes": "none"}, [], []),
+    ],
+)
+def test_which_rules_admit_routed_pods_to_the_nodes_themselves(double, parameters, rules, closed):
+    for fields in rules:
+        double.add("global/firewalls", **fields)
+    nodes = [machine_node(1), machine_node(2)]
+    assert sorted(provider_of(double, **PODS, **parameters).network_warnings(nodes, nodes)) == closed
+
+
+async def test_nodes_that_routed_pods_cannot_reach_get_an_event(api, double):
+    await api.create(machine_node(1))
+    async with controlled(api, provider_of(double, **PODS), routes=True):
+        await warning(api, "n1", "set cloud.parameters.nodeTags, or add a rule from 10.64.0.0/16")
+
+
 def test_a_shared_vpc_may_refuse_all_but_its_use(double):
     with double.other_project("host-project") as host:
         host.cloud.iam.grants[SERVER.member] = ["compute.subnetworks.list", "compute.subnetworks.use", "compute.networks.use"]
