@@ -9,21 +9,25 @@ import argparse
 import sys
 import tempfile
 from collections.abc import Callable
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
 from moorings_labs.cluster import Cluster
+from tests.e2e.lab import places
 from tests.faults.audit import NODES
 from tests.faults.trial import Trials
 from tests.faults.workloads import CLUSTER
 from tests.interface.releases import RELEASES
 
-from . import release
+from . import clients, release
 from .linked_lab import lab_of_release, restart, runs_from
 
 SERVER_FIRST, AGENTS_FIRST = ("server", *NODES), (*NODES, "server")
 COMMITS = {each.version: each.commit for each in RELEASES}
 NEW = Path(sys.prefix)
+FIXED_RATE = 10
+"""Requests a second that do not wait for earlier ones; `clients` says why there are so few"""
 
 
 def main() -> None:
@@ -41,11 +45,19 @@ def _try_release(version: str) -> None:
     old = release.install(COMMITS[version])
     text = CLUSTER.replace("profile: fast", "profile: default")  # as on hosts: a restart is not the loss of a node
     with tempfile.TemporaryDirectory() as directory, lab_of_release(Path(directory), text, COMMITS[version]) as lab:
-        trials = Trials(lab, rate=200)
+        trials = Trials(lab, rate=FIXED_RATE)
         for environment, order in ((NEW, SERVER_FIRST), (old, SERVER_FIRST), (NEW, AGENTS_FIRST), (old, AGENTS_FIRST)):
-            outcome = trials.withstand(partial(_change, lab, Path(directory), environment, order))
+            outcome = _judge(lab, trials, partial(_change, lab, Path(directory), environment, order))
             print(f"{'upgrade from' if environment == NEW else 'downgrade to'} {version}, {order[0]} first: {outcome}", flush=True)
-        print(f"upgrade from {version} by `moorings up`: {trials.withstand(partial(_up, lab))}", flush=True)
+        print(f"upgrade from {version} by `moorings up`: {_judge(lab, trials, partial(_up, lab))}", flush=True)
+
+
+def _judge(lab: Cluster, trials: Trials, step: Callable[[Callable[[], None]], None]) -> str:
+    service = lab.get("service", "standing")["spec"]["clusterIP"]
+    with clients.asking(places.node(lab, "node-3").netns, service) as results:
+        outcome = trials.withstand(step)
+    assert results.keys() == {clients.ANSWERED}, f"requests failed: {dict(results)}"
+    return str(replace(outcome, requests=outcome.requests + results[clients.ANSWERED]))
 
 
 def _change(lab: Cluster, directory: Path, environment: Path, order: tuple[str, ...], submit_more: Callable[[], None]) -> None:
