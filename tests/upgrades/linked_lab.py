@@ -16,14 +16,14 @@ from . import release
 
 
 @contextmanager
-def lab_of_release(directory: Path, text: str, commit: str = release.COMMIT) -> Iterator[Cluster]:
+def lab_of_release(directory: Path, text: str, commit: str = release.COMMIT, *flags: str) -> Iterator[Cluster]:
     """Yield a lab that the release has made."""
     lab, link = Cluster(f"upgrades{os.getpid()}"), directory / "environment"
     link.symlink_to(release.install(commit))
     (directory / "cluster.yaml").write_text(text)
     watchdog = pytest_plugin.Watchdog(lab.name)
     try:
-        run([*release.command(link), "up", "-f", str(directory / "cluster.yaml"), "--name", lab.name], timeout=180)
+        run([*release.command(link), "up", "-f", str(directory / "cluster.yaml"), "--name", lab.name, *flags], timeout=180)
         yield lab
     except BaseException:
         lab.moorings("export", "logs", str(release.ROOT / "build" / lab.name), check=False)

@@ -1,12 +1,16 @@
 """`moorings up` restarts exactly those processes of a running lab that have other code than is installed, and keeps the pods."""
 
+import os
+import signal
 import socket
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 
 from moorings_core.release import VERSION
+from moorings_labs import cloud_process, platform_record
 from moorings_labs.access.port_publishing import FORWARDER
 from moorings_labs.cluster import run
 from moorings_labs.lab import find_lab
@@ -62,6 +66,52 @@ def test_a_lab_of_another_installation_is_upgraded_once(tmp_path, released):
         assert pids(lab) == upgraded
         assert pods.status("kept")["containerID"] == running
         assert "deletionTimestamp" not in pods.get("kept")["metadata"]
+
+
+def test_a_nodes_lease_is_renewed_while_its_agent_is_away(tmp_path):
+    with lab_of_release(tmp_path, LAB, release.THIRD) as lab:
+        restart(lab, tmp_path, "server", NEW)
+        agent = pid_of(lab, "node-1")
+        with ThreadPoolExecutor(1) as thread:
+            upgrade = thread.submit(up, lab)
+            os.kill(agent, signal.SIGSTOP)
+            try:
+                lab.wait_for("the agent is told to end", lambda: is_pending(agent, signal.SIGTERM), 100)
+                for _ in range(3):
+                    last = renewed(lab)
+                    lab.wait_for("a renewal", lambda last=last: renewed(lab) != last)
+            finally:
+                os.kill(agent, signal.SIGCONT)
+        assert "node-1: restarting" in upgrade.result()
+
+
+def is_pending(pid, number):
+    """Source: proc_pid_status(5)."""
+    mask = Path(f"/proc/{pid}/status").read_text().partition("ShdPnd:")[2].split()[0]
+    return int(mask, 16) & (1 << (number - 1))
+
+
+def renewed(lab):
+    return lab.get("lease", "node-1", "-n", "kube-node-lease")["spec"]["renewTime"]
+
+
+def test_a_lab_of_this_code_is_left_alone(make_lab):
+    lab = make_lab(LAB)
+    before = pids(lab)
+    assert "restarting" not in up(lab)
+    assert pids(lab) == before
+
+
+def test_a_lab_like_a_cloud_gets_a_new_cloud_with_the_same_state(tmp_path):
+    with lab_of_release(tmp_path, LAB, release.THIRD, "--like", "gce") as lab:
+        layout = find_lab(lab.name).layout
+        cloud, instances = node_processes.pid_of(layout, platform_record.DAEMON), cloud_process.ask(layout)["instances"]
+        machine = node_processes.first_process(layout, "node-1")
+        up(lab)
+        assert node_processes.pid_of(layout, platform_record.DAEMON) not in (0, cloud)
+        assert cloud_process.ask(layout)["instances"] == instances
+        assert node_processes.first_process(layout, "node-1") == machine
+        assert all(runs_from(lab, node, NEW) for node in NODES)
 
 
 def test_after_an_upgrade_in_place_only_what_is_behind_restarts(tmp_path):
