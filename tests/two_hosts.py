@@ -8,8 +8,6 @@ import socket
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
-from pathlib import Path
-from tempfile import TemporaryDirectory
 
 from moorings_core.ports.links import LinkProperties
 from moorings_labs.links.ends import End
@@ -21,12 +19,11 @@ RIGHT6 = "fd09:2::2"
 
 
 class TwoHosts(Net):
-    def __init__(self, directory: Path, *, bridged: bool) -> None:
+    def __init__(self, *, bridged: bool) -> None:
         super().__init__()
-        self.directory = directory
         self.bridged = bridged
         self.ping_prefix: tuple[str, ...] = ()
-        self.shaper = Shaper(directory)
+        self.shaper = Shaper(self.directory)
         self.port = End(self.path("middle"), "right")
         self.host = End(self.path("right"), "eth0")
 
@@ -77,13 +74,12 @@ class TwoHosts(Net):
 
 @contextmanager
 def two_hosts(*, bridged: bool):
-    with TemporaryDirectory(prefix="links") as directory:
-        hosts = TwoHosts(Path(directory), bridged=bridged)
-        try:
-            hosts.build()
-            for address in (RIGHT, RIGHT6):
-                hosts.run("left", "ping", "-c1", "-i0.1", "-w20", address)
-            yield hosts
-        finally:
-            hosts.shaper.stop()
-            hosts.close()
+    hosts = TwoHosts(bridged=bridged)
+    try:
+        hosts.build()
+        for address in (RIGHT, RIGHT6):
+            hosts.run("left", "ping", "-c1", "-i0.1", "-w20", address)
+        yield hosts
+    finally:
+        hosts.shaper.stop()
+        hosts.close()

@@ -14,11 +14,13 @@ from typing import Any
 
 from moorings_core.pki.authority import Authority
 from moorings_core.pki.kubeconfig import kubeconfig
+from tests.gates.suite import ROOT
 
 from . import api_program
 
 FORKS = multiprocessing.get_context("forkserver")
 """Imports are most of a server's start, so they are done once, in a process that each test's server is forked from"""
+sys.path.append(str(ROOT))  # a forked server imports `api_program` by name, and pytest does not put the repository on the path
 FORKS.set_forkserver_preload([api_program.__name__, "pytest"])
 
 
