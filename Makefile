@@ -113,7 +113,7 @@ fuzz: python  ## fuzz the parsers with atheris for ten minutes each, or FUZZ='ht
 	@uv sync -q --frozen --inexact --group fuzz
 	@python -m tests.fuzz $(FUZZ)
 
-upgrades: python  ## upgrade and downgrade a lab of the first release under load; needs the repository's history
+upgrades: python  ## upgrade and downgrade a lab of each release under load; needs the repository's history
 	@$(ALL) $@
 
 security: setup  ## run and list the tests for the rows of `moorings cis`

@@ -61,6 +61,7 @@ async def timeout(seconds: float) -> AsyncIterator[asyncio.Timeout]:
     """Limit a block like `asyncio.timeout`, but by a Deadline. Raises TimeoutError."""
     loop = asyncio.get_running_loop()
     deadline = Deadline(seconds)
+    timer: asyncio.TimerHandle
 
     def check() -> None:
         nonlocal timer

@@ -100,6 +100,7 @@ OWN = (
     _own("e2e/egress", "e2e/egress", "labs/egress labs/image", uses_proxy=True),
     _own("e2e/check", "e2e/check", "core/operations"),
     _own("e2e/tutorials", "e2e/tutorials", "docs/tutorials core/cli labs/cli labs/bundled labs/examples"),
+    _own("e2e/upgrades", "e2e/upgrades", "core core/restarts core/operations labs/lifecycle labs/node"),
     _own("e2e/others", "e2e", "proxy proxy/* gateway gateway/* core/ports core/standalone labs/_released"),
     _own("install/all", "e2e/install", "scripts", uses_proxy=True),
     _own("clouds/labs", "e2e/clouds", f"{CLOUDS} csi/disks"),
@@ -109,7 +110,7 @@ OWN = (
     _own("samples/swap-crashes", SWAP_CRASHES, f"{MOVES} core/swaps"),
     _own("samples/cloud-crashes", f"{CLOUD_CRASHES} {AWS_CLUSTER_CRASHES} {GCE_CLUSTER_CRASHES}", f"{CLOUDS} core/operations"),
     _own("samples/faults", "", f"{NODE} core/server labs/faults", command=FAULTS, parts=FAULT_SAMPLES, is_alone=True),
-    _own("samples/upgrades", "", "core core/agent core/server core/store", command="python -m tests.upgrades", is_alone=True),
+    _own("samples/upgrades", "", "core core/agent core/server core/store", command="python -m tests.upgrades 0.3.0", is_alone=True),
 )
 """The suites of `make test-own`: all that need neither QEMU nor a program that scripts/upstream.sh builds"""
 

@@ -18,7 +18,7 @@ from moorings_labs.links.directions import Counters
 from moorings_labs.links.ends import End, LinkError, LinkGone
 from moorings_testing import until
 
-pytestmark = pytest.mark.netns
+pytestmark = [pytest.mark.netns, pytest.mark.alone]
 either_middle = pytest.mark.parametrize("bridged", [True, False], ids=["bridge", "router"])
 
 

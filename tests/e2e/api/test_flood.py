@@ -41,6 +41,7 @@ async def lists_answered(admin):
 @pytest.mark.long
 @pytest.mark.timeout(300)
 @pytest.mark.security(15)
+@pytest.mark.alone
 async def test_the_p99_of_a_tenant_stays_far_below_the_median_of_one_that_floods(api):
     """First come, first served would make them equal; and a busy machine slows both."""
     loud, quiet = await tenant(api, "loud"), await tenant(api, "quiet")

@@ -70,6 +70,7 @@ WORKED_ON = {
 
 @pytest.mark.security(15)
 @pytest.mark.timeout(600)
+@pytest.mark.alone
 async def test_expensive_bodies_of_one_client_do_not_block_others(tmp_path_factory):
     """Processor time of the server between two turns of its loop is what an idle machine would show.
 

@@ -14,9 +14,11 @@ EXAMPLES = sorted(file.parent.name for file in Path(__file__).parents[3].glob("l
 SECONDS = 600
 
 pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.timeout(SECONDS + 60)]
+AT_A_HIGH_RATE = ("two-racks",)
+"""Their sample server forks for each request, and can't keep up beside other labs"""
 
 
-@pytest.mark.parametrize("name", EXAMPLES)
+@pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.alone] if name in AT_A_HIGH_RATE else []) for name in EXAMPLES])
 def test_a_copy_of_the_example_passes(name, tmp_path):
     copy = run([sys.executable, "-m", "moorings_core.cli", "examples", name, str(tmp_path)]).stdout.strip()
     report = tmp_path / "report.xml"

@@ -122,6 +122,7 @@ def test_links_lose_their_carrier_and_all_routes_return(lab):
     assert reaches(lab, "a", "c") and reaches(lab, "c", "a", ipv6=True)
 
 
+@pytest.mark.alone
 def test_a_delay_adds_to_that_of_the_link(lab):
     def seconds(source, destination):
         return min(arrivals(lab, source, destination, silence=5)[0] for _ in range(2))

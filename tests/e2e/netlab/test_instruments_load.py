@@ -67,6 +67,7 @@ def test_each_protocol_from_each_kind_of_source(lab, source, url, options):
     assert not is_running(load.pid)
 
 
+@pytest.mark.alone
 def test_the_rate_holds_without_answers_and_the_wire_has_each_request_once(lab):
     with lab.capture("client", "udp dst port 7777") as packets, lab.load("udp://shop:7777", "client", rate=500, wait=0) as load:
         load.wait_answers(50)

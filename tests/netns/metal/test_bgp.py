@@ -22,7 +22,7 @@ from moorings_core.kernel.namespaces import call_in
 from moorings_core.programs import SEARCH
 from moorings_testing import until
 
-pytestmark = pytest.mark.netns
+pytestmark = [pytest.mark.netns, pytest.mark.alone]
 ADDRESS = "203.0.113.7"
 POOL = parse_pools({"pools": [f"{ADDRESS}/32"]})
 PEER = {"address": "172.31.0.1", "asn": 64513, "password": "tide", "bfd": True}

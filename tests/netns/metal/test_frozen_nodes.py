@@ -9,7 +9,7 @@ from tests.bare_metal import ADDRESS, ADDRESS6, IGNORES_ANNOUNCEMENTS, Speakers,
 
 from moorings_cloud.metal.ownership import BEAT
 
-pytestmark = pytest.mark.netns
+pytestmark = [pytest.mark.netns, pytest.mark.alone]
 SOON = 2.0
 """Seconds within which an address has to be served again"""
 
