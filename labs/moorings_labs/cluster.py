@@ -13,10 +13,9 @@ import sys
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
-from contextvars import ContextVar
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, ClassVar
+from typing import TYPE_CHECKING, Any
 
 from moorings_core import patience
 from moorings_core.ports.errors import MooringsError
@@ -36,7 +35,8 @@ if TYPE_CHECKING:
 
 POLL_SECONDS = 0.1
 Done = subprocess.CompletedProcess[str]
-_is_polling = ContextVar("is_polling", default=False)
+PROGRAM_MEMBERS = ("kubeconfig", "kubectl", "kubectl_command", "moorings")
+"""A subclass that replaces one of these may reach its cluster in another way, so all its calls start the programs"""
 
 
 class CommandFailed(MooringsError):
@@ -62,10 +62,13 @@ def run(command: list[str], *, stdin: str = "", check: bool = True, timeout: flo
 
 @dataclass(frozen=True, slots=True)
 class Cluster:
-    """A lab by its name."""
+    """A lab by its name.
+
+    kubectl and `moorings` take a tenth of a second of CPU or more to start, so methods do without them where the result is the same.
+    They import what they need when called, because every pytest run imports this module.
+    """
 
     name: str
-    _has_plain_kubectl: ClassVar[bool] = False
 
     @property
     def kubeconfig(self) -> Path:
@@ -74,9 +77,7 @@ class Cluster:
 
     def moorings(self, *words: str, check: bool = True, timeout: float = 120) -> Done:
         """Run `moorings WORDS --name NAME`; words after "--" stay last."""
-        position = words.index("--") if "--" in words else len(words)
-        command = [sys.executable, "-m", "moorings_core.cli", *words[:position], "--name", self.name, *words[position:]]
-        return run(command, check=check, timeout=timeout)
+        return run(self._moorings_command(*words), check=check, timeout=timeout)
 
     @contextmanager
     def fault(self, kind: str, node: str, **options: str | float | bool) -> Iterator[Fault]:
@@ -102,17 +103,48 @@ class Cluster:
         return [kubectl_program.require(), "--kubeconfig", str(self.kubeconfig)]
 
     def apply(self, text: str, namespace: str = "default") -> None:
-        """Apply manifests."""
-        self.kubectl("apply", "-n", namespace, "-f", "-", stdin=text)
+        """Apply manifests as `kubectl apply` does. Raises CommandFailed."""
+        from .access import direct_apply
+
+        rest = direct_apply.create_new(self.kubeconfig, text, namespace) if self._is_plain else direct_apply.Remainder(text)
+        if rest is None:
+            return
+        try:
+            self.kubectl("apply", "-n", namespace, "-f", "-", stdin=rest.text)
+        except CommandFailed as failure:
+            done = failure.done
+            raise CommandFailed(Done(done.args, done.returncode, rest.output + done.stdout, done.stderr)) from None
 
     def get(self, *words: str) -> Any:
-        """Return what `kubectl get WORDS -o json` prints. While `wait_for` polls, simple forms are read without starting kubectl."""
-        if _is_polling.get() and (type(self) is Cluster or self._has_plain_kubectl):  # a subclass may run kubectl with other arguments
-            from .access import direct_get  # every pytest run imports this module
+        """Return what `kubectl get WORDS -o json` prints. Raises CommandFailed."""
+        from .access import direct_get
 
-            if (answer := direct_get.get(self.kubeconfig, words)) is not None:
-                return answer
-        return json.loads(self.kubectl("get", *words, "-o", "json").stdout)
+        kubectl_words = ("get", *words, "-o", "json")
+        with self._failing_as(kubectl_words):
+            answer = direct_get.get(self.kubeconfig, words, reports_absence=True) if self._is_plain else None
+        return json.loads(self.kubectl(*kubectl_words).stdout) if answer is None else answer
+
+    def delete(self, kind: str, *names: str, namespace: str = "default", wait: bool = True, timeout: float = 90) -> None:
+        """Delete objects as `kubectl delete KIND NAMES` does, and wait until they are gone. Raises CommandFailed, WaitTimeout."""
+        from .access import direct_writes
+
+        looks = {name: direct_writes.delete(self.kubeconfig, kind, name, namespace) for name in names} if self._is_plain else {}
+        accepted = {name: is_gone for name, is_gone in looks.items() if is_gone}
+        rest = [name for name in names if name not in accepted]
+        if rest or not names:
+            flags = ("-n", namespace, f"--wait={str(wait).lower()}", f"--timeout={timeout:g}s")
+            self.kubectl("delete", kind, *rest, *flags, timeout=timeout + 10)
+        if wait:
+            for name, is_gone in accepted.items():
+                self.wait_for(f"{kind} {name} is gone", is_gone, timeout)
+
+    def create_namespace(self, name: str) -> None:
+        """Create a namespace, and wait for its ServiceAccount `default`, which pods need. Raises CommandFailed, WaitTimeout."""
+        from .access import direct_writes
+
+        if not (self._is_plain and direct_writes.create_namespace(self.kubeconfig, name)):
+            self.kubectl("create", "namespace", name)
+        self.wait_for("default service account", lambda: self.get("serviceaccount", "default", "-n", name))
 
     def exec(self, pod: str, *command: str, namespace: str = "default", container: str = "", check: bool = True, stdin: str = "") -> Done:
         """Run a command in a pod's container."""
@@ -121,7 +153,16 @@ class Cluster:
 
     def node(self, node: str, *command: str, check: bool = True, timeout: float = 60) -> str:
         """Run a command inside a node and return its output."""
-        return self.moorings("exec", node, "--", *command, check=check, timeout=timeout).stdout
+        from . import node_entry
+
+        words = ("exec", node, "--", *command)
+        entry = node_entry.words_for(self.name, node) if self._is_plain and command and command[0] != "--" else None
+        if entry is None:
+            return self.moorings(*words, check=check, timeout=timeout).stdout
+        done = run([*entry, *command], check=False, timeout=timeout)
+        if check and done.returncode != 0:
+            raise CommandFailed(Done(self._moorings_command(*words), done.returncode, done.stdout, done.stderr))
+        return done.stdout
 
     def capture(self, target: str, filter: str = "", *, interface: str = "", count: int = 0, namespace: str = "default") -> Capture:
         """Return a capture that is listening on a device, pod or link "A:B". filter: as for tcpdump. count: keep only the first so many."""
@@ -174,15 +215,12 @@ class Cluster:
         deadline = patience.Deadline(timeout)
         seen = None
         while not deadline.has_passed:
-            token = _is_polling.set(True)
             try:
                 if found := look():
                     return found
                 seen = found
             except (CommandFailed, LookupError) as error:
                 seen = error
-            finally:
-                _is_polling.reset(token)
             time.sleep(POLL_SECONDS)
         events = self.kubectl("get", "events", "-A", "--sort-by=.metadata.creationTimestamp", check=False).stdout
         raise WaitTimeout(f"{what}: not after {timeout:g}s; last: {seen!r}\n" + "\n".join(events.splitlines()[-15:]))
@@ -225,9 +263,32 @@ class Cluster:
 
     def wait_ready(self, *pods: str, namespace: str = "default", timeout: float = 60) -> None:
         """Wait until pods are Ready, as kubectl sees it. Raises CommandFailed."""
-        names = [f"pod/{p}" for p in pods]
-        self.kubectl("wait", "-n", namespace, "--for=condition=Ready", f"--timeout={timeout:g}s", *names, timeout=timeout + 10)
+        from .access import direct_wait
+
+        words = ("wait", "-n", namespace, "--for=condition=Ready", f"--timeout={timeout:g}s", *(f"pod/{pod}" for pod in pods))
+        with self._failing_as(words):
+            if self._is_plain and direct_wait.wait_ready(self.kubeconfig, pods, namespace, timeout):
+                return
+        self.kubectl(*words, timeout=timeout + 10)
 
     def pod_ip(self, pod: str, namespace: str = "default") -> str:
         """Return a pod's address."""
         return str(self.get("pod", pod, "-n", namespace)["status"]["podIP"])
+
+    @property
+    def _is_plain(self) -> bool:
+        return all(getattr(type(self), member) is getattr(Cluster, member) for member in PROGRAM_MEMBERS)
+
+    def _moorings_command(self, *words: str) -> list[str]:
+        position = words.index("--") if "--" in words else len(words)
+        return [sys.executable, "-m", "moorings_core.cli", *words[:position], "--name", self.name, *words[position:]]
+
+    @contextmanager
+    def _failing_as(self, words: tuple[str, ...]) -> Iterator[None]:
+        """Report a failure of the block as that of kubectl with these words."""
+        from .access.api_connection import KubectlFailure
+
+        try:
+            yield
+        except KubectlFailure as failure:
+            raise CommandFailed(Done([*self.kubectl_command(), *words], 1, failure.stdout, failure.stderr)) from None

@@ -270,10 +270,9 @@ def lab_backends(request: pytest.FixtureRequest) -> Iterator[dict[str, str]]:
 def namespace(lab: Cluster) -> Iterator[str]:
     """Return the name of a fresh Kubernetes namespace."""
     name = f"n{os.getpid()}-{next(counter)}"
-    lab.kubectl("create", "namespace", name)
-    lab.wait_for("default service account", lambda: lab.get("serviceaccount", "default", "-n", name))
+    lab.create_namespace(name)
     yield name
-    lab.kubectl("delete", "namespace", name, "--wait=true", "--timeout=60s")
+    lab.delete("namespace", name, timeout=60)
 
 
 @pytest.fixture

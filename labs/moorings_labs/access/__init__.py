@@ -1,1 +1,1 @@
-"""How the machine reaches a lab: kubeconfig contexts, the API port, published ports, Ingress addresses."""
+"""How the machine reaches a lab: kubeconfig contexts, the API port, requests without kubectl, published ports, Ingress addresses."""

@@ -6,7 +6,6 @@ import http.client
 from collections.abc import Mapping
 from contextlib import closing, suppress
 from dataclasses import dataclass
-from typing import ClassVar
 
 from moorings_core.kernel.namespaces import call_in
 from moorings_labs import cloud_process, layout
@@ -18,8 +17,6 @@ from moorings_labs.platform_record import CLIENT
 @dataclass(frozen=True, slots=True)
 class PlatformLab(Cluster):
     """A lab that imitates a platform. On an empty one, use `client` for kubectl too."""
-
-    _has_plain_kubectl: ClassVar[bool] = True
 
     def client(self, *command: str, check: bool = True, timeout: float = 600) -> Done:
         """Run a command on the client outside, in the current directory. Raises CommandFailed with check."""

@@ -107,7 +107,6 @@ class Room:
 def room(lab: Cluster) -> Iterator[Room]:
     """Make a namespace for all tests of a file and delete it afterwards."""
     name = f"p{os.getpid()}-{next(counter)}"
-    lab.kubectl("create", "namespace", name)
-    lab.wait_for("default service account", lambda: lab.get("serviceaccount", "default", "-n", name))
+    lab.create_namespace(name)
     yield Room(lab, name)
-    lab.kubectl("delete", "namespace", name, "--wait=true", "--timeout=60s")
+    lab.delete("namespace", name, timeout=60)

@@ -171,7 +171,7 @@ def test_apply_prune_deletes_objects_that_left_the_set(lab, namespace):
 
 
 def test_edit_changes_what_the_editor_changed_and_refuses_what_is_invalid(lab, namespace):
-    lab.apply(yaml.safe_dump(SETTINGS), namespace)
+    lab.kubectl("apply", "-n", namespace, "-f", "-", stdin=yaml.safe_dump(SETTINGS))
     lab.kubectl("label", "configmap", "settings", "keep=yes", "-n", namespace)
 
     def edit(script):
@@ -348,7 +348,7 @@ def test_finalizers_hold_a_deletion_and_new_ones_are_refused(lab, namespace):
 
 
 def test_the_second_write_of_one_resource_version_conflicts(lab, namespace):
-    lab.apply(yaml.safe_dump(SETTINGS), namespace)
+    lab.kubectl("apply", "-n", namespace, "-f", "-", stdin=yaml.safe_dump(SETTINGS))
     first = lab.get("configmap", "settings", "-n", namespace)
     for value, code in (("2", 0), ("3", 1)):
         changed = json.dumps({**first, "data": {"a": value}})
