@@ -76,7 +76,7 @@ def test_a_snapshot_is_restored_on_another_node_and_grows(lab, namespace, storag
     lab.kubectl("patch", "pvc", "copy", "-n", namespace, "-p", '{"spec": {"resources": {"requests": {"storage": "96Mi"}}}}')
     volume = lab.get("pvc", "copy", "-n", namespace)["spec"]["volumeName"]
     lab.wait_for("it has grown", lambda: lab.get("pv", volume)["spec"]["capacity"]["storage"] == "96Mi", PATIENCE)
-    lab.kubectl("delete", "pod", "two", "-n", namespace)  # not every kernel grows a mounted ext4
+    lab.delete("pod", "two", namespace=namespace)  # not every kernel grows a mounted ext4
     start(lab, namespace, "three", pod("three", "copy"))
     assert int(lab.exec("three", "df", "-m", "/data", namespace=namespace).stdout.split()[-5]) > 80
 

@@ -58,10 +58,10 @@ def test_a_pod_of_a_stateful_set_moves_to_another_node_with_its_disk(installed_f
     assert lab.get("node", first)["metadata"]["labels"]["topology.kubernetes.io/zone"] == "z1"
     assert starts(lab) == "1"
     lab.kubectl("cordon", first)
-    lab.kubectl("delete", "pod", "db-0")
+    lab.delete("pod", "db-0")
     lab.wait_for("the pod on the other node", lambda: home(lab) not in (None, first))
     lab.wait_ready("db-0")
     assert starts(lab) == "2", "what the first pod has written is there"
-    lab.kubectl("delete", "statefulset", "db")
-    lab.kubectl("delete", "pvc", "data-db-0")
+    lab.delete("statefulset", "db")
+    lab.delete("pvc", "data-db-0")
     lab.wait_for("no disk is left", lambda: not list((tmp_path / "cloud" / "data").iterdir()))

@@ -24,7 +24,7 @@ find . -mindepth 1 ! -name lost+found -type d | sort | xargs stat -c '%N %a %u %
 class Tenant:
     def __init__(self, lab, namespace, directory):
         self.lab, self.namespace, self.directory = lab, namespace, directory
-        lab.kubectl("create", "namespace", namespace)
+        lab.create_namespace(namespace)
         bindings = [
             {
                 "apiVersion": "rbac.authorization.k8s.io/v1",

@@ -62,7 +62,7 @@ def test_nodes_come_and_go_under_a_published_port_and_a_budget(make_lab, tmp_pat
     assert "The disruption budget web needs 2 healthy pods and has 2 currently" in refused.stderr
     assert "unschedulable" not in lab.get("node", "node-1")["spec"], "it takes pods again"
 
-    lab.kubectl("delete", "pdb", "web")
+    lab.delete("pdb", "web")
     lab.moorings("node", "remove", "node-1")
     assert lab.kubectl("get", "nodes", "-o", "name").stdout == "node/node-2\n"
     lab.kubectl("rollout", "status", "deployment/web", "--timeout=60s")

@@ -115,7 +115,7 @@ def test_orders_outlive_their_pod_and_only_the_shop_reaches_them(shop):
     question = ("timeout", "2", "wget", "-qO-", "http://orders-0.orders:8080/cgi-bin/keep?pears")
     assert shop.lab.exec("orders-1", *question, check=False).stdout == ""
     assert shop.lab.exec(next(iter(shop.pods())), *question).stdout.startswith("orders-0 keeps")
-    shop.lab.kubectl("delete", "pod", "orders-0")
+    shop.lab.delete("pod", "orders-0")
     wait_until_open(shop.lab)
     assert shop.lab.exec("orders-0", "cat", "/data/orders").stdout == f"{before}pears\n"
 

@@ -63,7 +63,7 @@ def test_kept_connections_end_without_a_reset(make_lab):
     lab.wait_ready("echo")
     ip = address(lab, "echo")
     with lab.wait_for("the echo", lambda: attempt(lambda: echoing(ip))) as plain:
-        lab.kubectl("delete", "pod", "echo")
+        lab.delete("pod", "echo")
         assert plain.recv(1) == b"", "through a plain Service the client learns of the end by the pod's FIN"
 
     slices = ("endpointslices", "-n", "moorings-gateway")

@@ -40,7 +40,7 @@ def agent(lab, namespace):
     """Return kubectl with the credentials of the agent on node-1, while a pod runs there and another one on node-2."""
     manifests = [obj for name, node in (("here", HERE), ("there", THERE)) for obj in objects(name, node)]
     lab.apply(yaml.safe_dump_all(manifests), namespace)
-    lab.kubectl("wait", "--for=condition=Ready", "pod/here", "pod/there", "-n", namespace, "--timeout=60s")
+    lab.wait_ready("here", "there", namespace=namespace)
     credentials = layout.find(lab.name).pki / HERE / "kubeconfig"
 
     def kubectl(*words, stdin=""):
@@ -125,7 +125,7 @@ def volumes():
 
 def test_agents_are_refused_nothing_that_they_do_by_themselves(lab, namespace):
     lab.apply(yaml.safe_dump_all(volumes()), namespace)
-    lab.kubectl("wait", "--for=condition=Ready", "pod/writer", "-n", namespace, "--timeout=60s")
+    lab.wait_ready("writer", namespace=namespace)
     lab.kubectl("wait", "--for=jsonpath={.status.readyToUse}=true", "volumesnapshot/copy", "-n", namespace, "--timeout=60s")
     patch = json.dumps({"spec": {"resources": {"requests": {"storage": "340Mi"}}}})
     lab.kubectl("patch", "pvc", "grown", "-n", namespace, "-p", patch)

@@ -123,7 +123,7 @@ def test_a_quota_limits_controllers_and_is_released_by_deletion(lab, namespace):
         ),
     )
     assert "exceeded quota: few, requested: pods=1, used: pods=2, limited: pods=2" in told
-    lab.kubectl("delete", "deployment", "web", "-n", namespace)
+    lab.delete("deployment", "web", namespace=namespace)
     lab.wait_for("what is gone given back", lambda: used() == {"pods": "0", "requests.cpu": "0"})
 
 

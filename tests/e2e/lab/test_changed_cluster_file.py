@@ -51,7 +51,7 @@ def test_a_lab_follows_its_changed_file_and_its_pods_run_on(make_lab, tmp_path, 
     assert "CERTIFICATE" in ssl.get_server_certificate(("127.0.0.1", old)), "that of the node's agent"
     first = lab.get("node", "node-1")["metadata"]["uid"]
     lab.kubectl("run", "steady", "--image=moorings.dev/busybox:1", "--restart=Never", "--", "sleep", "1000")
-    lab.kubectl("wait", "--for=condition=Ready", "pod/steady", "--timeout=60s")
+    lab.wait_ready("steady")
     started = lab.get("pod", "steady")["status"]["containerStatuses"][0]["state"]["running"]["startedAt"]
     file = tmp_path / "after.yaml"
     after = AFTER.replace("PORT", f'"{new}:10250"')
@@ -71,7 +71,7 @@ def test_a_lab_follows_its_changed_file_and_its_pods_run_on(make_lab, tmp_path, 
     config = yaml.safe_load(lab.get("configmap", "moorings", "-n", "kube-system")["data"]["cluster.yaml"])
     assert [storage["name"] for storage in config["storage"]] == ["local", "plain"]
     lab.apply(POD)
-    lab.kubectl("wait", "--for=condition=Ready", "pod/writer", "--timeout=60s")
+    lab.wait_ready("writer")
     assert lab.get("pvc", "data")["spec"]["storageClassName"] == "plain"
     assert lab.get("pod", "steady")["status"]["containerStatuses"][0]["state"]["running"]["startedAt"] == started
 

@@ -31,7 +31,7 @@ def owned(kind, name, namespace, owner):
 
 def test_dependents_of_a_custom_object_are_garbage_collected(lab):
     namespace = f"boats{os.getpid()}"
-    lab.kubectl("create", "namespace", namespace)
+    lab.create_namespace(namespace)
     lab.apply(json.dumps(definition()))
     try:
         for obj in (boat("one", namespace), boat("kept", namespace)):
@@ -46,7 +46,7 @@ def test_dependents_of_a_custom_object_are_garbage_collected(lab):
             return {o["metadata"]["name"] for o in found} & {"one", "cargo", "dinghy", "kept"}
 
         lab.wait_for("what the boat owned goes", lambda: left() == {"kept"})
-        lab.kubectl("delete", "namespace", namespace, "--timeout=60s")
+        lab.delete("namespace", namespace, timeout=60)
         assert GROUP not in lab.kubectl("get", f"boats.{GROUP}", "-A", "-o", "name").stdout
     finally:
         lab.kubectl("delete", "namespace", namespace, "--ignore-not-found", "--timeout=60s")

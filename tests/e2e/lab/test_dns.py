@@ -125,7 +125,7 @@ def reverse(address: str) -> str:
 
 def test_a_tenant_cannot_give_a_reverse_name_to_a_pod_of_another_namespace(lab, namespace):
     other = f"{namespace}-other"
-    lab.kubectl("create", "namespace", other)
+    lab.create_namespace(other)
     lab.apply(places.web("shop", shop="node-1"), other)
     lab.kubectl("create", "service", "clusterip", "crew", "--clusterip=None", "-n", namespace)
     lab.kubectl("create", "role", "slices", "--verb=create,get,patch", "--resource=endpointslices", "-n", namespace)
@@ -150,7 +150,7 @@ def test_a_tenant_cannot_give_a_reverse_name_to_a_pod_of_another_namespace(lab, 
     assert "NXDOMAIN" in look(reverse(address), "ptr")
     label = "endpointslice.kubernetes.io/managed-by=endpointslice-controller.k8s.io"
     assert "in all namespaces" in lab.kubectl(*tenant, "label", "endpointslice", "mine", label, check=False).stderr
-    lab.kubectl("delete", "namespace", other, "--wait=false")
+    lab.delete("namespace", other, wait=False)
 
 
 def test_every_node_answers_from_its_own_server(lab, namespace):

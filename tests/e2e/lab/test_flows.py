@@ -68,9 +68,9 @@ def viewer_kubeconfig(lab, namespace, path):
 @pytest.fixture
 def other(lab, namespace):
     name = f"other-{namespace}"[:60].rstrip("-")
-    lab.kubectl("create", "namespace", name)
+    lab.create_namespace(name)
     yield name
-    lab.kubectl("delete", "namespace", name, "--wait=false")
+    lab.delete("namespace", name, wait=False)
 
 
 def test_a_user_sees_the_flows_of_the_own_namespace_and_no_others(lab, namespace, other, tmp_path):

@@ -124,7 +124,7 @@ def test_policy_local_is_answered_for_by_a_node_with_an_endpoint_and_keeps_the_c
         assert holder(lab, namespace, "web") == "node-2"
         lab.apply(places.web("echo", three="node-3"), namespace)
         with places.echoing(places.pods(lab, namespace, "three")):
-            lab.kubectl("delete", "pod", "two", "-n", namespace)
+            lab.delete("pod", "two", namespace=namespace)
             lab.wait_for("the other node to answer", lambda: answers(outside, address) == f"{outside.address}/three")
 
 
@@ -161,7 +161,7 @@ def test_a_requested_address_is_exclusive_until_its_service_is_deleted(lab, name
     lab.kubectl("patch", "service", "first", "-n", namespace, "-p", json.dumps({"spec": {"type": "ClusterIP"}}))
     assert given(lab, namespace, "second") == wanted
     assert addresses(lab, namespace, "first") == []
-    lab.kubectl("delete", "service", "second", "-n", namespace)
+    lab.delete("service", "second", namespace=namespace)
     lab.apply(SERVICE.format(name="third", more=""), namespace)
     lab.kubectl("patch", "service", "third", "-n", namespace, "-p", json.dumps(annotation))
     lab.wait_for("the wanted address", lambda: addresses(lab, namespace, "third") == [wanted])

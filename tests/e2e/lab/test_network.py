@@ -29,7 +29,7 @@ def test_the_runtime_calls_the_plugin_by_cni_1_1_and_a_deleted_pod_leaves_no_lin
     (pod,) = places.pods(lab, namespace, "goes")
     link = lab.node("node-1", "ip", "route", "show", pod.address).split()[2]
     assert link in links(lab)
-    lab.kubectl("delete", "pod", "goes", "-n", namespace)
+    lab.delete("pod", "goes", namespace=namespace)
     lab.wait_for("the pod's link to go", lambda: link not in links(lab))
     assert f"{pod.address} " not in lab.node("node-1", "ip", "route")
     assert not Path(pod.netns).exists()

@@ -80,7 +80,7 @@ def test_the_user_of_a_claim_for_one_pod_makes_room_for_a_higher_one_wherever_th
     in_use = "unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode already in-use by another pod"
     lab.wait_for("an equal to wait", lambda: in_use in events(lab, namespace, "equal"))
     where = home(lab, namespace, "user")
-    lab.kubectl("delete", "pod", "equal", "-n", namespace)
+    lab.delete("pod", "equal", namespace=namespace)
     apply(lab, namespace, pod("heir", volume("data"), priorityClassName=high))
     lab.wait_ready("heir", namespace=namespace)
     assert home(lab, namespace, "heir") == where

@@ -126,8 +126,7 @@ def world(lab, namespace):
 def shared(lab):
     """A world for tests that leave its pods as they are."""
     namespace = f"services-{os.getpid()}"
-    lab.kubectl("create", "namespace", namespace)
-    lab.wait_for("default service account", lambda: lab.get("serviceaccount", "default", "-n", namespace))
+    lab.create_namespace(namespace)
     with made(lab, namespace) as found:
         yield found
     lab.kubectl("delete", "namespace", namespace, "--wait=true", "--timeout=60s")
@@ -172,7 +171,7 @@ def test_a_virtual_address_leads_to_every_endpoint_and_to_no_other(world):
         wait_for_names(lab, {"one", "two", "three"}, ask, one.netns, address, 7)
     seen = lab.exec("one", "timeout", "5", "wget", "-qO-", "http://plain/name", namespace=namespace).stdout.strip()
     assert seen in ("one", "two", "three"), "by name, to the named port of the pod"
-    lab.kubectl("delete", "pod", "two", "-n", namespace)
+    lab.delete("pod", "two", namespace=namespace)
     for ask in (ask_tcp, ask_udp):
         wait_for_names(lab, {"one", "three"}, ask, one.netns, address, 7)
         wait_for_names(lab, {"one", "three"}, ask, places.node(lab, "node-2").netns, address, 7)

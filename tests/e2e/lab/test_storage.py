@@ -70,7 +70,7 @@ def storage_class(lab, namespace):
 
     yield make
     for name in made:
-        lab.kubectl("delete", "storageclass", name)
+        lab.delete("storageclass", name)
 
 
 def phase(lab, namespace: str, name: str) -> str:
@@ -110,7 +110,7 @@ def test_the_default_class_makes_a_volume_for_the_first_consumer_that_outlives_p
     lab.exec("first", "sh", "-c", "echo kept > /data/file && sync", namespace=namespace)
     total = int(lab.exec("first", "sh", "-c", "df -m /data | tail -n 1 | awk '{print $2}'", namespace=namespace).stdout)
     assert 220 < total <= 320, "the pod sees the volume's size"
-    lab.kubectl("delete", "pod", "first", "-n", namespace)
+    lab.delete("pod", "first", namespace=namespace)
     lab.apply(pod("second", "data"), namespace)
     lab.wait_ready("second", namespace=namespace)
     assert home(lab, namespace, "second") == node, "pods go where their data is"
@@ -118,9 +118,9 @@ def test_the_default_class_makes_a_volume_for_the_first_consumer_that_outlives_p
     (file,) = (f for f in images(lab, node) if f.name.startswith(made["spec"]["csi"]["volumeHandle"]))
     inode = kernel_loops.identity(file)
     assert kernel_loops.find(inode)
-    lab.kubectl("delete", "pvc", "data", "-n", namespace, "--wait=false")
+    lab.delete("pvc", "data", namespace=namespace, wait=False)
     assert phase(lab, namespace, "data") == "Bound", "a claim in use is kept until its pod is gone"
-    lab.kubectl("delete", "pod", "second", "-n", namespace)
+    lab.delete("pod", "second", namespace=namespace)
     lab.kubectl("wait", "--for=delete", f"pv/{made['metadata']['name']}", "--timeout=30s")
     assert not file.exists()
     assert kernel_loops.find(inode) is None
@@ -178,7 +178,7 @@ spec:
     told = ("events", "-n", namespace, "--field-selector=involvedObject.name=next,reason=ProvisioningFailed")
     lab.wait_for("the next claim to be looked at", lambda: lab.get(*told)["items"])
     assert lab.get("pv", name)["spec"]["claimRef"]["name"] == "mine", "a released volume is given to nobody else"
-    lab.kubectl("delete", "pv", name)
+    lab.delete("pv", name)
 
 
 def test_a_retained_volume_is_kept_and_can_be_claimed_again_with_its_data(lab, namespace, storage_class):

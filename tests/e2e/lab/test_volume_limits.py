@@ -29,5 +29,5 @@ def test_pods_go_where_volumes_still_fit_and_wait_where_none_do(make_lab):
     homes = [home(lab, where, name) for name in running()]
     assert sorted(homes) == ["node-1"] * 2 + ["node-2"] * 2
     lab.wait_for("the fifth to say why", lambda: "2 node(s) exceed max volume count" in events(lab, where, left))
-    lab.kubectl("delete", "pod", running()[0], "-n", where)
+    lab.delete("pod", running()[0], namespace=where)
     lab.wait_ready(left, namespace=where)

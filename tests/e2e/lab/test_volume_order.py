@@ -28,7 +28,7 @@ def made_class(lab, namespace):
 
     yield make
     for name in made:
-        lab.kubectl("delete", "storageclass", name)
+        lab.delete("storageclass", name)
 
 
 def is_gone(lab, *words):
@@ -47,15 +47,15 @@ def used(lab, namespace, more, name="data"):
 
 def test_a_volume_deleted_before_its_claim_is_kept_until_the_claim_goes_and_its_data_goes_with_it(lab, namespace, made_class):
     name, file = used(lab, namespace, made_class("Delete"))
-    lab.kubectl("delete", "pv", name, "--wait=false")
+    lab.delete("pv", name, wait=False)
     lab.exec("user-data", "sh", "-c", "echo kept > /data/file && sync", namespace=namespace)
     going = lab.get("pv", name)["metadata"]
     assert going["deletionTimestamp"]
     assert {PROTECTION, PROVISIONED} <= set(going["finalizers"])
     assert phase(lab, namespace, "data") == "Bound"
-    lab.kubectl("delete", "pvc", "data", "-n", namespace, "--wait=false")
+    lab.delete("pvc", "data", namespace=namespace, wait=False)
     assert lab.exec("user-data", "cat", "/data/file", namespace=namespace).stdout == "kept\n", "a claim in use goes with its last pod"
-    lab.kubectl("delete", "pod", "user-data", "-n", namespace, "--wait=false")
+    lab.delete("pod", "user-data", namespace=namespace, wait=False)
     kill_server(lab)
     wait_server(lab)
     lab.wait_for("the claim to go", lambda: is_gone(lab, "pvc", "data", "-n", namespace))
@@ -116,7 +116,7 @@ def test_only_a_volume_that_goes_with_its_claim_is_kept_until_its_data_is_gone(l
         lab.kubectl("patch", "pv", name, "-p", f'{{"spec": {{"persistentVolumeReclaimPolicy": "{policy}"}}}}')
         lab.wait_for(f"{name} to be kept or not", lambda guarded=guarded: is_guarded(lab, name) is guarded)
     lab.kubectl("delete", "pod/user-data", "pvc/data", "-n", namespace)
-    lab.kubectl("delete", "pv", name, "--timeout=30s")
+    lab.delete("pv", name, timeout=30)
     assert file.exists(), "an administrator has kept it"
 
 
@@ -127,7 +127,7 @@ def test_a_claim_deleted_while_its_volume_is_made_leaves_none(lab, namespace, ma
     names = [f"gone{number}" for number in range(6)]
     for name in names:
         lab.apply(claim(name, more=more), namespace)
-        lab.kubectl("delete", "pvc", name, "-n", namespace, "--wait=false")
+        lab.delete("pvc", name, namespace=namespace, wait=False)
     kill_server(lab)
     wait_server(lab)
     for name in names:

@@ -84,10 +84,10 @@ def test_snapshots_are_restored_and_claims_cloned_where_their_source_is(lab, nam
     assert {home(lab, namespace, p) for p in ("reader", "cloner")} == {home(lab, namespace, "writer")}, (
         "copies are made where their source is"
     )
-    lab.kubectl("delete", "pod", "writer", "-n", namespace)
-    lab.kubectl("delete", "pvc", "data", "-n", namespace)
+    lab.delete("pod", "writer", namespace=namespace)
+    lab.delete("pvc", "data", namespace=namespace)
     assert lab.exec("reader", "cat", "/restored/file", namespace=namespace).stdout == "old\n", "copies outlive their source"
-    lab.kubectl("delete", "volumesnapshot", "kept", "-n", namespace)
+    lab.delete("volumesnapshot", "kept", namespace=namespace)
     lab.kubectl("wait", "--for=delete", f"volumesnapshotcontent/{content}", "--timeout=30s")  # it goes with its snapshot
 
 
@@ -157,7 +157,7 @@ def test_a_pod_has_volumes_of_its_own_and_block_devices(lab, namespace):
     assert "quota" in refused.stderr.lower()
     made = lab.get("pvc", "user-own", "-n", namespace)
     assert made["metadata"]["ownerReferences"][0]["name"] == "user"
-    lab.kubectl("delete", "pod", "user", "-n", namespace)
+    lab.delete("pod", "user", namespace=namespace)
     lab.kubectl("wait", "--for=delete", f"pv/{made['spec']['volumeName']}", "--timeout=30s")
 
 
@@ -170,7 +170,7 @@ def test_a_claim_for_one_pod_is_for_one_and_a_claim_for_more_than_there_is_waits
     lab.wait_for("no node has the room", lambda: "did not have enough free storage" in events(lab, namespace, "hungry"))
     annotations = lab.get("pvc", "greedy", "-n", namespace)["metadata"].get("annotations", {})
     assert "volume.kubernetes.io/selected-node" not in annotations, "no node is chosen that is too small"
-    lab.kubectl("delete", "pod", "first", "-n", namespace)
+    lab.delete("pod", "first", namespace=namespace)
     lab.wait_ready("second", namespace=namespace)
 
 

@@ -29,9 +29,9 @@ def two_zones(tmp_path_factory):
 def db(two_zones):
     """Writers that are not started yet, in a namespace of their own; afterwards no volume of it is left."""
     made = Writers(two_zones, f"n{next(pytest_plugin.counter)}")
-    two_zones.kubectl("create", "namespace", made.namespace)
+    two_zones.create_namespace(made.namespace)
     yield made
     print(two_zones.kubectl("get", "volumemoves,events", "-n", made.namespace, check=False).stdout)
-    two_zones.kubectl("delete", "namespace", made.namespace, "--timeout=60s")
+    two_zones.delete("namespace", made.namespace, timeout=60)
     two_zones.moorings("volume", "forget", "--all")
     two_zones.wait_for("its volumes are deleted", lambda: not made.volumes())

@@ -103,7 +103,7 @@ def test_a_block_device_gets_another_sector_size_only_on_request(db, tmp_path):
         assert db.get("pod", "db-0")["status"]["containerStatuses"][0]["restartCount"] == 0
         db.moorings("move", "data-db-0", "--class", "local", "--allow-sector-size-change")
         db.goes_on()
-        db.lab.kubectl("delete", "pv", "disk")
+        db.lab.delete("pv", "disk")
     db.lab.kubectl("patch", "pv", *db.volumes(), "-p", '{"spec": {"persistentVolumeReclaimPolicy": "Delete"}}')
 
 
@@ -194,6 +194,6 @@ def test_what_can_not_succeed_is_said_with_what_helps_and_the_pod_is_never_stopp
     ):
         refused = db.moorings("move", "data", *words, check=False)
         assert (refused.returncode, said in refused.stderr) == (1, True), refused.stderr
-    db.lab.kubectl("delete", "storageclass", "refusing")
+    db.lab.delete("storageclass", "refusing")
     assert db.get("pod", "app")["status"]["containerStatuses"][0]["restartCount"] == 0
     db.lab.wait_for("nothing of them is left", lambda: db.volumes() == old and db.is_tidy())

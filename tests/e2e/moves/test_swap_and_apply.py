@@ -59,7 +59,7 @@ def test_a_class_goes_from_hostpath_to_btrfs_by_the_verb_and_to_image_by_one_lin
     assert "default/scratch-tmp: is ephemeral and is not moved" in swapped.stderr
     assert state(db) == ({"local": "btrfs", "local-former": "hostpath"}, ["btrfs", "btrfs"])
     assert "0 volumes to move" in lab.moorings("swap", "storage", "local", "btrfs").stdout
-    lab.kubectl("delete", "pod", "scratch")
+    lab.delete("pod", "scratch")
 
     file = tmp_path / "cluster.yaml"
     file.write_text(LAST.replace("routed", "routed, podCIDRs: [10.7.0.0/16]") + NODES)

@@ -187,7 +187,7 @@ def test_disks_come_back_after_a_reboot_of_the_machine(lab, pods):
         disk.mount_point.mkdir()
     lab.moorings("up", "--no-merge")
     specification = pods.get("writer")["spec"]
-    lab.kubectl("delete", "pod", "writer")
+    lab.delete("pod", "writer")
     pods.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "writer"}, "spec": specification})
     pods.ready("writer")
     assert pods.sh("writer", "cat /image/word /btrfs/word /hostpath/word").split() == ["orderly"] * 3

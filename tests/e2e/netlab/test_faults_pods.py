@@ -62,7 +62,7 @@ def test_a_partition_between_pods_holds_through_a_service_and_for_new_pods(lab):
         start(lab, "db-2", "db", "node-2")
         lab.wait_for("the new pod is cut off", lambda: is_cut(lab, "db-2", "web"))
         assert reaches(lab, "db-2", "db")
-        lab.kubectl("delete", "pod", "db-2")
+        lab.delete("pod", "db-2")
     assert reaches(lab, "web", "db") and fault.hits > 5
     assert [pod.name for pod in fault.record.pods] == ["default/db", "default/db-2"]
 
@@ -106,7 +106,7 @@ def test_without_memory_the_pod_that_allocates_is_killed_and_not_the_agent(lab, 
     with lab.fault("memory", target) as fault:
         lab.exec("other", "nc", lab.pod_ip("hungry"), "81", check=False)
         assert end_of(lab, "hungry")["exitCode"] == 137
-    lab.kubectl("delete", "pod", "hungry")
+    lab.delete("pod", "hungry")
     assert fault.hits and limits() == before
     assert processes.process_of(files, "node-2", "agent") == agent and fetches(lab, "web")
 

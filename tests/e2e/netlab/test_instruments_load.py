@@ -119,7 +119,7 @@ def test_a_load_ends_with_its_source(lab):
     lab.apply(web("brief", brief="node-1"))
     lab.wait_ready("brief")
     with pytest.raises(InstrumentError, match="source was deleted"), lab.load("udp://shop:7777", "brief") as load:
-        lab.kubectl("delete", "pod", "brief")
+        lab.delete("pod", "brief")
         lab.wait_for("the generator's end", lambda: not is_running(load.pid))
 
 

@@ -69,7 +69,7 @@ def test_parameters_change_one_by_one_and_the_file_takes_them_back(own, file):
     assert stored(own)["network"] == {"backend": "vxlan", "parameters": {"port": 4790}}, "`up` keeps what swaps have changed"
 
     own.kubectl("label", "node", "node-1", "zone=b", "--overwrite")
-    own.kubectl("delete", "storageclass", "local")
+    own.delete("storageclass", "local")
     assert own.moorings("diff", file(), check=False).stdout.splitlines() == [
         "network.parameters.port: 4790 -> nothing",
         "lab.nodes[node-1].labels.zone: b -> a",

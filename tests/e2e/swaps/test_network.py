@@ -180,7 +180,7 @@ def test_a_foreign_node_is_not_waited_for(net):
     try:
         assert net.swap("routed")["nodes"] == "3/3"
     finally:
-        net.lab.kubectl("delete", "node", "windows")
+        net.lab.delete("node", "windows")
 
 
 def in_each_stage(action):

@@ -46,7 +46,7 @@ def db(storage_lab):
     """Writers for the class `local`, which the test adds. Nothing is left of it, and no restart has brought the class `first` back."""
     lab = storage_lab
     writers = Writers(lab, f"n{next(pytest_plugin.counter)}")
-    lab.kubectl("create", "namespace", writers.namespace)
+    lab.create_namespace(writers.namespace)
     yield writers
     print(lab.kubectl("get", "backendswaps,volumemoves,pvc,pv", "-A", "-o", "wide").stdout)
     lab.kubectl("delete", f"namespace/{writers.namespace}", "--timeout=90s")
@@ -172,7 +172,7 @@ def test_a_volume_that_did_not_move_is_remembered_and_one_that_was_returned_stay
         return call(lab, lambda client: differences(client, StorageConfig("local", "image", parameters={"thin": True})))
 
     assert drift() == [f"the volume of {db.namespace}/data-db-1 was created by image.csi.moorings.dev with {{}}"]
-    lab.kubectl("delete", "pdb", "strict", "-n", db.namespace)
+    lab.delete("pdb", "strict", namespace=db.namespace)
     assert "1 volume to move" in command(lab, "image").stdout
     db.moorings("back", "data-db-0")
     assert "FailedBinding" not in [event["reason"] for event in db.get("events")["items"]]
