@@ -5,6 +5,8 @@
     make_lab       a function that makes further labs from a cluster file, removed after the test, with a leak check
     lab_backends   the backends that the marker `lab_backends` has chosen for this run of the test, by port
 
+`temporary_lab` makes a lab for a fixture of any scope, or for a program.
+
 These labs are closed: they reach nothing beyond this machine unless their cluster file has `lab.egress: open`.
 With pytest-xdist each worker has its own session, and so makes a lab of its own: `--lab-reuse` shares one.
 A watchdog process takes labs down when pytest itself is killed.
@@ -19,8 +21,8 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import ExitStack, suppress
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -202,10 +204,57 @@ def _require_root() -> None:
     pytest.skip(reason)
 
 
-def _make_for_test(config: pytest.Config, name: str, file: Path, *flags: str) -> Watchdog:
-    watchdog = make(name, file, *flags)
-    config.stash.setdefault(failure_hooks.UP_TIMES, {})[name] = time.time()
-    return watchdog
+@contextmanager
+def temporary_lab(
+    source: Source = "",
+    request: pytest.FixtureRequest | None = None,
+    *,
+    like: str = "",
+    empty: bool = False,
+    name: str = "",
+    flags: Sequence[str] = (),
+) -> Iterator[Cluster]:
+    """Make a lab for a block, then take it down and fail if anything of it is left. Raises CommandFailed, MooringsError.
+
+    source, like, empty: as for `make_lab`. flags: more for `moorings up`.
+    request: that of the calling fixture or test. With it, --lab-keep applies, and the test is skipped without root.
+    """
+    if request:
+        _require_root()
+    name = name or _new_name()
+    flags = [*(["--like", like] if like else []), *(["--empty"] if empty else []), *flags]
+    with _file_of(source) as file:
+        watchdog = make(name, file, *flags)
+        try:
+            if request:
+                request.config.stash.setdefault(failure_hooks.UP_TIMES, {})[name] = time.time()
+            yield _handle(name, like)
+        finally:
+            _release(request, name, watchdog)
+
+
+def _new_name() -> str:
+    return f"t{os.getpid()}-{next(counter)}"
+
+
+@contextmanager
+def _file_of(source: Source) -> Iterator[Path]:
+    """A file is used where it is, because it may have relative paths."""
+    if not isinstance(source, Mapping) and not (isinstance(source, str) and cluster_files.is_yaml(source)):
+        yield cluster_files.find(source)
+        return
+    with tempfile.TemporaryDirectory(prefix="moorings-lab-") as directory:
+        file = Path(directory, "cluster.yaml")
+        file.write_text(text_of(source), encoding="utf-8")
+        yield file
+
+
+def _handle(name: str, like: str) -> Cluster:
+    if not like:
+        return Cluster(name)
+    from .like.handle import PlatformLab
+
+    return PlatformLab(name)
 
 
 def _selections(request: pytest.FixtureRequest) -> tuple[Selection, ...]:
@@ -214,10 +263,10 @@ def _selections(request: pytest.FixtureRequest) -> tuple[Selection, ...]:
     return tuple(call.params.get("lab_backends", ())) if call else ()
 
 
-def _release(config: pytest.Config, name: str, watchdog: Watchdog) -> None:
-    if config.getoption("--lab-keep", False):  # a conftest may import make_lab without the plugin
+def _release(request: pytest.FixtureRequest | None, name: str, watchdog: Watchdog) -> None:
+    if request and request.config.getoption("--lab-keep", False):  # a conftest may import make_lab without the plugin
         watchdog.dismiss()
-        config.stash.setdefault(_KEPT_LABS, []).append(name)
+        request.config.stash.setdefault(_KEPT_LABS, []).append(name)
     else:
         finish(name, watchdog)
 
@@ -243,10 +292,8 @@ def lab(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
     file = cluster_files.find(str(given)) if given else tmp_path_factory.mktemp("lab") / "cluster.yaml"
     if not given:
         file.write_text(DEFAULT)
-    name = f"t{os.getpid()}"
-    watchdog = _make_for_test(request.config, name, file)
-    yield Cluster(name)
-    _release(request.config, name, watchdog)
+    with temporary_lab(file, request, name=f"t{os.getpid()}") as cluster:
+        yield cluster
 
 
 @pytest.fixture(autouse=True)
@@ -283,7 +330,7 @@ def make_lab(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Callabl
     """
 
     def build(source: Source = "", *, text: str = "", like: str = "", empty: bool = False) -> Cluster:
-        name = f"t{os.getpid()}-{next(counter)}"
+        name = _new_name()
         file = tmp_path / f"{name}.yaml"
         text = text or text_of(source)
         if selections := _selections(request):
@@ -291,14 +338,9 @@ def make_lab(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Callabl
 
             text = backend_marker.with_backends(text, selections)
         file.write_text(text, encoding="utf-8")
-        flags = [*(["--like", like] if like else []), *(["--empty"] if empty else [])]
-        made.callback(_release, request.config, name, _make_for_test(request.config, name, file, *flags))
+        cluster = made.enter_context(temporary_lab(file, request, like=like, empty=empty, name=name))
         request.node.stash.setdefault(failure_hooks.MADE_LABS, []).append(name)
-        if like:
-            from .like.handle import PlatformLab
-
-            return PlatformLab(name)
-        return Cluster(name)
+        return cluster
 
     _require_root()
     with ExitStack() as made:

@@ -6,8 +6,6 @@ A pod on a third node sends a UDP datagram every 10 ms; the figure is the longes
 from __future__ import annotations
 
 import os
-import tempfile
-from pathlib import Path
 
 from tests.bench.rounds import alternate, compare
 from tests.e2e.swaps.egress_lab import egress_lab
@@ -16,7 +14,7 @@ from tests.e2e.swaps.egress_lab import egress_lab
 def main() -> None:
     """Print the figure."""
     os.environ["MOORINGS_LAB_EGRESS"] = "closed"
-    with tempfile.TemporaryDirectory() as directory, egress_lab(Path(directory)) as lab:
+    with egress_lab() as lab:
         gaps = alternate({"metal": lab.fail_over})
     compare("Egress address fails over", "s", gaps["metal"], budget="<= 2 s")
 

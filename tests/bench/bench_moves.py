@@ -21,8 +21,8 @@ import yaml
 
 from moorings_core.volume_copy.rounds import Copy
 from moorings_core.volume_copy.target import LocalTarget
-from moorings_labs import pytest_plugin
 from moorings_labs.cluster import Cluster
+from moorings_labs.pytest_plugin import temporary_lab
 from moorings_testing import claim, pod
 from tests.loop_filesystems import filesystem
 
@@ -156,15 +156,8 @@ def small_files() -> None:
 def main() -> None:
     """Measure on a lab of its own."""
     small_files()
-    name = f"bench{os.getpid()}"
-    with tempfile.TemporaryDirectory() as directory:
-        file = Path(directory) / "cluster.yaml"
-        file.write_text(CLUSTER.replace("STAMPS", directory))
-        watchdog = pytest_plugin.make(name, file)
-        try:
-            measure(Site(Cluster(name), Path(directory)))
-        finally:
-            pytest_plugin.finish(name, watchdog)
+    with tempfile.TemporaryDirectory() as directory, temporary_lab(CLUSTER.replace("STAMPS", directory)) as lab:
+        measure(Site(lab, Path(directory)))
 
 
 if __name__ == "__main__":

@@ -17,10 +17,9 @@ import uvloop
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import PODS
 from moorings_core.ports.client import Delete
-from moorings_labs import pytest_plugin
-from moorings_labs.cluster import Cluster
 from moorings_labs.lab import find_lab
 from moorings_labs.node import node_processes
+from moorings_labs.pytest_plugin import temporary_lab
 from tests.e2e.access.server_process import Server
 from tests.e2e.lab.pods_support import container, pod
 
@@ -39,15 +38,9 @@ def main() -> None:
 
 
 def _in_a_lab(total: int) -> None:
-    name = f"soak{os.getpid()}"
-    with tempfile.NamedTemporaryFile("w", suffix=".yaml") as file:
-        print(CLUSTER, file=file, flush=True)
-        watchdog = pytest_plugin.make(name, Path(file.name))
-    try:
-        pids = {program: node_processes.program_of(find_lab(name).layout, node, program) for program, node in PROGRAMS.items()}
-        asyncio.run(_measure(Cluster(name).kubeconfig, total, pids))
-    finally:
-        pytest_plugin.finish(name, watchdog)
+    with temporary_lab(CLUSTER) as lab:
+        pids = {program: node_processes.program_of(find_lab(lab.name).layout, node, program) for program, node in PROGRAMS.items()}
+        asyncio.run(_measure(lab.kubeconfig, total, pids))
 
 
 def _without_containers(total: int) -> None:

@@ -1,6 +1,6 @@
 import pytest
 
-from tests.e2e.own_lab import own_lab
+from moorings_labs.pytest_plugin import temporary_lab
 
 CLUSTER = """
 storage:
@@ -23,5 +23,6 @@ def outside(tmp_path_factory):
 
 
 @pytest.fixture(scope="package")
-def lab(tmp_path_factory, outside):
-    yield from own_lab("ceph", CLUSTER.format(outside=outside), tmp_path_factory)
+def lab(outside, request):
+    with temporary_lab(CLUSTER.format(outside=outside), request) as lab:
+        yield lab

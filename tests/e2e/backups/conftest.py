@@ -5,7 +5,7 @@ import os
 import pytest
 
 from moorings_labs import layout, pytest_plugin
-from tests.e2e.own_lab import own_lab
+from moorings_labs.pytest_plugin import temporary_lab
 
 from .endpoint import Endpoint
 from .s3 import KEYS, s3_double
@@ -53,8 +53,8 @@ def s3():
 
 
 @pytest.fixture(scope="package")
-def backup_lab(tmp_path_factory):
-    for lab in own_lab("backup", CLUSTER, tmp_path_factory):
+def backup_lab(request):
+    with temporary_lab(CLUSTER, request) as lab:
         lab.apply(RETAINING)
         yield lab
 

@@ -8,7 +8,8 @@ from moorings_core.kernel.namespaces import call_in
 from moorings_labs import layout
 from moorings_labs.networking.network import NETNS
 from moorings_labs.node.platform_environment import api_address
-from tests.e2e.clouds.platforms import SHOP, TWO_NODES, platform_lab
+from moorings_labs.pytest_plugin import temporary_lab
+from tests.e2e.clouds.platforms import SHOP, TWO_NODES
 
 from .endpoint import Endpoint
 
@@ -32,7 +33,7 @@ def orders(lab):
 
 
 def test_the_shop_moves_from_metal_to_gce_with_only_an_address_and_a_password(s3, make_lab, tmp_path):
-    with platform_lab("metal", tmp_path, lab=TWO_NODES) as metal, reachable(s3, metal) as endpoint:
+    with temporary_lab({"lab": TWO_NODES}, like="metal") as metal, reachable(s3, metal) as endpoint:
         open_shop(metal)
         for pod in PODS:
             metal.exec(pod, "wget", "-qO-", f"http://127.0.0.1:8080/cgi-bin/keep?apples-of-{pod}")

@@ -11,7 +11,7 @@ import pytest
 import yaml
 
 from moorings_core.operations.check.workspace import LIFETIME, RUN
-from tests.e2e.own_lab import own_lab
+from moorings_labs.pytest_plugin import temporary_lab
 
 from .running import check, not_ok, report_of, start_check
 
@@ -29,8 +29,9 @@ DRIVER = "image.csi.moorings.dev"
 
 
 @pytest.fixture(scope="module")
-def cluster(tmp_path_factory):
-    yield from own_lab("check", CLUSTER, tmp_path_factory)
+def cluster(request):
+    with temporary_lab(CLUSTER, request) as lab:
+        yield lab
 
 
 @pytest.fixture(autouse=True)

@@ -9,7 +9,7 @@ from moorings_core.kernel import mounts
 from moorings_labs import layout
 from moorings_labs.cluster import Cluster
 from moorings_labs.lab import find_lab
-from tests.e2e.own_lab import own_lab
+from moorings_labs.pytest_plugin import temporary_lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(240)]
 CLUSTER = "lab: {profile: default, nodes: [{count: 1}]}"
@@ -17,8 +17,9 @@ HEALTH = "/api/v1/nodes/node-1/proxy/healthz"
 
 
 @pytest.fixture(scope="module")
-def own(tmp_path_factory):
-    yield from own_lab("careful", CLUSTER, tmp_path_factory)
+def own(request):
+    with temporary_lab(CLUSTER, request) as lab:
+        yield lab
 
 
 def refusal(lab, *words):

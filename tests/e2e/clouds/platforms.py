@@ -1,16 +1,9 @@
-"""Labs of `moorings up --like`, for fixtures of any scope, and calls to their clouds from the client outside."""
+"""For labs of `moorings up --like`: calls to their clouds from the client outside."""
 
-import itertools
 import json
-import os
 import sys
-from contextlib import contextmanager
-
-import yaml
 
 from moorings_labs.bundled.bundled_files import place
-from moorings_labs.like.handle import PlatformLab
-from moorings_labs.pytest_plugin import finish, make
 
 SHOP = place("examples") / "shop"
 TWO_NODES = {"nodes": [{"count": 2, "cpu": 2, "memory": "1Gi"}]}
@@ -22,19 +15,6 @@ from google.oauth2.credentials import Credentials
 session = AuthorizedSession(Credentials.from_authorized_user_file(f"/root/.config/gcloud/{sys.argv[1]}.json"))
 print(json.dumps([session.request(method, url, json=body).json() for method, url, body in json.loads(sys.argv[2])]))
 """
-numbers = itertools.count()
-
-
-@contextmanager
-def platform_lab(like, directory, *flags, **sections):
-    name = f"c{os.getpid()}-{next(numbers)}"
-    file = directory / f"{name}.yaml"
-    file.write_text(yaml.safe_dump(sections))
-    watchdog = make(name, file, "--like", like, *flags)
-    try:
-        yield PlatformLab(name)
-    finally:
-        finish(name, watchdog)
 
 
 def google(lab, *calls, user="owner", check=True):

@@ -2,7 +2,7 @@
 
 import pytest
 
-from .platforms import platform_lab
+from moorings_labs.pytest_plugin import temporary_lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.cloud_labs, pytest.mark.timeout(200)]
 MACHINES = {"ssh": {"user": "ops", "port": 2222, "identityFile": "~/.ssh/work"}, "hosts": [{"address": "10.7.0.1", "roles": ["server"]}]}
@@ -17,8 +17,8 @@ WantedBy=multi-user.target
 
 
 @pytest.fixture(scope="module")
-def lab(tmp_path_factory):
-    with platform_lab("metal", tmp_path_factory.mktemp("lab"), machines=MACHINES) as lab:
+def lab(request):
+    with temporary_lab({"machines": MACHINES}, request, like="metal") as lab:
         yield lab
 
 

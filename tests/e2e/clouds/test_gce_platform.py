@@ -10,8 +10,9 @@ from moorings_labs import layout
 from moorings_labs.clouds.gce.catalog import DEBIAN
 from moorings_labs.node import node_processes
 from moorings_labs.platform_record import DAEMON
+from moorings_labs.pytest_plugin import temporary_lab
 
-from .platforms import google, platform_lab
+from .platforms import google
 
 pytestmark = [pytest.mark.lab, pytest.mark.cloud_labs, pytest.mark.timeout(300)]
 ZONE = "zones/europe-west4-a"
@@ -49,7 +50,7 @@ def home(tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def lab(tmp_path_factory, home):
+def lab(home, request):
     """Two instances, of a user who has credentials everywhere and lets labs be open."""
     with pytest.MonkeyPatch.context() as patch:
         variables = {
@@ -60,7 +61,7 @@ def lab(tmp_path_factory, home):
         }
         for name, value in variables.items():
             patch.setenv(name, str(value))
-        with platform_lab("gce", tmp_path_factory.mktemp("lab"), "--empty") as lab:
+        with temporary_lab({}, request, like="gce", empty=True) as lab:
             key = lab.client("cat", "/root/.ssh/id_ed25519.pub").stdout
             items = {"ssh-keys": f"me:{key}", "startup-script": "echo boot >> /boots", "enable-guest-attributes": "true"}
             metadata = {"items": [{"key": name, "value": value} for name, value in items.items()]}

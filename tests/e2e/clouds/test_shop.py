@@ -8,8 +8,9 @@ import pytest
 from moorings_labs.lab import find_lab
 from moorings_labs.like.client import ADDRESS as CLIENT
 from moorings_labs.like.handle import PlatformLab
+from moorings_labs.pytest_plugin import temporary_lab
 
-from .platforms import SHOP, balancer_address, platform_lab
+from .platforms import SHOP, balancer_address
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
 OTHER_CLIENT = "203.0.113.3"
@@ -37,12 +38,12 @@ class Shop:
 
 
 @pytest.fixture(scope="module", params=PLACES)
-def shop(request, tmp_path_factory):
+def shop(request):
     """A running shop, of which its cloud has nothing in the end."""
     like = request.param
     labels = dict(zip(COLUMNS.split(","), ("rack-1", "r640"), strict=True)) if like == "metal" else {}
     nodes = [{"count": 2, "cpu": 2, "memory": "1Gi", "labels": labels}]
-    with platform_lab(like, tmp_path_factory.mktemp("cloud"), lab={"nodes": nodes}) as lab:
+    with temporary_lab({"lab": {"nodes": nodes}}, request, like=like) as lab:
         before = set(resources(lab, like))
         lab.kubectl("apply", "-f", str(SHOP))
         wait_until_open(lab)

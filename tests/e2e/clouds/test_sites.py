@@ -6,9 +6,8 @@ import json
 import pytest
 
 from moorings_core.component_helpers.probe_pods import LAB_IMAGE
+from moorings_labs.pytest_plugin import temporary_lab
 from tests.e2e.netlab import behind_nat
-
-from .platforms import platform_lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.cloud_labs, pytest.mark.timeout(600)]
 OFFICE = ("office-1", "office-2")
@@ -44,8 +43,8 @@ spec:
 
 
 @pytest.fixture(scope="module")
-def lab(tmp_path_factory):
-    with platform_lab("gce", tmp_path_factory.mktemp("sites"), "--wait", "240", **SECTIONS) as lab:
+def lab(request):
+    with temporary_lab(SECTIONS, request, like="gce", flags=["--wait", "240"]) as lab:
         behind_nat.start_web(lab, *NODES)
         yield lab
 

@@ -3,8 +3,8 @@
 import pytest
 
 from moorings_core.kernel import bpf
+from moorings_labs.pytest_plugin import temporary_lab
 from tests.e2e.moves.writers import Writers
-from tests.e2e.own_lab import own_lab
 
 from . import places
 from .echoes import SERVICE
@@ -21,8 +21,9 @@ lab: {profile: default, nodes: [{name: server, roles: [server]}, {count: 2}]}
 
 
 @pytest.fixture(scope="module")
-def lab(tmp_path_factory):
-    yield from own_lab("w", CLUSTER, tmp_path_factory)
+def lab(request):
+    with temporary_lab(CLUSTER, request) as lab:
+        yield lab
 
 
 @pytest.fixture(scope="module")

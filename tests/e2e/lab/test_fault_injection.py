@@ -8,10 +8,9 @@ from datetime import datetime
 import pytest
 
 from moorings_core.kernel.namespaces import call_in
-from moorings_labs import pytest_plugin
-from moorings_labs.cluster import Cluster
 from moorings_labs.host import cgroups
 from moorings_labs.node import node_processes
+from moorings_labs.pytest_plugin import temporary_lab
 from tests.faults import cells, workloads
 from tests.faults.trial import Trials
 
@@ -22,14 +21,10 @@ QUICK = ("server:disk-full", "agent:freeze", "containerd:kill")
 
 
 @pytest.fixture(scope="module")
-def faulty(tmp_path_factory):
+def faulty(request):
     """A lab of its own: what goes wrong here must not reach other tests."""
-    file = tmp_path_factory.mktemp("faults") / "cluster.yaml"
-    file.write_text(workloads.CLUSTER)
-    name = f"f{time.monotonic_ns() % 10**8}"
-    watchdog = pytest_plugin.make(name, file)
-    yield Cluster(name)
-    pytest_plugin.finish(name, watchdog)
+    with temporary_lab(workloads.CLUSTER, request) as lab:
+        yield lab
 
 
 @pytest.fixture(scope="module")

@@ -12,10 +12,10 @@ from contextlib import contextmanager, suppress
 import pytest
 
 from moorings_core.kubelet.cgroup_drivers import ROOT, is_unified
-from moorings_labs import pytest_plugin
-from moorings_labs.cluster import Cluster, run
+from moorings_labs.cluster import run
 from moorings_labs.host import leak_check
 from moorings_labs.image.image_archive import Image, write_archive
+from moorings_labs.pytest_plugin import MOORINGS, temporary_lab
 from tests import registry
 
 from . import places
@@ -48,14 +48,12 @@ def directory(tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def small(directory):
-    name = f"k{os.getpid()}"
+def small(directory, request):
     (directory / "cluster.yaml").write_text(CLUSTER.format(directory=directory))
     (directory / "providers.yaml").write_text("providers: []")
-    watchdog = pytest_plugin.make(name, directory / "cluster.yaml")
-    Cluster(name).apply(json.dumps(IMPORTANT))
-    yield Cluster(name)
-    pytest_plugin.finish(name, watchdog)
+    with temporary_lab(directory / "cluster.yaml", request) as lab:
+        lab.apply(json.dumps(IMPORTANT))
+        yield lab
 
 
 @pytest.fixture
@@ -71,7 +69,7 @@ def test_with_seccomp_default_a_plain_container_is_filtered_and_cis_finds_its_ag
     pods.apply(pod("plain", **ANYWHERE), pod("unconfined", unconfined, **ANYWHERE))
     pods.ready("plain", "unconfined")
     assert [pods.sh(name, "grep Seccomp: /proc/self/status").split()[1] for name in ("plain", "unconfined")] == ["2", "0"]
-    rows = run([*pytest_plugin.MOORINGS, "cis", "--kubeconfig", str(small.kubeconfig)], check=False).stdout
+    rows = run([*MOORINGS, "cis", "--kubeconfig", str(small.kubeconfig)], check=False).stdout
     assert "PASS 10 seccomp" in rows and "1 of 1 agents are reached, and refuse anonymous requests" in rows
 
 

@@ -3,7 +3,7 @@
 import pytest
 
 from moorings_core.ports.network import WIREGUARD_KEY
-from tests.e2e.own_lab import own_lab
+from moorings_labs.pytest_plugin import temporary_lab
 
 from . import places
 from .echoes import SERVICE
@@ -17,8 +17,9 @@ POD_TRAFFIC = "net 10.64.0.0/10 or port 8080 or port 7777 or udp port 8472"
 
 
 @pytest.fixture(scope="module")
-def lab(tmp_path_factory):
-    yield from own_lab("wg", CLUSTER, tmp_path_factory)
+def lab(request):
+    with temporary_lab(CLUSTER, request) as lab:
+        yield lab
 
 
 def keys(lab):

@@ -3,7 +3,7 @@
 import pytest
 
 from moorings_labs import pytest_plugin
-from tests.e2e.own_lab import own_lab
+from moorings_labs.pytest_plugin import temporary_lab
 
 from .writers import Writers
 
@@ -21,8 +21,9 @@ lab:
 
 
 @pytest.fixture(scope="package")
-def two_zones(tmp_path_factory):
-    yield from own_lab("m", CLUSTER, tmp_path_factory)
+def two_zones(request):
+    with temporary_lab(CLUSTER, request) as lab:
+        yield lab
 
 
 @pytest.fixture

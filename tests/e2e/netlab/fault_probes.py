@@ -1,31 +1,17 @@
-"""Labs for the tests of faults, and datagrams that show what a fault does."""
+"""Datagrams that show what a fault does."""
 
 import json
-import os
 import socket
 import time
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 
 from moorings_core.kernel.namespaces import call_in
-from moorings_labs import endpoints, pytest_plugin
-from moorings_labs.cluster import Cluster
+from moorings_labs import endpoints
 from moorings_labs.lab import find_lab
 
 IP_MTU_DISCOVER = 10
 IP_PMTUDISC_PROBE = 3
 """Forbids fragments, and ignores what was learnt of the path. Source: ip(7)"""
-
-
-@contextmanager
-def own_lab(directory, text):
-    file = directory / "cluster.yaml"
-    file.write_text(text)
-    name = f"faults-{os.getpid()}"
-    watchdog = pytest_plugin.make(name, file)
-    try:
-        yield Cluster(name)
-    finally:
-        pytest_plugin.finish(name, watchdog)
 
 
 def arrivals(lab, source, destination, count=1, *, size=1, ipv6=False, silence=0.3):

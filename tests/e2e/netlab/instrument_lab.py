@@ -4,14 +4,11 @@ import os
 import signal
 import subprocess
 import sys
-from contextlib import closing, contextmanager
+from contextlib import contextmanager
 from pathlib import Path
 
 from moorings_labs import endpoints
 from moorings_labs.lab import find_lab
-from tests.e2e.lab.places import web
-from tests.e2e.own_lab import own_lab
-from tests.traffic import Echo
 
 VXLAN_PORT = 4999
 CLUSTER = """
@@ -47,18 +44,6 @@ spec:
   - {name: tcp, port: 7777}
   - {name: udp, port: 7777, protocol: UDP}
 """
-
-
-def shop_lab(tmp_path_factory):
-    """The body of a fixture: pod `visitor` on node-1; pod `web` on node-2, with an echo server, behind Service `shop`."""
-    for lab in own_lab("instruments", CLUSTER, tmp_path_factory):
-        lab.wait_for("a service account", lambda lab=lab: lab.get("serviceaccount", "default"))
-        lab.apply(web("shop", web="node-2") + OBJECTS)
-        lab.wait_ready("web", "visitor")
-        for source in ("visitor", "client"):
-            lab.load("http://shop/name", source).stop()
-        with closing(Echo(endpoint(lab, "web").netns)):
-            yield lab
 
 
 def endpoint(lab, text):

@@ -12,9 +12,9 @@ from moorings_core.values.quantity import to_int
 from moorings_labs.disks.disk import disks_of
 from moorings_labs.host import leak_check
 from moorings_labs.node import node_processes
+from moorings_labs.pytest_plugin import temporary_lab
 from tests.e2e.lab import places
 from tests.e2e.lab.pods_support import Room, container, pod
-from tests.e2e.own_lab import own_lab
 from tests.faults.workloads import claim
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(300)]
@@ -43,8 +43,8 @@ wait
 
 
 @pytest.fixture(scope="module")
-def lab(tmp_path_factory):
-    for cluster in own_lab("disks", CLUSTER, tmp_path_factory):
+def lab(request):
+    with temporary_lab(CLUSTER, request) as cluster:
         lab_id = places.layout(cluster).id
         yield cluster
     assert not [resource for resource in leak_check.read() if resource.lab == lab_id]

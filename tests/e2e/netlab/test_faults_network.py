@@ -12,8 +12,9 @@ from moorings_labs.faults import records
 from moorings_labs.lab import find_lab
 from moorings_labs.layout import FAULT_KEEPER
 from moorings_labs.node import node_processes
+from moorings_labs.pytest_plugin import temporary_lab
 
-from .fault_probes import arrivals, is_cut, listed, own_lab, reaches
+from .fault_probes import arrivals, is_cut, listed, reaches
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(300)]
 CLUSTER = """
@@ -38,8 +39,8 @@ def test_dies(lab):
 
 
 @pytest.fixture(scope="module")
-def lab(tmp_path_factory):
-    with own_lab(tmp_path_factory.mktemp("faults"), CLUSTER) as cluster:
+def lab(request):
+    with temporary_lab(CLUSTER, request) as cluster:
         yield cluster
 
 

@@ -7,8 +7,9 @@ import pytest
 from moorings_labs.faults import processes
 from moorings_labs.host import cgroups
 from moorings_labs.lab import find_lab
+from moorings_labs.pytest_plugin import temporary_lab
 
-from .fault_probes import arrivals, is_cut, own_lab, reaches
+from .fault_probes import arrivals, is_cut, reaches
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(300)]
 CLUSTER = """
@@ -39,8 +40,8 @@ def start(lab, name, app, node):
 
 
 @pytest.fixture(scope="module")
-def lab(tmp_path_factory):
-    with own_lab(tmp_path_factory.mktemp("faults"), CLUSTER) as cluster:
+def lab(request):
+    with temporary_lab(CLUSTER, request) as cluster:
         for pod in (("db", "db", "node-1"), ("web", "web", "node-2"), ("other", "other", "node-1")):
             start(cluster, *pod)
         cluster.kubectl("expose", "pod", "db", "--port=80")

@@ -11,17 +11,17 @@ from scapy.layers.inet import TCP
 from moorings_labs import endpoints, journal
 from moorings_labs.instruments.errors import IncompleteMeasurement, InstrumentError
 from moorings_labs.lab import find_lab
+from moorings_labs.pytest_plugin import temporary_lab
 from tests.e2e.lab.places import web
-from tests.e2e.own_lab import own_lab
 
-from .instrument_lab import endpoint, is_running, shop_lab, stopped, verb
+from .instrument_lab import endpoint, is_running, stopped, verb
 
 pytestmark = [pytest.mark.lab, pytest.mark.full_setup, pytest.mark.timeout(300)]
 
 
 @pytest.fixture(scope="module")
-def lab(tmp_path_factory):
-    yield from shop_lab(tmp_path_factory)
+def lab(shop_lab):
+    return shop_lab
 
 
 def test_every_way_to_name_a_pod(lab, namespace):
@@ -150,8 +150,8 @@ def test_the_verb_says_what_is_wrong(lab, words, code, message):
     assert result.returncode == code
 
 
-def test_down_ends_loads_and_captures(tmp_path_factory):
-    for lab in own_lab("instruments-down", "lab: {nodes: [{name: server, roles: [server, node]}]}", tmp_path_factory):
+def test_down_ends_loads_and_captures():
+    with temporary_lab("lab: {nodes: [{name: server, roles: [server, node]}]}") as lab:
         instruments = [lab.load("tcp://server:6443", "server", rate=5), lab.capture("server")]
     for instrument in instruments:
         lab.wait_for("its end", lambda pid=instrument.pid: not is_running(pid))

@@ -21,7 +21,7 @@ from moorings_labs.instruments.errors import IncompleteMeasurement, InstrumentEr
 from tests.e2e.lab.places import web
 from tests.traffic import ask_tcp
 
-from .instrument_lab import VXLAN_PORT, endpoint, is_running, python, shop_lab, stopped, verb
+from .instrument_lab import VXLAN_PORT, endpoint, is_running, python, stopped, verb
 
 pytestmark = [pytest.mark.lab, pytest.mark.full_setup, pytest.mark.timeout(300)]
 TUNNEL = f"udp port {VXLAN_PORT}"
@@ -29,8 +29,8 @@ PING = 'IP(dst="pod/web")/ICMP()'
 
 
 @pytest.fixture(scope="module")
-def lab(tmp_path_factory):
-    yield from shop_lab(tmp_path_factory)
+def lab(shop_lab):
+    return shop_lab
 
 
 def tshark(path, display_filter, *fields):

@@ -13,7 +13,7 @@ from moorings_core.kernel import loop_devices, mounts
 from moorings_labs import layout
 from moorings_labs.lab import find_lab
 from moorings_labs.node import bytecode, node_namespaces
-from tests.e2e.own_lab import own_lab
+from moorings_labs.pytest_plugin import temporary_lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(300)]
 CLUSTER = """
@@ -41,8 +41,9 @@ def directory(tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def lab(directory, tmp_path_factory):
-    yield from own_lab("machine", CLUSTER.replace("DIR", str(directory)), tmp_path_factory)
+def lab(directory, request):
+    with temporary_lab(CLUSTER.replace("DIR", str(directory)), request) as lab:
+        yield lab
 
 
 def start_pod(lab, name, *paths):
@@ -167,8 +168,8 @@ def labs_directory(request, tmp_path, monkeypatch):
     mounts.unmount_all(tmp_path / "merged")
 
 
-def test_files_last_until_down_even_behind_a_loop_device(labs_directory, tmp_path_factory):
-    for lab in own_lab("machine-alone", ALONE, tmp_path_factory):
+def test_files_last_until_down_even_behind_a_loop_device(labs_directory):
+    with temporary_lab(ALONE) as lab:
         start_pod(lab, "writer", "/opt")
         lab.exec("writer", "truncate", "-s", "1M", f"/0/{MARK}")
         power_cycle(lab, "node-1")

@@ -16,9 +16,8 @@ import yaml
 
 from moorings_labs import layout
 from moorings_labs.cluster import run
-from moorings_labs.pytest_plugin import MOORINGS
+from moorings_labs.pytest_plugin import MOORINGS, temporary_lab
 from tests.e2e.netlab.browser import REBOUND, chromium
-from tests.e2e.own_lab import own_lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
 CLUSTER = "lab: {profile: default, nodes: [{name: server, roles: [server]}, {count: 2}, {count: 2, runtime: simulated}]}"
@@ -60,8 +59,8 @@ spec:
 
 
 @pytest.fixture(scope="module")
-def lab(tmp_path_factory):
-    for cluster in own_lab("picture", CLUSTER, tmp_path_factory):
+def lab(request):
+    with temporary_lab(CLUSTER, request) as cluster:
         cluster.apply(WORKLOAD)
         cluster.wait_ready("web", timeout=120)
         cluster.apply("apiVersion: example.com/v1\nkind: Widget\nmetadata: {name: sprocket}")

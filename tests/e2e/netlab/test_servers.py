@@ -6,7 +6,7 @@ import json
 import pytest
 
 from moorings_labs.lab import find_lab
-from tests.e2e.own_lab import own_lab
+from moorings_labs.pytest_plugin import temporary_lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
 SERVERS = ("server-1", "server-2", "server-3")
@@ -19,8 +19,9 @@ lab:
 
 
 @pytest.fixture(scope="module")
-def lab(tmp_path_factory):
-    yield from own_lab("links-servers", CLUSTER, tmp_path_factory)
+def lab(request):
+    with temporary_lab(CLUSTER, request) as lab:
+        yield lab
 
 
 def assert_the_node_follows(lab, name):

@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from tests.e2e.own_lab import own_lab
+from moorings_labs.pytest_plugin import temporary_lab
 
 from .trace_support import changed, deploy, ending, firewall, shell, udp_server
 
@@ -26,8 +26,9 @@ both_families = pytest.mark.parametrize("family", [4, 6])
 
 
 @pytest.fixture(scope="module")
-def empty_lab(tmp_path_factory):
-    yield from own_lab("trace", CLUSTER, tmp_path_factory)
+def empty_lab(request):
+    with temporary_lab(CLUSTER, request) as lab:
+        yield lab
 
 
 @pytest.fixture(scope="module")

@@ -3,7 +3,7 @@
 import pytest
 
 from moorings_labs.lab import find_lab
-from tests.e2e.own_lab import own_lab
+from moorings_labs.pytest_plugin import temporary_lab
 
 from .trace_support import changed, deploy, ending, firewall
 
@@ -24,8 +24,9 @@ BRIEF = 0.5
 
 
 @pytest.fixture(scope="module")
-def empty_lab(tmp_path_factory):
-    yield from own_lab("trace-racks", CLUSTER, tmp_path_factory)
+def empty_lab(request):
+    with temporary_lab(CLUSTER, request) as lab:
+        yield lab
 
 
 @pytest.fixture(scope="module")

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import socket
 import threading
 import time
@@ -10,13 +9,11 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass
-from pathlib import Path
 
 from moorings_core.kernel.namespaces import call_in
 from moorings_labs.cluster import Cluster
+from moorings_labs.pytest_plugin import temporary_lab
 from tests.e2e.lab import places
-
-from .services_lab import services_lab
 
 LAB = {"profile": "default", "nodes": [{"name": "server", "roles": ["server", "node"]}, {"count": 2, "labels": {"egress": "yes"}}]}
 PERIOD = 0.01
@@ -84,8 +81,8 @@ class EgressLab:
 
 
 @contextmanager
-def egress_lab(directory: Path) -> Iterator[EgressLab]:
-    with services_lab(directory, json.dumps({"lab": LAB})) as cluster, places.outside(cluster) as outside, places.echoing([outside]):
+def egress_lab() -> Iterator[EgressLab]:
+    with temporary_lab({"lab": LAB}) as cluster, places.outside(cluster) as outside, places.echoing([outside]):
         address = places.layout(cluster).address(239)
         parameters = [
             f"pools=[{places.layout(cluster).address(238)}]",

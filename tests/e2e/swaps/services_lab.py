@@ -9,12 +9,10 @@ import signal
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import partial
-from pathlib import Path
 
 from moorings_core.client.http import HttpClient
 from moorings_core.swaps.backend_swap import Status
 from moorings_core.swaps.requests import run_swap
-from moorings_labs import pytest_plugin
 from moorings_labs.cluster import Cluster
 from moorings_labs.faults import processes
 from moorings_labs.lab import find_lab
@@ -42,17 +40,6 @@ def cluster_file(proxy: str = "nftables", dns: str = "builtin") -> str:
     services = {"backend": proxy, "CIDRs": ["10.201.0.0/20"], "dns": {"backend": dns, "domain": DOMAIN, "upstreams": ["127.0.0.1"]}}
     lab = {"profile": "default", "nodes": [{"name": "server", "roles": ["server"]}, {"count": 2}]}
     return json.dumps({"network": {"podCIDRs": [PODS]}, "services": services, "lab": lab})
-
-
-@contextmanager
-def services_lab(directory: Path, text: str) -> Iterator[Cluster]:
-    lab = Cluster(f"services{os.getpid()}")
-    (directory / "cluster.yaml").write_text(text)
-    watchdog = pytest_plugin.make(lab.name, directory / "cluster.yaml")
-    try:
-        yield lab
-    finally:
-        pytest_plugin.finish(lab.name, watchdog)
 
 
 def workload(lab: Cluster) -> list[places.Place]:

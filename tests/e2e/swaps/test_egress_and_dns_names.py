@@ -14,8 +14,8 @@ pytestmark = [pytest.mark.lab, pytest.mark.slow, pytest.mark.timeout(400)]
 
 
 @pytest.fixture(scope="module")
-def lab(tmp_path_factory):
-    with egress_lab(tmp_path_factory.mktemp("egress")) as started:
+def lab():
+    with egress_lab() as started:
         yield started
 
 

@@ -9,10 +9,10 @@ import pytest
 
 from moorings_labs.lab import find_lab
 from moorings_labs.node.node_processes import program_of
+from moorings_labs.pytest_plugin import temporary_lab
 from tests.e2e.check.running import check, not_ok
 from tests.e2e.lab import places
 from tests.e2e.lab.loads import load
-from tests.e2e.own_lab import own_lab
 
 from . import reference_cni
 from .reference_cni import nodes_of
@@ -42,12 +42,13 @@ NETWORK_ONLY = ("--skip=volume", "--skip=loadbalancer", "--skip=ingress")
 
 
 @pytest.fixture
-def cluster(request, tmp_path_factory):
+def cluster(request):
     def machine_files():
         return [path for parent in ("/etc", "/opt") for pattern in ("cni", "cni/**/*") for path in Path(parent).glob(pattern)]
 
     before = machine_files()
-    yield from own_lab("checkcni", CLUSTER % request.param, tmp_path_factory)
+    with temporary_lab(CLUSTER % request.param, request) as lab:
+        yield lab
     assert machine_files() == before
 
 

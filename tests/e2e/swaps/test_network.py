@@ -11,9 +11,9 @@ import pytest
 
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.swaps.requests import SwapRefused
+from moorings_labs.pytest_plugin import temporary_lab
 from tests.e2e.access.test_backend_swaps import MANIFESTS
 from tests.e2e.lab import places
-from tests.e2e.own_lab import own_lab
 from tests.traffic import ask_tcp
 
 from .network_lab import NetworkLab, inside
@@ -32,8 +32,8 @@ ALL_PASSED = ["probes passed on 6 paths between nodes"]
 
 
 @pytest.fixture(scope="module")
-def running(tmp_path_factory):
-    for lab in own_lab("network", CLUSTER, tmp_path_factory):
+def running(request):
+    with temporary_lab(CLUSTER, request) as lab:
         yield NetworkLab(lab, 3)
 
 

@@ -7,9 +7,9 @@ import pytest
 
 from moorings_core.bird.daemon import program
 from moorings_core.swaps.requests import SwapRefused
-from tests.e2e.clouds.platforms import TWO_NODES, platform_lab
+from moorings_labs.pytest_plugin import temporary_lab
+from tests.e2e.clouds.platforms import TWO_NODES
 from tests.e2e.lab import places
-from tests.e2e.own_lab import own_lab
 
 from .network_lab import NetworkLab, inside
 
@@ -24,8 +24,8 @@ protocol bgp {{ local {address} as 64513; neighbor range {subnet} as 64512; pass
 
 
 @pytest.fixture
-def net(tmp_path_factory):
-    for lab in own_lab("network", CLUSTER, tmp_path_factory):
+def net(request):
+    with temporary_lab(CLUSTER, request) as lab:
         yield NetworkLab(lab, 2)
 
 
@@ -66,8 +66,8 @@ def test_bgp_peers_are_swapped_and_one_that_does_not_forward_is_refused(net, tmp
             net.swap("vxlan", replace=True)
 
 
-def test_a_default_cluster_on_gce_gets_the_clouds_own_pod_network(tmp_path):
-    with platform_lab("gce", tmp_path, network={"backend": "vxlan"}, storage=[], lab=TWO_NODES) as lab:
+def test_a_default_cluster_on_gce_gets_the_clouds_own_pod_network():
+    with temporary_lab({"network": {"backend": "vxlan"}, "storage": [], "lab": TWO_NODES}, like="gce") as lab:
         net = NetworkLab(lab, 2)
         assert not lab.cloud()["routes"]
         with net.lossless():

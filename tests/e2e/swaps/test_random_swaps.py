@@ -12,11 +12,11 @@ from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.swaps.choice import PATHS
 from moorings_core.swaps.stored_file import read_file
+from moorings_labs.pytest_plugin import temporary_lab
 from tests import etcd_process
 from tests.e2e.lab import places
 from tests.e2e.lab.loads import load
 from tests.e2e.moves.writers import Writers
-from tests.e2e.own_lab import own_lab
 
 from .random_swaps import ETCD, answered, rounds, section_of, swap_with_kill, words_for, write_objects
 from .swapper import swapper_kubeconfig
@@ -46,8 +46,9 @@ spec: {defaultBackend: {service: {name: echo, port: {number: 80}}}}
 
 
 @pytest.fixture(scope="module")
-def lab(tmp_path_factory):
-    yield from own_lab("r", CLUSTER, tmp_path_factory)
+def lab(request):
+    with temporary_lab(CLUSTER, request) as lab:
+        yield lab
 
 
 @pytest.fixture

@@ -11,6 +11,7 @@ import dns.rrset
 import pytest
 
 from moorings_core.kernel.namespaces import call_in
+from moorings_labs.pytest_plugin import temporary_lab
 from tests.e2e.lab import places
 
 from .services_lab import (
@@ -22,7 +23,6 @@ from .services_lab import (
     lossless_traffic,
     proxy_tables,
     refusal,
-    services_lab,
     swap_with_kills,
     workload,
 )
@@ -31,8 +31,8 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
 
 
 @pytest.fixture(scope="module")
-def cluster(tmp_path_factory):
-    with services_lab(tmp_path_factory.mktemp("services"), cluster_file()) as lab:
+def cluster(request):
+    with temporary_lab(cluster_file(), request) as lab:
         yield lab
 
 

@@ -16,10 +16,10 @@ from moorings_core.swaps.requests import create_swap, run_swap, watch_swap
 from moorings_core.swaps.run import NO_READY_NODE
 from moorings_core.swaps.storage.drift import differences
 from moorings_labs import pytest_plugin
+from moorings_labs.pytest_plugin import temporary_lab
 from tests.e2e.lab import places
 from tests.e2e.lab.test_faults_server import server_process, wait_server
 from tests.e2e.moves.writers import Writers
-from tests.e2e.own_lab import own_lab
 from tests.gates.rotation import every_nth, offset
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
@@ -35,8 +35,8 @@ spec: {minAvailable: 1, selector: {matchLabels: {statefulset.kubernetes.io/pod-n
 
 
 @pytest.fixture(scope="module")
-def storage_lab(tmp_path_factory):
-    for lab in own_lab("storage", CLUSTER, tmp_path_factory):
+def storage_lab(request):
+    with temporary_lab(CLUSTER, request) as lab:
         swap(lab, name="first", options={"remove": True})
         yield lab
 

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from moorings_labs.image.image_archive import Image, write_archive
+from moorings_labs.pytest_plugin import temporary_lab
 from tests.conformance.images import _program, _with_libraries
 from tests.differential.peers import UPSTREAM
 from tests.e2e.lab import places
@@ -21,7 +22,6 @@ from tests.e2e.swaps.services_lab import (
     lossless_traffic,
     proxy_tables,
     refusal,
-    services_lab,
     swap_with_kills,
     workload,
 )
@@ -58,7 +58,7 @@ def dns_endpoints(lab):
 
 
 def test_both_ports_are_handed_over_and_taken_back_under_traffic(tmp_path):
-    with services_lab(tmp_path, cluster_file()) as lab:
+    with temporary_lab(cluster_file()) as lab:
         misconfigured = deploy(lab, tmp_path, "coredns", "cluster.local")
         assert f"does not resolve kubernetes.default.svc.{DOMAIN}" in refusal(lab, "dns", "external")
         remove(lab, misconfigured, "kube-dns")
@@ -85,7 +85,7 @@ def test_both_ports_are_handed_over_and_taken_back_under_traffic(tmp_path):
 
 
 def test_connections_through_kube_proxy_survive_network_swaps(tmp_path):
-    with services_lab(tmp_path, cluster_file()) as lab:
+    with temporary_lab(cluster_file()) as lab:
         deploy(lab, tmp_path, "kube-proxy")
         net = NetworkLab(lab, 2)
         lab.moorings("swap", "proxy", "external")
@@ -95,7 +95,7 @@ def test_connections_through_kube_proxy_survive_network_swaps(tmp_path):
 
 
 def test_a_cluster_is_born_without_proxy_and_dns(tmp_path):
-    with services_lab(tmp_path, cluster_file("none", "external")) as lab:
+    with temporary_lab(cluster_file("none", "external")) as lab:
         assert proxy_tables(lab, "node-1") == dns_endpoints(lab) == set()
         deploy(lab, tmp_path, "kube-proxy")
         deploy(lab, tmp_path, "coredns")
@@ -119,7 +119,7 @@ def test_a_dns_handover_that_fails_its_verification_is_rolled_back_in_both_direc
         return lab.get("service", "kube-dns", "-n", "kube-system")["spec"], dns_endpoints(lab)
 
     firewall = f"table ip site {{ chain out {{ type filter hook output priority raw; ip daddr {DNS_IP} drop; }}; }}"
-    with services_lab(tmp_path, cluster_file()) as lab:
+    with temporary_lab(cluster_file()) as lab:
         deploy(lab, tmp_path, "coredns")
         with lossless_traffic(lab):
             for backend in ("external", "builtin"):

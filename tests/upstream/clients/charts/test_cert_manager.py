@@ -2,15 +2,13 @@
 
 import base64
 import json
-import os
 from contextlib import closing
 
 import pytest
 from cryptography import x509
 
-from moorings_labs import pytest_plugin
-from moorings_labs.cluster import Cluster
 from moorings_labs.image.image_archive import Image
+from moorings_labs.pytest_plugin import temporary_lab
 from tests.e2e.lab import places
 
 from . import pebble
@@ -72,13 +70,10 @@ spec:
 
 
 @pytest.fixture(scope="module")
-def lab(tmp_path_factory):
+def lab(request):
     """A lab with a gateway, in place of the session's."""
-    name, file = f"t{os.getpid()}-acme", tmp_path_factory.mktemp("lab") / "cluster.yaml"
-    file.write_text(CLUSTER)
-    watchdog = pytest_plugin.make(name, file)
-    yield Cluster(name)
-    pytest_plugin.finish(name, watchdog)
+    with temporary_lab(CLUSTER, request) as lab:
+        yield lab
 
 
 @pytest.fixture(scope="module")
