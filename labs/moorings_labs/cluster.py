@@ -11,7 +11,7 @@ import os
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -27,8 +27,10 @@ from .host import kubectl_program
 if TYPE_CHECKING:
     from scapy.packet import Packet
 
+    from .endpoints import Endpoint
     from .instruments.captures.capture import Capture
     from .instruments.loads.load import Load
+    from .instruments.loads.traffic import Traffic
     from .instruments.packets.sending import Answers
     from .tracing.matrix import Matrix
     from .tracing.result import Trace
@@ -189,7 +191,7 @@ class Cluster:
     def load(
         self,
         url: str,
-        source: str,
+        source: str | Endpoint,
         *,
         rate: float = 100,
         timeout: float = 2,
@@ -200,7 +202,7 @@ class Cluster:
         expect: bytes | str = b"",
         namespace: str = "default",
     ) -> Load:
-        """Return a load that is sending `rate` requests a second from a device or pod to an http, https, tcp, udp or dns URL.
+        """Return a load that is sending `rate` requests a second from a device or pod to an http, https, tcp, udp, echo or dns URL.
 
         timeout: of each request. wait: for a first answer, before counting begins; 0: begin at once. expect: part of every answer.
         """
@@ -209,6 +211,13 @@ class Cluster:
 
         target = targets.parse(url, headers=headers, payload=payload, expect=expect, keep_alive=keep_alive)
         return load.start(find_lab(self.name), url, target, source, rate=rate, timeout=timeout, wait=wait, namespace=namespace)
+
+    def mixed_load(self, parts: Sequence[Traffic], source: str | Endpoint, *, wait: float = 30, namespace: str = "default") -> Load:
+        """Return a load that is sending several kinds of request from one process. Its figures are sums; `report.parts` has each part's."""
+        from .instruments.loads import load
+        from .lab import find_lab
+
+        return load.start_mixed(find_lab(self.name), parts, source, wait=wait, namespace=namespace)
 
     def wait_for(self, what: str, look: Callable[[], Any], timeout: float = 30) -> Any:
         """Call look until it returns something true; return that. Raises WaitTimeout."""

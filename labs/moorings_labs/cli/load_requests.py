@@ -38,7 +38,7 @@ OPTIONS = (
         metavar="DURATION",
         help="how long to wait for the first response; 0: do not wait",
     ),
-    click.option("--keep-alive", is_flag=True, help="reuse HTTP connections"),
+    click.option("--keep-alive", is_flag=True, help="reuse HTTP connections and UDP sockets"),
     click.option("-H", "--header", "headers", multiple=True, metavar="NAME:VALUE", help="a header to add to HTTP requests"),
     click.option("--payload", default="", help="the data to send; HTTP requests then use POST"),
     click.option("--expect", default="", help="text that each response must contain"),

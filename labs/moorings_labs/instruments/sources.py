@@ -14,9 +14,9 @@ from moorings_labs.layout import Layout
 from .errors import BadArgument
 
 
-def resolve(lab: Lab, text: str, namespace: str) -> Endpoint:
+def resolve(lab: Lab, text: str | Endpoint, namespace: str) -> Endpoint:
     """Return an endpoint inside the lab. Raises BadArgument, LabError."""
-    endpoint = endpoints.resolve(lab, text, namespace)
+    endpoint = text if isinstance(text, Endpoint) else endpoints.resolve(lab, text, namespace)
     if endpoint.kind == "machine":
         raise BadArgument(f"{text} is outside the lab: name a node, host, router or pod")
     return endpoint

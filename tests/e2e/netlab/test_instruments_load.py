@@ -10,6 +10,7 @@ from scapy.layers.inet import TCP
 
 from moorings_labs import endpoints, journal
 from moorings_labs.instruments.errors import IncompleteMeasurement, InstrumentError
+from moorings_labs.instruments.loads.traffic import Traffic
 from moorings_labs.lab import find_lab
 from moorings_labs.pytest_plugin import temporary_lab
 from tests.e2e.lab.places import web
@@ -56,6 +57,7 @@ def test_every_way_to_name_a_pod(lab, namespace):
         ("visitor", "tcp://shop:7777", {"payload": "hello", "expect": "hello"}),
         ("visitor", "http://alias.test/name", {"keep_alive": True}),
         ("visitor", "http://[{six}]:8080/name", {}),
+        ("visitor", "echo://shop:7777", {"payload": "x" * 60_000}),
         ("visitor", "dns:///shop", {}),
         ("visitor", "dns:///_http._tcp.shop?type=SRV", {}),
     ],
@@ -65,6 +67,18 @@ def test_each_protocol_from_each_kind_of_source(lab, source, url, options):
         load.wait_answers(10)
     assert load.sent == load.answered >= 10
     assert not is_running(load.pid)
+
+
+def test_a_mixed_load_tells_its_parts_apart(lab):
+    parts = [Traffic("echo://shop:7777", rate=20, timeout=60), Traffic("http://shop/missing", rate=10, timeout=60)]
+    with lab.mixed_load(parts, "visitor", wait=0) as load:
+        load.wait_answers(10)
+    echoes, pages = load.report.parts
+    assert (echoes.failed, pages.answered) == (0, 0)
+    assert load.report.causes == {"http://shop/missing: HTTP 404": pages.sent}
+    assert load.sent == echoes.answered + pages.failed
+    with pytest.raises(InstrumentError, match=r"no successful response .* port 9 "):
+        lab.mixed_load([parts[0], Traffic("tcp://node-1:9")], "visitor", wait=0.2)
 
 
 @pytest.mark.alone

@@ -6,12 +6,14 @@ HTTP is spoken directly on llhttp because client libraries repeat a request that
 from __future__ import annotations
 
 import asyncio
+import itertools
 import os
 import socket
 import ssl
 import struct
 from collections import deque
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 
 import dns.flags
@@ -30,6 +32,9 @@ MAX_ORDERLY_RATE = 200
 """Who closes first keeps the port for 60 s, so a client runs out of ports at 470 connections a second, unless it resets them"""
 DNS_HEADER = struct.Struct("!2sH2xH4x")
 """ID, flags, answers. Source: RFC 1035, 4.1.1"""
+ECHO_WINDOW = 1 << 20
+"""Bytes of a stream that may be on their way; later requests wait"""
+ECHO_NUMBER = b"%016d\n"
 
 
 class BadAnswer(ValueError):
@@ -110,6 +115,42 @@ class _Connection:
         self.writer.transport.abort()
 
 
+class _Stream:
+    """A connection to an echo server. Requests overlap, and read their echoes in the order in which they were sent."""
+
+    def __init__(self, connection: _Connection) -> None:
+        self.connection = connection
+        self.is_broken = False
+        self._turn = asyncio.Lock()
+
+    async def skip_greeting(self) -> None:
+        mark = os.urandom(8).hex().encode() + b"\n"
+        self.connection.send(mark)
+        with self._closed_on_error():
+            await self.connection.reader.readuntil(mark)
+
+    async def exchange(self, data: bytes) -> None:
+        self.connection.send(data)
+        with self._closed_on_error():
+            async with self._turn:
+                if self.is_broken:
+                    raise BadAnswer("stream ended")
+                if await self.connection.reader.readexactly(len(data)) != data:
+                    raise BadAnswer("echo differs")
+
+    @contextmanager
+    def _closed_on_error(self) -> Iterator[None]:
+        """After any failure, even a timeout, later echoes can't be matched to their requests."""
+        try:
+            yield
+        except BaseException as error:
+            self.is_broken = True
+            self.connection.close()
+            if isinstance(error, asyncio.IncompleteReadError | asyncio.LimitOverrunError):
+                raise BadAnswer("stream ended" if isinstance(error, EOFError) else "echo differs") from None
+            raise
+
+
 class Client:
     """Sends requests to one target, any number at a time."""
 
@@ -120,6 +161,11 @@ class Client:
         self._rate = rate
         self._idle: deque[_Connection] = deque()
         self._closing: set[asyncio.Task[None]] = set()
+        self._idle_sockets: deque[socket.socket] = deque()
+        self._stream: _Stream | None = None
+        self._opening = asyncio.Lock()
+        self._window = asyncio.Semaphore(ECHO_WINDOW // len(ECHO_NUMBER % 0 + target.request))
+        self._numbers = itertools.count()
         self._query = dns.message.make_query(target.name, target.record_type, use_edns=0).to_wire() if target.scheme == "dns" else b""
         self._tls: ssl.SSLContext | None = None
         if target.scheme == "https":
@@ -129,12 +175,16 @@ class Client:
 
     async def request(self) -> None:
         """Send one request and check its answer; the caller bounds the time. Raises OSError, BadAnswer."""
-        await {"tcp": self._tcp, "udp": self._udp, "dns": self._dns}.get(self._target.scheme, self._http)()
+        await {"tcp": self._tcp, "udp": self._udp, "dns": self._dns, "echo": self._echo}.get(self._target.scheme, self._http)()
 
     async def close(self) -> None:
         """Close the connections that no request uses."""
         while self._idle:
             self._idle.pop().writer.close()
+        while self._idle_sockets:
+            self._idle_sockets.pop().close()
+        if self._stream:
+            self._stream.connection.writer.close()
         await asyncio.gather(*self._closing)
 
     async def _http(self) -> None:
@@ -175,6 +225,17 @@ class Client:
             connection.writer.write_eof()
             self._close_later(connection)
 
+    async def _echo(self) -> None:
+        """A stream that has ended between two requests fails the second one, and only then is another opened."""
+        async with self._window:
+            async with self._opening:
+                if self._stream is None or self._stream.is_broken:
+                    self._stream = _Stream(await self._connect())
+                    await self._stream.skip_greeting()
+                stream = self._stream
+            await stream.exchange(ECHO_NUMBER % next(self._numbers) + self._target.request)
+        self._count_retransmits(stream.connection)
+
     async def _udp(self) -> None:
         search = _Search(self._target.expect)
         search.feed(await self._datagram(self._target.request))
@@ -192,11 +253,22 @@ class Client:
             raise BadAnswer("DNS answer without records")
 
     async def _datagram(self, data: bytes) -> bytes:
+        """Each socket has one request at a time, so an answer needs no number."""
         family = socket.AF_INET6 if ":" in self._target.host else socket.AF_INET
-        with socket.socket(family, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK) as sock:
-            sock.connect((self._target.host, self._target.port))
+        is_reused = bool(self._idle_sockets)
+        sock = self._idle_sockets.popleft() if is_reused else socket.socket(family, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK)
+        with ExitStack() as cleanup:
+            cleanup.enter_context(sock)
+            if is_reused:
+                _discard_duplicates(sock)
+            else:
+                sock.connect((self._target.host, self._target.port))
             sock.send(data)
-            return await asyncio.get_running_loop().sock_recv(sock, CHUNK)
+            answer = await asyncio.get_running_loop().sock_recv(sock, CHUNK)
+            if self._target.keep_alive:
+                cleanup.pop_all()
+                self._idle_sockets.append(sock)
+        return answer
 
     async def _connect(self) -> _Connection:
         name = self._target.name if self._tls else None
@@ -208,6 +280,12 @@ class Client:
                 (total,) = TOTAL_RETRANSMITS.unpack(sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, TOTAL_RETRANSMITS.size))
                 self.retransmits += total - connection.retransmits
                 connection.retransmits = total
+
+
+def _discard_duplicates(sock: socket.socket) -> None:
+    with suppress(BlockingIOError):
+        while True:
+            sock.recv(CHUNK)
 
 
 async def _read_answer(reader: asyncio.StreamReader, expect: bytes) -> None:

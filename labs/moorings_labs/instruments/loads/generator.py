@@ -34,14 +34,31 @@ TICK = 0.001
 """libuv's timers count milliseconds, and a shorter sleep would spin"""
 
 
+class _Part:
+    """The requests to one target, and their figures."""
+
+    def __init__(self, plan: Plan) -> None:
+        self.plan = plan
+        self.client = Client(plan.target, plan.rate)
+        self.report = Report(time.time())
+
+    async def attempt(self) -> str:
+        """Return the cause of a request's failure, "" for a good answer."""
+        try:
+            async with asyncio.timeout(self.plan.timeout):
+                await self.client.request()
+        except (OSError, BadAnswer) as error:
+            return cause_of(error)
+        return ""
+
+
 class Generator:
     """One load, in the source's network namespace."""
 
     def __init__(self, plan: Plan, owner: worker.Owner) -> None:
         self._plan = plan
         self._owner = owner
-        self._client = Client(plan.target, plan.rate)
-        self._report = Report(time.time())
+        self._parts = [_Part(each) for each in (plan, *plan.others)]
         self._start = time.monotonic()
         self._end = math.inf
         self._pending = 0
@@ -53,9 +70,8 @@ class Generator:
             async with asyncio.TaskGroup() as tasks:
                 commands = tasks.create_task(self._serve_owner())
                 if self._plan.wait:
-                    await self._wait_for_target()
-                await self._send()
-                await self._client.close()
+                    await asyncio.wait([tasks.create_task(self._wait_for_target(part)) for part in self._parts])
+                await self._send_all()
                 commands.cancel()
         except ExceptionGroup as errors:
             raise first_cause(errors) from None
@@ -77,58 +93,64 @@ class Generator:
         with suppress(OSError):
             if all(namespaces.identity(path) == namespaces.identity(namespaces.own()) for path in paths):
                 return
-        raise InstrumentError(f"the source was deleted or powered off after {self._report.sent} requests: use a source that keeps running")
+        sent = self._snapshot().sent
+        raise InstrumentError(f"the source was deleted or powered off after {sent} requests: use a source that keeps running")
 
-    async def _wait_for_target(self) -> None:
-        while cause := await self._attempt():
+    async def _wait_for_target(self, part: _Part) -> None:
+        while cause := await part.attempt():
             if self._now() >= self._plan.wait:
-                server = f"{self._plan.target.host} port {self._plan.target.port}"
+                server = f"{part.plan.target.host} port {part.plan.target.port}"
                 raise InstrumentTimeout(
                     f"no successful response from {server} in {self._plan.wait:g} s ({cause}); set wait to 0 to begin anyway"
                 )
             await asyncio.sleep(PROBE_SECONDS)
-        self._client.retransmits = 0
+        part.client.retransmits = 0
 
-    async def _send(self) -> None:
-        report = self._report
-        report.started = time.time()
+    async def _send_all(self) -> None:
+        started = time.time()
+        for part in self._parts:
+            part.report.started = started
         self._start = time.monotonic()
-        self._owner.answer(report)
+        async with asyncio.TaskGroup() as tasks:
+            for part in self._parts:
+                tasks.create_task(self._send(part))
+            await asyncio.sleep(0)  # each part has sent once before the owner can ask for figures
+            self._owner.answer(self._snapshot())
+
+    async def _send(self, part: _Part) -> None:
+        report = part.report
+        rate = part.plan.rate
         async with asyncio.TaskGroup() as requests:
-            while (due := (report.sent + report.skipped) / self._plan.rate) <= self._end:
+            while (due := (report.sent + report.skipped) / rate) <= self._end:
                 lag = self._now() - due
                 report.longest_lag = max(report.longest_lag, lag)
                 if lag < 0:
                     await asyncio.sleep(min(max(-lag, TICK), POLL_SECONDS))
                 elif lag > MAX_LAG or self._pending >= self._max_pending:
-                    report.skipped += max(1, int(min(lag, self._end - due) * self._plan.rate))
+                    report.skipped += max(1, int(min(lag, self._end - due) * rate))
                 else:
                     report.sent += 1
                     self._pending += 1
-                    requests.create_task(self._request(due))
+                    requests.create_task(self._request(part, due))
                     if report.sent % BURST == 0:
                         await asyncio.sleep(0)
+        await part.client.close()
 
-    async def _request(self, due: float) -> None:
-        if cause := await self._attempt():
-            self._report.add_failure(due, cause)
+    async def _request(self, part: _Part, due: float) -> None:
+        if cause := await part.attempt():
+            part.report.add_failure(due, cause)
         else:
-            self._report.add_answer(due, self._now())
+            part.report.add_answer(due, self._now())
         self._pending -= 1
 
-    async def _attempt(self) -> str:
-        """Return the cause of a request's failure, "" for a good answer."""
-        try:
-            async with asyncio.timeout(self._plan.timeout):
-                await self._client.request()
-        except (OSError, BadAnswer) as error:
-            return cause_of(error)
-        return ""
-
     def _snapshot(self) -> Report:
-        self._report.seconds = min(self._now(), self._end)
-        self._report.retransmits = self._client.retransmits
-        return self._report
+        seconds = min(self._now(), self._end)
+        for part in self._parts:
+            part.report.seconds = seconds
+            part.report.retransmits = part.client.retransmits
+        if self._plan.title:
+            return Report.of_parts([(part.plan.title, part.report) for part in self._parts])
+        return self._parts[0].report
 
     def _now(self) -> float:
         return time.monotonic() - self._start

@@ -5,12 +5,14 @@ from __future__ import annotations
 import time
 import warnings
 from collections import Counter
+from collections.abc import Sequence
 from dataclasses import replace
 
+from moorings_core.patience import Deadline
 from moorings_labs import journal
 from moorings_labs.endpoints import Endpoint
 from moorings_labs.instruments import names, sources
-from moorings_labs.instruments.errors import IncompleteMeasurement, InstrumentError, InstrumentTimeout, require_range
+from moorings_labs.instruments.errors import BadArgument, IncompleteMeasurement, InstrumentError, InstrumentTimeout, require_range
 from moorings_labs.instruments.measurement import Measurement
 from moorings_labs.instruments.worker import Worker
 from moorings_labs.lab import Lab
@@ -18,11 +20,13 @@ from moorings_labs.layout import Layout
 
 from .plan import Plan
 from .report import Failure, Report
-from .targets import Target
+from .targets import Target, parse
+from .traffic import Traffic
 
 MIN_RATE = 0.1
 MAX_RATE = 100_000
 MAX_SECONDS = 600
+MAX_PARTS = 100
 POLL_SECONDS = 0.05
 OUTAGE_PAUSE = 1.0
 """Seconds without a failure that part two outages in the journal"""
@@ -37,9 +41,11 @@ class Load(Measurement):
         self._layout = layout
         self._title = title
         self._is_stopped = False
-        self._worker: Worker[Report] = Worker(f"load of {title}", f"{__package__}.generator", plan, plan.wait + plan.timeout)
+        plans = (plan, *plan.others)
+        longest_wait = plan.wait + max(each.timeout for each in plans)
+        self._worker: Worker[Report] = Worker(f"load of {title}", f"{__package__}.generator", plan, longest_wait)
         self.pid = self._worker.pid
-        journal.append(layout, "load", f"{title}: started, {plan.rate:g} requests a second")
+        journal.append(layout, "load", f"{title}: started, {sum(each.rate for each in plans):g} requests a second")
 
     def stop(self) -> Report:
         """Stop sending, and wait until each request is answered or has failed. Warns if the rate was not held."""
@@ -107,9 +113,9 @@ class Load(Measurement):
     def wait_answers(self, count: int = 1, timeout: float = 30) -> None:
         """Wait for so many more good answers. Raises InstrumentTimeout."""
         goal = self.answered + count
-        deadline = time.monotonic() + timeout
+        deadline = Deadline(timeout)
         while (report := self.report).answered < goal:
-            if self._is_stopped or time.monotonic() > deadline:
+            if self._is_stopped or deadline.has_passed:
                 raise InstrumentTimeout(f"load of {self._title}: {goal - report.answered} of {count} responses are missing; {report}")
             time.sleep(POLL_SECONDS)
 
@@ -125,18 +131,40 @@ class Load(Measurement):
             journal.append(self._layout, "load", text, at=outage[0].time, is_failure=True)
 
 
-def start(lab: Lab, url: str, target: Target, source: str, *, rate: float, timeout: float, wait: float, namespace: str) -> Load:
+def start(lab: Lab, url: str, target: Target, source: str | Endpoint, *, rate: float, timeout: float, wait: float, namespace: str) -> Load:
     """Return a load that is sending; see `Cluster.load`. Raises InstrumentError, LabError."""
+    _require_ranges(rate, timeout, wait)
+    endpoint = sources.resolve(lab, source, namespace)
+    return Load(lab.layout, f"{url} from {endpoint}", _plan(lab, endpoint, target, rate, timeout, wait, namespace))
+
+
+def start_mixed(lab: Lab, parts: Sequence[Traffic], source: str | Endpoint, *, wait: float, namespace: str) -> Load:
+    """Return a load that is sending all parts; see `Cluster.mixed_load`. Raises InstrumentError, LabError."""
+    if not 0 < len(parts) <= MAX_PARTS or not all(isinstance(part, Traffic) for part in parts):
+        raise BadArgument(f"a mixed load takes a list of 1 to {MAX_PARTS} Traffic objects")
+    endpoint = sources.resolve(lab, source, namespace)
+    plans = []
+    for part in parts:
+        _require_ranges(part.rate, part.timeout, wait)
+        target = parse(part.url, headers=part.headers, payload=part.payload, expect=part.expect, keep_alive=part.keep_alive)
+        plans.append(replace(_plan(lab, endpoint, target, part.rate, part.timeout, wait, namespace), title=str(part)))
+    require_range("the sum of the rates", sum(part.rate for part in parts), MIN_RATE, MAX_RATE)
+    urls = ", ".join(dict.fromkeys(part.url for part in parts))
+    return Load(lab.layout, f"{urls} from {endpoint}", replace(plans[0], others=tuple(plans[1:])))
+
+
+def _require_ranges(rate: float, timeout: float, wait: float) -> None:
     require_range("rate", rate, MIN_RATE, MAX_RATE)
     require_range("timeout", timeout, 0.001, MAX_SECONDS)
     require_range("wait", wait, 0, MAX_SECONDS)
-    endpoint = sources.resolve(lab, source, namespace)
+
+
+def _plan(lab: Lab, source: Endpoint, target: Target, rate: float, timeout: float, wait: float, namespace: str) -> Plan:
     if target.host:
-        target = replace(target, host=names.address_of(lab, endpoint, target.host, namespace, wait=wait))
+        target = replace(target, host=names.address_of(lab, source, target.host, namespace, wait=wait))
     else:
-        target = _at_own_resolver(endpoint, target)
-    plan = Plan(target, endpoint.netns, rate, timeout, wait, sources.cgroup_of(lab.layout, endpoint), endpoint.pid)
-    return Load(lab.layout, f"{url} from {endpoint}", plan)
+        target = _at_own_resolver(source, target)
+    return Plan(target, source.netns, rate, timeout, wait, sources.cgroup_of(lab.layout, source), source.pid)
 
 
 def _at_own_resolver(source: Endpoint, target: Target) -> Target:

@@ -20,3 +20,7 @@ class Plan:
     cgroup: Path | None = None
     source_pid: int = 0
     """a process that ends with the source"""
+    title: str = ""
+    """of a mixed load: what tells its failures from those of the others"""
+    others: tuple[Plan, ...] = ()
+    """what the same source sends at the same time"""

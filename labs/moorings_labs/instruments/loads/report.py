@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from collections import Counter
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from itertools import accumulate
@@ -44,6 +45,25 @@ class Report:
     _latencies: Counter[int] = field(default_factory=Counter, repr=False)
     _last_answer: float = 0.0
     _longest_closed_gap: float = 0.0
+    parts: list[Report] = field(default_factory=list, repr=False)
+    """of a mixed load: the figures of each part, in their order"""
+
+    @classmethod
+    def of_parts(cls, parts: Sequence[tuple[str, Report]]) -> Report:
+        """Return the sum of reports. Each cause begins with the title of its part, and the longest gap is that of any one part."""
+        total = cls(parts[0][1].started, parts[0][1].seconds, parts=[part for _, part in parts])
+        total._last_answer = total.seconds
+        for title, part in parts:
+            total.sent += part.sent
+            total.skipped += part.skipped
+            total.retransmits += part.retransmits
+            total.longest_lag = max(total.longest_lag, part.longest_lag)
+            total._longest_closed_gap = max(total._longest_closed_gap, part.longest_gap)
+            total._latencies.update(part._latencies)
+            total.causes.update({f"{title}: {cause}": count for cause, count in part.causes.items()})
+            for cause, times in part.failure_times.items():
+                total.failure_times.setdefault(f"{title}: {cause}", []).extend(times)
+        return total
 
     def add_answer(self, due: float, now: float) -> None:
         """Count an answer; times are from the start. Latency counts from when the request was due, so a late start does not hide."""
@@ -69,7 +89,7 @@ class Report:
 
     @property
     def failures(self) -> list[Failure]:
-        """The first MAX_FAILURES, oldest first."""
+        """The first MAX_FAILURES of each part, oldest first."""
         return sorted(Failure(time, cause) for cause, times in self.failure_times.items() for time in times)
 
     @property

@@ -12,8 +12,8 @@ import dns.message
 
 from moorings_labs.instruments.errors import BadArgument
 
-DEFAULT_PORTS = {"http": 80, "https": 443, "tcp": 0, "udp": 0, "dns": 53}
-FORMS = "http[s]://HOST[:PORT]/PATH, tcp://HOST:PORT, udp://HOST:PORT or dns://[SERVER]/NAME[?type=TYPE]"
+DEFAULT_PORTS = {"http": 80, "https": 443, "tcp": 0, "udp": 0, "echo": 0, "dns": 53}
+FORMS = "http[s]://HOST[:PORT]/PATH, tcp://HOST:PORT, udp://HOST:PORT, echo://HOST:PORT or dns://[SERVER]/NAME[?type=TYPE]"
 MAX_TEXT = 8192
 """Characters of a URL, and of all headers"""
 MAX_PAYLOAD = 65_507
@@ -52,10 +52,14 @@ def parse(
         fields |= {name.lower(): value for name, value in (headers or {}).items()}
         name = re.sub(r":\d+$", "", fields["host"]).strip("[]")
         return Target(parts.scheme, host, port, _http_request(parts, fields, payload), expect, keep_alive, name)
-    if headers or keep_alive:
-        raise BadArgument(f"headers and keep-alive are for HTTP, not for {url}")
+    if headers:
+        raise BadArgument(f"headers are for HTTP, not for {url}")
+    if keep_alive and parts.scheme in ("tcp", "echo"):
+        raise BadArgument(f"keep-alive is for HTTP, UDP and DNS, not for {url}; echo://HOST:PORT always keeps its connection")
+    if expect and parts.scheme == "echo":
+        raise BadArgument(f"expect is not for {url}, which expects what it has sent")
     if parts.scheme != "dns":
-        return Target(parts.scheme, host, port, payload or (b"moorings\n" if parts.scheme == "udp" else b""), expect)
+        return Target(parts.scheme, host, port, payload or (b"moorings\n" if parts.scheme == "udp" else b""), expect, keep_alive)
     if payload or expect:
         raise BadArgument(f"payload and expect are for HTTP, TCP and UDP, not for {url}")
     record_type = parts.query.removeprefix("type=") or "A"
@@ -63,7 +67,7 @@ def parse(
         dns.message.make_query(parts.path[1:], record_type)
     except (dns.exception.DNSException, ValueError) as error:
         raise BadArgument(f"{url}: {error} Write dns://[SERVER]/NAME[?type=TYPE]") from None
-    return Target("dns", host, port, name=parts.path[1:], record_type=record_type)
+    return Target("dns", host, port, keep_alive=keep_alive, name=parts.path[1:], record_type=record_type)
 
 
 def _encoded(text: bytes | str) -> bytes:

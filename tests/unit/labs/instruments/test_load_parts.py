@@ -2,7 +2,8 @@
 
 import asyncio
 import math
-from contextlib import asynccontextmanager, closing, suppress
+import socket
+from contextlib import ExitStack, asynccontextmanager, closing, suppress
 
 import pytest
 
@@ -60,6 +61,91 @@ async def test_a_request_that_fails_on_a_reused_connection_is_not_repeated():
         await client.request()
         with pytest.raises(BadAnswer, match="closed without"):
             await client.request()
+
+
+@asynccontextmanager
+async def echo_client(change=lambda data: data, **options):
+    """The server greets, and returns what `change` makes of each line; with b"" it closes. Yields the client and the connections."""
+    connections = []
+
+    async def serve(reader, writer):
+        connections.append(writer)
+        with closing(writer), suppress(ConnectionError):
+            writer.write(b"welcome\n")
+            while data := change(await reader.readline()):
+                writer.write(data)
+
+    async with await asyncio.start_server(serve, "127.0.0.1", 0) as server:
+        client = Client(targets.parse(f"echo://127.0.0.1:{server.sockets[0].getsockname()[1]}", **options))
+        try:
+            yield client, connections
+        finally:
+            await client.close()
+
+
+async def test_overlapping_requests_beyond_the_window_share_one_stream():
+    async with echo_client(payload=b"x" * 60_000 + b"\n") as (client, connections):
+        await asyncio.gather(*(client.request() for _ in range(40)))
+    assert len(connections) == 1
+
+
+@pytest.mark.parametrize(("answer", "cause"), [(b"9" * 16 + b"\n", "echo differs"), (b"", "stream ended")])
+async def test_a_broken_stream_fails_its_requests_and_is_replaced(answer, cause):
+    async with echo_client(lambda line: answer if line == b"%016d\n" % 1 else line) as (client, connections):
+        await client.request()
+        errors = await asyncio.gather(client.request(), client.request(), return_exceptions=True)
+        assert all(isinstance(error, BadAnswer | ConnectionError) for error in errors)
+        assert str(errors[0]) == cause or isinstance(errors[0], ConnectionResetError)
+        await client.request()
+    assert len(connections) == 2
+
+
+async def test_a_stream_that_ends_between_requests_is_not_replaced_in_silence():
+    async with echo_client() as (client, connections):
+        await client.request()
+        connections[0].close()
+        await connections[0].wait_closed()
+        with pytest.raises((BadAnswer, ConnectionError)):
+            await client.request()
+
+
+@pytest.mark.parametrize(("keep_alive", "port_count"), [(False, 2), (True, 1)])
+async def test_datagrams_keep_their_port_and_take_no_duplicate_for_an_answer(keep_alive, port_count):
+    loop = asyncio.get_running_loop()
+    ports = set()
+    with socket.socket(type=socket.SOCK_DGRAM | socket.SOCK_NONBLOCK) as server, ExitStack() as taken_ports:
+        server.bind(("127.0.0.1", 0))
+        client = Client(targets.parse(f"udp://127.0.0.1:{server.getsockname()[1]}", expect="good", keep_alive=keep_alive))
+        for _ in range(2):
+            request = asyncio.create_task(client.request())
+            _, peer = await loop.sock_recvfrom(server, 100)
+            for answer in (b"good", b"late"):
+                server.sendto(answer, peer)
+            await request
+            ports.add(peer[1])
+            if not keep_alive:
+                taken_ports.enter_context(socket.socket(type=socket.SOCK_DGRAM)).bind(peer)  # the kernel could choose it again
+        await client.close()
+    assert len(ports) == port_count
+
+
+@pytest.mark.parametrize(
+    ("url", "options"), [("tcp://a:7", {"keep_alive": True}), ("echo://a:7", {"expect": "x"}), ("udp://a:7", {"headers": {"A": "b"}})]
+)
+def test_options_of_other_protocols_are_refused(url, options):
+    with pytest.raises(BadArgument):
+        targets.parse(url, **options)
+
+
+def test_the_sum_of_parts_keeps_their_causes_and_gaps_apart():
+    steady, broken = Report(0, seconds=10, sent=10), Report(0, seconds=10, sent=2)
+    for time in range(1, 11):
+        steady.add_answer(time, time)
+    broken.add_answer(1, 1)
+    broken.add_failure(2, "timeout")
+    total = Report.of_parts([("a", steady), ("b", broken)])
+    assert (total.sent, total.answered, total.longest_gap) == (12, 11, 9)
+    assert [failure.cause for failure in total.failures] == list(total.causes) == ["b: timeout"]
 
 
 @pytest.mark.parametrize(
