@@ -21,12 +21,12 @@ from moorings_labs import layout
 from moorings_labs.cluster import Cluster, run
 from moorings_labs.host import leak_check
 from moorings_labs.image.image_archive import Image, write_archive
+from moorings_labs.pytest_plugin import temporary_lab
 from tests.e2e.lab import places
-from tests.e2e.lab.loads import load
+from tests.e2e.lab.load_parts import pages
 
 from .report import figure
 
-MOORINGS = [sys.executable, "-m", "moorings_core.cli"]
 RATE, REPLICAS, AFTER_SECONDS = 1000, 6, 3.0
 NODES = ("node-1", "node-2", "node-3")
 IMAGE = "moorings.dev/fixed-answer:1"
@@ -116,15 +116,15 @@ class Bench:
 
     def during(self, name: str, event: Callable[[], object]) -> int:
         """Do something under load, then print and return how many requests failed."""
-        with load(self.client, RATE, f"http://{self.address}/", f"pages://{self.address}/") as report:
+        parts = [pages(f"http://{self.address}/", RATE / 2, keep_alive=is_kept) for is_kept in (False, True)]
+        with self.lab.mixed_load(parts, self.client.source) as load:
             event()
             time.sleep(AFTER_SECONDS)  # what is lost late is lost, too
-        for kind, scheme in (("new", "http:"), ("kept", "pages:")):
-            failed = [failure for failure in report["failures"] if failure.startswith(scheme)]
-            figure(f"{name}: failed of {report['requests'] // 2} on {kind} connections", len(failed), "")
-            print("".join(f"    {failure}\n" for failure in failed[:2] + failed[2:][-1:]), end="", flush=True)
-        figure(f"{name}: slowest request", 1000 * report["slowest"], "ms")
-        return len(report["failures"])
+        for kind, part in zip(("new", "kept"), load.report.parts, strict=True):
+            figure(f"{name}: failed of {part.sent} on {kind} connections", part.failed, "")
+            print("".join(f"    {failure}\n" for failure in part.failures[:2] + part.failures[2:][-1:]), end="", flush=True)
+        figure(f"{name}: slowest request", 1000 * load.latency(100), "ms")
+        return load.failed
 
     def change_pods(self, replicas: int, *words: str) -> None:
         """Run kubectl, and wait until so many pods are ready and no other is left."""
@@ -192,16 +192,8 @@ def measure(bench: Bench, word: str) -> None:
 
 def main() -> None:
     """Measure and print."""
-    lab = Cluster(f"rollouts{os.getpid()}")
-    with tempfile.TemporaryDirectory() as directory:
-        scratch = Path(directory)
-        (scratch / "cluster.yaml").write_text(FILE)
-        try:
-            run([*MOORINGS, "up", "-f", str(scratch / "cluster.yaml"), "--name", lab.name, "--no-merge"], timeout=180)
-            with places.outside(lab) as client:
-                measure(Bench(lab, client, scratch), "".join(sys.argv[1:2]))
-        finally:
-            run([*MOORINGS, "down", lab.name])
+    with tempfile.TemporaryDirectory() as directory, temporary_lab(FILE) as lab, places.outside(lab) as client:
+        measure(Bench(lab, client, Path(directory)), "".join(sys.argv[1:2]))
 
 
 if __name__ == "__main__":

@@ -2,8 +2,8 @@
 
 For every ordered pair of network modes, for both orders of the proxies (where the kernel has ip_vs: `make test-vm` makes that exchange
 elsewhere), for a kill -9 of a node's agent and of the server: 1,000 requests a second, half over new connections and half over
-kept ones, by pods' addresses and by a Service; a long transfer whose checksum is compared; datagrams and DNS questions that are sent
-once. Printed: requests that failed, connections that broke, datagrams without an answer, pods whose address changed. The budget is 0.
+kept ones, by pods' addresses and by a Service; a long transfer whose bytes are compared; datagrams and DNS questions that are sent
+once. Printed: failed requests, datagrams without an answer, pods whose address changed. The budget is 0.
 Then how long network swaps take on 20 idle nodes; `python -m tests.bench.bench_swap --nodes 20` measures only that.
 """
 
@@ -20,14 +20,14 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
-from typing import Any
 
 from moorings_labs import layout
 from moorings_labs.cluster import Cluster, run
 from moorings_labs.host import leak_check
+from moorings_labs.instruments.loads.load import Load
 from moorings_proxy.ebpf.compiler import missing
 from tests.e2e.lab import places
-from tests.e2e.lab.loads import load
+from tests.e2e.lab.load_parts import bulk, connections, datagrams, queries, stream
 
 from .report import figure
 
@@ -45,7 +45,13 @@ spec:
   selector: {app: swap}
   ports: [{name: tcp, port: 80, targetPort: 7777}]
 """
-LOST = ("failed requests", "broken connections", "datagrams without answer", "DNS questions without answer", "changed pod addresses")
+LOST = (
+    "failed requests",
+    "failed requests on kept connections",
+    "datagrams without answer",
+    "DNS questions without answer",
+    "changed pod addresses",
+)
 
 
 def pairs() -> list[str]:
@@ -70,16 +76,17 @@ class Bench:
         self.virtual = self.lab.get("service", "echo")["spec"]["clusterIP"]
 
     @contextmanager
-    def clients(self) -> Iterator[list[dict[str, Any]]]:
-        """Load every node from the next one's pod while the block runs; the reports are there afterwards."""
+    def clients(self) -> Iterator[list[Load]]:
+        """Load every node from the next one's pod while the block runs."""
         with ExitStack() as stack:
-            reports = []
+            loads = []
+            rate = RATE / len(self.pods) / 4
             for here, there in zip(self.pods, self.pods[1:] + self.pods[:1], strict=True):
                 where = f"{there.address}:{PORT}"
-                ways = (f"new://{where}", f"keep://{where}", f"new://{self.virtual}:80", f"keep://{self.virtual}:80")
-                more = (f"bulk://{where}", f"echo://{self.virtual}:80", f"udp://{where}", f"dns://{DNS}/{NAME}")
-                reports.append(stack.enter_context(load(here, RATE / len(self.pods), *ways, *more)))
-            yield reports
+                parts = [kind(address, rate) for kind in (connections, stream) for address in (where, f"{self.virtual}:80")]
+                parts += [bulk(where), datagrams(where), queries(DNS, NAME)]
+                loads.append(stack.enter_context(self.lab.mixed_load(parts, here.source)))
+            yield loads
 
     def addresses(self) -> dict[str, str]:
         """Return each pod's address."""
@@ -88,33 +95,26 @@ class Bench:
     def during(self, name: str, event: Callable[[], object]) -> None:
         """Do something under load, and print what was lost."""
         before = self.addresses()
-        with places.echoing(self.pods, PORT), self.clients() as reports:
+        with places.echoing(self.pods, PORT), self.clients() as loads:
             started = time.monotonic()
             event()
             took = time.monotonic() - started
             time.sleep(max(LEAST_SECONDS - took, 0))  # what is lost late is lost, too
         after = self.addresses()
-        lost = {
-            LOST[0]: sum(len(r["failures"]) for r in reports),
-            LOST[1]: sum(r["broken"] + sum(s["error"] != "" for s in r["streams"].values()) for r in reports),
-            LOST[2]: _unanswered(reports, "udp://"),
-            LOST[3]: _unanswered(reports, "dns://"),
-            LOST[4]: sum(after.get(pod) != address for pod, address in before.items()),
-        }
+        lost = {what: _failed(loads, scheme) for what, scheme in zip(LOST, ("tcp", "echo", "udp", "dns"), strict=False)}
+        lost[LOST[4]] = sum(after.get(pod) != address for pod, address in before.items())
         self.total.update(lost)
-        asked, slowest = sum(r["requests"] for r in reports), max(r["slowest"] for r in reports)
-        moved = sum(s["echoed"] for r in reports for url, s in r["streams"].items() if url.startswith("bulk"))
         figure(f"{name}: took", took, "s")
-        figure(f"{name}: of {asked} requests, {moved >> 20} MiB, lost", sum(lost.values()), "of all")
-        figure(f"{name}: slowest request", 1000 * slowest, "ms")
+        figure(f"{name}: of {sum(load.sent for load in loads)} requests, lost", sum(lost.values()), "of all")
+        figure(f"{name}: slowest request", 1000 * max(load.latency(100) for load in loads), "ms")
         for what, count in lost.items():
             if count:
                 figure(f"{name}: {what}", count, "")
-                print("".join(f"    {failure}\n" for r in reports for failure in r["failures"][:3]), end="", flush=True)
+        print("".join(f"    {failure}\n" for load in loads for failure in load.failures[:3]), end="", flush=True)
 
 
-def _unanswered(reports: list[dict[str, Any]], kind: str) -> int:
-    return sum(c["asked"] - c["answered"] for r in reports for url, c in r["datagrams"].items() if url.startswith(kind))
+def _failed(loads: list[Load], scheme: str) -> int:
+    return sum(count for load in loads for cause, count in load.report.causes.items() if cause.startswith(f"{scheme}://"))
 
 
 def main() -> None:

@@ -20,7 +20,6 @@ from moorings_core.kernel.namespaces import call_in
 from moorings_labs import endpoints
 from moorings_labs import layout as layouts
 from moorings_labs.cluster import Cluster
-from moorings_labs.instruments.sources import cgroup_of
 from moorings_labs.lab import find_lab
 from moorings_labs.layout import Layout
 from tests.traffic import Echo
@@ -52,8 +51,8 @@ class Place:
     name: str
     netns: str
     address: str
-    cgroup: Path | None = None
-    """what a client in a pod has to join"""
+    source: str | endpoints.Endpoint
+    """for `lab.load`"""
 
 
 def layout(lab: Cluster) -> Layout:
@@ -73,14 +72,14 @@ def pods(lab: Cluster, namespace: str, *names: str) -> list[Place]:
     lab.wait_ready(*names, namespace=namespace)
     state = find_lab(lab.name)
     sandboxes = [endpoints.resolve(state, f"pod/{name}", namespace) for name in names]
-    return [Place(pod.name, f"/proc/{pod.pid}/ns/net", lab.pod_ip(pod.name, namespace), cgroup_of(state.layout, pod)) for pod in sandboxes]
+    return [Place(pod.name, f"/proc/{pod.pid}/ns/net", lab.pod_ip(pod.name, namespace), str(pod)) for pod in sandboxes]
 
 
 def node(lab: Cluster, name: str) -> Place:
     """Return a node's place."""
     state = layouts.load(lab.name)
     assert state is not None
-    return Place(name, f"/run/netns/{layout(lab).namespace(name)}", dict(state.nodes)[name])
+    return Place(name, f"/run/netns/{layout(lab).namespace(name)}", dict(state.nodes)[name], name)
 
 
 @contextmanager
@@ -98,7 +97,8 @@ def outside(lab: Cluster) -> Iterator[Place]:
         _ip("-n", name, "address", "add", f"{address}/24", "dev", "eth0")
         _ip("-n", name, "link", "set", "lo", "up")
         _ip("-n", name, "link", "set", "eth0", "up")
-        yield Place("outside", f"/run/netns/{name}", address)
+        netns = f"/run/netns/{name}"
+        yield Place("outside", netns, address, endpoints.Endpoint("outside", "host", netns, "outside", (address,)))
     finally:
         _ip("netns", "delete", name)
 

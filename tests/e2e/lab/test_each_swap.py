@@ -8,7 +8,7 @@ from tests.e2e.moves.writers import Writers
 
 from . import places
 from .echoes import SERVICE
-from .loads import load
+from .load_parts import pages, stream
 from .test_services_ebpf import answering, links
 from .test_swap import DEVICES, route
 
@@ -37,11 +37,11 @@ def pods(lab):
 def swap_under_load(lab, pods, port, backend):
     client, server = pods
     service = lab.get("service", "echo")["spec"]["clusterIP"]
-    with places.echoing([server]), load(client, RATE, f"http://{service}:80/name", f"echo://{server.address}:7777") as report:
+    parts = [pages(f"http://{service}:80/name", RATE), stream(f"{server.address}:7777")]
+    with places.echoing([server]), lab.mixed_load(parts, client.source) as load:
         lab.moorings("swap", port, backend)
-    assert report["failures"] == []
-    assert report["requests"] == report["answered"] > 0
-    assert [stream["error"] for stream in report["streams"].values() if stream["echoed"]] == [""]
+        load.wait_answers(RATE)
+    assert load.failures == []
 
 
 def test_the_network_is_swapped_without_a_failed_request(lab, pods):

@@ -9,7 +9,7 @@ import pytest
 from tests.traffic import ask_tcp, ask_udp
 
 from . import places
-from .loads import load
+from .load_parts import TCP_SECONDS, pages, queries, stream
 
 pytestmark = pytest.mark.lab
 RATE = 100
@@ -283,18 +283,14 @@ def test_services_and_pods_are_served_without_a_gap_while_agents_are_killed_and_
     lab, namespace, (one, *_), _ = shared
     address = spec(lab, namespace, "plain")["clusterIP"]
     wait_for_names(lab, {"one", "two", "three"}, ask_tcp, one.netns, address, 7)
-    questions = f"dns://{spec(lab, 'kube-system', 'kube-dns')['clusterIP']}/kubernetes.default.svc.cluster.local"
-    with load(one, RATE, f"http://{address}/name", f"echo://{address}:7", questions) as report:
+    questions = queries(spec(lab, "kube-system", "kube-dns")["clusterIP"], "kubernetes.default.svc.cluster.local")
+    with lab.mixed_load([pages(f"http://{address}/name", RATE), stream(f"{address}:7"), questions], one.source) as load:
         for number, node in enumerate(("node-1", "node-2"), 100):
             places.kill_agent(lab, node)
             lab.apply(ALIKE.format(number=number), namespace)
             fresh = spec(lab, namespace, f"alike-{number}")["clusterIP"]
             lab.wait_for("the new agent to serve what is new", lambda node=node, fresh=fresh: fresh in served(lab, node))
-    assert report["failures"] == [], f"of {report['requests']} requests"
-    (stream,) = report["streams"].values()
-    assert stream["error"] == "" and stream["echoed"] > 0
-    asked = report["datagrams"][questions]
-    assert asked["asked"] == asked["answered"] > 0, "each question is asked once, and waits until the node's own server is there again"
+    assert load.failures == [], "each question is asked once, and waits until the node's own server is there again"
 
 
 def test_a_rolling_update_under_load_fails_no_request(lab, namespace):
@@ -304,14 +300,16 @@ def test_a_rolling_update_under_load_fails_no_request(lab, namespace):
     before = {p["metadata"]["name"] for p in lab.get("pods", "-n", namespace, "-l", "app=rolling")["items"]}
     service = spec(lab, namespace, "rolling")
     node, port = places.node(lab, "node-2"), service["ports"][0]["nodePort"]
-    with places.outside(lab) as outside:
-        inner = load(client, RATE, f"http://{service['clusterIP']}/name")
-        outer = load(outside, RATE, f"http://{node.address}:{port}/name")
-        with inner as first, outer as second:
-            lab.kubectl("set", "env", "deployment/rolling", "-n", namespace, "ROUND=2")
-            lab.kubectl("rollout", "status", "deployment/rolling", "-n", namespace, "--timeout=60s")
+    with (
+        places.outside(lab) as outside,
+        lab.load(f"http://{service['clusterIP']}/name", client.source, rate=RATE, timeout=TCP_SECONDS) as inner,
+        lab.load(f"http://{node.address}:{port}/name", outside.source, rate=RATE, timeout=TCP_SECONDS) as outer,
+    ):
+        lab.kubectl("set", "env", "deployment/rolling", "-n", namespace, "ROUND=2")
+        lab.kubectl("rollout", "status", "deployment/rolling", "-n", namespace, "--timeout=60s")
+        outer.wait_answers(RATE // 4)
     ready = lab.get("pods", "-n", namespace, "-l", "app=rolling")["items"]
     assert before.isdisjoint(p["metadata"]["name"] for p in ready if "deletionTimestamp" not in p["metadata"])
-    for report in (first, second):
-        assert report["failures"] == [], f"of {report['requests']} requests"
-        assert report["requests"] == report["answered"] > RATE / 4, "the load went on during the update"
+    for load in (inner, outer):
+        assert load.failures == [], load
+        assert load.sent == load.answered > RATE / 4, "the load went on during the update"

@@ -9,7 +9,7 @@ from moorings_labs.cluster import CommandFailed
 from tests.traffic import ask_tcp
 
 from . import matrix, places
-from .loads import load
+from .load_parts import bulk, connections, datagrams, pages, queries, stream
 
 pytestmark = pytest.mark.lab
 RATE = 50
@@ -55,21 +55,18 @@ def outsiders_reach(world: matrix.World, backend: str) -> None:
 
 def swap_under_load(lab, world: matrix.World, backend: str) -> None:
     """Swap while pods of two nodes ask each other, in both directions, by requests, a stream, datagrams and DNS."""
-    urls = []
-    for place in (world.three, world.one):
-        here = f"{place.address}:7777"
-        ways = [f"http://{place.address}:8080/name", f"keep://{here}", f"new://{here}"]
-        urls.append([*ways, f"echo://{here}", f"bulk://{here}", f"udp://{here}", f"dns://{DNS}/{NAME}"])
-    with load(world.one, RATE, *urls[0]) as first, load(world.three, RATE, *urls[1]) as second:
+
+    def parts(server: places.Place):
+        echo = f"{server.address}:7777"
+        requests = [pages(f"http://{server.address}:8080/name", RATE / 2), connections(echo, RATE / 2)]
+        return [*requests, stream(echo), bulk(echo), datagrams(echo), queries(DNS, NAME)]
+
+    with lab.mixed_load(parts(world.three), world.one.source) as first, lab.mixed_load(parts(world.one), world.three.source) as second:
         lab.moorings("swap", "network", backend)
-    for report in (first, second):
-        assert report["failures"] == [], (
-            f"of {report['requests']} requests, the slowest {report['slowest']:.1f} s; {report['streams']} {report['datagrams']}"
-        )
-        assert report["requests"] == report["answered"] >= RATE
-        assert report["broken"] == 0
-        assert [stream["error"] for stream in report["streams"].values() if stream["echoed"] > 0] == ["", ""]
-        assert all(counts["asked"] == counts["answered"] > 0 for counts in report["datagrams"].values()), report["datagrams"]
+        for load in (first, second):
+            load.wait_answers(RATE)
+    for load in (first, second):
+        assert load.failures == [], load
 
 
 def test_a_swap_that_cannot_work_on_one_node_changes_none(lab, namespace):
@@ -79,13 +76,14 @@ def test_a_swap_that_cannot_work_on_one_node_changes_none(lab, namespace):
     lab.moorings("swap", "network", "routed")
     try:
         lab.node("node-3", "ip", "link", "add", "moorings.vx", "type", "bridge")
-        with places.echoing([there]), load(here, RATE, f"http://{there.address}:8080/name", f"echo://{there.address}:7777") as report:
+        parts = [pages(f"http://{there.address}:8080/name", RATE), stream(f"{there.address}:7777")]
+        with places.echoing([there]), lab.mixed_load(parts, here.source) as load:
             with pytest.raises(CommandFailed) as refused:
                 lab.moorings("swap", "network", "vxlan")
             assert "node-3: interface moorings.vx belongs to another program" in refused.value.done.stderr
             assert "nothing was changed" in refused.value.done.stderr
             lab.wait_for("every node to be as before", lambda: {marks(n) for n in nodes(lab)} == {("routed", "routed", None)})
-        assert report["failures"] == [] and all(s["error"] == "" for s in report["streams"].values())
+        assert load.failures == []
         lab.wait_for("no device of the refused one", lambda: "moorings.vx" not in lab.node("node-1", "ip", "-o", "link"))
     finally:
         lab.node("node-3", "ip", "link", "del", "moorings.vx", check=False)

@@ -7,7 +7,7 @@ from contextlib import ExitStack, contextmanager
 from moorings_core.client.http import HttpClient
 from moorings_core.swaps.requests import run_swap
 from tests.e2e.lab import places
-from tests.e2e.lab.loads import load
+from tests.e2e.lab.load_parts import connections, datagrams, stream
 
 RATE = 20
 NODE_PORT = 30777
@@ -40,22 +40,23 @@ class NetworkLab:
         return asyncio.run(request())
 
     @contextmanager
-    def lossless(self, stream="echo"):
+    def lossless(self, transfer=stream):
         """Load the first two pods from each other, and one through the other's NodePort; fail if anything is lost."""
         one, two = self.pods[:2]
         relay = f"{places.node(self.lab, 'node-2').address}:{NODE_PORT}"
+        to_one = f"{one.address}:7777"
+        to_two = f"{two.address}:7777"
         clients = [
-            (one, [f"{kind}://{two.address}:7777" for kind in ("new", "keep", stream, "udp")]),
-            (two, [f"{kind}://{one.address}:7777" for kind in ("new", "echo", "udp")] + [f"echo://{relay}"]),
-            (places.node(self.lab, "server"), [f"{kind}://{relay}" for kind in ("new", "keep", "echo")]),
+            (one, [connections(to_two, RATE), transfer(to_two), datagrams(to_two)]),
+            (two, [connections(to_one, RATE), stream(to_one), datagrams(to_one), stream(relay)]),
+            (places.node(self.lab, "server"), [connections(relay, RATE), stream(relay)]),
         ]
         with places.echoing([one, two]), ExitStack() as stack:
-            reports = [stack.enter_context(load(place, RATE, *urls)) for place, urls in clients]
+            loads = [stack.enter_context(self.lab.mixed_load(parts, place.source)) for place, parts in clients]
             yield
-        for report in reports:
-            assert not report["failures"] and not report["broken"] and report["answered"], report
-            assert all(result["echoed"] and not result["error"] for result in report["streams"].values()), report
-            assert all(counts["asked"] == counts["answered"] for counts in report["datagrams"].values()), report
+            loads[-1].wait_answers(RATE)
+        for load in loads:
+            assert load.failures == [], load
 
     @contextmanager
     def dropping(self, *matches):

@@ -17,7 +17,7 @@ from moorings_labs.cluster import Cluster
 from moorings_labs.faults import processes
 from moorings_labs.lab import find_lab
 from tests.e2e.lab import places
-from tests.e2e.lab.loads import load
+from tests.e2e.lab.load_parts import connections, lookups, stream
 
 NODES = ("node-1", "node-2")
 PODS = "10.200.0.0/16"
@@ -26,7 +26,8 @@ DNS_IP = "10.201.0.10"
 WEB_IP = "10.201.0.80"
 WEB_NAME = f"web.default.svc.{DOMAIN}"
 NODE_PORT = 30007
-RATE = 100
+RATE = 10
+"""Of new connections to each address, and of DNS queries"""
 WEB = f"""
 apiVersion: v1
 kind: Service
@@ -53,12 +54,14 @@ def lossless_traffic(lab: Cluster) -> Iterator[None]:
     """Requests over new and lasting connections, streams, and DNS queries that are sent only once."""
     client, *servers = workload(lab)
     node_port = f"{places.node(lab, 'node-2').address}:{NODE_PORT}"
-    urls = [f"{kind}://{target}" for kind in ("new", "keep", "keep", "keep", "echo") for target in (f"{WEB_IP}:7", node_port)]
-    with places.echoing(servers), load(client, RATE, *urls, f"lookup://{DNS_IP}/{WEB_NAME}") as report:
+    parts = [lookups(DNS_IP, WEB_NAME, RATE)]
+    for address in (f"{WEB_IP}:7", node_port):
+        parts += [connections(address, RATE), stream(address), stream(address, RATE)]
+    with places.echoing(servers), lab.mixed_load(parts, client.source) as load:
         yield
-    print(f"{report['answered']} of {report['requests']} requests, the slowest in {report['slowest']:.2f} s", *report["failures"][:5])
-    assert report["failures"][:5] == []
-    assert [stream["error"] for stream in report["streams"].values()] == ["", ""]
+        load.wait_answers(100)
+    print(load.report)
+    assert load.failures[:5] == []
 
 
 def proxy_tables(lab: Cluster, node: str) -> set[str]:

@@ -11,8 +11,7 @@ from moorings_labs.lab import find_lab
 from moorings_labs.node.node_processes import program_of
 from moorings_labs.pytest_plugin import temporary_lab
 from tests.e2e.check.running import check, not_ok
-from tests.e2e.lab import places
-from tests.e2e.lab.loads import load
+from tests.e2e.lab.load_parts import TCP_SECONDS
 
 from . import reference_cni
 from .reference_cni import nodes_of
@@ -219,13 +218,16 @@ def test_a_service_with_a_budget_loses_no_request_in_either_direction(cluster):
     cluster.kubectl("create", "pdb", "web", "--selector=app=web", "--min-available=1")
     cluster.kubectl("expose", "deployment/web", "--port=80")
     url = f"http://{cluster.get('service', 'web')['spec']['clusterIP']}:80/hosts"
-    with load(places.node(cluster, "node-1"), 25, url) as first, load(places.node(cluster, "node-2"), 25, url) as second:
+    with (
+        cluster.load(url, "node-1", rate=25, timeout=TCP_SECONDS) as first,
+        cluster.load(url, "node-2", rate=25, timeout=TCP_SECONDS) as second,
+    ):
         start_swap(cluster, "out", backend="external")
         until(cluster, "out", waiting_for="the other CNI plugin")
         reference_cni.add_routes(cluster)
         reference_cni.install(cluster)
         until(cluster, "out", phase="Completed")
         cluster.moorings("swap", "network", "vxlan", timeout=400)
-    for report in (first, second):
-        assert report["failures"] == []
-        assert report["answered"] == report["requests"] > 100
+    for load in (first, second):
+        assert load.failures == []
+        assert load.answered == load.sent > 100

@@ -14,6 +14,7 @@ from moorings_core.swaps.requests import SwapRefused
 from moorings_labs.pytest_plugin import temporary_lab
 from tests.e2e.access.test_backend_swaps import MANIFESTS
 from tests.e2e.lab import places
+from tests.e2e.lab.load_parts import bulk
 from tests.traffic import ask_tcp
 
 from .network_lab import NetworkLab, inside
@@ -166,7 +167,7 @@ def large_datagrams(sender, receiver):
 
 def test_running_pods_get_the_mtu_of_each_choice(net):
     changes = [("routed", {"swapTo": []}, 1500), ("vxlan", {}, 1450), ("vxlan", {"mtu": 1300}, 1300), ("routed", {"mtu": None}, 1500)]
-    with net.lossless("bulk"), large_datagrams(*net.pods[:2]):
+    with net.lossless(bulk), large_datagrams(*net.pods[:2]):
         for backend, settings, mtu in changes:
             assert net.swap(backend, settings=settings)["notes"] == ALL_PASSED
             for pod in net.pods:

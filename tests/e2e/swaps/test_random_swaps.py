@@ -15,7 +15,7 @@ from moorings_core.swaps.stored_file import read_file
 from moorings_labs.pytest_plugin import temporary_lab
 from tests import etcd_process
 from tests.e2e.lab import places
-from tests.e2e.lab.loads import load
+from tests.e2e.lab.load_parts import connections, pages, queries, stream
 from tests.e2e.moves.writers import Writers
 
 from .random_swaps import ETCD, answered, rounds, section_of, swap_with_kill, words_for, write_objects
@@ -104,26 +104,30 @@ def test_random_swaps_with_kills_lose_nothing(lab, etcd, tmp_path):
     database = Writers(lab, "default").start()
     service = f"{lab.get('service', 'echo')['spec']['clusterIP']}:7777"
     balancer = f"{address_of(lab, 'service')}:7777"
-    from_pod = [f"keep://{service}"] * 8 + [f"new://{service}", f"echo://{service}", f"echo://{server.address}:7777"]
     nameserver = lab.get("service", "kube-dns", "-n", "kube-system")["spec"]["clusterIP"]
-    from_pod += [f"echo://{balancer}", f"dns://{nameserver}/echo.default.svc.cluster.local"]
-    from_outside = [f"pages://{address_of(lab, 'ingress')}:80/name", f"new://{balancer}", f"keep://{balancer}", f"echo://{balancer}"]
-    started = time.monotonic()
+    questions = queries(nameserver, "echo.default.svc.cluster.local")
+    from_pod = [
+        questions,
+        connections(service, RATE * 0.1),
+        stream(service, RATE * 0.8),
+        stream(f"{server.address}:7777"),
+        stream(balancer),
+    ]
+    shop = f"http://{address_of(lab, 'ingress')}:80/name"
+    from_outside = [pages(shop, RATE * 0.05, keep_alive=True), connections(balancer, RATE * 0.05), stream(balancer)]
     with (
         places.echoing([server]),
         places.outside(lab) as outside,
-        load(client, RATE * 0.9, *from_pod) as inner,
-        load(outside, RATE * 0.1, *from_outside) as outer,
+        lab.mixed_load(from_pod, client.source) as inner,
+        lab.mixed_load(from_outside, outside.source) as outer,
     ):
         surprises = asyncio.run(swap_at_random(lab, swapper_kubeconfig(lab, tmp_path)))
-    print(f"{(inner['requests'] + outer['requests']) / (time.monotonic() - started):.0f} requests/s")
-    for report in (inner, outer):
-        print(report | {"failures": report["failures"][:: 1 + len(report["failures"]) // 40]})
+    for load in (inner, outer):
+        print(load, *load.failures[:: 1 + load.failed // 40], sep="\n")
     print(lab.kubectl("events", "--all-namespaces", "--types=Warning").stdout)
     assert surprises == []
-    assert len(inner["failures"] + outer["failures"]) == 0
-    assert [stream["error"] for report in (inner, outer) for stream in report["streams"].values()] == [""] * 4
-    (queries,) = inner["datagrams"].values()
-    assert queries["asked"] - queries["answered"] <= COUNT // 3, "a killed agent loses only a query that it has read"
+    dns, *others = inner.report.parts
+    assert sum(part.failed for part in others) + outer.failed == 0
+    assert dns.failed <= COUNT // 3, "a killed agent loses only a query that it has read"
     assert database.has_every_record()
     lab.moorings("check")
