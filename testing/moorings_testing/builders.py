@@ -22,6 +22,7 @@ def pod(
     node: str = "",
     image: str = IMAGE,
     requests: Mapping[str, str] | None = None,
+    container: Object | None = None,
     phase: str = "",
     ready: bool | None = None,
     ip: str = "",
@@ -29,11 +30,15 @@ def pod(
     metadata: Object | None = None,
     **spec: Any,
 ) -> Object:
-    """Return a pod with one container "main". phase, ready and ip are its status; ready implies the phase Running."""
-    container: Object = {"name": "main", "image": image} | ({"resources": {"requests": dict(requests)}} if requests else {})
+    """Return a pod with one container "main", unless the spec's `containers` are given.
+
+    container: further fields of that container. phase, ready and ip are the status; ready implies the phase Running.
+    """
+    main: Object = {"name": "main", "image": image} | ({"resources": {"requests": dict(requests)}} if requests else {})
+    main |= container or {}
     owners = {"ownerReferences": [owner_reference(owner)]} if owner is not None else {}
     placed = {"nodeName": node} if node else {}
-    made = _object("v1", "Pod", name, namespace, labels, owners | (metadata or {})) | {"spec": {"containers": [container]} | placed | spec}
+    made = _object("v1", "Pod", name, namespace, labels, owners | (metadata or {})) | {"spec": {"containers": [main]} | placed | spec}
     status: Object = {}
     if phase or ready is not None:
         status["phase"] = phase or "Running"

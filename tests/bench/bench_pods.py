@@ -20,6 +20,7 @@ from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PODS
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object
 from moorings_labs.layout import Layout, load
+from moorings_testing import builders
 
 from .report import figure, spread
 
@@ -33,8 +34,7 @@ TOPOLOGY = Path(__file__).parents[2] / "labs/topologies/demo.yaml"
 def pod(name: str) -> Object:
     """Return a pod that is Ready as soon as its process runs, and ends as soon as it is told to."""
     command = ["sh", "-c", "trap 'exit 0' TERM; sleep 3600 & wait"]
-    spec = {"containers": [{"name": "main", "image": "moorings.dev/busybox:1", "command": command}]}
-    return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name, "namespace": NAMESPACE}, "spec": spec}
+    return builders.pod(name, NAMESPACE, image="moorings.dev/busybox:1", container={"command": command})
 
 
 class Watcher:

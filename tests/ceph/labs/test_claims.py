@@ -1,8 +1,11 @@
 """Claims in a lab: shared volumes, snapshots, moves between backends, a swap that brings Ceph, and Events with causes."""
 
 import base64
+import json
 
 import pytest
+
+from tests.e2e.lab.pods_support import sleeping_pod
 
 from .losses import PATIENCE
 
@@ -19,16 +22,10 @@ spec: {{storageClassName: {storage_class}, accessModes: [{mode}], resources: {{r
 
 
 def pod(name, claim_name, node="node-1"):
-    return f"""---
-apiVersion: v1
-kind: Pod
-metadata: {{name: {name}}}
-spec:
-  terminationGracePeriodSeconds: 0
-  nodeSelector: {{kubernetes.io/hostname: {node}}}
-  containers: [{{name: main, image: "moorings.dev/busybox:1", command: [sleep, "3600"], volumeMounts: [{{name: data, mountPath: /data}}]}}]
-  volumes: [{{name: data, persistentVolumeClaim: {{claimName: {claim_name}}}}}]
-"""
+    mounts = [{"name": "data", "mountPath": "/data"}]
+    volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": claim_name}}]
+    made = sleeping_pod(name, container={"volumeMounts": mounts}, volumes=volumes, nodeSelector={"kubernetes.io/hostname": node})
+    return f"---\n{json.dumps(made)}\n"
 
 
 def start(lab, namespace, name, manifests):

@@ -12,6 +12,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 
 from moorings_core.client import kubeconfig
 from moorings_core.client.http import HttpClient
+from moorings_testing import builders
 
 RBAC, CSR = "/apis/rbac.authorization.k8s.io/v1", "/apis/certificates.k8s.io/v1/certificatesigningrequests"
 DEFAULT = "/api/v1/namespaces/default"
@@ -50,7 +51,7 @@ def signing_request(name, subject, signer):
 
 
 def pod(name, **spec):
-    return {"metadata": {"name": name}, "spec": {"containers": [{"name": "main", "image": "example.org/x"}], **spec}}
+    return builders.pod(name, "", image="example.org/x", **spec)
 
 
 @pytest.fixture(scope="module", autouse=True)

@@ -72,7 +72,7 @@ class Tenant:
         self.mount(name)
 
     def mount(self, name, *, wait=True):
-        self.apply(pod(name, name).replace(f"mountPath: /{name}", "mountPath: /data"))
+        self.apply(pod(name, name, volumeMounts=[{"name": name, "mountPath": "/data"}]))
         if wait:
             self.lab.wait_ready(name, namespace=self.namespace, timeout=90)
 

@@ -11,6 +11,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from moorings_core.kernel import namespaces
+from moorings_testing import builders
 from tests.installed import ROOT, SYSTEM_PATH
 
 LAN_ADDRESS = "192.168.1.20"
@@ -99,8 +100,7 @@ class Machine:
         return self.run(f"{before} moorings up -f cluster.yaml --name $LAB --wait 120")
 
     def pod(self, name, image=BUSYBOX, *, wait=True, **spec):
-        container = {"name": "main", "image": image, "command": ["/bin/busybox", "sleep", "3600"]}
-        pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": {"containers": [container], **spec}}
+        pod = builders.pod(name, "", image=image, container={"command": ["/bin/busybox", "sleep", "3600"]}, **spec)
         self.run("kubectl create -f -", stdin=json.dumps(pod))
         if wait:
             self.ready(name)

@@ -10,6 +10,7 @@ from contextlib import contextmanager
 from typing import Any
 
 from moorings_labs.cluster import Cluster
+from moorings_testing import builders
 
 IMAGE = "moorings.dev/busybox:1"
 Object = dict[str, Any]
@@ -23,14 +24,19 @@ def container(name: str = "main", script: str = "exec sleep 3600", **fields: Any
 
 def pod(name: str, *containers: Object, labels: dict[str, str] | None = None, **spec: Any) -> Object:
     """Return a pod that ends within a second."""
-    metadata: Object = {"name": name} | ({"labels": labels} if labels else {})
-    body = {"terminationGracePeriodSeconds": 1, "containers": list(containers) or [container()], **spec}
-    return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": body}
+    defaults = {"terminationGracePeriodSeconds": 1, "containers": list(containers) or [container()]}
+    return builders.pod(name, "", labels=labels, **defaults | spec)
+
+
+def sleeping_pod(name: str, *, container: Object | None = None, **fields: Any) -> Object:
+    """Return a pod that only sleeps, and ends at once."""
+    main = {"command": ["sleep", "3600"]} | (container or {})
+    return builders.pod(name, "", image=IMAGE, container=main, **{"terminationGracePeriodSeconds": 0} | fields)
 
 
 def config_map(name: str, **data: str) -> Object:
     """Return a ConfigMap."""
-    return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}, "data": data}
+    return builders.config_map(name, "", data=data)
 
 
 def secret(name: str, **data: str) -> Object:

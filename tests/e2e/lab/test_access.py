@@ -9,6 +9,8 @@ import yaml
 
 from moorings_labs import layout
 
+from .pods_support import sleeping_pod
+
 pytestmark = pytest.mark.lab
 IMAGE = "moorings.dev/busybox:1"
 HERE, THERE = "node-1", "node-2"
@@ -17,14 +19,7 @@ HERE, THERE = "node-1", "node-2"
 def pod(name, node):
     """Return a pod that is on a node and refers to the secret, map and account of its own name."""
     volumes = [{"name": "s", "secret": {"secretName": name}}, {"name": "c", "configMap": {"name": name}}]
-    spec = {
-        "nodeName": node,
-        "serviceAccountName": name,
-        "terminationGracePeriodSeconds": 0,
-        "containers": [{"name": "main", "image": IMAGE, "command": ["sleep", "3600"]}],
-        "volumes": volumes,
-    }
-    return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": spec}
+    return sleeping_pod(name, node=node, serviceAccountName=name, volumes=volumes)
 
 
 def objects(name, node):

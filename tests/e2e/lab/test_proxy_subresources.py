@@ -8,6 +8,7 @@ import pytest
 
 from moorings_core.client.kubeconfig import load, tls_context
 from moorings_core.http import websocket
+from moorings_testing import builders
 
 from .pods_support import room
 
@@ -17,14 +18,9 @@ IMAGE = "moorings.dev/busybox:1"
 
 def pod(name: str, port: int = 8080, **spec) -> dict:
     script = 'mkdir -p /www/cgi-bin; echo "it is $(hostname)" >/www/index.html; echo spaces >"/www/with space.txt"; httpd -f -p %d -h /www'
-    container = {"name": "main", "image": IMAGE, "command": ["sh", "-c", script % port], "ports": [{"containerPort": port, "name": "web"}]}
     probe = {"httpGet": {"path": "/", "port": port}, "periodSeconds": 1}
-    return {
-        "apiVersion": "v1",
-        "kind": "Pod",
-        "metadata": {"name": name, "labels": {"app": name}},
-        "spec": {"terminationGracePeriodSeconds": 0, "containers": [{**container, "readinessProbe": probe}], **spec},
-    }
+    main = {"command": ["sh", "-c", script % port], "ports": [{"containerPort": port, "name": "web"}], "readinessProbe": probe}
+    return builders.pod(name, "", labels={"app": name}, image=IMAGE, container=main, terminationGracePeriodSeconds=0, **spec)
 
 
 @pytest.fixture(scope="module")

@@ -7,15 +7,14 @@ import yaml
 
 from moorings_core.values.quantity import to_int
 
+from .pods_support import sleeping_pod
+
 pytestmark = pytest.mark.lab
-IMAGE = "moorings.dev/busybox:1"
 LABEL = "test.moorings.dev/disk"
 
 
 def pod(name, *, requests=None, labels=None, **spec):
-    container = {"name": "main", "image": IMAGE, "command": ["sleep", "3600"], "resources": {"requests": requests or {}}}
-    body = {"terminationGracePeriodSeconds": 0, "containers": [container], **spec}
-    return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name, "labels": labels or {}}, "spec": body}
+    return sleeping_pod(name, requests=requests, labels=labels, **spec)
 
 
 def text(*objects):

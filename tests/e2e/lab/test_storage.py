@@ -1,12 +1,15 @@
 """Volumes on a real lab: claims, limits, data that outlives its pod, reclaim policies, faults in the middle."""
 
+import json
 from pathlib import Path
 
 import pytest
+import yaml
 
 from moorings_core.kernel import loop_devices as kernel_loops
 
 from . import places
+from .pods_support import sleeping_pod
 
 pytestmark = pytest.mark.lab
 MEBIBYTE = 1 << 20
@@ -18,21 +21,6 @@ spec:
   accessModes: [ReadWriteOnce]
   {more}
   resources: {{requests: {{storage: {size}}}}}
----
-"""
-POD = """
-apiVersion: v1
-kind: Pod
-metadata: {{name: {name}}}
-spec:
-  {more}
-  terminationGracePeriodSeconds: 0
-  containers:
-  - name: main
-    image: moorings.dev/busybox:1
-    command: [sleep, "3600"]
-    volumeMounts: [{mounts}]
-  volumes: [{volumes}]
 ---
 """
 CLASS = """
@@ -51,10 +39,12 @@ def claim(name: str, size: str = "32Mi", more: str = "") -> str:
     return CLAIM.format(name=name, size=size, more=more)
 
 
-def pod(name: str, *claims: str, more: str = "") -> str:
-    mounts = ", ".join(f"{{name: {c}, mountPath: /{c}}}" for c in claims)
-    volumes = ", ".join(f"{{name: {c}, persistentVolumeClaim: {{claimName: {c}}}}}" for c in claims)
-    return POD.format(name=name, more=more, mounts=mounts, volumes=volumes)
+def pod(name: str, *claims: str, more: str = "", **container) -> str:
+    """more: YAML for the spec."""
+    mounts = [{"name": each, "mountPath": f"/{each}"} for each in claims]
+    volumes = [{"name": each, "persistentVolumeClaim": {"claimName": each}} for each in claims]
+    made = sleeping_pod(name, container={"volumeMounts": mounts} | container, volumes=volumes, **yaml.safe_load(more) or {})
+    return f"\n---\n{json.dumps(made)}\n---\n"
 
 
 @pytest.fixture
@@ -128,7 +118,7 @@ def test_the_default_class_makes_a_volume_for_the_first_consumer_that_outlives_p
 
 def test_a_completed_pod_releases_its_volume_and_keeps_its_log(lab, namespace, storage_class):
     only_one = claim("data", more=f"storageClassName: {storage_class()}").replace("ReadWriteOnce", "ReadWriteOncePod")
-    job = pod("first", "data", more="restartPolicy: Never").replace('[sleep, "3600"]', '[sh, -c, "echo result | tee /data/file"]')
+    job = pod("first", "data", more="restartPolicy: Never", command=["sh", "-c", "echo result | tee /data/file"])
     lab.apply(only_one + job, namespace)
     lab.kubectl("wait", "-n", namespace, "pod/first", "--for=jsonpath={.status.phase}=Succeeded", "--timeout=60s")
     first = lab.get("pod", "first", "-n", namespace)
@@ -230,7 +220,7 @@ def test_a_volume_in_use_survives_a_power_off_and_no_device_is_leaked(lab, names
 
 def test_an_agent_killed_again_and_again_while_it_provisions_makes_exactly_one_volume_for_each_claim(lab, namespace, storage_class):
     node, wanted = "node-2", f"storageClassName: {storage_class()}"
-    before, more = images(lab, node), "nodeSelector: {kubernetes.io/hostname: node-2}\n  tolerations: [{operator: Exists}]"
+    before, more = images(lab, node), "nodeSelector: {kubernetes.io/hostname: node-2}\ntolerations: [{operator: Exists}]"
     claims = [f"data{number}" for number in range(4)]
     lab.apply("".join(claim(name, more=wanted) + pod(f"user-{name}", name, more=more) for name in claims), namespace)
     for name, moment in (("data0", asked), ("data0", made), ("data1", made), ("data2", made)):
@@ -253,7 +243,7 @@ def made(lab, namespace: str, name: str) -> bool:
 
 @pytest.mark.slow
 def test_a_raw_device_grows_under_its_pod(lab, namespace):
-    user = pod("raw", "raw").replace("volumeMounts", "volumeDevices").replace("mountPath: /raw", "devicePath: /dev/raw")
+    user = pod("raw", "raw", volumeMounts=[], volumeDevices=[{"name": "raw", "devicePath": "/dev/raw"}])
     lab.apply(claim("raw", "8Mi", "volumeMode: Block") + user, namespace)
     lab.wait_ready("raw", namespace=namespace)
     lab.kubectl("patch", "pvc", "raw", "-n", namespace, "-p", '{"spec": {"resources": {"requests": {"storage": "16Mi"}}}}')

@@ -9,8 +9,9 @@ import yaml
 
 from moorings_labs import layout
 
+from .pods_support import sleeping_pod
+
 pytestmark = pytest.mark.lab
-IMAGE = "moorings.dev/busybox:1"
 MODE = "ReadWriteOnce"
 
 
@@ -24,10 +25,8 @@ def volume(name):
 
 
 def pod(name, *volumes, **more):
-    main = {"name": "main", "image": IMAGE, "command": ["sleep", "3600"]}
-    main["volumeMounts"] = [{"name": v["name"], "mountPath": f"/{v['name']}"} for v in volumes]
-    spec = {"terminationGracePeriodSeconds": 0, "containers": [main], "volumes": list(volumes), **more}
-    return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": spec}
+    mounts = [{"name": volume["name"], "mountPath": f"/{volume['name']}"} for volume in volumes]
+    return sleeping_pod(name, container={"volumeMounts": mounts}, volumes=list(volumes), **more)
 
 
 def snapshot(name, source, kind):

@@ -10,6 +10,7 @@ import urllib.request
 
 from moorings_core.component_helpers.probe_pods import LAB_IMAGE
 from moorings_core.pki.authority import Authority
+from moorings_testing import builders
 
 WEB = "hostname > /tmp/index.html; echo started on $NODE; exec httpd -f -p 8080 -h /tmp"
 WEBHOOK = """
@@ -30,15 +31,14 @@ server.serve_forever()
 
 def pod(name, node, command, port, env=(), mounts=(), **spec):
     container = {
-        "name": "main",
-        "image": LAB_IMAGE,
         "command": command,
         "env": [{"name": "NODE", "value": node}, *env],
         "volumeMounts": list(mounts),
         "readinessProbe": {"tcpSocket": {"port": port}, "periodSeconds": 1},
     }
-    spec |= {"nodeName": node, "terminationGracePeriodSeconds": 0, "containers": [container]}
-    return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name, "labels": {"app": name}}, "spec": spec}
+    return builders.pod(
+        name, "", labels={"app": name}, node=node, image=LAB_IMAGE, container=container, terminationGracePeriodSeconds=0, **spec
+    )
 
 
 def start_web(lab, *nodes):

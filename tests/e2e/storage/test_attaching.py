@@ -16,6 +16,7 @@ from moorings_core.client.resources import (
 )
 from moorings_core.component_helpers.csi_names import attachment_name
 from moorings_core.kubelet.csi.client import CsiError
+from moorings_testing import builders
 
 from .agents import HOSTPATH, cluster
 
@@ -54,8 +55,7 @@ class Attaching:
 
     async def pod(self, name, node):
         volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]
-        spec = {"nodeName": node, "containers": [{"name": "c", "image": "i"}], "volumes": volumes}
-        await self.client.create(PODS, {"metadata": {"name": name, "namespace": "d"}, "spec": spec})
+        await self.client.create(PODS, builders.pod(name, "d", node=node, volumes=volumes))
 
     async def unpod(self, name):
         await self.client.delete(PODS, name, "d", grace=0)

@@ -7,6 +7,7 @@ import pytest
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, VOLUME_ATTACHMENTS
 from moorings_core.kernel import loop_devices
 from moorings_csi.disks.driver import DiskDriver
+from moorings_testing import builders
 
 from .agents import cluster
 
@@ -33,8 +34,7 @@ class Cloud:
 
     async def pod(self, claim, node):
         volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": claim}}]
-        spec = {"nodeName": node, "containers": [{"name": "c", "image": "i"}], "volumes": volumes}
-        await self.client.create(PODS, {"metadata": {"name": f"{claim}-{node}", "namespace": "d"}, "spec": spec})
+        await self.client.create(PODS, builders.pod(f"{claim}-{node}", "d", node=node, volumes=volumes))
 
     async def attached(self, node):
         """Return how many disks are attached to a node."""

@@ -6,6 +6,7 @@ import pytest
 
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, STORAGE_CLASSES
 from moorings_core.scheduler.scheduler import Scheduler
+from moorings_testing import builders
 
 from .agents import HOSTPATH, cluster
 
@@ -27,9 +28,7 @@ async def agents():
 
 
 async def pod(agents, name, source):
-    container = {"name": "main", "image": "none"}
-    spec = {"containers": [container], "volumes": [{"name": "data", **source}]}
-    await agents.client.create(PODS, {"metadata": {"name": name, "namespace": "d"}, "spec": spec})
+    await agents.client.create(PODS, builders.pod(name, "d", image="none", volumes=[{"name": "data", **source}]))
 
 
 async def free(agents, name):

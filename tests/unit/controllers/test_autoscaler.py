@@ -24,7 +24,7 @@ from moorings_core.controllers.podautoscaler.scaling_behavior import Bounds, Sca
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Resource
 from moorings_core.scheme.kinds import built_in
-from moorings_testing import until
+from moorings_testing import builders, until
 
 from .fleets import FLEET, FLEETS
 
@@ -35,8 +35,7 @@ def pod(name, phase="Running", ready="True", minutes=60, **spec):
     """A pod that started, and became what it is, `minutes` ago."""
     since = (NOW - timedelta(minutes=minutes)).isoformat()
     status = {"phase": phase, "startTime": since, "conditions": [{"type": "Ready", "status": ready, "lastTransitionTime": since}]}
-    containers = [{"name": "main", "resources": {"requests": {"cpu": "100m"}}}]
-    return {"metadata": {"name": name}, "spec": {"containers": containers, **spec}, "status": status}
+    return builders.pod(name, "", requests={"cpu": "100m"}, **spec) | {"status": status}
 
 
 def used(**amounts):

@@ -7,6 +7,7 @@ from typing import Any
 
 from moorings_core.kubelet.runtime_pod_status import ContainerRun, RuntimePodStatus
 from moorings_core.ports.runtime import ContainerDetail, ContainerState, SandboxState
+from moorings_testing import builders
 
 Object = dict[str, Any]
 
@@ -23,8 +24,9 @@ def sidecar(name: str, **fields: Any) -> Object:
 
 def pod(*containers: Object, status: Object | None = None, **spec: Any) -> Object:
     """Return a pod named p with uid u."""
-    metadata = {"name": "p", "namespace": "n", "uid": "u"}
-    return {"metadata": metadata, "spec": {"containers": list(containers) or [container()], **spec}, "status": status or {}}
+    return builders.pod("p", "n", metadata={"uid": "u"}, **{"containers": list(containers) or [container()]} | spec) | {
+        "status": status or {}
+    }
 
 
 def sandbox(id_: str = "s0", attempt: int = 0, ready: bool = True) -> SandboxState:

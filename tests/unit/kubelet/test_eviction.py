@@ -6,13 +6,13 @@ from moorings_core.kubelet.eviction import ranking
 from moorings_core.kubelet.eviction.thresholds import Observation, Pressure, configured
 from moorings_core.kubelet.node_status import NodeFacts
 from moorings_core.ports.cluster import KubeletConfig
+from moorings_testing import builders
 
 MI = 1 << 20
 
 
 def pod(name, priority=0, memory=None, **spec):
-    resources = {"requests": {"memory": memory}} if memory else {}
-    return {"metadata": {"name": name, "uid": name}, "spec": {"priority": priority, "containers": [{"resources": resources}], **spec}}
+    return builders.pod(name, "", metadata={"uid": name}, requests={"memory": memory} if memory else None, priority=priority, **spec)
 
 
 def order(pods, resource, usage):

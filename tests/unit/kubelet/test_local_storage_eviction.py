@@ -16,6 +16,7 @@ from moorings_core.kubelet.local_storage_eviction import (
     pod_limit,
 )
 from moorings_core.ports.runtime import ContainerUsage
+from moorings_testing import builders
 
 MEBIBYTE = 1 << 20
 
@@ -27,7 +28,7 @@ def container(name="main", limit=None, **more):
 def pod(*containers, volumes=(), initial=(), **spec):
     listed = [{"name": name, "emptyDir": options} for name, options in volumes]
     whole = {"containers": list(containers) or [container()], "volumes": listed, "initContainers": list(initial), **spec}
-    return {"metadata": {"name": "p", "namespace": "d", "uid": "u"}, "spec": whole}
+    return builders.pod("p", "d", metadata={"uid": "u"}, **whole)
 
 
 @pytest.mark.parametrize(

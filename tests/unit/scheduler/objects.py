@@ -15,6 +15,7 @@ from moorings_core.scheduler.pod_info import PodInfo
 from moorings_core.scheduler.schedule_one import ScheduleResult, schedule_pod
 from moorings_core.scheduler.victim_selection import PreemptionPlan, plan_preemption
 from moorings_core.scheduler.victims import NOT_STARTED, VictimSearch
+from moorings_testing import builders
 
 
 def node(name: str, *, cpu="4", memory="8Gi", pods="110", labels=None, taints=(), cordoned=False) -> Object:
@@ -29,13 +30,8 @@ def node(name: str, *, cpu="4", memory="8Gi", pods="110", labels=None, taints=()
 
 def pod(name="p", *, cpu="", memory="", labels=None, namespace="d", **spec) -> Object:
     requests = {k: v for k, v in (("cpu", cpu), ("memory", memory)) if v}
-    container = {
-        "name": "c",
-        "image": "i",
-        "resources": {"requests": requests},
-    }
-    metadata = {"name": name, "namespace": namespace, "uid": name, "labels": labels or {}}
-    return {"metadata": metadata, "spec": {"containers": [container], **spec}}
+    container = {"name": "c", "image": "i", "resources": {"requests": requests}}
+    return builders.pod(name, namespace, container=container, metadata={"uid": name, "labels": labels or {}}, **spec)
 
 
 class World:

@@ -8,6 +8,7 @@ import pytest
 
 from moorings_core.client.resources import NODES, PODS
 from moorings_core.scheduler.scheduler import Scheduler
+from moorings_testing import builders
 from tests.unit.odd_objects import OddObjects
 
 SEED = 1
@@ -46,5 +47,4 @@ async def node(client, name, allocatable):
 
 
 async def pod(client, name, requests, **more):
-    container = {"name": "c", "image": "i", "resources": {"requests": requests, "limits": requests}}
-    await client.create(PODS, {"metadata": {"name": name, "namespace": "default"}, "spec": {"containers": [container], **more}})
+    await client.create(PODS, builders.pod(name, container={"resources": {"requests": requests, "limits": requests}}, **more))

@@ -1,6 +1,7 @@
 """Effective resources of a pod, also during an in-place resize."""
 
 from moorings_core.scheduler.pod_resources import allocated_resources, pod_resources
+from moorings_testing import builders
 
 SMALL, GREAT = {"cpu": "100m", "memory": "64Mi"}, {"cpu": "300m", "memory": "32Mi"}
 
@@ -8,7 +9,7 @@ SMALL, GREAT = {"cpu": "100m", "memory": "64Mi"}, {"cpu": "300m", "memory": "32M
 def pod(requests, allocated=None):
     """Return a pod whose container asks for something and was granted something."""
     status = {"containerStatuses": [{"name": "main", "allocatedResources": allocated}]} if allocated else {}
-    return {"spec": {"containers": [{"name": "main", "resources": {"requests": requests}}]}, "status": status}
+    return builders.pod(requests=requests) | {"status": status}
 
 
 def test_a_pod_being_resized_counts_the_greater_of_requested_and_allocated():

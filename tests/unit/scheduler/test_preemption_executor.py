@@ -8,7 +8,7 @@ from contextlib import asynccontextmanager
 from moorings_core.client.resources import EVENTS, NODES, POD_DISRUPTION_BUDGETS, PODS, PRIORITY_CLASSES
 from moorings_core.ports.objects import Key
 from moorings_core.scheduler.scheduler import Scheduler
-from moorings_testing import until
+from moorings_testing import builders, until
 
 from .objects import node
 
@@ -37,9 +37,8 @@ class Cluster:
         await self.client.patch(NODES, name, "", {"spec": {"taints": None}})
 
     async def pod(self, name, priority="", cpu="1", **spec):
-        container = {"name": "c", "image": "i", "resources": {"requests": {"cpu": cpu}}}
-        body = {"containers": [container], "priorityClassName": priority, "terminationGracePeriodSeconds": 5, **spec}
-        await self.client.create(PODS, {"metadata": {"name": name, "namespace": "d", "labels": {"app": name}}, "spec": body})
+        fields = {"priorityClassName": priority, "terminationGracePeriodSeconds": 5, **spec}
+        await self.client.create(PODS, builders.pod(name, "d", labels={"app": name}, requests={"cpu": cpu}, **fields))
 
     def get(self, name):
         stored = self.core.cache.collection("", "pods").get(Key("d", name))

@@ -10,6 +10,7 @@ import pytest
 from moorings_core.apis.core.pod.subresources import prepare_update
 from moorings_core.apis.core.pod.subresources import validate_subresource_update as validate
 from moorings_core.component_helpers.qos import qos_class
+from moorings_testing import builders
 
 AMOUNTS = {"requests": {"cpu": "100m", "memory": "64Mi"}, "limits": {"cpu": "200m", "memory": "128Mi"}}
 
@@ -17,7 +18,7 @@ AMOUNTS = {"requests": {"cpu": "100m", "memory": "64Mi"}, "limits": {"cpu": "200
 def pod(**changes: Any) -> dict[str, Any]:
     """Return a pod that may be resized."""
     containers = [{"name": "main", "image": "a", "resources": copy.deepcopy(AMOUNTS)}, {"name": "side", "image": "b", "resources": {}}]
-    return {"metadata": {"name": "x", "labels": {"a": "b"}}, "spec": {"containers": containers, "nodeName": "n", **changes}, "status": {}}
+    return builders.pod("x", "", labels={"a": "b"}, node="n", **{"containers": containers} | changes) | {"status": {}}
 
 
 def resized(change: Any, old: dict[str, Any] | None = None) -> tuple[dict[str, Any], list[str]]:

@@ -45,3 +45,8 @@ async def test_an_owner_is_referred_to_by_its_uid(api):
     made = await api.create(pod(owner=owner))
     assert made["metadata"]["ownerReferences"] == [owner_reference(owner)]
     assert owner_reference(owner)["uid"] == owner["metadata"]["uid"]
+
+
+def test_a_pods_container_takes_further_fields():
+    (container,) = pod(image="a", requests={"cpu": "1"}, container={"command": ["true"]})["spec"]["containers"]
+    assert container == {"name": "main", "image": "a", "resources": {"requests": {"cpu": "1"}}, "command": ["true"]}

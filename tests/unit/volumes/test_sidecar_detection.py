@@ -9,6 +9,7 @@ from moorings_core.csi_sidecars.driver_assignment import DriverAssignment
 from moorings_core.csi_sidecars.sidecar_detection import served_by
 from moorings_core.kubelet.csi.csi_driver_lister import CsiDriverLister
 from moorings_core.kubelet.csi.driver_registration import Driver
+from moorings_testing import builders
 
 PLACE = "/var/lib/kubelet/plugins/d"
 
@@ -31,7 +32,7 @@ class Heard:
 def pod(image, path=PLACE, mounts="socket"):
     containers = [{"name": "driver", "image": "d"}, {"name": "s", "image": image, "volumeMounts": [{"name": mounts, "mountPath": "/csi"}]}]
     volumes = [{"name": "socket", "hostPath": {"path": path}}, {"name": "other", "emptyDir": {}}]
-    return {"metadata": {"name": "p", "namespace": "n"}, "spec": {"containers": containers, "volumes": volumes}}
+    return builders.pod("p", "n", containers=containers, volumes=volumes)
 
 
 def test_the_agent_acts_for_a_driver_while_no_sidecar_of_its_own_does():

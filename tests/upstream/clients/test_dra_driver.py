@@ -11,6 +11,7 @@ import yaml
 
 from moorings_labs.image import image_archive
 from moorings_labs.image.image_archive import DEMO, Image
+from moorings_testing import builders
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(240)]
 CLUSTER = "lab: {profile: fast, nodes: [{name: server, roles: [server]}, {count: 1}]}"
@@ -34,9 +35,7 @@ def daemon_set():
 
 
 def pod(name, resources, **spec):
-    container = {"name": "main", "image": DEMO, "resources": resources}
-    spec = {"terminationGracePeriodSeconds": 0, "containers": [container], **spec}
-    return json.dumps({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": spec})
+    return json.dumps(builders.pod(name, "", image=DEMO, container={"resources": resources}, **{"terminationGracePeriodSeconds": 0} | spec))
 
 
 def sharing_pod(name):

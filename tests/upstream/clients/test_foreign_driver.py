@@ -5,6 +5,8 @@ import json
 import pytest
 import yaml
 
+from tests.e2e.lab.pods_support import sleeping_pod
+
 pytestmark = pytest.mark.lab
 CLUSTER = """
 storage:
@@ -35,11 +37,8 @@ def claim(name, **more):
 
 
 def pod(name):
-    mount = [{"name": "data", "mountPath": "/data"}]
-    main = {"name": "main", "image": "moorings.dev/busybox:1", "command": ["sleep", "3600"], "volumeMounts": mount}
     volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": name}}]
-    spec = {"terminationGracePeriodSeconds": 0, "containers": [main], "volumes": volumes}
-    return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": spec}
+    return sleeping_pod(name, container={"volumeMounts": [{"name": "data", "mountPath": "/data"}]}, volumes=volumes)
 
 
 def snapshot(name, source):

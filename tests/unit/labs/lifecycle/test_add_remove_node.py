@@ -10,6 +10,7 @@ from moorings_labs.layout import MAX_NODES, Layout, NoSubnet, State
 from moorings_labs.lifecycle import add_remove_node
 from moorings_labs.networking.network import position
 from moorings_labs.node import node_overrides
+from moorings_testing import builders
 
 STATE = State("demo", 7, (("server", "100.64.7.10"), ("node-1", "100.64.7.11"), ("node-3", "100.64.7.13")))
 
@@ -41,7 +42,7 @@ def test_the_cluster_file_stays_and_what_was_added_and_removed_is_kept_beside_it
 
 def pod(name, owner="ReplicaSet", phase="Running", **metadata):
     owners = [{"kind": owner, "controller": True}] if owner else []
-    return {"metadata": {"name": name, "namespace": "a", "ownerReferences": owners, **metadata}, "status": {"phase": phase}}
+    return builders.pod(name, "a", phase=phase, metadata={"ownerReferences": owners, **metadata})
 
 
 def volume(name, *nodes):
