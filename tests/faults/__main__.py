@@ -5,15 +5,13 @@ from __future__ import annotations
 import argparse
 import os
 import sys
-import tempfile
-from collections.abc import Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import nullcontext
 from functools import partial
 from pathlib import Path
 
 from moorings_core.ports.errors import MooringsError
-from moorings_labs import pytest_plugin
 from moorings_labs.cluster import Cluster
+from moorings_labs.pytest_plugin import temporary_lab
 from tests.gates.rotation import Part
 
 from . import matrix
@@ -38,25 +36,13 @@ def main() -> None:
     results: dict[str, bool] = {}
     while left:
         is_split = left[0].target in SPLIT
-        with _lab() as lab, SplitControlPlane(lab) if is_split else nullcontext() as split:
+        with temporary_lab(CLUSTER_WITH_DISKS) as lab, SplitControlPlane(lab) if is_split else nullcontext() as split:
             trials, passed = Trials(lab, options.rate), True
             while left and passed and (left[0].target in SPLIT) == is_split:
                 cell = left.pop(0)
                 passed = results[cell.name] = _run(lab, trials, cell, split)
     print(f"\n{matrix.render(results)}")
     sys.exit(not all(results.values()))
-
-
-@contextmanager
-def _lab() -> Iterator[Cluster]:
-    name = f"faults{os.getpid()}"
-    with tempfile.NamedTemporaryFile("w", suffix=".yaml") as file:
-        print(CLUSTER_WITH_DISKS, file=file, flush=True)
-        watchdog = pytest_plugin.make(name, Path(file.name))
-    try:
-        yield Cluster(name)
-    finally:
-        pytest_plugin.finish(name, watchdog)
 
 
 def _run(lab: Cluster, trials: Trials, cell: Cell, split: SplitControlPlane | None) -> bool:

@@ -10,8 +10,9 @@ from functools import partial
 from pathlib import Path
 
 from moorings_labs.cluster import Cluster
+from moorings_labs.instruments.loads.traffic import Traffic
 from tests.e2e.lab import places
-from tests.e2e.lab.loads import load
+from tests.e2e.lab.load_parts import pages, queries
 from tests.e2e.lab.pods_support import Room, room
 
 from . import audit, truncations, workloads
@@ -76,24 +77,24 @@ class Trials:
         """The same for any disturbance; it is given a function that submits more workloads."""
         containers = self._containers()
         with room(self._lab) as work, ApiClients(self._lab, work.namespace) as clients:
-            with load(places.node(self._lab, "node-3"), self._rate, *self._urls(serves)) as report:
+            with self._lab.mixed_load(self._traffic(serves), "node-3") as load:
                 clients.submit(workloads.submitted("before", work.namespace))
                 disturb(lambda: clients.submit(workloads.submitted("during", work.namespace)))
                 healed = time.monotonic()
                 self._lab.wait_for("all workloads serve", lambda: self._serves(work), RECOVERY_SECONDS)
                 recovery = time.monotonic() - healed
             clients.check()
-            assert not report["failures"], f"{len(report['failures'])} requests failed: {report['failures'][:5]}"
-            assert all(each["asked"] == each["answered"] for each in report["datagrams"].values()), report["datagrams"]
+            assert not load.failed, f"{load.report}; the first: {', '.join(map(str, load.failures[:5]))}"
             assert self._standing.sh("one", "cat /data/word") == "kept"
             assert not keeps or self._containers() == containers, "a standing container has restarted"
         self._audit()
-        return Outcome(len(clients.acknowledged), clients.longest_pause(), report["requests"], recovery)
+        return Outcome(len(clients.acknowledged), clients.longest_pause(), load.report.parts[0].answered, recovery)
 
-    def _urls(self, serves: bool) -> list[str]:
+    def _traffic(self, serves: bool) -> list[Traffic]:
         service = self._standing.get("standing", "service")["spec"]["clusterIP"]
         address = f"{service}:80" if serves else f"{self._lab.pod_ip('two')}:8080"
-        return [f"http://{address}/name", f"dns://{places.node(self._lab, 'node-3').address}/standing.default.svc.cluster.local"]
+        nameserver = places.node(self._lab, "node-3").address
+        return [pages(f"http://{address}/name", self._rate), queries(nameserver, "standing.default.svc.cluster.local")]
 
     def _containers(self) -> list[str]:
         return [self._standing.status(name)["containerID"] for name in ("one", "two")]

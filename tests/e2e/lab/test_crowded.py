@@ -11,7 +11,7 @@ from moorings_core.ports.cluster import UNCROWDED_NODES
 from moorings_core.ports.runtime import SHIM_GROUP
 from moorings_labs.host import cgroups
 from moorings_labs.node.node_processes import command_line, first_process, program_of
-from tests.e2e.own_lab import own_lab
+from moorings_labs.pytest_plugin import temporary_lab
 
 from . import places
 from .pods_support import IMAGE, container, pod, room
@@ -21,8 +21,9 @@ CLUSTER = f"lab: {{profile: default, nodes: [{{name: server, roles: [server]}}, 
 
 
 @pytest.fixture(scope="module")
-def crowded(tmp_path_factory):
-    yield from own_lab("crowd", CLUSTER, tmp_path_factory)
+def crowded(request):
+    with temporary_lab(CLUSTER, request) as lab:
+        yield lab
 
 
 @pytest.fixture

@@ -8,7 +8,7 @@ from contextlib import contextmanager, nullcontext
 import pytest
 
 from . import places
-from .loads import load
+from .load_parts import TCP_SECONDS
 
 pytestmark = pytest.mark.lab
 RATE, LATE_SECONDS = 300, 0.8
@@ -77,13 +77,14 @@ def late_proxy(lab):
 def failures(lab, client, replicas, *words, late=False):
     """Run kubectl under load, and return the requests that failed until the pods that it ends are gone."""
     before = pods(lab)
-    with load(client, RATE, f"http://{lab.get('service', 'web')['spec']['clusterIP']}/name") as report:
+    url = f"http://{lab.get('service', 'web')['spec']['clusterIP']}/name"
+    with lab.load(url, client.source, rate=RATE, timeout=TCP_SECONDS) as load:
         with late_proxy(lab) if late else nullcontext():
             lab.kubectl(*words)
         settle(lab, replicas)
     assert before.keys() - pods(lab).keys(), "no pod has ended"
-    print(f"kubectl {' '.join(words[:2])}{' with a late proxy' * late}: {len(report['failures'])} of {report['requests']} requests failed")
-    return report["failures"]
+    print(f"kubectl {' '.join(words[:2])}{' with a late proxy' * late}: {load.failed} of {load.sent} requests failed")
+    return load.failures
 
 
 def test_rollout_scale_down_and_drain_fail_no_request(make_lab, tmp_path):
