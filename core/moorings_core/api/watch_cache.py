@@ -151,7 +151,7 @@ class WatchCache:
         The cache's revision stays where it is until the whole difference is there: until then this is no state that the store had.
         """
         page, time_slice = await self._store.list(""), TimeSlice()
-        for record in sorted(page.records, key=lambda record: record.revision):
+        for record in sorted(page.records, key=_service_records_first):
             group, plural, key = parse_key(record.key)
             known = self._collection(group, plural).get(key)
             if known is None or known.revision != record.revision:
@@ -219,6 +219,10 @@ class WatchCache:
         for future in due:
             if not future.done():
                 future.set_result(None)
+
+
+def _service_records_first(record: Record) -> tuple[bool, int]:
+    return not record.key.startswith(SERVICE_RECORDS), record.revision
 
 
 def store_key(group: str, plural: str, key: Key) -> str:

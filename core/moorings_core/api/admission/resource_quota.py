@@ -44,6 +44,11 @@ class AdmissionWaiter:
     done: asyncio.Future[int]
     related: Sequence[Operation] = ()
 
+    @property
+    def operations(self) -> tuple[Operation, ...]:
+        """The write, directly followed by what belongs to it: only then does the watch cache show them together."""
+        return (self.operation, *self.related)
+
 
 @dataclass(slots=True)
 class NamespaceQueue:
@@ -118,20 +123,21 @@ class QuotaEvaluator:
     async def _try(self, fitting: Sequence[AdmissionWaiter], running: Mapping[str, tuple[Stored, ResourceList]]) -> bool:
         """Commit writes, and after them the quotas: a client that sees a quota's usage sees the objects, too."""
         quotas = [_with_used(stored, used) for stored, used in running.values()]
+        writes = [each for w in fitting for each in w.operations]
         try:
-            related = [each for w in fitting for each in w.related]
-            revisions = await self._store.commit([*(w.operation for w in fitting), *related, *quotas])
+            revisions = await self._store.commit([*writes, *quotas])
         except PreconditionFailed as error:
-            lost = [w for w in fitting if error.key in (w.operation.key, *(each.key for each in w.related))]
+            lost = [w for w in fitting if any(each.key == error.key for each in w.operations)]
             if lost:
                 _fail(lost, error)
             else:
                 await self._cache.wait_for(error.have or self._store.revision)
             return False
         await self._cache.wait_for(max(revisions))
-        for waiting, revision in zip(fitting, revisions, strict=False):
+        revision_of = {write.key: revision for write, revision in zip(writes, revisions, strict=False)}
+        for waiting in fitting:
             if not waiting.done.done():
-                waiting.done.set_result(revision)
+                waiting.done.set_result(revision_of[waiting.operation.key])
         return True
 
     def _take(self, a: Attributes, running: dict[str, tuple[Stored, ResourceList]]) -> None:
