@@ -176,11 +176,15 @@ class NodeStatus:
             return node
 
     async def _renew(self) -> None:
+        """Give up on a renewal after the Lease's duration. TCP doubles the pause between retransmissions (RFC 6298, 5.5), so one that
+        was sent into a partition could keep the node silent afterwards for longer than its grace period.
+        """
         while True:
             try:
-                await self._renew_once()
+                async with asyncio.timeout(self._timing.lease_duration):
+                    await self._renew_once()
             except (ApiError, OSError, TimeoutError) as error:
-                log.warning("lease renewal failed", error=str(error))
+                log.warning("lease renewal failed", error=str(error) or "no response")
             await asyncio.sleep(self._timing.lease_renew)
 
     async def _renew_once(self) -> None:

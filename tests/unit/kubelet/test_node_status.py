@@ -156,6 +156,23 @@ async def test_the_lease_goes_with_its_node(client, status):
     assert owner == {"apiVersion": "v1", "kind": "Node", "name": "n", "uid": (await client.get(NODES, "n"))["metadata"]["uid"]}
 
 
+async def test_a_renewal_without_an_answer_does_not_hold_up_the_next(client, tmp_path, monkeypatch):
+    timing = Timing(lease_duration=1, lease_renew=0.01)
+    status = NodeStatus(client, NodeFacts("n", (), {}, tmp_path), Runtime(), timing, str, EventRecorder(client, "kubelet", "n"))
+    await status.register()
+
+    async def lost_in_a_partition(*words):
+        monkeypatch.undo()
+        await asyncio.Future()
+
+    monkeypatch.setattr(client, "patch", lost_in_a_partition)
+    renewing = asyncio.create_task(status._renew())
+    try:
+        await until(lambda: items(client, LEASES, "kube-node-lease"), "the node has a Lease")
+    finally:
+        renewing.cancel()
+
+
 async def test_what_changes_of_a_node_is_recorded(client, tmp_path, monkeypatch):
     events = EventRecorder(client, "kubelet", "n")
     status = NodeStatus(client, NodeFacts("n", ("192.0.2.1",), {}, tmp_path), Runtime(), Timing(), lambda: "", events)
