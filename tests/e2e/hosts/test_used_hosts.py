@@ -86,8 +86,16 @@ def address(hosts, host):
     return json.loads(hosts.on(host, "ip -j -4 address show eth0").stdout)[0]["addr_info"][0]["local"]
 
 
+def status(hosts):
+    return moorings(hosts, "host-1", "cluster status", None)
+
+
 def status_says(hosts, text, *, wanted=True):
-    hosts.lab.wait_for(f"{text} in the status", lambda: (text in moorings(hosts, "host-1", "cluster status", None)) is wanted, timeout=180)
+    hosts.lab.wait_for(f"{text} in the status", lambda: (text in status(hosts)) is wanted, timeout=180)
+
+
+def fetch_web(hosts):
+    return hosts.kubectl("exec db -- sh -c 'timeout 4 wget -qO- web || true'")
 
 
 def test_used_hosts_from_installation_to_removal():
@@ -124,10 +132,18 @@ def install(hosts):
 def see_other_programs_reported(hosts):
     hosts.write("/etc/cni/net.d/10-flannel.conflist", "{}", "host-2")
     status_says(hosts, "10-flannel.conflist")
+    status_says(hosts, "host-2 is not Ready")  # containerd can't load the file, so web leaves its Service for a while
     hosts.on("host-2", "rm /etc/cni/net.d/10-flannel.conflist")
+    status_says(hosts, "2 of 2 Ready")
+    hosts.lab.wait_for("web is back in its Service", lambda: fetch_web(hosts) == "web\n", timeout=90)
     hosts.on("host-2", "nft 'add chain inet own forward { type filter hook forward priority 0; policy drop; }'")
-    assert hosts.kubectl("exec db -- sh -c 'timeout 8 wget -qO- web || true'") == ""
-    status_says(hosts, "inet own forward")
+
+    def is_reported():
+        """The agent reports only a period in which packets were lost and none passed."""
+        assert fetch_web(hosts) != "web\n"
+        return "inet own forward" in status(hosts)
+
+    hosts.lab.wait_for("the firewall's chain in the status", is_reported, timeout=180)
     hosts.on("host-2", "nft delete chain inet own forward")
     assert hosts.kubectl("exec db -- wget -qO- web") == "web\n"
     status_says(hosts, "firewall", wanted=False)
