@@ -27,6 +27,9 @@ PROGRAMS = re.compile(r"containerd|runc|crun|moorings")
 NAMED = re.compile(rf"\b{PREFIX}-([0-9a-f]{{4}})\b")
 LOCK = re.compile(r"\..*\.lock")
 """A lab's lock, which is there while a command changes the lab"""
+DELETED_VOLUME = re.compile(r"/vol-[0-9a-f]{32}-[0-9a-f-]{36} \(deleted\)$")
+"""The file of a pool's volume, which its driver deletes only after it has detached the loop device"""
+UNKNOWN_LAB = "?"
 IP4, IP6 = 2, 10
 
 
@@ -128,6 +131,7 @@ def _loops(owner: Owner) -> Iterator[Resource]:
     """Yield the loop devices; one whose file is on another's file system belongs to the same lab.
 
     The kernel reports a file's path relative to its file system's root where that is mounted elsewhere, as a lab's pools are.
+    So it does once a node's mounts are gone, and then the path no longer names the lab.
     """
     attached = {os.makedev(loop_devices.MAJOR, int(loop.path.removeprefix("/dev/loop"))): loop for loop in loop_devices.attached()}
     for loop in attached.values():
@@ -135,7 +139,10 @@ def _loops(owner: Owner) -> Iterator[Resource]:
         lowest = loop
         for _ in attached:
             lowest = attached.get(lowest.backing[0], lowest)
-        yield Resource("loop", name, owner.of(name) or owner.of(_backing_file(lowest)))
+        lab = owner.of(name) or owner.of(_backing_file(lowest))
+        if not lab and DELETED_VOLUME.search(name):
+            lab = UNKNOWN_LAB
+        yield Resource("loop", name, lab)
 
 
 def _backing_file(loop: loop_devices.Loop) -> str:

@@ -148,6 +148,7 @@ async def _kill(layout: Layout, node: str, together: int) -> None:
             await asyncio.sleep(0.005 * patience)
     _pid_file(layout, node).unlink(missing_ok=True)
     await asyncio.to_thread(end_unknown, layout, node)
+    await asyncio.to_thread(written_files.release_left_loops, layout.node_root(node))
 
 
 async def kill_alone(layout: Layout, name: str) -> None:

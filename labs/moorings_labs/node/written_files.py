@@ -1,4 +1,4 @@
-"""The files that a running node has written to its overlays. They are read through its PID 1, as only it may have the layers mounted."""
+"""The files that a node has written to its overlays. While it runs they are read through its PID 1, which may alone have the layers."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from contextlib import suppress
 from pathlib import Path
 from urllib.parse import unquote
 
-from moorings_core.kernel import loop_devices
+from moorings_core.kernel import device_mapper, loop_devices
 
 from .root_plan import BARE_LAYERS, layers_directory
 
@@ -39,3 +39,25 @@ def release_loops(pid: int, node_root: Path) -> None:
             with suppress(OSError):  # deleted meanwhile
                 status = os.lstat(f"/proc/{pid}/root{file}")
                 loop_devices.detach((status.st_dev, status.st_ino), file.name)
+
+
+def release_left_loops(node_root: Path) -> None:
+    """Detach the loop devices of such files once the node is off: it may have died by itself, or attached one as it was killed.
+
+    The kernel names such a file by its path in the unmounted overlay, and gives it the inode number of the upper layer's file on a device
+    with the major number 0. Source: the kernel's Documentation/filesystems/overlayfs.rst, "Inode properties".
+    """
+    uppers = list(layers_directory(node_root).glob("*/upper"))
+    for device in Path("/sys/block").glob("loop*/loop"):
+        path = loop_devices.backing_path(device.parent.name).lstrip("/")
+        for upper in uppers if path else ():
+            with suppress(OSError):  # another layer's, another node's, or detached meanwhile
+                _release_left_loop(upper / path, f"/dev/{device.parent.name}")
+
+
+def _release_left_loop(file: Path, device: str) -> None:
+    inode = file.lstat().st_ino
+    loop = loop_devices.of_number(os.stat(device).st_rdev)
+    if loop is not None and os.major(loop.backing[0]) == 0 and loop.backing[1] == inode:
+        device_mapper.remove_holders(loop.path)
+        loop_devices.detach(loop.backing, file.name)
