@@ -75,10 +75,19 @@ async def test_requests_on_an_open_connection_are_traffic_on_target_ports_only(p
 
 async def test_a_request_is_traffic_until_it_is_answered(pod):
     client, server = pod.connect()
+    exchange(client, server)
     await asyncio.sleep(0.03)  # the kernel tells the order by ticks
     client.send(b"?")
     assert not await pod.is_quiet_under(lambda: None)
     server.send(b"!")
+
+
+async def test_so_is_a_request_that_arrives_together_with_its_connection(pod):
+    pod.listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_DEFER_ACCEPT, 30)  # the request completes the handshake
+    client = pod.stack.enter_context(pod.lab.connect("node", pod.address, PORT))
+    client.send(b"?")
+    assert not await pod.is_quiet_under(lambda: None)
+    pod.stack.enter_context(pod.listener.accept()[0]).send(b"!")
 
 
 async def test_datagrams_are_traffic_behind_a_udp_port(pod):

@@ -5,6 +5,7 @@ Source: proc_net(5) and RFC 4022 (tcpPassiveOpens); sock_diag(7), linux/inet_dia
 
 from __future__ import annotations
 
+import math
 import struct
 from collections.abc import Collection
 from pathlib import Path
@@ -14,10 +15,15 @@ from . import sock_diag
 
 _TIMES, _RECEIVED = struct.Struct("=44xI4xI"), struct.Struct("=128xQ")
 """tcpi_last_data_sent and tcpi_last_data_recv, in milliseconds; tcpi_bytes_received"""
+_SEGMENTS_SENT = struct.Struct("=156xI")
+"""tcpi_data_segs_out"""
 
 
 class Connection(NamedTuple):
-    """Seconds since an established TCP connection last received data, and since it last sent some; as exact as the kernel's tick."""
+    """Seconds since an established TCP connection last received data, and since it last sent some; as exact as the kernel's tick.
+
+    `sent` is infinite before the first answer. The kernel counts from the handshake then, which is often in the tick of the request.
+    """
 
     received: float
     sent: float
@@ -39,8 +45,13 @@ def arrivals(pid: int, *, datagrams: bool) -> int:
 def connections(pid: int, ports: Collection[int]) -> list[Connection]:
     """Return the established TCP connections to these local ports that have received any data. Blocking. Raises OSError."""
     infos = sock_diag.tcp_infos(f"/proc/{pid}/ns/net", ports)
-    times = (_TIMES.unpack_from(info) for info in infos if _RECEIVED.unpack_from(info)[0])
-    return [Connection(received / 1000, sent / 1000) for sent, received in times]
+    return [_connection(info) for info in infos if _RECEIVED.unpack_from(info)[0]]
+
+
+def _connection(info: bytes) -> Connection:
+    sent, received = _TIMES.unpack_from(info)
+    (segments,) = _SEGMENTS_SENT.unpack_from(info)
+    return Connection(received / 1000, sent / 1000 if segments else math.inf)
 
 
 def _datagrams6(file: Path) -> int:

@@ -12,12 +12,16 @@ from .loads import load
 
 pytestmark = pytest.mark.lab
 RATE, LATE_SECONDS = 300, 0.8
+TIMEOUT = "15s"
+"""A proxy that is later than this loses requests, and the late one is held up for as long as kubectl takes on this machine"""
 FILE = """
+kubelet:
+  endpointDrainTimeout: {timeout}
 lab:
-  profile: fast
+  profile: default  # with `fast`, a node whose agent is held up for 4 s loses its endpoints
   nodes:
-  - {name: server, roles: [server]}
-  - {count: 3}
+  - {{name: server, roles: [server]}}
+  - {{count: 3}}
 """
 WEB = """
 apiVersion: apps/v1
@@ -40,7 +44,7 @@ spec:
       - name: main
         image: moorings.dev/busybox:1
         command: [sh, -c, "trap 'exit 0' TERM; mkdir /www; hostname > /www/name; httpd -f -p 8080 -h /www & wait"]
-        readinessProbe: {httpGet: {path: /name, port: 8080}, periodSeconds: 1}
+        readinessProbe: {httpGet: {path: /name, port: 8080}, periodSeconds: 1, timeoutSeconds: 10}
 ---
 apiVersion: v1
 kind: Service
@@ -87,7 +91,7 @@ def failures(lab, client, replicas, *words, late=False):
 
 
 def test_rollout_scale_down_and_drain_fail_no_request(make_lab, tmp_path):
-    lab = make_lab(FILE)
+    lab = make_lab(FILE.format(timeout=TIMEOUT))
     lab.kubectl("cordon", "node-1")
     lab.apply(WEB + places.web("client", client="node-1"))
     (client,) = places.pods(lab, "default", "client")
@@ -98,7 +102,7 @@ def test_rollout_scale_down_and_drain_fail_no_request(make_lab, tmp_path):
     assert len(set(nodes)) == 2, "a drain of the only node with pods leaves none"
     assert failures(lab, client, 3, "drain", max(nodes, key=nodes.count), "--timeout=60s") == []
 
-    (tmp_path / "off.yaml").write_text(FILE + "kubelet: {endpointDrainTimeout: 0}")
+    (tmp_path / "off.yaml").write_text(FILE.format(timeout=0))
     lab.moorings("apply", "-f", str(tmp_path / "off.yaml"))
     print("with endpointDrainTimeout: 0, where the signal races with the proxies:")
     failures(lab, client, 3, "rollout", "restart", "deployment/web")
