@@ -86,7 +86,7 @@ def running_shims(socket: Path) -> Iterator[Shim]:
 
     Any process, in a pod too, can give itself a shim's command line, and `end` runs the program and deletes the directory that it names.
     """
-    runtime = _identity(_listener(socket))
+    runtime = _identity(listener(socket))
     for directory in PROC.iterdir():
         if directory.name.isdigit() and (shim := _shim(directory, str(socket), runtime)) is not None:
             yield shim
@@ -106,7 +106,7 @@ def _shim(directory: Path, socket: str, runtime: Identity) -> Shim | None:
         return None  # it ended while it was looked at
 
 
-def _listener(socket: Path) -> Path:
+def listener(socket: Path) -> Path:
     """Return the directory in /proc of the process that listens at a socket. Raises OSError. Source: unix(7), SO_PEERCRED."""
     with sockets.socket(sockets.AF_UNIX) as connection:
         connection.settimeout(DELETE_SECONDS)

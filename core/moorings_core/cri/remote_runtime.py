@@ -6,6 +6,7 @@ import asyncio
 import math
 from collections.abc import Mapping, Sequence
 from contextlib import nullcontext
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -38,7 +39,16 @@ from moorings_core.ports.runtime import (
 )
 from moorings_core.protos import cri_pb2 as cri
 
-from . import cni_cache, containerd_settings, exec_stdin, image_mounts, orphaned_sandboxes, registry_mirrors, shared_shim
+from . import (
+    cni_cache,
+    containerd_settings,
+    exec_stdin,
+    image_mounts,
+    orphaned_namespaces,
+    orphaned_sandboxes,
+    registry_mirrors,
+    shared_shim,
+)
 from .messages import (
     cni_directories,
     cni_network,
@@ -93,6 +103,8 @@ class CriRuntime:
         options = [("grpc.max_receive_message_length", MAX_MESSAGE), ("grpc.enable_http_proxy", 0), *RECONNECT]
         self._socket, self._starting, self._suspects, self._name = socket, 0, set[str](), ""
         self._shared_shims: tuple[object, bool] = None, False
+        self._swept: object = None
+        """The start of containerd for which the namespaces that earlier ones left were removed"""
         self._channel = grpc.aio.insecure_channel(f"unix://{socket}", options=options)
 
     async def close(self) -> None:
@@ -135,11 +147,20 @@ class CriRuntime:
         """Make a sandbox."""
         request = cri.RunPodSandboxRequest(config=self._sandbox_config(spec), runtime_handler=spec.handler)
         self._starting += 1
+        run = partial(self._call, "RunPodSandbox", request, cri.RunPodSandboxResponse, timeout=SANDBOX_SECONDS)
         try:
-            answer = await self._call("RunPodSandbox", request, cri.RunPodSandboxResponse, timeout=SANDBOX_SECONDS)
+            answer = await run()
+        except RuntimeFailure as error:
+            if not self._has_lost_shim(error):
+                raise
+            log.warning("shared shim ended while a sandbox joined it, retrying", error=str(error))
+            answer = await run()
         finally:
             self._starting -= 1
         return str(answer.pod_sandbox_id)
+
+    def _has_lost_shim(self, error: RuntimeFailure) -> bool:
+        return self._share_shim and shared_shim.has_ended_early(error)
 
     def _sandbox_config(self, spec: SandboxSpec) -> cri.PodSandboxConfig:
         return sandbox_config(shared_shim.joined(spec) if self._share_shim else spec)
@@ -197,7 +218,23 @@ class CriRuntime:
         self._suspects = set() if self._starting else {shim.id for shim in running} - known
         for shim in found:
             await asyncio.to_thread(orphaned_sandboxes.end, shim)
+        await self._remove_orphaned_namespaces()
         return [shim.id for shim in found]
+
+    async def _remove_orphaned_namespaces(self) -> None:
+        """Only a containerd that has ended leaves any, so this is done once for each start."""
+        started = _identity(self._socket)
+        if started == self._swept:
+            return
+        status = await self._call("Status", cri.StatusRequest(verbose=True), cri.StatusResponse)
+        files = await asyncio.to_thread(orphaned_namespaces.mounted, status.info.get("config", ""), self._socket)
+        if self._starting:
+            return  # that sandbox may have its namespace, and is not listed yet
+        if files:
+            infos = [await self._sandbox_info(sandbox.id) for sandbox in await self.sandboxes()]
+            for file in orphaned_namespaces.unclaimed(files, infos):
+                await asyncio.to_thread(orphaned_namespaces.remove, file)
+        self._swept = started
 
     async def sandbox_addresses(self, sandbox: str) -> tuple[str, ...]:
         """Return the sandbox's addresses."""
@@ -225,9 +262,14 @@ class CriRuntime:
         return str((await self._call("CreateContainer", request, cri.CreateContainerResponse)).container_id)
 
     async def start_container(self, container: str) -> None:
-        """Start a container."""
+        """Start a container. One that lost its shared shim before it ran is removed, or it would count as a run that has failed."""
         request = cri.StartContainerRequest(container_id=container)
-        await self._call("StartContainer", request, cri.StartContainerResponse)
+        try:
+            await self._call("StartContainer", request, cri.StartContainerResponse)
+        except RuntimeFailure as error:
+            if self._has_lost_shim(error):
+                await self.remove_container(container)
+            raise
 
     async def stop_container(self, container: str, grace: float) -> None:
         """Stop a container."""

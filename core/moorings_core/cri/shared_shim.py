@@ -17,6 +17,16 @@ from .orphaned_sandboxes import LOST_TASK, PROC, Shim, is_sandbox, running_shims
 
 EXCLUSIVE = ("RunPodSandbox", "StopPodSandbox", "RemovePodSandbox")
 """Calls that take turns: the shim starts with its first sandbox and ends with its last, and a sandbox that joins just then fails"""
+_ENDED = re.compile(r"failed to create containerd task: .*(dial unix|shim socket|existing socket|ttrpc: closed|reset by peer|broken pipe)")
+
+
+def has_ended_early(error: Exception) -> bool:
+    """Whether an error says that a shim ended while a task joined it, so that the task's program has not run.
+
+    Turns can't prevent that. On a busy machine containerd starts further shims (see `sandboxes`), each of which ends with its last
+    container and deletes the socket that all of them share. Source: runtime/v2/runc/task/service.go, NewTaskService and Shutdown.
+    """
+    return _ENDED.search(str(error)) is not None
 
 
 def joined(spec: SandboxSpec) -> SandboxSpec:

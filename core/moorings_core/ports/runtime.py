@@ -350,7 +350,7 @@ class Runtime(Protocol):
         """Make a container and return its id."""
 
     async def start_container(self, container: str) -> None:
-        """Start a container."""
+        """Start a container. If that fails for a passing reason before its program has run, the container may be gone."""
 
     async def stop_container(self, container: str, grace: float) -> None:
         """Send the stop signal and, after `grace` seconds, SIGKILL."""

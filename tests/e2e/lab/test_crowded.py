@@ -2,11 +2,14 @@
 
 import os
 import signal
+import socket
+from contextlib import closing, contextmanager
 from pathlib import Path
 
 import pytest
 
 from moorings_core.cri import shared_shim
+from moorings_core.kernel import filesystems
 from moorings_core.ports.cluster import UNCROWDED_NODES
 from moorings_core.ports.runtime import SHIM_GROUP
 from moorings_labs.host import cgroups
@@ -42,14 +45,29 @@ def start(pods, node, *names):
 
 
 def ctr(lab, node, *words, **options):
-    socket = places.layout(lab).node_run(node) / "containerd.sock"
-    return lab.moorings("exec", node, "--", "ctr", "-a", str(socket), "-n", "k8s.io", *words, **options)
+    address = places.layout(lab).node_run(node) / "containerd.sock"
+    return lab.moorings("exec", node, "--", "ctr", "-a", str(address), "-n", "k8s.io", *words, **options)
 
 
 def run_beside_pods(lab, node, name, kind):
     annotations = (f"--annotation={SHIM_GROUP}=pods-", f"--annotation=io.kubernetes.cri.container-type={kind}")
     ctr(lab, node, "run", "-d", f"--cgroup=/{places.layout(lab).cgroup}/{node}/{name}", *annotations, IMAGE, name, "sleep", "7654321")
     assert processes(lab, node, b"7654321")
+
+
+@contextmanager
+def ending_shim(lab, node):
+    """Stand in for a shim that ends just as a task joins it; the block causes the task."""
+    (file,) = Path(f"/proc/{first_process(places.layout(lab), node)}/root/run/containerd/s").iterdir()
+    with filesystems.opened(file.parent) as directory, socket.socket(socket.AF_UNIX) as listener:
+        file.unlink()
+        listener.bind(f"/proc/self/fd/{directory}/{file.name}")  # the whole path is too long for a socket
+        listener.listen()
+        listener.settimeout(120)
+        yield
+        listener.accept()[0].close()  # `shim start` finds the shim alive
+        with closing(listener.accept()[0]):  # containerd
+            file.unlink()
 
 
 def test_a_forked_agent_is_like_the_one_that_is_executed_after_it(crowded, pods):
@@ -106,9 +124,29 @@ def test_up_forks_a_node_that_was_powered_off_and_leaves_the_others(crowded, pod
     assert first_process(places.layout(crowded), "node-5") == other
 
 
+def test_a_sandbox_whose_shim_ends_as_it_joins_starts_without_a_failure(crowded, pods):
+    start(pods, "node-6", "first")
+    with ending_shim(crowded, "node-6"):
+        pods.apply(pod("second", nodeName="node-6"))
+    pods.ready("second")
+    assert pods.events("second", "FailedCreatePodSandBox") == []
+
+
+def test_a_container_whose_shim_ends_as_it_joins_does_not_fail_its_pod(crowded, pods):
+    gate = container("gate", "until [ -e /tmp/open ]; do sleep 0.1; done")
+    pods.apply(pod("once", container(script="echo ran"), initContainers=[gate], restartPolicy="Never", nodeName="node-7"))
+    crowded.wait_for("the init container runs", lambda: "running" in pods.status("once", "gate").get("state", {}))
+    with ending_shim(crowded, "node-7"):
+        pods.sh("once", "touch /tmp/open", "gate", check=False)  # its container may end first
+    pods.phase("once", "Succeeded")
+    assert (pods.logs("once"), pods.status("once")["restartCount"]) == ("ran\n", 0)
+    assert "failed to create containerd task" in pods.events("once", "Failed")[0]
+
+
 def test_sandboxes_that_come_while_their_shim_starts_or_ends_do_not_fail(pods):
     template = {"spec": pod("job", container(script="true"), restartPolicy="Never")["spec"]}
     spec = {"completions": 100, "parallelism": 2 * UNCROWDED_NODES, "backoffLimit": 0, "template": template}
     pods.apply({"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "many"}, "spec": spec})
-    pods.kubectl("wait", "--for=condition=Complete", "job/many", "--timeout=120s", timeout=130)
+    conditions = pods.lab.wait_for("the Job's end", lambda: pods.get("many", "job")["status"].get("conditions"), 120)
+    assert conditions[0]["type"] in ("SuccessCriteriaMet", "Complete"), pods.kubectl("get", "events", "--field-selector", "type=Warning")
     assert pods.kubectl("get", "events", "--field-selector", "reason=FailedCreatePodSandBox") == ""
