@@ -44,6 +44,7 @@ spec:
       - name: main
         image: moorings.dev/busybox:1
         command: [sh, -c, "trap 'exit 0' TERM; mkdir /www; hostname > /www/name; httpd -f -p 8080 -h /www & wait"]
+        resources: {requests: {cpu: 250m}}  # a BestEffort pod gets no CPU time while its node starts the next one
         readinessProbe: {httpGet: {path: /name, port: 8080}, periodSeconds: 1, timeoutSeconds: 10}
 ---
 apiVersion: v1
