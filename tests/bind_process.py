@@ -12,6 +12,8 @@ import dns.exception
 import dns.message
 import dns.query
 
+from moorings_core import patience
+
 PACKAGE = Path(__file__).parent.parent / "build/bind"
 """Where set-up unpacks Debian's package"""
 STARTS_WITHIN = 90.0
@@ -49,9 +51,9 @@ class Bind:
             libraries = ":".join(map(str, PACKAGE.glob("usr/lib/*")))
             environment = {**os.environ, "LD_LIBRARY_PATH": libraries}
             self._process = subprocess.Popen(command, stdout=log, stderr=log, stdin=subprocess.DEVNULL, env=environment)
-        end = time.monotonic() + STARTS_WITHIN
+        deadline = patience.Deadline(STARTS_WITHIN)
         while not self._answers(zone):
-            assert self._process.poll() is None and time.monotonic() < end, self._log.read_text()
+            assert self._process.poll() is None and not deadline.has_passed, self._log.read_text()
 
     def _answers(self, zone: str) -> bool:
         try:

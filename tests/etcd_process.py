@@ -10,6 +10,8 @@ import time
 import urllib.request
 from pathlib import Path
 
+from moorings_core import patience
+
 HERE = Path(__file__).parent.parent
 STARTS_WITHIN = 90.0
 CURRENT = str(HERE / "build/upstream/etcd")
@@ -46,9 +48,9 @@ class Etcd:
         ]  # fmt: skip
         with (self.directory / "log").open("ab") as log:
             self.process = subprocess.Popen(command, stdout=log, stderr=log, env={**os.environ, "ETCD_UNSUPPORTED_ARCH": ""})
-        end = time.monotonic() + STARTS_WITHIN
+        deadline = patience.Deadline(STARTS_WITHIN)
         while not self._healthy():
-            assert self.process.poll() is None and time.monotonic() < end, (self.directory / "log").read_text()
+            assert self.process.poll() is None and not deadline.has_passed, (self.directory / "log").read_text()
             time.sleep(0.02)
 
     def stop(self, *, kill: bool = False) -> None:

@@ -16,6 +16,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from moorings_core import patience
 from moorings_labs import layout as layouts
 from moorings_labs.cluster import Cluster
 from moorings_labs.image import image_architecture
@@ -146,9 +147,9 @@ def serving(lab: Cluster, name: str, directory: Path, *, private: bool = False, 
     with log.open("wb") as output:
         process = subprocess.Popen([program, "serve", str(file)], stdout=output, stderr=output, stdin=subprocess.DEVNULL)
     try:
-        end = time.monotonic() + STARTS_WITHIN
+        deadline = patience.Deadline(STARTS_WITHIN)
         while not registry.answers():
-            assert process.poll() is None and time.monotonic() < end, log.read_text()
+            assert process.poll() is None and not deadline.has_passed, log.read_text()
             time.sleep(0.02)
         registry.stand_in()
         yield registry

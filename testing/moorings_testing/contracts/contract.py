@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-import asyncio
 import inspect
 import os
 from collections.abc import Awaitable
 from typing import Any, ClassVar, TypeVar
 
 import pytest
+
+from moorings_core import patience
 
 T = TypeVar("T")
 WITHIN = 30.0
@@ -42,7 +43,7 @@ class Contract:
 async def within(promise: str, work: Awaitable[T], seconds: float = WITHIN) -> T:
     """Return the result of work; what takes longer has broken the promise, and fails the test with its words."""
     try:
-        async with asyncio.timeout(seconds) as bound:
+        async with patience.timeout(seconds) as bound:
             return await work
     except TimeoutError:
         if not bound.expired():

@@ -13,6 +13,7 @@ from typing import Any, TypeVar
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.client.resources import ENDPOINT_SLICES, SERVICES
 from moorings_core.ports import dns
 from moorings_core.ports.cluster import ClusterConfig
@@ -133,8 +134,8 @@ class Cluster:
     def expect(self, name: str, kind: str, *values: str, rcode: str = "NOERROR", tcp: bool = False) -> Answer:
         """Ask until the records of a type have exactly these values, and return that answer: a change takes a moment."""
         last: object = None
-        deadline = time.monotonic() + WITHIN
-        while time.monotonic() < deadline:
+        deadline = patience.Deadline(WITHIN)
+        while not deadline.has_passed:
             if self._task is not None and self._task.done():
                 pytest.fail(f"the server has ended by itself: {self.outcome()!r}")
             try:

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, TypeVar, cast
 
+from moorings_core import patience
 from moorings_core.ports.client import Client, WatchEvent
 from moorings_core.ports.cluster import ClusterConfig, NetworkConfig
 from moorings_core.ports.node import NodeContext
@@ -37,12 +38,12 @@ def node_addresses(number: int) -> tuple[str, str]:
 
 def eventually(promise: str, condition: Callable[[], object]) -> None:
     """Wait until a condition holds without raising OSError."""
-    deadline = time.monotonic() + WITHIN
+    deadline = patience.Deadline(WITHIN)
     while True:
         with suppress(OSError):
             if condition():
                 return
-        assert time.monotonic() < deadline, f"{promise}: not within {WITHIN:g} s"
+        assert not deadline.has_passed, f"{promise}: not within {WITHIN:g} s"
         time.sleep(0.05)
 
 

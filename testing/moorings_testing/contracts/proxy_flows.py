@@ -14,6 +14,7 @@ from socket import SO_LINGER, SOL_SOCKET
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.kernel.conntrack import Conntrack
 from moorings_core.ports.objects import Key
 from moorings_core.ports.proxy import Endpoint, Proxy, ServiceEntry, ServicePort
@@ -239,7 +240,7 @@ class Flows(ProxyWorld):
         (_, a, _), (_, b, _), _ = pods
         await proxy.sync({WEB: entry(a, b, affinity=1)})
         seen = set[str]()
-        async with asyncio.timeout(60):
+        async with patience.timeout(60):
             while len(seen) < 2:
                 seen.add((await off(lab.tcp, "p3", VIP, 80)).split()[0])
                 await asyncio.sleep(1.1)  # longer than the affinity: nothing else marks its end

@@ -10,7 +10,7 @@ from http.client import HTTPSConnection
 
 import pytest
 
-from moorings_core import programs
+from moorings_core import patience, programs
 from moorings_core.config import load_text
 from moorings_core.operations.clusters import etcd
 from moorings_core.operations.clusters.errors import StepFailed
@@ -73,7 +73,7 @@ class LocalHost:
         keys = self.root / "etc/moorings/etcd"
         context = ssl.create_default_context(cafile=keys / "ca.crt")
         context.load_cert_chain(keys / "member.crt", keys / "member.key")
-        async with asyncio.timeout(120):
+        async with patience.timeout(120):
             while True:
                 assert self.process.poll() is None, (self.root / "etcd.log").read_text()
                 connection = HTTPSConnection(self.address, 2379, context=context, timeout=5)

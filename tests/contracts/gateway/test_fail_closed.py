@@ -6,6 +6,7 @@ import ssl
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.client.resources import SERVICES
 from moorings_core.pki.authority import Authority
 from moorings_gateway.resources import GATEWAYS, INGRESSES, PREFIX
@@ -160,4 +161,4 @@ async def test_source_ranges_hold_for_datagrams(world):
             with socket.socket(type=socket.SOCK_DGRAM) as client:
                 client.bind((source, 0))
                 client.sendto(source.encode(), (LOOPBACK, await world.node_port("udp")))
-        assert await asyncio.wait_for(asyncio.get_running_loop().sock_recv(endpoint, 100), 10) == b"127.0.1.1"
+        assert await patience.wait_for(asyncio.get_running_loop().sock_recv(endpoint, 100), 10) == b"127.0.1.1"

@@ -8,6 +8,7 @@ from aiohttp import web
 from h2 import events
 from h2.connection import ConnectionState, H2Connection
 
+from moorings_core import patience
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES
 from moorings_testing.waiting import until
 
@@ -102,7 +103,7 @@ async def served(world, name):
 async def connected(world, protocol, name):
     reader, writer = await asyncio.open_connection(LOOPBACK, world.http)
     try:
-        async with asyncio.timeout(10):
+        async with patience.timeout(10):
             yield protocol(f"{name}.test", reader, writer)
     finally:
         writer.close()

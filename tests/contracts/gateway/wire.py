@@ -5,6 +5,8 @@ import json
 from contextlib import closing, suppress
 from dataclasses import dataclass
 
+from moorings_core import patience
+
 from .world import LOOPBACK
 
 
@@ -34,7 +36,7 @@ async def send(port: int, host: str, target="/", *headers: str, source=LOOPBACK,
     reader, writer = await asyncio.open_connection(LOOPBACK, port, local_addr=(source, 0))
     with closing(writer), suppress(asyncio.IncompleteReadError, ConnectionError):
         writer.write(preamble + "\r\n".join([f"GET {target} HTTP/1.1", f"Host: {host}", *headers, "", ""]).encode())
-        async with asyncio.timeout(30):
+        async with patience.timeout(30):
             status, fields = _head(await reader.readuntil(b"\r\n\r\n"))
             return Answer(int(status), fields, await reader.readexactly(int(fields.get("content-length", 0))))
     return Answer(0, {}, b"")

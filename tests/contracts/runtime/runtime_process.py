@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from moorings_core import patience
 from moorings_labs.host import cgroups, oci_runtime
 from moorings_labs.image import golden_image, image_archive
 from moorings_labs.node.node_files import PRIVATE
@@ -54,9 +55,9 @@ class RuntimeProcess:
 
     def _import(self) -> None:
         command = ["ctr", "--address", str(self.socket), "--namespace", "k8s.io", "images", "import", str(self.root / "images.tar")]
-        end = time.monotonic() + START_SECONDS
+        deadline = patience.Deadline(START_SECONDS)
         while (done := subprocess.run([*self._enter(), *command], capture_output=True, text=True, check=False)).returncode:
-            assert time.monotonic() < end, done.stderr + (self.root / "containerd.log").read_text()[-2000:]
+            assert not deadline.has_passed, done.stderr + (self.root / "containerd.log").read_text()[-2000:]
             time.sleep(0.05)
 
     def _enter(self) -> list[str]:

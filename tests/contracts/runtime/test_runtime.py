@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.config.backends import installed
 from moorings_core.kubelet.cgroup_drivers import ROOT, driver, is_unified
 from moorings_core.kubelet.cgroups import PodCgroups
@@ -86,7 +87,7 @@ class TestCri(RuntimeContract):
         made = await started(runtime, shell, self.container(shell, "sleep", "1000"))
         urls = [await runtime.attach_url(made, stdin=False, stdout=True, stderr=True, tty=False) for _ in range(200)]
         await asyncio.to_thread(process.run_inside, sys.executable, "-m", "tests.contracts.runtime.leaving", *urls)
-        async with asyncio.timeout(20):
+        async with patience.timeout(20):
             await runtime.stop_container(made, 0)
             await runtime.remove_container(made)
         assert await runtime.containers(shell.uid) == []

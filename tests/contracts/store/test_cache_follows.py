@@ -2,6 +2,7 @@
 
 import asyncio
 
+from moorings_core import patience
 from moorings_core.api.watch_cache import WatchCache, store_key
 from moorings_core.ports.objects import Key
 from moorings_core.ports.store import DeleteRecord, PutRecord
@@ -36,7 +37,7 @@ async def test_the_cache_recovers_from_a_compacted_watch_and_a_failed_list(etcd,
     assert [key.name for key in cache.collection("", "configmaps").items] == ["kept", "new", "newer"]
     assert cache.problem == ""
     await store.close()
-    await asyncio.wait_for(following, 10)
+    await patience.wait_for(following, 10)
     await other.close()
 
 
@@ -56,4 +57,4 @@ async def test_a_failing_listener_does_not_affect_others(etcd, tmp_path):
     await cache.wait_for(revision)
     assert seen == ["a", "b"]
     await store.close()
-    await asyncio.wait_for(following, 10)
+    await patience.wait_for(following, 10)

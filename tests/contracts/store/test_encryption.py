@@ -5,6 +5,7 @@ import json
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.pki.encryption_keys import BadKeyring, Keyring, add_key
 from moorings_core.ports.store import DeleteRecord, PutRecord
 from moorings_core.store.encryption import MARK, CorruptValue, EncryptedStore, KeyMissing
@@ -45,7 +46,7 @@ async def test_a_watch_decrypts_values(store):
     await store.commit([PutRecord(SECRET, b"2")])
     await store.commit([DeleteRecord(SECRET)])
     events = []
-    async with asyncio.timeout(10):
+    async with patience.timeout(10):
         async for batch in store.watch("", start):
             events += [event.value for event in batch]
             if len(events) == 3:

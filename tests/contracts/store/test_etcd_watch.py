@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.ports.store import PutRecord, StoreUnavailable
 from moorings_core.store.etcd.store import EtcdStore
 from moorings_core.store.etcd.versions import is_reliable
@@ -42,7 +43,7 @@ class Reader:
     async def read(self):
         """Return what is known once that is as new as the call."""
         newest = await self.store.latest()
-        async with asyncio.timeout(10):
+        async with patience.timeout(10):
             while self.at < newest:
                 await asyncio.sleep(0.001)
         return dict(self.known)
@@ -94,7 +95,7 @@ async def test_a_reconnected_watch_delivers_all_writes_of_the_meantime(etcd, tmp
             relay.cut()
             for n in range(20):
                 (written[f"{lost}/{n}"],) = await writing.commit([PutRecord(f"{lost}/{n}", b"v" * 5000)])
-            async with asyncio.timeout(10):
+            async with patience.timeout(10):
                 while True:
                     try:
                         assert written.items() <= (await reader.read()).items()

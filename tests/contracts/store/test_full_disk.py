@@ -8,6 +8,7 @@ import sys
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.api.server import ApiServer, ServerOptions
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.pki.jwt_keys import TokenSigner
@@ -48,7 +49,7 @@ class Writes:
             self.refused += 1
 
     async def many(self, count, size=300):
-        async with asyncio.timeout(30):
+        async with patience.timeout(30):
             for _ in range(0, count, 100):
                 await asyncio.gather(*(self.one(size) for _ in range(100)))
 
@@ -89,7 +90,7 @@ async def test_a_failed_checkpoint_on_a_full_disk_stops_no_writes(store, disk):
     await writes.many(CHECKPOINT_ROWS + 200, size=3000)
     assert not writes.refused
     disk.fill()  # the WAL has its size by now: smaller commits fit into it, the database file has to grow
-    async with asyncio.timeout(30):
+    async with patience.timeout(30):
         while not writes.refused:
             await writes.many(500)
     assert "full" in store.problem
@@ -116,7 +117,7 @@ async def test_an_in_process_client_gets_an_error_for_each_failed_write(store, d
 
     client, part = server.client("system:kube-controller-manager"), 0
     disk.fill()
-    async with asyncio.timeout(30):
+    async with patience.timeout(30):
         while not isinstance((await client.commit(made(part)))[0], ServiceUnavailable):
             part += 1
     answers = await client.commit(made(part + 1))

@@ -10,6 +10,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from moorings_core import patience
 from moorings_core.config.backends import installed
 from moorings_core.ports.store import (
     DeleteRecord,
@@ -157,7 +158,7 @@ class TestEtcdFailures:
 
     @staticmethod
     async def _when_back(store, operation):
-        async with asyncio.timeout(20):
+        async with patience.timeout(20):
             while True:
                 try:
                     return await store.commit([operation])

@@ -7,6 +7,7 @@ import threading
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.ports.store import DeleteRecord, PreconditionFailed, PutRecord, StoreUnavailable
 from moorings_core.store import swap
 from moorings_core.store.etcd.store import EtcdStore
@@ -62,7 +63,7 @@ class Load:
             self.seen += [event for event in batch if event.key]
 
     async def until(self, revision):
-        async with asyncio.timeout(20):
+        async with patience.timeout(20):
             while not self.seen or self.seen[-1].revision < revision:
                 await asyncio.sleep(0.01)
 
@@ -82,7 +83,7 @@ async def test_the_store_is_swapped_under_load_and_back(one, other, fresh):
     for name in (other, one):
         count = len(load.seen)
         await store.swap(await fresh(name), choose)
-        async with asyncio.timeout(20):
+        async with patience.timeout(20):
             while len(load.seen) < count + 50:
                 await asyncio.sleep(0.01)
     load.stop.set()
@@ -101,7 +102,7 @@ async def test_the_store_is_swapped_under_load_and_back(one, other, fresh):
     }
     assert len(chosen) == 2
     await store.close()
-    await asyncio.wait_for(following, 10)
+    await patience.wait_for(following, 10)
 
 
 @pytest.mark.parametrize(("one", "other"), PAIRS)
@@ -117,7 +118,7 @@ async def test_an_idle_store_is_swapped_at_once(one, other, fresh):
         await load.until(last)
     assert [event.key for event in load.seen] == ["only", "after"]
     await store.close()
-    await asyncio.wait_for(following, 10)
+    await patience.wait_for(following, 10)
 
 
 async def test_a_swap_keeps_the_revisions_of_objects(fresh):
@@ -200,7 +201,7 @@ async def test_reads_during_a_swap_are_answered_by_the_new_store(fresh):
         assert not asking.done()
 
     await store.swap(target, chosen)
-    async with asyncio.timeout(10):
+    async with patience.timeout(10):
         assert await asking == store.revision
     await store.close()
 
@@ -231,7 +232,7 @@ async def test_closing_the_store_fails_pending_etcd_requests(shared_etcd, fresh)
         await asyncio.sleep(0)
         await store.close()
         with pytest.raises(StoreUnavailable):
-            async with asyncio.timeout(10):
+            async with patience.timeout(10):
                 await asking
     finally:
         shared_etcd.process.send_signal(signal.SIGCONT)

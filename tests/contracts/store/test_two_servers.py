@@ -1,10 +1,9 @@
 """Two API servers on one etcd: what one has acknowledged, the other shows to whoever asks for the newest state."""
 
-import asyncio
-
 import orjson
 import pytest
 
+from moorings_core import patience
 from moorings_core.api.context import MASTERS, User
 from moorings_core.api.server import ApiServer, ServerOptions
 from moorings_core.http.message import Request
@@ -46,7 +45,7 @@ async def test_a_streaming_list_contains_writes_acknowledged_by_the_other_server
     assert made.status == 201
     answer = await late.handler(asked("GET", f"{MAPS}?watch=true&{STREAMING_LIST}"))
     seen = []
-    async with asyncio.timeout(10):
+    async with patience.timeout(10):
         async for line in answer.stream:
             if line:
                 event = orjson.loads(line)

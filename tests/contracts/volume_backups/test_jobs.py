@@ -13,6 +13,7 @@ from pathlib import Path
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.kernel import mounts
 from moorings_core.volume_copy.backups import restic
 from moorings_core.volume_copy.backups.jobs import PRUNE_LOCK_SECONDS
@@ -211,9 +212,9 @@ def test_the_lock_of_a_killed_job_is_removed(jobs, source):
         (lock,) = locks.iterdir()
         pid = json.loads(by_hand(jobs, "cat", "lock", "--no-lock", lock.name))["pid"]
         process.kill()
-    deadline = time.monotonic() + 30
+    deadline = patience.Deadline(30)
     while Path(f"/proc/{pid}/cwd").exists():
-        assert time.monotonic() < deadline, "restic has outlived the copier"
+        assert not deadline.has_passed, "restic has outlived the copier"
         time.sleep(0.05)
     (source / "large").unlink()
 

@@ -14,6 +14,7 @@ from typing import Any
 
 import yaml
 
+from moorings_core import patience
 from moorings_core.pki.authority import Authority
 from moorings_core.pki.kubeconfig import kubeconfig
 
@@ -111,9 +112,9 @@ class Server:
 
     def wait_for(self, what: str, condition: Any) -> Any:
         """Wait until a condition holds and return what it gave."""
-        end = time.monotonic() + WAIT_SECONDS
+        deadline = patience.Deadline(WAIT_SECONDS)
         while not (found := condition()):
-            assert time.monotonic() < end, f"not within {WAIT_SECONDS:g} s: {what}\n{self.log[-3000:]}"
+            assert not deadline.has_passed, f"not within {WAIT_SECONDS:g} s: {what}\n{self.log[-3000:]}"
             time.sleep(0.05)
         return found
 

@@ -7,6 +7,7 @@ from contextlib import aclosing, suppress
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.client import kubeconfig
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import CONFIG_MAPS, SECRETS
@@ -55,7 +56,7 @@ async def test_lists_and_watches_are_authorized_and_audited(server):
         with pytest.raises(Forbidden, match='User "ann" cannot list'):
             await ann.list(SECRETS)
         since = (await admin.list(CONFIG_MAPS, "default")).version
-        async with asyncio.timeout(30), aclosing(admin.watch(CONFIG_MAPS, "default", since=since, labels="by=http2")) as watch:
+        async with patience.timeout(30), aclosing(admin.watch(CONFIG_MAPS, "default", since=since, labels="by=http2")) as watch:
             for name, size in (("small", 1), ("large", 900_000), ("after", 1)):
                 metadata = {"name": name, "namespace": "default", "labels": {"by": "http2"}}
                 made = await admin.create(CONFIG_MAPS, {"metadata": metadata, "data": {"a": "x" * size}})

@@ -11,6 +11,7 @@ import jwt
 import pytest
 from cryptography.hazmat.primitives.asymmetric import rsa
 
+from moorings_core import patience
 from moorings_core.api.access import oidc
 from moorings_core.api.access.service_account_tokens import TokenRejected
 from moorings_core.ports.cluster import OidcConfig
@@ -138,7 +139,7 @@ async def test_known_keys_are_used_while_another_request_waits_for_the_issuer(is
     fetching = asyncio.create_task(verifier.user(issuer.token(sub="8")))
     try:
         assert await asyncio.to_thread(asked.wait, 5)
-        assert (await asyncio.wait_for(verifier.user(issuer.token(sub="9")), 5)).name == f"{issuer.url}#9"
+        assert (await patience.wait_for(verifier.user(issuer.token(sub="9")), 5)).name == f"{issuer.url}#9"
     finally:
         may_answer.set()
         await fetching

@@ -12,6 +12,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
+from moorings_core import patience
 from moorings_core.pki.authority import Authority
 from moorings_core.pki.kubeconfig import kubeconfig
 from tests.gates.suite import ROOT
@@ -71,7 +72,7 @@ class ApiProcess:
         file = self.root / "turn"
         file.unlink(missing_ok=True)
         os.kill(self.pid, signal.SIGUSR1)
-        async with asyncio.timeout(30):
+        async with patience.timeout(30):
             while not file.exists():
                 await asyncio.sleep(0.01)
         return float(file.read_text())

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.pki.authority import Authority
 from moorings_testing.waiting import until
 
@@ -27,7 +28,7 @@ async def meter(api, tmp_path):
     program = Path(__file__).with_name("aggregated.py")
     command = [sys.executable, str(program), "0", *map(str, files), str(tmp_path / "proxy-ca.crt")]
     process = await asyncio.create_subprocess_exec(*command, stdout=asyncio.subprocess.PIPE)
-    port = int(await asyncio.wait_for(process.stdout.readline(), 90))
+    port = int(await patience.wait_for(process.stdout.readline(), 90))
     yield port, authority.cert_pem
     if process.returncode is None:
         process.kill()

@@ -10,6 +10,8 @@ from pathlib import Path
 
 import pytest
 
+from moorings_core import patience
+
 from .raw_client import Client
 
 CLIENTS, BODY, PIECE = 300, 3 << 20, 1 << 16
@@ -37,7 +39,7 @@ uvloop.run(main(pathlib.Path(sys.argv[1])))
 async def agent(api):
     """The agent's server in a process of its own; nothing asks for a pod here."""
     process = await asyncio.create_subprocess_exec(sys.executable, "-c", AGENT, str(api.root), stdout=asyncio.subprocess.PIPE)
-    yield process.pid, int(await asyncio.wait_for(process.stdout.readline(), 90))
+    yield process.pid, int(await patience.wait_for(process.stdout.readline(), 90))
     process.kill()
     await process.communicate()
 
@@ -57,7 +59,7 @@ async def send(port, tls, header):
             break
         writer.write(b"x" * PIECE)
         await writer.drain()
-    async with asyncio.timeout(60):
+    async with patience.timeout(60):
         try:
             return writer, (await answer).split()[1]
         except ConnectionError:  # of many that are refused together only some are waited for

@@ -1,9 +1,10 @@
 """CustomResourceDefinitions at run time, by the unmodified kubectl and raw requests: the life cycle of custom resources."""
 
-import asyncio
 import json
 
 import yaml
+
+from moorings_core import patience
 
 from .raw_client import Client
 
@@ -242,7 +243,7 @@ async def test_versions_are_converted_by_name_and_stored_in_one(api):
     since = f"watch=true&resourceVersion={beta['metadata']['resourceVersion']}"
     async with Client(api) as ask, ask.open("GET", f"/apis/{GROUP}/v2beta1/namespaces/default/crontabs?{since}") as answer:
         await api.kubectl("annotate", "crontab", "one", "seen=yes")
-        seen = json.loads(await asyncio.wait_for(answer.content.readline(), 20))["object"]
+        seen = json.loads(await patience.wait_for(answer.content.readline(), 20))["object"]
         assert (seen["apiVersion"], seen["metadata"]["annotations"]["seen"]) == (f"{GROUP}/v2beta1", "yes")
     given["spec"]["versions"][0]["storage"], given["spec"]["versions"][1]["storage"] = False, True
     await apply(api, given)

@@ -6,6 +6,8 @@ import contextlib
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
+from moorings_core import patience
+
 DEPLOYMENT = """
 apiVersion: apps/v1
 kind: Deployment
@@ -119,7 +121,7 @@ async def _watching(api, resource, *arguments):
     """Run kubectl, and go on when it has opened its watch: a `wait` that starts after the change prints something else."""
     before = await _watches(api, resource)
     running = asyncio.create_task(api.kubectl(*arguments))
-    async with asyncio.timeout(30):
+    async with patience.timeout(30):
         while await _watches(api, resource) == before:
             assert not running.done(), "kubectl ended before it watched"
     yield running

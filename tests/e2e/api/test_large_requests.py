@@ -9,6 +9,8 @@ from typing import NamedTuple
 
 import pytest
 
+from moorings_core import patience
+
 from .api_process import ApiProcess
 from .large_bodies import CORE, JSON, MAPS, MERGE, PATCH, PODS, REVIEWS, SPACE, YAML, Case, custom, many, named
 from .raw_client import Client
@@ -114,7 +116,7 @@ async def _work_on(client, name, worked):
     if worked.path == MAPS:
         body = b'{"metadata":{"name":"%b",%b}}' % (name.encode(), worked.body)
     assert (await client("POST", worked.path, body))[0] == 201, name
-    async with asyncio.timeout(60):
+    async with patience.timeout(60):
         while not await _is_done(client, name, worked):
             await asyncio.sleep(0.05)
 

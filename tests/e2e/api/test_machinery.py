@@ -7,6 +7,7 @@ import json
 
 from prometheus_client.parser import text_string_to_metric_families
 
+from moorings_core import patience
 from moorings_core.scheme import protobuf_decoding
 
 from .raw_client import JSON, Client
@@ -23,7 +24,7 @@ def config(name, **data):
 async def events(ask, path, count):
     """The first events of a watch."""
     found = []
-    async with asyncio.timeout(20), ask.open("GET", path) as answer:
+    async with patience.timeout(20), ask.open("GET", path) as answer:
         assert answer.status == 200
         async for line in answer.content:
             if line.strip():
@@ -54,7 +55,7 @@ async def test_a_streaming_list_ends_with_its_bookmark_and_continues_as_a_watch(
     query = "watch=true&sendInitialEvents=true&resourceVersionMatch=NotOlderThan&allowWatchBookmarks=true"
     async with Client(api) as ask:
         await ask("POST", MAPS, config("a"))
-        async with asyncio.timeout(20), ask.open("GET", f"{MAPS}?{query}") as answer:
+        async with patience.timeout(20), ask.open("GET", f"{MAPS}?{query}") as answer:
             added, end = [json.loads(await anext(_first(answer.content))) for _ in range(2)]
             assert (added["type"], end["type"]) == ("ADDED", "BOOKMARK")
             assert end["object"]["metadata"]["annotations"] == {"k8s.io/initial-events-end": "true"}
@@ -153,7 +154,7 @@ async def test_clients_that_accept_only_protobuf_get_it(api):
 async def test_protobuf_watch_events_are_length_delimited(api):
     async with Client(api) as ask:
         made = (await ask("POST", MAPS, config("a", x="1")))[1]
-        async with asyncio.timeout(20), ask.open("GET", f"{MAPS}?watch=true&resourceVersion=0", headers={"Accept": PROTOBUF}) as answer:
+        async with patience.timeout(20), ask.open("GET", f"{MAPS}?watch=true&resourceVersion=0", headers={"Accept": PROTOBUF}) as answer:
             assert answer.headers["Content-Type"] == f"{PROTOBUF};stream=watch"
             event = await answer.content.readexactly(int.from_bytes(await answer.content.readexactly(4)))
     assert event.startswith(b"\n\x05ADDED\x12")

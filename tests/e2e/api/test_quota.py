@@ -6,6 +6,8 @@ import asyncio
 
 import aiohttp
 
+from moorings_core import patience
+
 from .raw_client import Client
 
 QUOTAS = "/api/v1/namespaces/default/resourcequotas"
@@ -56,7 +58,7 @@ async def test_after_a_crash_the_quota_equals_its_usage(api):
                 made.set()
 
         writing = [asyncio.create_task(write(who)) for who in range(CLIENTS)]
-        await asyncio.wait_for(made.wait(), 30)
+        await patience.wait_for(made.wait(), 30)
         await api.kill()
         await asyncio.gather(*writing)
     await api.start()

@@ -12,6 +12,7 @@ from contextlib import closing, contextmanager
 
 import pytest
 
+from moorings_core import patience
 from moorings_labs.access import port_publishing
 
 HERE = "127.0.0.1"
@@ -46,9 +47,9 @@ class Forwarder:
             self.process = subprocess.Popen([sys.executable, "-I", "-S", str(port_publishing.PROGRAM), str(self.file)])
         else:
             os.kill(self.process.pid, signal.SIGHUP)
-        end = time.monotonic() + 60
+        deadline = patience.Deadline(60)
         while not self.done.exists() or json.loads(self.done.read_text())["text"] != text:
-            assert time.monotonic() < end
+            assert not deadline.has_passed
             assert self.process.poll() is None
             time.sleep(0.01)
         return json.loads(self.done.read_text())["problems"]

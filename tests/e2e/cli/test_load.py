@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from moorings_core import patience
 from moorings_labs.cluster import run
 from moorings_labs.image import golden_image, host_images, image_archive
 
@@ -46,10 +47,10 @@ def program(path: Path) -> Path:
 
 
 def until(condition, process):
-    end = time.monotonic() + 30
+    deadline = patience.Deadline(30)
     while not condition():
         assert process.poll() is None
-        assert time.monotonic() < end
+        assert not deadline.has_passed
         time.sleep(0.05)
 
 

@@ -14,6 +14,7 @@ from pathlib import Path
 
 import yaml
 
+from moorings_core import patience
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import (
     BINDINGS,
@@ -70,7 +71,7 @@ class Server:
             stderr=self.log,
         )
         kubeconfig = self.folder / "data/pki/admin.kubeconfig"
-        async with asyncio.timeout(90):
+        async with patience.timeout(90):
             while True:
                 assert self.process.returncode is None, (self.folder / "log").read_text()
                 if kubeconfig.exists():
@@ -85,7 +86,7 @@ class Server:
     async def kill(self, number: int = signal.SIGKILL) -> None:
         """End the process."""
         os.kill(self.process.pid, number)
-        await asyncio.wait_for(self.process.wait(), 20)
+        await patience.wait_for(self.process.wait(), 20)
         self.log.close()
 
 
@@ -181,7 +182,7 @@ async def cluster(folder: Path):
 
 async def until(condition, seconds: float = 60):
     """Wait until an awaitable condition holds; return what it gave."""
-    async with asyncio.timeout(seconds):
+    async with patience.timeout(seconds):
         while True:
             try:
                 if got := await condition():

@@ -14,6 +14,7 @@ import dns.rdatatype
 import pycares
 import pytest
 
+from moorings_core import patience
 from moorings_proxy.dns.forward import Forwarder
 from moorings_proxy.dns.resolver import Resolver
 from moorings_proxy.dns.server import Server
@@ -81,7 +82,7 @@ async def cares(port: int, *names: str) -> list[list[str]]:
                 loop.call_soon_threadsafe(done.set_result, (result, error))
 
             channel.query(name, pycares.QUERY_TYPE_A, callback=answered)
-            result, error = await asyncio.wait_for(done, 10)
+            result, error = await patience.wait_for(done, 10)
             assert error is None, pycares.errno.strerror(error)
             found.append([record.data.addr for record in result.answer if record.type == pycares.QUERY_TYPE_A])
     return found

@@ -8,6 +8,7 @@ import dns.message
 import dns.rcode
 import pytest
 
+from moorings_core import patience
 from moorings_core.config.cluster_file import load_text
 from moorings_core.config.resolv_conf import parse_upstreams
 from moorings_core.ports.errors import MooringsError
@@ -50,7 +51,7 @@ async def test_a_silent_server_is_skipped_until_it_answers_again(monkeypatch):
         for _ in range(upstream_health.MAX_FAILS):
             assert await answered_by("192.0.2.2")
         monkeypatch.setattr(forward, "TRY_SECONDS", 60)
-        assert await asyncio.wait_for(answered_by("192.0.2.2"), 10)
+        assert await patience.wait_for(answered_by("192.0.2.2"), 10)
         back.set()
         await until(lambda: answered_by("192.0.2.1"), "the first server is preferred again")
 

@@ -10,6 +10,7 @@ import time
 from contextlib import contextmanager
 from pathlib import Path
 
+from moorings_core import patience
 from moorings_core.kernel import namespaces
 from moorings_testing import builders
 from tests.installed import ROOT, SYSTEM_PATH
@@ -83,9 +84,9 @@ class Machine:
 
     def wait(self, script, seconds=60):
         """Repeat commands until they succeed, and return their output."""
-        end = time.monotonic() + seconds
+        deadline = patience.Deadline(seconds)
         while (done := self.run(script, check=False)).returncode:
-            assert time.monotonic() < end, f"{script}\n{done.stdout}{done.stderr}{self.run('kubectl get events', check=False).stdout}"
+            assert not deadline.has_passed, f"{script}\n{done.stdout}{done.stderr}{self.run('kubectl get events', check=False).stdout}"
             time.sleep(0.2)
         return done.stdout.strip()
 

@@ -10,6 +10,7 @@ from datetime import timedelta
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.pki.authority import Authority
 from moorings_core.pki.node_credentials import NodeCredentials
 from moorings_labs.cluster import CommandFailed, run
@@ -58,9 +59,9 @@ def start_pod(hosts, name):
 
 
 def wait_until(condition, what, seconds=60):
-    end = time.monotonic() + seconds
+    deadline = patience.Deadline(seconds)
     while not condition():
-        assert time.monotonic() < end, what
+        assert not deadline.has_passed, what
         time.sleep(0.5)
 
 

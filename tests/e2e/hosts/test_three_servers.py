@@ -13,6 +13,7 @@ from dataclasses import replace
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.client import kubeconfig
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import CONFIG_MAPS, ENDPOINT_SLICES, NODES, PODS, SECRETS
@@ -221,7 +222,7 @@ async def test_the_ca_and_the_token_key_are_replaced_without_a_failed_request_an
 async def watch_secrets(client):
     """Return the error that ends a watch."""
     try:
-        async with asyncio.timeout(SECONDS):
+        async with patience.timeout(SECONDS):
             async for _ in client.watch(SECRETS, since=(await client.list(SECRETS)).version):
                 pass
     except ApiError as error:

@@ -16,6 +16,7 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
+from moorings_core import patience
 from moorings_core.kernel.namespaces import call_in
 from moorings_labs import endpoints
 from moorings_labs import layout as layouts
@@ -141,8 +142,8 @@ def kill_agent(lab, node: str) -> None:
     """Kill -9 the agent of a node and wait until another has taken its place."""
     pid = agent_pid(lab, node)
     os.kill(pid, signal.SIGKILL)
-    end = time.monotonic() + 60
-    while agent_pid(lab, node) in (0, pid) and time.monotonic() < end:
+    deadline = patience.Deadline(60)
+    while agent_pid(lab, node) in (0, pid) and not deadline.has_passed:
         time.sleep(0.02)
     assert agent_pid(lab, node) not in (0, pid)
 

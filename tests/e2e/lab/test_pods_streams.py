@@ -7,11 +7,12 @@ import re
 import select
 import socket
 import subprocess
-import time
 import urllib.request
 from contextlib import contextmanager
 
 import pytest
+
+from moorings_core import patience
 
 from .pods_support import container, pod, room
 
@@ -150,8 +151,8 @@ def terminal(pods, *words):
     def talk(text, expected):
         if text:
             os.write(leader, text)
-        end = time.monotonic() + 60
-        while expected not in seen and time.monotonic() < end:
+        deadline = patience.Deadline(60)
+        while expected not in seen and not deadline.has_passed:
             if select.select([leader], [], [], 0.1)[0]:
                 seen.extend(os.read(leader, 4096))
         assert expected in seen, bytes(seen)

@@ -9,6 +9,7 @@ from urllib.parse import urlsplit
 import pytest
 import yaml
 
+from moorings_core import patience
 from moorings_core.http import websocket
 
 from .pods_support import container, pod, room
@@ -52,7 +53,7 @@ async def collect(door, path, protocols):
     host, port = urlsplit(url).hostname, urlsplit(url).port
     reader, writer = await asyncio.open_connection(host, port, ssl=context)
     try:
-        async with asyncio.timeout(30):
+        async with patience.timeout(30):
             lines = [f"GET {path} HTTP/1.1", f"Host: {host}", "Connection: Upgrade", "Upgrade: websocket", "Sec-WebSocket-Version: 13"]
             lines += ["Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==", *(f"Sec-WebSocket-Protocol: {p}" for p in protocols[:1])]
             lines[-1] += "".join(f", {p}" for p in protocols[1:])

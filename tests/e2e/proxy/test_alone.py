@@ -13,6 +13,7 @@ from pathlib import Path
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.kernel import bpf
 from moorings_core.kernel.namespaces import call_in
 from moorings_proxy.ebpf.compiler import missing
@@ -97,9 +98,9 @@ class Node:
 
     def until(self, what, seconds: float = 30):
         """Return what() as soon as it is true."""
-        end = time.monotonic() + seconds
+        deadline = patience.Deadline(seconds)
         while not (found := what()):
-            assert time.monotonic() < end, (self.directory / "log").read_text(errors="replace")[-3000:]
+            assert not deadline.has_passed, (self.directory / "log").read_text(errors="replace")[-3000:]
             time.sleep(0.05)
         return found
 

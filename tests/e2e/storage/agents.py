@@ -8,6 +8,7 @@ import tempfile
 from contextlib import asynccontextmanager
 from pathlib import Path
 
+from moorings_core import patience
 from moorings_core.api.context import SYSTEM
 from moorings_core.api.local_client import LocalClient
 from moorings_core.api.rest_storage import RestStorage
@@ -100,7 +101,7 @@ class Agents:
 
     async def until(self, look, seconds=60):
         """Wait until look answers something true; return that."""
-        async with asyncio.timeout(seconds):
+        async with patience.timeout(seconds):
             while not (found := await look()):
                 await asyncio.sleep(0.02)
         return found

@@ -9,6 +9,7 @@ import subprocess
 import grpc.aio
 import pytest
 
+from moorings_core import patience
 from moorings_core.protos import csi_pb2 as csi
 from moorings_labs.clouds.aws import AwsDouble
 from moorings_labs.clouds.gce import GceDouble
@@ -29,7 +30,7 @@ class CloudDriver(DriverProcess):
         where = ["--endpoint", f"unix://{self.socket}", "--node-id", "node-a", "--parameter", "cluster=c"]
         self._process = subprocess.Popen(["moorings", "csi", *where, *arguments], env=os.environ | environment)
         self._channel = grpc.aio.insecure_channel(f"unix://{self.socket}", options=RECONNECT)
-        async with asyncio.timeout(START_SECONDS):
+        async with patience.timeout(START_SECONDS):
             while self._channel.get_state(try_to_connect=True) != grpc.ChannelConnectivity.READY:
                 assert self._process.poll() is None, "the driver ended before it answered"
                 await asyncio.sleep(0.1)

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.kernel import parent_death_signal
 from moorings_csi import external
 from moorings_testing.waiting import until
@@ -27,7 +28,7 @@ async def test_a_program_that_does_not_end_when_asked_is_ended(tmp_path, monkeyp
     deaf = tmp_path / "deaf"
     process = await asyncio.create_subprocess_exec("sh", "-c", f'trap "" TERM; : > {deaf}; while :; do sleep 0.05; done')
     await until(deaf.exists, "the program ignores the signal")
-    async with asyncio.timeout(10):
+    async with patience.timeout(10):
         await external.end(process)
     assert process.returncode == -9
 

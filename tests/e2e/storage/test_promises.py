@@ -13,6 +13,7 @@ from pathlib import Path
 import grpc
 import pytest
 
+from moorings_core import patience
 from moorings_core.kernel import filesystems, mounts
 from moorings_core.protos import csi_pb2 as csi
 
@@ -175,7 +176,7 @@ async def test_a_driver_killed_while_writers_are_held_lets_them_go_when_it_is_ba
             stuck = writer.written
             await driver.stop()
             await driver.start()
-            async with asyncio.timeout(10):
+            async with patience.timeout(10):
                 while writer.written <= stuck + 1:
                     await asyncio.sleep(0.01)
         await volume.down()
@@ -268,7 +269,7 @@ async def test_a_volume_that_a_process_in_another_mount_namespace_uses_is_not_gi
     assert refused.value.code() == grpc.StatusCode.FAILED_PRECONDITION
     assert (await xfs.call("GetCapacity")).available_capacity == before, "its space is not free yet"
     await holder.communicate(b"end\n")
-    async with asyncio.timeout(10):
+    async with patience.timeout(10):
         while True:
             with contextlib.suppress(grpc.aio.AioRpcError):
                 await volume.delete()
@@ -284,7 +285,7 @@ async def test_a_call_whose_caller_has_gone_leaves_one_volume_that_the_same_call
     await asyncio.sleep(0)
     call.cancel()
     await asyncio.gather(call, return_exceptions=True)
-    async with asyncio.timeout(10):
+    async with patience.timeout(10):
         while True:
             with contextlib.suppress(grpc.aio.AioRpcError):
                 made = await xfs.call("CreateVolume", **fields)

@@ -8,6 +8,7 @@ from functools import partial
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.ports.errors import ServiceUnavailable
@@ -29,7 +30,7 @@ def disk(server):
 async def write_until_refused(client: HttpClient) -> tuple[list[str], ServiceUnavailable]:
     """Return the names of what was stored, and the refusal."""
     written: list[str] = []
-    async with asyncio.timeout(30):
+    async with patience.timeout(30):
         while True:
             try:
                 await client.create(CONFIG_MAPS, config_map(f"a{len(written)}", "x" * 50_000))

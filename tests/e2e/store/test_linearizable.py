@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.ports.errors import ApiError, NotFound
@@ -43,7 +44,7 @@ class Client:
         known, begin = self._known.get(name), time.monotonic()
         expected = known.version if known else 1
         try:
-            async with asyncio.timeout(10):
+            async with patience.timeout(10):
                 answer = await self._ask(name, kind, value, expected)
         except ApiError as error:
             answer = "refused" if error.code in REFUSED else LOST
@@ -79,7 +80,7 @@ class Client:
 
     async def _back(self) -> None:
         """Wait until the server answers again."""
-        async with asyncio.timeout(30):
+        async with patience.timeout(30):
             while True:
                 try:
                     await self._http.list(CONFIG_MAPS, "default", limit=1)

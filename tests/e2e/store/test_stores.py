@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.ports.errors import ApiError
@@ -69,7 +70,7 @@ async def test_the_store_is_swapped_under_load_and_stays_swapped_after_a_crash(s
     await asyncio.gather(*writing)
     assert load.acknowledged and not load.refused
     last = await load.client.create(CONFIG_MAPS, config_map("last"))
-    async with asyncio.timeout(20):
+    async with patience.timeout(20):
         while not load.seen or load.seen[-1][0] != "last":
             await asyncio.sleep(0.02)
     watching.cancel()

@@ -12,6 +12,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+from moorings_core import patience
 from moorings_core.pki.authority import Authority
 from moorings_core.ports.store import PutRecord, StoreUnavailable
 from moorings_core.store.etcd.store import EtcdStore
@@ -68,7 +69,7 @@ def nft(*commands: str) -> None:
 
 async def until_it_works(store: EtcdStore, name: str) -> None:
     """Write, and read with a follower that has to see the write, until both work."""
-    async with asyncio.timeout(WITHIN):
+    async with patience.timeout(WITHIN):
         while True:
             try:
                 (revision,) = await store.commit([PutRecord(name, b"v")])
@@ -106,7 +107,7 @@ async def main(directory: Path) -> None:
             member.cut_off()
             for name in (f"cut-{member.number}", f"still-{member.number}"):  # the first may have been on its way
                 await until_it_works(store, name)
-                async with asyncio.timeout(WITHIN), seen:
+                async with patience.timeout(WITHIN), seen:
                     await seen.wait_for(lambda name=name: name in followed)  # type: ignore[misc]
             nft("delete table inet cut")
             print(f"went on without member {member.number}", flush=True)

@@ -7,6 +7,7 @@ import sys
 from contextlib import suppress
 from dataclasses import dataclass
 
+from moorings_core import patience
 from moorings_core.client.resources import BACKEND_SWAPS, CONFIG_MAPS
 from moorings_core.ports.errors import ApiError
 from moorings_core.swaps.backend_swap import phase_of
@@ -76,9 +77,9 @@ async def swap_with_kill(lab, client, words, round_, node, kubeconfig):
     output = asyncio.create_task(process.communicate())
     statuses = []
     try:
-        async with asyncio.timeout(90):
+        async with patience.timeout(90):
             swap = await _until_phase(client, events, round_.phase)
-        async with asyncio.timeout(300):
+        async with patience.timeout(300):
             with suppress(ProcessLookupError):
                 os.kill(process.pid if round_.victim == "client" else pid, signal.SIGKILL)
             with suppress(SwapRefused, SwapTimeout):

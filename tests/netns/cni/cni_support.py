@@ -17,6 +17,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from moorings_core import patience
 from moorings_core.client.resources import CONFIG_MAPS, NODES
 from moorings_core.kernel import sysctl
 from moorings_core.kernel.namespaces import call_in, enter
@@ -156,9 +157,9 @@ def sh(*words: str) -> str:
 
 def until(condition: Callable[[], Any], seconds: float = 60, what: str = "") -> Any:
     """Wait for another thread or the kernel to reach a state."""
-    end = time.monotonic() + seconds
+    deadline = patience.Deadline(seconds)
     while not (found := condition()):
-        assert time.monotonic() < end, f"not within {seconds} s: {what}"
+        assert not deadline.has_passed, f"not within {seconds} s: {what}"
         time.sleep(0.01)
     return found
 

@@ -5,6 +5,7 @@ import asyncio
 import pytest
 from cni_support import Fabric
 
+from moorings_core import patience
 from moorings_core.api.server import ApiServer, ServerOptions
 from moorings_core.client.resources import CONFIG_MAPS, NODES
 from moorings_core.kernel.namespaces import call_in
@@ -18,7 +19,7 @@ pytestmark = pytest.mark.netns
 
 
 async def told(client, **wanted):
-    async with asyncio.timeout(20):
+    async with patience.timeout(20):
         while True:
             annotations = (await client.get(NODES, "node1"))["metadata"].get("annotations") or {}
             if {k.removeprefix("moorings.dev/network-"): v for k, v in annotations.items() if "network" in k} == wanted:
@@ -44,12 +45,12 @@ async def swap_there_and_back(node):
             await client.patch(CONFIG_MAPS, "moorings", "kube-system", {"data": {"cluster.yaml": text}})
             await told(client, accepts=backend, sends=backend)
         await client.patch(CONFIG_MAPS, "moorings", "kube-system", {"data": {"cluster.yaml": "network: {backend: none-such}"}})
-        async with asyncio.timeout(20):
+        async with patience.timeout(20):
             while "moorings.dev/network-error" not in (await client.get(NODES, "node1"))["metadata"]["annotations"]:
                 await asyncio.sleep(0.02)
         await client.patch(CONFIG_MAPS, "moorings", "kube-system", {"data": {"cluster.yaml": text}})
         await told(client, accepts="vxlan", sends="vxlan")
-        async with asyncio.timeout(20):
+        async with patience.timeout(20):
             while not node.conflist.exists():
                 await asyncio.sleep(0.02)
     finally:

@@ -12,6 +12,7 @@ import dns.message
 import dns.rrset
 import pytest
 
+from moorings_core import patience
 from moorings_core.client.resources import NODES
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.ports.cluster import ClusterConfig, DnsConfig, NetworkConfig, ServicesConfig
@@ -141,7 +142,7 @@ async def test_a_forwarding_loop_ends() -> None:
 
     transport, _ = await loop.create_datagram_endpoint(Ask, remote_addr=("127.0.0.1", ports[0]))
     transport.sendto(dns.message.make_query("example.org", "A").to_wire())
-    assert (await asyncio.wait_for(answer, 20)).rcode() in (dns.rcode.SERVFAIL, dns.rcode.REFUSED)
+    assert (await patience.wait_for(answer, 20)).rcode() in (dns.rcode.SERVFAIL, dns.rcode.REFUSED)
     transport.close()
     for server in servers:
         await server.close()

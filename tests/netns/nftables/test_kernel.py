@@ -10,6 +10,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.kernel.nftables import (
     Batch,
     BatchError,
@@ -161,11 +162,11 @@ async def test_a_monitor_reports_lost_notifications_and_continues(netns: str) ->
             batch = Batch()
             batch.add_elements(NUMBERS, ((n.to_bytes(8, "big"), b"data") for n in range(part * 10_000, (part + 1) * 10_000)))
             other.commit(batch)
-        assert Change(0, "") in await asyncio.wait_for(monitor.changes(), 30)
+        assert Change(0, "") in await patience.wait_for(monitor.changes(), 30)
         await run("add table ip6 after", netns=netns)
         seen: set[Change] = set()
         while Change(wire.IPV6, "after") not in seen:
-            seen |= set(await asyncio.wait_for(monitor.changes(), 30))
+            seen |= set(await patience.wait_for(monitor.changes(), 30))
     finally:
         monitor.close()
         other.close()
@@ -195,9 +196,9 @@ async def test_a_monitor_can_ignore_changes_of_elements_only(connection: Connect
         with pytest.raises(TimeoutError):
             await asyncio.wait_for(monitor.changes(), 0.2)
         await run("add rule ip t c accept", netns=netns)
-        assert await asyncio.wait_for(monitor.changes(), 30) == {Change(wire.IPV4, "t")}
+        assert await patience.wait_for(monitor.changes(), 30) == {Change(wire.IPV4, "t")}
         await run("flush ruleset", netns=netns)
-        assert Change(wire.IPV4, "t") in await asyncio.wait_for(monitor.changes(), 30)
+        assert Change(wire.IPV4, "t") in await patience.wait_for(monitor.changes(), 30)
     finally:
         monitor.close()
 
@@ -211,13 +212,13 @@ async def test_the_monitor_reports_only_foreign_changes(connection: Connection, 
         with pytest.raises(TimeoutError):
             await asyncio.wait_for(monitor.changes(), 0.2)
         await run("flush map ip t m", netns=netns)
-        flushed = await asyncio.wait_for(monitor.changes(), 30)
+        flushed = await patience.wait_for(monitor.changes(), 30)
         assert flushed
         assert flushed <= {Change(wire.IPV4, "t"), Change(0, "")}
         await run("add table ip6 other", netns=netns)
         seen: set[Change] = set()
         while Change(wire.IPV6, "other") not in seen:
-            seen |= set(await asyncio.wait_for(monitor.changes(), 30))
+            seen |= set(await patience.wait_for(monitor.changes(), 30))
     finally:
         monitor.close()
 

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SERVICES
 from moorings_core.ports.cluster import ClusterConfig, NetworkConfig, ServicesConfig
 from moorings_core.ports.node import NodeContext
@@ -125,7 +126,7 @@ async def test_a_foreign_flush_is_healed(lab, client) -> None:
         await eventually(lab, "p1")
         for _ in range(3):
             lab.run("node", "nft", "flush", "ruleset")
-            async with asyncio.timeout(10):
+            async with patience.timeout(10):
                 await eventually(lab, "p1")
 
 

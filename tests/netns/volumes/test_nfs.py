@@ -8,6 +8,7 @@ import pytest
 from tests.unit.kubelet.builders import container, pod
 from tests.vm import machine, nfs_server
 
+from moorings_core import patience
 from moorings_core.kernel import mounts, remote_mounts
 from moorings_core.kubelet.volumes import nfs
 from moorings_core.kubelet.volumes.errors import VolumeError
@@ -90,7 +91,7 @@ async def test_a_server_that_does_not_answer_holds_up_neither_other_work_nor_the
     writing = subprocess.Popen(["dd", "if=/dev/zero", f"of={paths['v']}/unfinished", "bs=1M", "count=1"], stderr=subprocess.DEVNULL)
     try:
         tries = [asyncio.create_task(volumes.setup(mounting(nfs=source), None, {})) for _ in range(MORE_THAN_THREADS)]
-        async with asyncio.timeout(60):
+        async with patience.timeout(60):
             await asyncio.to_thread(int)
         for each in tries:
             with pytest.raises(VolumeError, match=r"NFS export 127\.0\.0\.1:.* no answer for 1 s"):

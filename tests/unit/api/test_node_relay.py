@@ -5,6 +5,7 @@ import tracemalloc
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.api.aggregator.aggregation import remote_headers
 from moorings_core.api.context import User
 from moorings_core.api.node_relay import Endpoint, NodeRelay
@@ -89,7 +90,7 @@ async def test_all_cookies_and_forwarded_for_headers_are_relayed(backend):
     server = HttpServer(lambda asked: relay.relay(endpoint, "/", asked))
     reader, writer = await asyncio.open_connection("127.0.0.1", await server.start("127.0.0.1", 0, None))
     writer.write(b"GET / HTTP/1.1\r\nHost: x\r\nX-Forwarded-For: 10.0.0.1\r\n\r\n")
-    async with asyncio.timeout(10):
+    async with patience.timeout(10):
         assert (await reader.readuntil(b"\r\n\r\n")).lower().count(b"set-cookie: ") == 2
     assert b"X-Forwarded-For: 10.0.0.1, 127.0.0.1\r\n" in heard[0]
     writer.close()
@@ -123,7 +124,7 @@ async def test_an_aborted_backend_response_aborts_the_client_s(backend, head):
     server = HttpServer(lambda asked: relay.relay(endpoint, "/", asked))
     reader, writer = await asyncio.open_connection("127.0.0.1", await server.start("127.0.0.1", 0, None))
     writer.write(b"GET / HTTP/1.1\r\nHost: x\r\n\r\n")
-    async with asyncio.timeout(10):
+    async with patience.timeout(10):
         try:
             got = await reader.read()
         except ConnectionError:

@@ -7,6 +7,7 @@ import threading
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.api.offload import Offload, await_on_loop, is_worker, on_loop
 from moorings_core.limits import LARGE_BYTES, MAX_LARGE_REQUESTS
 
@@ -58,7 +59,7 @@ async def test_each_user_has_one_thread_at_most():
     while not running:
         await asyncio.sleep(0.001)
     greedy[0].cancel()  # the client disconnects; its thread is still busy
-    assert await asyncio.wait_for(offload.call("modest", LARGE, lambda: "done"), 10) == "done"
+    assert await patience.wait_for(offload.call("modest", LARGE, lambda: "done"), 10) == "done"
     assert running == ["greedy"]
     release.set()
     assert len(await asyncio.gather(*greedy, return_exceptions=True)) == 5

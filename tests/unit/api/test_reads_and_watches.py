@@ -9,6 +9,7 @@ from dataclasses import replace
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.api.context import Context, WriteOptions
 from moorings_core.api.json_body import deep_copy
 from moorings_core.api.reads import ListOptions
@@ -53,7 +54,7 @@ class Api:
         """The first `count` events as (type, name or version)."""
         events = []
         watcher = Watcher(self.core.cache, MAPS, WatchOptions(**options))
-        async with asyncio.timeout(10), contextlib.aclosing(watcher.events(self.core.reader)) as stream:
+        async with patience.timeout(10), contextlib.aclosing(watcher.events(self.core.reader)) as stream:
             async for event in stream:
                 metadata = event.object["metadata"]
                 events.append((event.type, metadata.get("name", ""), int(metadata["resourceVersion"])))
@@ -415,7 +416,7 @@ async def test_the_server_compacts_the_store(tmp_path, monkeypatch):
     server = ApiServer(ServerOptions(ClusterConfig(), "", signer, "127.0.0.1"), store)
     await server.start("127.0.0.1", 0)
     try:
-        async with asyncio.timeout(10):
+        async with patience.timeout(10):
             while True:
                 try:
                     await store.list("", at=1)
@@ -583,7 +584,7 @@ async def test_pushed_and_queued_events_arrive_in_order_once_each(api, seed):
             wanted.append(("ADDED", int(made["metadata"]["resourceVersion"])))
         if chance.random() < 0.3:
             await asyncio.sleep(0)
-    async with asyncio.timeout(10):
+    async with patience.timeout(10):
         while len(told) < len(wanted):
             await asyncio.sleep(0)
     following.cancel()

@@ -7,6 +7,7 @@ import tracemalloc
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.client.events import BURST, MAX_QUEUE, EventRecorder
 from moorings_core.client.leader_election import LeaderElector
 from moorings_core.client.resources import EVENTS, LEASES
@@ -189,12 +190,12 @@ async def test_a_second_candidate_becomes_leader_when_the_first_resigns():
     api, log = Api(), []
     a, b = Worker(log, "a"), Worker(log, "b")
     first = asyncio.create_task(elector(Client(api), "a").run(a))
-    await asyncio.wait_for(a.started.wait(), 5)
+    await patience.wait_for(a.started.wait(), 5)
     second = asyncio.create_task(elector(Client(api), "b").run(b))
     await asyncio.sleep(0.6)  # longer than the lease: it is being renewed
     assert log == ["+a"]
     await stop(first)
-    await asyncio.wait_for(b.started.wait(), 5)
+    await patience.wait_for(b.started.wait(), 5)
     assert log == ["+a", "-a", "+b"]
     lease = api.read(LEASES, "x", "kube-system")
     assert lease["spec"]["holderIdentity"] == "b" and lease["spec"]["leaseTransitions"] == 1
@@ -208,10 +209,10 @@ async def test_a_partitioned_leader_stops_before_the_next_one_starts():
     a, b = Worker(log, "a"), Worker(log, "b")
     cut, patient = Client(api), {"duration": 1.5, "renew": 0.3}  # a busy machine may stop the first for a second
     first = asyncio.create_task(elector(cut, "a", **patient).run(a))
-    await asyncio.wait_for(a.started.wait(), 5)
+    await patience.wait_for(a.started.wait(), 5)
     second = asyncio.create_task(elector(Client(api), "b", **patient).run(b))
     cut.broken = ServiceUnavailable("network is gone")
-    await asyncio.wait_for(b.started.wait(), 5)
+    await patience.wait_for(b.started.wait(), 5)
     assert log == ["+a", "-a", "+b"]
     cut.broken = None
     await asyncio.sleep(0.1)
@@ -224,7 +225,7 @@ async def test_an_error_of_the_leader_s_work_ends_the_election():
         raise ValueError("broken")
 
     with pytest.raises(ValueError, match="broken"):
-        await asyncio.wait_for(elector(Client(), "a").run(work), 5)
+        await patience.wait_for(elector(Client(), "a").run(work), 5)
 
 
 def test_lease_durations_that_allow_two_leaders_are_rejected():

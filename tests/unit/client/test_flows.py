@@ -7,6 +7,7 @@ from contextlib import aclosing
 import pytest
 
 from moorings_cni.flows.flow_log import MAX_WAITING_RECORDS, Reader
+from moorings_core import patience
 from moorings_core.client.flows import relay
 from moorings_core.client.flows.reader import encode
 from moorings_core.client.flows.selection import Selection
@@ -120,7 +121,7 @@ async def test_a_failing_node_is_named_and_retried_while_the_others_report(monke
         await asyncio.Event().wait()
 
     records = []
-    async with asyncio.timeout(30), aclosing(relay.FlowRelay(is_up.keys, open_node).answer("", watch()).stream) as stream:
+    async with patience.timeout(30), aclosing(relay.FlowRelay(is_up.keys, open_node).answer("", watch()).stream) as stream:
         while flow() | {"node": "two"} not in records:
             records += map(json.loads, (await anext(stream)).splitlines())
             is_up["two"] = {"kind": "Ready", "nodes": 1} in records

@@ -12,6 +12,7 @@ from urllib.parse import parse_qs, urlsplit
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.client import kubeconfig
 from moorings_core.client.http import HttpClient
 from moorings_core.client.informer import Informer
@@ -278,7 +279,7 @@ async def test_informer_survives_a_connection_broken_in_the_middle_of_a_watch(tm
 
         informer.on_change(handler)
         task = asyncio.create_task(informer.run())
-        async with asyncio.timeout(10):
+        async with patience.timeout(10):
             await arrived.wait()
         task.cancel()
         await asyncio.gather(task, return_exceptions=True)
@@ -454,7 +455,7 @@ async def test_close_ends_a_running_watch(tmp_path):
         await started.wait()
         await client.close()
         with pytest.raises(ServiceUnavailable):
-            async with asyncio.timeout(5):
+            async with patience.timeout(5):
                 await task
 
 

@@ -10,6 +10,7 @@ from h2.config import H2Configuration
 from h2.connection import H2Connection
 from h2.errors import ErrorCodes
 
+from moorings_core import patience
 from moorings_core.client.http import HttpClient
 from moorings_core.client.http2_connection import WINDOW
 from moorings_core.client.resources import NODES, PODS
@@ -33,7 +34,7 @@ async def client_of(credentials):
     client = HttpClient(credentials)
     client.use_http2()
     try:
-        async with asyncio.timeout(20):
+        async with patience.timeout(20):
             yield client
     finally:
         await client.close()
@@ -142,7 +143,7 @@ async def test_moving_ends_the_watches_and_a_handshake_that_hangs(served):
         listing = asyncio.create_task(client.list(NODES))
         await until(lambda: accepted)
         client.move_to(credentials)
-        async with asyncio.timeout(5):
+        async with patience.timeout(5):
             await listing
         accepted[0].close()
 

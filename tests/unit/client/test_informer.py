@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core import time_slice
+from moorings_core import patience, time_slice
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NODES
 from moorings_core.ports.client import ObjectList, WatchEvent
@@ -111,7 +111,7 @@ async def test_a_failing_index_handler_or_transform_affects_only_its_object():
     informer.on_change(lambda old, new: heard.append(new["metadata"]["name"]))
     picky = Informer(api, NODES, transform=lambda obj: {**obj, "zone": obj["spec"]["zone"]})
     tasks = [asyncio.create_task(each.run()) for each in (informer, picky)]
-    async with asyncio.timeout(5):
+    async with patience.timeout(5):
         while len(heard) < 3 or len(picky.items) < 2:
             await asyncio.sleep(0)
     for task in tasks:

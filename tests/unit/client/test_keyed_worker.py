@@ -7,6 +7,7 @@ from contextlib import asynccontextmanager
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.client.keyed_worker import KeyedWorker
 
 
@@ -72,7 +73,7 @@ async def test_back_off_doubles_and_success_resets_it_only_for_impatient_workers
     worker.add("a")
     for _ in range(2):
         done.clear()
-        await asyncio.wait_for(done.wait(), 5)
+        await patience.wait_for(done.wait(), 5)
         worker.add("a")
     running.cancel()
     assert delays == [0.001, 0.002, 0.004 if patient else 0.001]

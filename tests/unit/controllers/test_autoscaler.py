@@ -10,6 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from moorings_core import patience
 from moorings_core.client.resources import DEPLOYMENTS, EVENTS, HORIZONTAL_POD_AUTOSCALERS, PODS
 from moorings_core.controllers.podautoscaler import AutoscalerController
 from moorings_core.controllers.podautoscaler.replica_calculator import (
@@ -187,7 +188,7 @@ async def test_a_busy_deployment_is_scaled_up_with_conditions(api):
         assert made.condition("AbleToScale") == ("SucceededRescale", "the HPA controller was able to update the target scale to 4")
         assert made.condition("ScalingActive")[0] == "ValidMetricFound"
         assert made.asked[0] == ("/apis/metrics.k8s.io/v1beta1/namespaces/d/pods", {"labelSelector": "app=web"})
-        async with asyncio.timeout(5):
+        async with patience.timeout(5):
             told = ("SuccessfulRescale", "New size: 4; reason: cpu resource utilization (percentage of request) above target")
             while told not in await made.events():
                 await asyncio.sleep(0.01)

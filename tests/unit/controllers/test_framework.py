@@ -10,6 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from moorings_core import patience
 from moorings_core.client.resources import (
     CONFIG_MAPS,
     DEPLOYMENTS,
@@ -112,10 +113,10 @@ async def test_queue_wakes_for_new_and_for_ripe_keys():
     waiting = asyncio.create_task(queue.wait())
     await asyncio.sleep(0)
     queue.add(one)
-    await asyncio.wait_for(waiting, 5)
+    await patience.wait_for(waiting, 5)
     assert queue.take(1) == [one]
     queue.add_after(two, 0.01)
-    await asyncio.wait_for(queue.wait(), 5)
+    await patience.wait_for(queue.wait(), 5)
     assert queue.take(1) == [two]
 
 
@@ -329,7 +330,7 @@ async def test_manager_runs_everything_on_informers(identity):
     task = asyncio.create_task(manager.run())
 
     async def until(condition):
-        async with asyncio.timeout(20):
+        async with patience.timeout(20):
             while not condition():
                 assert not task.done(), task.exception()
                 await asyncio.sleep(0.01)

@@ -7,6 +7,7 @@ import aiohttp
 import pytest
 from prometheus_client import CollectorRegistry
 
+from moorings_core import patience
 from moorings_core.api.bootstrap import create_missing
 from moorings_core.api.context import User
 from moorings_core.api.flowcontrol.bootstrap_config import objects
@@ -114,7 +115,7 @@ async def test_a_watch_is_counted_while_it_is_served(tmp_path):
     watched = server._flows.watch_tracker
 
     async def until(count):
-        async with asyncio.timeout(10):
+        async with patience.timeout(10):
             while watched.interested_watches(maps("d", "x")) != count:
                 await asyncio.sleep(0.005)
 

@@ -9,6 +9,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from moorings_core import patience
 from moorings_core.ports.objects import Key
 from moorings_gateway.node import udp_relay
 from moorings_gateway.node.endpoints import Endpoints, Servers
@@ -76,7 +77,7 @@ async def test_a_flow_lasts_until_its_endpoint_goes_or_its_route_changes():
 
     async def source_at(server):
         client.sendto(b"?", relay._ports["f", 0][0]._socket.getsockname())
-        return (await asyncio.wait_for(loop.sock_recvfrom(server, 1), 5))[1]
+        return (await patience.wait_for(loop.sock_recvfrom(server, 1), 5))[1]
 
     with ExitStack() as stack:
         stack.callback(relay.close)

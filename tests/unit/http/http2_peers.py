@@ -9,6 +9,7 @@ from h2 import events
 from h2.config import H2Configuration
 from h2.connection import H2Connection
 
+from moorings_core import patience
 from moorings_core.client import kubeconfig
 from moorings_core.http.message import Response
 from moorings_core.http.server import HttpServer
@@ -104,7 +105,7 @@ class H2Client:
 
     async def next(self, stream, kind=events.Event):
         """Return the next event of a kind on a stream; 0: on the connection."""
-        async with asyncio.timeout(10):
+        async with patience.timeout(10):
             while True:
                 while self.events[stream]:
                     if isinstance(event := self.events[stream].popleft(), kind):
@@ -142,6 +143,6 @@ async def connected(served, user="ann", protocols=("h2",)):
 
 
 async def until(condition):
-    async with asyncio.timeout(10):
+    async with patience.timeout(10):
         while not condition():
             await asyncio.sleep(0.002)

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 import uvloop
 
+from moorings_core import patience
 from moorings_core.client import transport
 from moorings_core.http import connection
 from moorings_core.http.message import Request, Response
@@ -58,7 +59,7 @@ async def come_and_go(path: str, directory: Path, kind: type) -> None:
         assert alive(kind) == before + CLIENTS
         for pool in pools:
             await pool.close()
-        async with asyncio.timeout(10):
+        async with patience.timeout(10):
             while alive(kind) > before:
                 await asyncio.sleep(0.05)
     finally:

@@ -7,6 +7,7 @@ from collections import Counter
 import pytest
 import uvloop
 
+from moorings_core import patience
 from moorings_core.http import connection
 from moorings_core.http.message import Response
 from moorings_core.http.server import HttpServer
@@ -52,7 +53,7 @@ async def test_pipelined_requests_are_answered_in_order_in_any_chunking(port, se
         writer.write(data[:size])
         data = data[size:]
         await asyncio.sleep(0.001 * chance.randint(0, 1))
-    assert await asyncio.wait_for(answers(reader), 10) == [f"/{path}".encode() for path in paths]
+    assert await patience.wait_for(answers(reader), 10) == [f"/{path}".encode() for path in paths]
     writer.close()
 
 
@@ -60,7 +61,7 @@ async def test_a_slow_client_gets_a_long_response_and_the_next_one(port):
     reader, writer = await asyncio.open_connection("127.0.0.1", port, limit=1 << 14)
     writer.write(request("long") + request("q1", close=True))
     await asyncio.sleep(0.05)
-    assert await asyncio.wait_for(answers(reader), 30) == [b"l" * LONG, b"/q1"]
+    assert await patience.wait_for(answers(reader), 30) == [b"l" * LONG, b"/q1"]
     writer.close()
 
 

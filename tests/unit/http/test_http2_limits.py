@@ -12,6 +12,7 @@ from h2.errors import ErrorCodes
 from hpack import Encoder
 from hyperframe import frame as f
 
+from moorings_core import patience
 from moorings_core.http import connection, connection_limits
 from moorings_core.http.http2.bounded import PREFACE, Protocol
 from moorings_core.http.http2.server_connection import ServerConnection
@@ -41,7 +42,7 @@ def raw(kind, stream=0, payload=b"", flags=0):
 
 async def first(client, kind, stream=None):
     """Return the server's first frame of a kind."""
-    async with asyncio.timeout(10):
+    async with patience.timeout(10):
         while True:
             frame, size = f.Frame.parse_frame_header(memoryview(await client.reader.readexactly(9)))
             frame.parse_body(memoryview(await client.reader.readexactly(size)))

@@ -8,6 +8,7 @@ import sys
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.http import connection_limits, server
 from moorings_core.http.message import Response
 from moorings_core.pki.authority import Authority
@@ -47,7 +48,7 @@ async def begun(port, user, size):
 
 async def answer(reader):
     """Return (code, body) of an answer."""
-    async with asyncio.timeout(10):
+    async with patience.timeout(10):
         head = (await reader.readuntil(b"\r\n\r\n")).decode()
         return int(head.split()[1]), await reader.readexactly(int(head.partition("Content-Length: ")[2].split()[0]))
 
@@ -95,7 +96,7 @@ async def test_the_oldest_unauthenticated_connection_is_closed_for_a_new_one(por
     silent = [await connect(port) for _ in range(3)]
     new, two = await connect(port, GET % b"new")
     assert (await answer(new))[0] == 200
-    async with asyncio.timeout(10):
+    async with patience.timeout(10):
         assert await silent[0][0].read() == b""
     one.write(GET % b"known")
     assert (await answer(known))[0] == 200
@@ -116,7 +117,7 @@ async def test_a_connection_stuck_in_its_tls_handshake_is_closed(monkeypatch, tm
     made = server.HttpServer(handler)
     port = await made.start("127.0.0.1", 0, context)
     silent = [await connect(port) for _ in range(3)]
-    async with asyncio.timeout(10):
+    async with patience.timeout(10):
         assert await silent[0][0].read() == b""
     tls = ssl.create_default_context(cadata=authority.cert_pem.decode())
     reader, writer = await asyncio.open_connection("127.0.0.1", port, ssl=tls)

@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.http import connection, server
 from moorings_core.http.message import Response
 
@@ -36,7 +37,7 @@ async def connect(port, data):
 async def test_a_client_that_sends_too_slowly_is_disconnected(listening, monkeypatch, data):
     monkeypatch.setattr(connection, "MAX_UNAUTHENTICATED_SECONDS", 0.05)
     reader, writer = await connect(listening[0], data)
-    assert await asyncio.wait_for(reader.read(), 10) == b""
+    assert await patience.wait_for(reader.read(), 10) == b""
     writer.close()
 
 
@@ -45,8 +46,8 @@ async def test_a_request_in_progress_has_no_receive_timeout(listening, monkeypat
     port, go = listening
     reader, writer = await connect(port, REQUEST)
     late, other = await connect(port, REQUEST[:-4])
-    assert await asyncio.wait_for(late.read(), 10) == b""  # so the limit has passed for both
+    assert await patience.wait_for(late.read(), 10) == b""  # so the limit has passed for both
     go.set()
-    assert b"200 OK" in await asyncio.wait_for(reader.readuntil(b"ok"), 10)
+    assert b"200 OK" in await patience.wait_for(reader.readuntil(b"ok"), 10)
     writer.close()
     other.close()

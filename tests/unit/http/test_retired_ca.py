@@ -7,6 +7,7 @@ from contextlib import suppress
 import pytest
 import uvloop
 
+from moorings_core import patience
 from moorings_core.http.http2.bounded import PREFACE
 from moorings_core.http.message import Response
 from moorings_core.http.server import HttpServer
@@ -45,7 +46,7 @@ async def request_across_retirement(directory, issuer, protocol):
     context.set_alpn_protocols([protocol])
     incoming, outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
     client = context.wrap_bio(incoming, outgoing, server_hostname="127.0.0.1")
-    async with asyncio.timeout(10):
+    async with patience.timeout(10):
         while not has_shaken_hands(client):
             writer.write(outgoing.read())
             incoming.write(await reader.read(65536))

@@ -5,6 +5,7 @@ import struct
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.http import websocket
 from moorings_core.http.duplex import websocket_messages
 from moorings_core.http.websocket import BINARY, CLOSE, CONTINUATION, PING, TEXT, Reader, WebSocketError, frame, masked_frame
@@ -96,7 +97,7 @@ async def test_outgoing_websocket_frames_have_the_right_opcode(masked):
     reader, writer = await asyncio.open_connection(*server.sockets[0].getsockname())
     ours = masked_frame if masked else frame
     writer.write(ours(b"a") + ours(b"p", PING) + ours(b"b", CONTINUATION))
-    async with asyncio.timeout(10):
+    async with patience.timeout(10):
         answers = list(Reader(masked=not masked).feed(await reader.read()))
         assert await heard == ([b"a"], 1002)
     assert answers == [(websocket.PONG, b"p"), (CLOSE, (1002).to_bytes(2, "big"))]

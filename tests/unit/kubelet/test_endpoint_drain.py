@@ -6,6 +6,7 @@ import types
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.client.resources import ENDPOINT_SLICES
 from moorings_core.kernel.inbound_traffic import Connection
 from moorings_core.kubelet import endpoint_drain
@@ -102,7 +103,7 @@ async def test_traffic_is_looked_at_once_every_service_has_withdrawn_the_pod(dra
     waiting = drained.start("" if restarted else drained.version)
     assert await goes_on(waiting) and not drained.looked
     await drained.write("b", False)
-    await asyncio.wait_for(waiting, 10)
+    await patience.wait_for(waiting, 10)
     assert drained.looked
 
 
@@ -111,17 +112,17 @@ async def test_deleted_slices_and_services_are_not_waited_for(drained):
     await drained.api.client.delete(ENDPOINT_SLICES, "a-1", "default")
     assert await goes_on(waiting)
     del drained.services[1]
-    await asyncio.wait_for(waiting, 10)
+    await patience.wait_for(waiting, 10)
 
 
 async def test_slices_that_never_change_cost_the_limit(drained):
-    await asyncio.wait_for(drained.start(drained.version, limit=0.05), 10)
+    await patience.wait_for(drained.start(drained.version, limit=0.05), 10)
     assert not drained.looked
 
 
 async def test_where_traffic_can_not_be_seen_the_whole_limit_is_waited(drained):
     drained.services, drained.sandbox_pid, started = [], lambda sandbox: asyncio.sleep(0, 0), time.monotonic()
-    await asyncio.wait_for(drained.start("", limit=0.05), 10)
+    await patience.wait_for(drained.start("", limit=0.05), 10)
     assert time.monotonic() - started >= 0.049
 
 
@@ -156,7 +157,7 @@ async def test_hook_and_drain_run_side_by_side_within_the_grace_period(first, se
     ending.ends[first].set()
     assert await goes_on(ending.task) and not ending.signals
     ending.ends[second].set()
-    await asyncio.wait_for(ending.task, 10)
+    await patience.wait_for(ending.task, 10)
     assert list(ending.signals) == ["main-0", "side-0"] and ending.signals["main-0"] < LONG - 0.04
 
 
@@ -164,5 +165,5 @@ async def test_a_forced_deletion_ends_a_drain():
     ending = Ending()
     await until(lambda: "drain" in ending.begun, "it has begun")
     ending.terminator.shorten("u", 0)
-    await asyncio.wait_for(ending.task, 10)
+    await patience.wait_for(ending.task, 10)
     assert list(ending.signals) == ["main-0", "side-0"]

@@ -7,6 +7,7 @@ import grpc
 import grpc.aio
 import pytest
 
+from moorings_core import patience
 from moorings_core.kubelet.handlers import HandlerError, HandlerResult, HandlerRunner, port_number
 from moorings_core.kubelet.http_get import BodyError, RequestError, headers, target
 
@@ -34,7 +35,7 @@ async def serving(said):
     server = await asyncio.start_server(answer, "127.0.0.1", 0)
     yield server
     server.close()
-    await asyncio.wait_for(asyncio.gather(*answering), 10)
+    await patience.wait_for(asyncio.gather(*answering), 10)
 
 
 @pytest.fixture

@@ -11,6 +11,7 @@ from dataclasses import replace
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.kubelet.csi import node_attachments
 from moorings_core.kubelet.csi import node_stage_publish as csi_volumes
 from moorings_core.kubelet.csi.client import CsiError
@@ -212,7 +213,7 @@ async def test_a_pod_does_not_wait_for_a_driver_that_will_not_unstage(tmp_path, 
     retrying = asyncio.create_task(restarted.run())
     directory = tmp_path / "plugins/kubernetes.io/csi/d.example.com"
     try:
-        async with asyncio.timeout(20):
+        async with patience.timeout(20):
             while not used_again and any(directory.iterdir()):
                 await asyncio.sleep(0.01)
         if used_again:

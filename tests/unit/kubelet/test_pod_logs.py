@@ -1,11 +1,11 @@
 """Log files of containers: the names by which collectors find them, what is kept of them, and how they are rotated."""
 
-import asyncio
 import gzip
 import os
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.kubelet.pod_logs import links, log_paths, log_rotation
 from moorings_core.kubelet.runtime_pod_status import CONTAINER, NAME, NAMESPACE
 from moorings_core.ports.cluster import KubeletConfig
@@ -104,6 +104,6 @@ async def test_a_runtime_that_cannot_begin_a_new_file_is_not_asked_again(tmp_pat
         async def reopen_log(self, container):
             raise RuntimeFailure("UNIMPLEMENTED", "no such method")
 
-    async with asyncio.timeout(20):
+    async with patience.timeout(20):
         await log_rotation.ContainerLogManager(Runtime(), tmp_path, lambda: [run()], KubeletConfig(container_log_max_size=1)).run()
     assert [file.name for file in log.parent.iterdir()] == ["0.log"], "the log is where it was"

@@ -6,6 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from moorings_core import patience
 from moorings_core.kubelet.handlers import HandlerError, HandlerResult
 from moorings_core.kubelet.pod_actions import ProbeView
 from moorings_core.kubelet.probes import ContainerProbes, Streak, reported, step
@@ -48,7 +49,7 @@ class Asked:
         self.told.append((reason, message))
 
     async def next(self):
-        return await asyncio.wait_for(self.changes.get(), 5)
+        return await patience.wait_for(self.changes.get(), 5)
 
 
 @pytest.fixture

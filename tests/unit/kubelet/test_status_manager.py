@@ -5,6 +5,7 @@ from contextlib import asynccontextmanager
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.kubelet import status_manager
 from moorings_core.kubelet.status_manager import StatusManager
 from moorings_core.ports.errors import Conflict, NotFound, ServiceUnavailable
@@ -47,7 +48,7 @@ class Api:
         return {**found, "metadata": {**found["metadata"], "resourceVersion": str(self.revision)}}
 
     async def next(self):
-        await asyncio.wait_for(self.arrived.wait(), 5)
+        await patience.wait_for(self.arrived.wait(), 5)
         self.arrived.clear()
         return self.patches[-1]
 
@@ -161,7 +162,7 @@ async def test_a_status_that_another_client_changed_is_restored_once_when_the_no
         monkeypatch.setattr(status_manager, "RESTORE_SECONDS", 0.01)
         api.ready = False
         writer.restore(known["u"])
-        async with asyncio.timeout(5):
+        async with patience.timeout(5):
             while api.asked < 2:
                 await asyncio.sleep(0)
         assert len(api.patches) == 1
@@ -203,7 +204,7 @@ async def test_a_change_that_is_seen_before_the_answer_of_a_write_is_judged_afte
             writer.want(known["u"], wanted)
             await writer.flush(known["u"])
         if overwritten:
-            async with asyncio.timeout(5):
+            async with patience.timeout(5):
                 while len(api.patches) < 3:
                     await asyncio.sleep(0)
     assert (len(api.patches), api.asked) == ((3, 1) if overwritten else (2, 0))

@@ -5,6 +5,7 @@ import asyncio
 import pytest
 from tests.bench.memory_client import MemoryClient
 
+from moorings_core import patience
 from moorings_core.client.resources import CSI_DRIVERS, CSI_NODES, CSI_STORAGE_CAPACITIES, NODES, STORAGE_CLASSES
 from moorings_core.config.storage_choice import ERROR
 from moorings_labs.lifecycle import storage_readiness
@@ -54,14 +55,14 @@ async def test_the_wait_ends_with_the_capacity(client, capsys):
     waiting = asyncio.create_task(wait_for_storage(client, ["a"], ["local"]))
     assert not (await asyncio.wait([waiting], timeout=0.2))[0]
     await client.create(CSI_STORAGE_CAPACITIES, capacity("a"))
-    await asyncio.wait_for(waiting, 10)
+    await patience.wait_for(waiting, 10)
     assert capsys.readouterr().err == ""
 
 
 async def test_a_driver_that_fails_is_reported_at_once(client, capsys):
     await client.create(CSI_STORAGE_CAPACITIES, capacity("a"))
     await client.create(NODES, node("b", **{ERROR: "btrfs: no mkfs.btrfs"}))
-    await asyncio.wait_for(wait_for_storage(client, ["a", "b"], ["local"]), 10)
+    await patience.wait_for(wait_for_storage(client, ["a", "b"], ["local"]), 10)
     assert capsys.readouterr().err == "warning: the storage of b is not ready: btrfs: no mkfs.btrfs. Next: moorings logs b\n"
 
 

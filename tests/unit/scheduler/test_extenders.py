@@ -9,6 +9,7 @@ from contextlib import asynccontextmanager, closing, suppress
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.client.resources import EVENTS, PODS
 from moorings_core.pki.authority import Authority
 from moorings_core.scheduler import extender_cycle
@@ -95,7 +96,7 @@ async def test_other_pods_do_not_wait_for_an_extender_that_manages_a_resource(ap
 
     async with extended(api, {"filter": slowly}, managedResources=[{"name": GPU, "ignoredByScheduler": True}]) as cluster:
         await gpu_pod(api, "gpu")
-        await asyncio.wait_for(asked.wait(), 10)
+        await patience.wait_for(asked.wait(), 10)
         await cluster.pod("plain")
         assert await cluster.on_node("plain")
         go.set()

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import asyncio
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from moorings_core import patience
 from moorings_core.client.resources import NAMESPACES
 from moorings_core.ports.objects import Key
 from moorings_core.scheduler.inter_pod_affinity import AFFINITY_MISMATCH, ANTI_AFFINITY_MISMATCH, EXISTING_ANTI_AFFINITY_MISMATCH
@@ -173,5 +172,5 @@ async def test_a_changed_namespace_label_makes_a_pod_schedulable(api):
         await cluster.pod("waits", affinity=far, cpu="100m")
         await until(lambda: ANTI_AFFINITY_MISMATCH in cluster.message("waits"))
         await cluster.client.patch(NAMESPACES, "d", "", {"metadata": {"labels": {"team": "blue"}}})
-        async with asyncio.timeout(10):
+        async with patience.timeout(10):
             assert await cluster.on_node("waits") == "a"

@@ -6,6 +6,7 @@ import asyncio
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.client.resources import NODES, PODS
 from moorings_core.scheduler.scheduler import Scheduler
 from moorings_testing import builders
@@ -28,7 +29,7 @@ async def test_malformed_objects_do_not_keep_other_pods_from_being_scheduled(cap
     tasks.append(asyncio.create_task(Scheduler(odd.client).run()))
     await node(odd.client, "sound", {"cpu": "4", "memory": "8Gi", "pods": "110"})
     await pod(odd.client, "sound", {"cpu": "1", "memory": "1Gi"}, nodeSelector={"sound": "yes"})
-    async with asyncio.timeout(10):
+    async with patience.timeout(10):
         while not (await odd.client.get(PODS, "sound", "default"))["spec"].get("nodeName"):
             await asyncio.sleep(0.02)
     assert not tasks[1].done()

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from contextlib import asynccontextmanager
 
+from moorings_core import patience
 from moorings_core.client.resources import EVENTS, NODES, POD_DISRUPTION_BUDGETS, PODS, PRIORITY_CLASSES
 from moorings_core.ports.objects import Key
 from moorings_core.scheduler.scheduler import Scheduler
@@ -100,7 +101,7 @@ async def test_a_victim_terminates_with_its_grace_period_and_the_preemptor_gets_
         assert await cluster.on_node("high") == where
         assert not cluster.nominated("high"), "the hint ends with the binding"
         uid = cluster.get("high")["metadata"]["uid"]
-        async with asyncio.timeout(5):
+        async with patience.timeout(5):
             while not (told := [e for e in (await cluster.client.list(EVENTS, "d")).items if e["reason"] == "Preempted"]):
                 await asyncio.sleep(0.01)
         assert (told[0]["message"], told[0]["involvedObject"]["name"]) == (f"Preempted by pod {uid} on node {where}", "low")

@@ -9,6 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from moorings_core import patience
 from moorings_core.client.resources import CSI_DRIVERS, CSI_STORAGE_CAPACITIES, NODES, PERSISTENT_VOLUME_CLAIMS, PODS, STORAGE_CLASSES
 from moorings_core.ports.objects import Key, Object
 from moorings_core.scheduler import resource_scores
@@ -233,7 +234,7 @@ async def test_the_node_with_enough_storage_capacity_is_selected(api):
             claim = await api.client.get(PERSISTENT_VOLUME_CLAIMS, "c", "d")
             return claim["metadata"].get("annotations", {}).get("volume.kubernetes.io/selected-node", "")
 
-        async with asyncio.timeout(30):
+        async with patience.timeout(30):
             while not (node_name := await selected()):
                 await asyncio.sleep(0.01)
     assert node_name == "n7"

@@ -6,6 +6,7 @@ from dataclasses import replace
 import pytest
 
 from moorings_cloud.cli.speaker import CloudPort
+from moorings_core import patience
 from moorings_core.api.apiextensions import backend_swap_crd
 from moorings_core.client.resources import NODES, PODS
 from moorings_core.ports import network, sites
@@ -65,7 +66,7 @@ async def test_the_speaker_is_ready_before_its_cloud_is_stored(tmp_path):
     context = NodeContext("n1", ("192.0.2.1",), None, replace(config, cloud=replace(config.cloud, backend="none")), tmp_path, tmp_path)
     port = CloudPort()
     task = asyncio.create_task(port.run(context))
-    async with asyncio.timeout(30):
+    async with patience.timeout(30):
         while port.obstacle() and not task.done():
             await asyncio.sleep(0.01)
     assert (port.obstacle(), task.done()) == ("", False)

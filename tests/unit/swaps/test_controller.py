@@ -1,11 +1,11 @@
 """Phases, queue, rollback and passwords of the swap controller."""
 
-import asyncio
 import json
 
 import pytest
 from tests.packages import importable, install
 
+from moorings_core import patience
 from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.resources import BACKEND_SWAPS, CONFIG_MAPS, NODES
 from moorings_core.config import with_backend
@@ -229,7 +229,7 @@ async def test_a_backend_whose_validation_crashes_does_not_block_the_queue(world
     source = "from moorings_core.ports.parameters import *\ndeclared = Declaration([Parameter('size', 'text', '', check=str.strip)])"
     install(tmp_path, "brittle", source, "[moorings.cloud]\nbrittle = brittle\n[moorings.cloud.parameters]\nbrittle = brittle:declared\n")
     with importable(tmp_path), pytest.raises(SwapRefused, match=r"strip.*nothing was changed"):
-        await asyncio.wait_for(run_swap(world.client, {"port": "cloud", "backend": "brittle", "parameters": {"size": 5}}), 10)
+        await patience.wait_for(run_swap(world.client, {"port": "cloud", "backend": "brittle", "parameters": {"size": 5}}), 10)
     await run_swap(world.client, ROUTED)
 
 
@@ -238,4 +238,4 @@ async def test_a_node_that_is_switched_off_after_an_error_does_not_hold_up_retir
     swap = await create_swap(world.client, ROUTED)
     await watch_swap(world.client, swap, until=lambda status: status.get("waitingFor") == "n2: busy")
     await world.set_status("n2", conditions=NOT_READY)
-    assert (await asyncio.wait_for(watch_swap(world.client, swap), 10))["nodeStates"]["n2"] == "not Ready"
+    assert (await patience.wait_for(watch_swap(world.client, swap), 10))["nodeStates"]["n2"] == "not Ready"

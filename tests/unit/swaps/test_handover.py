@@ -5,6 +5,7 @@ from contextlib import suppress
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.client.resources import NODES, PODS
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.swaps.network import pod_probes
@@ -50,7 +51,7 @@ async def world(monkeypatch):
 
 
 async def swap(world, **spec):
-    return await asyncio.wait_for(run_swap(world.client, EXTERNAL | spec), 15)
+    return await patience.wait_for(run_swap(world.client, EXTERNAL | spec), 15)
 
 
 async def add_workload(world, node, *budgets):

@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 
+from moorings_core import patience
 from moorings_core.client.resources import CONFIG_MAPS, CUSTOM_RESOURCE_DEFINITIONS, NAMESPACES, PODS, SERVICE_ACCOUNTS, TOKEN_REVIEWS
 from moorings_core.ports.client import Create
 from moorings_core.ports.errors import BadRequest, Forbidden, Invalid, NotFound
@@ -53,7 +54,7 @@ async def test_watches_deliver_changes_in_order(api):
     listed = await api.client.list(CONFIG_MAPS)
     await api.create(config_map("a"), config_map("b"))
     events = api.client.watch(CONFIG_MAPS, since=listed.version)
-    async with asyncio.timeout(10):
+    async with patience.timeout(10):
         assert [(await anext(events)).object["metadata"]["name"] for _ in range(2)] == ["a", "b"]
     await events.aclose()
 
