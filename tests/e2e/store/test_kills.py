@@ -39,7 +39,7 @@ def test_every_writer_finishes_without_a_kill(tmp_path):
     assert (code, {number for number, _ in acknowledged.values()}, len(acknowledged)) == (0, {COMMITS - 1}, WRITERS), said
 
 
-@pytest.mark.parametrize("call", ["pwrite64", "fdatasync"])
+@pytest.mark.parametrize("call", ["pwrite64", "fsync,fdatasync"])  # which of the two depends on how SQLite was built
 @pytest.mark.parametrize("point", range(1, CALLS + 1, max(CALLS // POINTS, 1) if POINTS else 1))
 async def test_a_kill_at_any_system_call_loses_no_acknowledged_commit(call, point, tmp_path):
     acknowledged, said, code = run(tmp_path, "-e", f"trace={call}", "-e", f"inject={call}:signal=KILL:when={point}")
