@@ -5,8 +5,10 @@ import os
 import signal
 import socket
 import subprocess
+import time
 from pathlib import Path
 
+from moorings_core import patience
 from moorings_core.kernel import loop_devices, mounts
 from moorings_core.kubelet.csi.client import CsiClient
 from moorings_csi.ceph.parameters import DIRECTORY, FILESYSTEM, POOL
@@ -15,6 +17,7 @@ from moorings_testing.contracts.csi_volume import CsiDriver, CsiVolume
 from tests.e2e.storage.driver_process import DriverProcess
 
 MIB = 1 << 20
+CLOSE_SECONDS = 10
 
 
 def free_port():
@@ -114,12 +117,23 @@ def remove_mounts(root: Path):
     for path in reversed(below):
         with contextlib.suppress(OSError):
             mounts.unmount(path, detach=True)
+    # An unmounted ceph-fuse closes its session. One that is killed before keeps its capabilities, and blocks the next test for a minute.
+    deadline = patience.Deadline(CLOSE_SECONDS)
+    while _clients("ceph-fuse", root) and not deadline.has_passed:
+        time.sleep(0.05)
+    for pid in (*_clients("ceph-fuse", root), *_clients("qemu-storage-daemon", root)):
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGKILL)
+
+
+def _clients(name, root):
+    pids = []
     for entry in Path("/proc").glob("[0-9]*"):
         with contextlib.suppress(OSError):
             program, *arguments = os.fsdecode((entry / "cmdline").read_bytes()).split("\0")
-            is_client = os.path.basename(program) in ("qemu-storage-daemon", "ceph-fuse")
-            if is_client and any(argument.startswith(f"{root}/") for argument in arguments):
-                os.kill(int(entry.name), signal.SIGKILL)
+            if os.path.basename(program) == name and any(argument.startswith(f"{root}/") for argument in arguments):
+                pids.append(int(entry.name))
+    return pids
 
 
 def write(file, text):
