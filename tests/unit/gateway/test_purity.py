@@ -116,7 +116,7 @@ class Running:
     def by_ids(self):
         """Return maps and servers with ids for the names of slots."""
         ids = {slot: key for (name, key), slot in self.maps.items() if name == "slots.map"}
-        maps = {key: re.sub(r"^\w+\d\b", lambda found: ids[found[0]], value) for key, value in self.maps.items()}
+        maps = {key: re.sub(r"(^|(?<=^\+))\w+\d\b", lambda found: ids[found[0]], value) for key, value in self.maps.items()}
         return maps, {key: self.servers[slot] for slot, key in ids.items()}
 
 

@@ -18,6 +18,7 @@ def steps(work, *args) -> int:
 
     before, collects = sys.gettrace(), gc.isenabled()
     gc.disable()  # finalizers of other tests' objects are no part of it
+    sys._getframe().f_trace_opcodes = True  # Python 3.12 reports instructions only if some frame has asked before `settrace`
     sys.settrace(trace)
     try:
         work(*args)
