@@ -35,16 +35,6 @@ class UnknownFormat(MooringsError):
     exit_code = 2
 
 
-def is_earlier(version: str, other: str) -> bool:
-    """Whether a version comes before another by PEP 440: 0.4.0.dev0 before 0.4.0. Text that is no version comes before all."""
-    from packaging.version import InvalidVersion, Version  # here: every server and agent imports this module
-
-    try:
-        return Version(version) < Version(other)
-    except InvalidVersion:
-        return True
-
-
 def require_format(name: str, found: object, where: object) -> None:
     """Raise UnknownFormat unless this release can read a format version. found: None for data without one."""
     newest = ON_DEMAND.get(name, FORMATS[name])

@@ -15,6 +15,7 @@ from packaging.version import Version
 from moorings_cni.ipam import Ipam
 from moorings_cni.journal import Journal
 from moorings_core import release
+from moorings_core.operations.status.version_order import is_earlier
 from moorings_core.store.sqlite import SqliteStore
 from moorings_labs import layout
 
@@ -42,10 +43,10 @@ def test_the_version_fits_into_the_kubelets():
 
 def test_versions_are_ordered_as_pip_orders_them():
     for earlier, later in pairwise(["0.3.0", "0.4.0.dev0", "0.4.0.dev1", "0.4.0rc1", "0.4.0", "0.10.0"]):
-        assert release.is_earlier(earlier, later)
-        assert not release.is_earlier(later, earlier)
-        assert not release.is_earlier(later, later)
-    assert release.is_earlier("unknown", "0.1.0")
+        assert is_earlier(earlier, later)
+        assert not is_earlier(later, earlier)
+        assert not is_earlier(later, later)
+    assert is_earlier("unknown", "0.1.0")
 
 
 async def test_sqlite(tmp_path):

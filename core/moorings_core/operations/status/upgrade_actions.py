@@ -12,6 +12,7 @@ from moorings_core import release
 from moorings_core.ports.cluster import ClusterConfig
 
 from .cluster_findings import Finding, some
+from .version_order import is_earlier
 
 CLOUDS = ("gce", "aws")
 
@@ -34,7 +35,7 @@ class Usage:
 def required_actions(running: Collection[str], usage: Usage) -> Iterator[Finding]:
     """Yield the actions for each release that is later than one of the running ones."""
     for version, actions in ((release.SECOND_VERSION, _for_second_release), (release.THIRD_VERSION, _for_third_release)):
-        if any(release.is_earlier(each, version) for each in running):
+        if any(is_earlier(each, version) for each in running):
             yield from (Finding("actions", text) for text in actions(usage))
 
 

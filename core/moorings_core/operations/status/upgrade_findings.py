@@ -13,9 +13,10 @@ from moorings_core.kubelet import sysctls
 from moorings_core.ports import network
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.objects import Object, key_of
-from moorings_core.release import FIRST_VERSION, FORMATS, LAB_FORMATS, VERSION, is_earlier
+from moorings_core.release import FIRST_VERSION, FORMATS, LAB_FORMATS, VERSION
 
 from .cluster_findings import Finding, some, version_of
+from .version_order import is_earlier
 
 
 def running_releases(servers: Sequence[Object], nodes: Sequence[Object]) -> set[str]:
