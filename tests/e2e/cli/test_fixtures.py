@@ -18,6 +18,7 @@ SMALL = "lab: {profile: fast, nodes: [{name: server, roles: [server]}, {count: 1
 PYTEST = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider"]
 
 
+@pytest.mark.alone
 def test_interrupted_while_the_fixture_makes_a_lab_nothing_of_it_is_left(tmp_path):
     (tmp_path / "cluster.yaml").write_text(SMALL)
     (tmp_path / "test_mine.py").write_text("def test_mine(lab):\n    pass\n")

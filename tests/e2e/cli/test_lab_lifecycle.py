@@ -68,6 +68,7 @@ def await_path(process: subprocess.Popen[str], path: Path) -> None:
         time.sleep(0.001)
 
 
+@pytest.mark.alone
 def test_up_twice_changes_nothing_and_down_leaves_nothing(small):
     name, file = small
     before = leak_check.read()
@@ -90,6 +91,7 @@ def test_when_up_returns_the_scheduler_can_give_a_claim_to_every_node(small):
     assert sorted(node for each in capacities for node in each["nodeTopology"]["matchLabels"].values()) == ["node-1", "node-2"]
 
 
+@pytest.mark.alone
 def test_the_machine_s_own_namespace_gets_one_link_and_nothing_else(small):
     name, file = small
     before = leak_check.read()
@@ -113,6 +115,7 @@ def test_up_refuses_an_incompatible_cluster_file_for_an_existing_lab(small):
     assert f"moorings down {name}" in refused.stderr
 
 
+@pytest.mark.alone
 def test_interrupted_up_cleans_up(small):
     name, file = small
     before = leak_check.read()
@@ -126,6 +129,7 @@ def test_interrupted_up_cleans_up(small):
 
 
 @pytest.mark.parametrize("moment", ["state.json", "nodes/server/init.json", "nodes/node-1/pid"])
+@pytest.mark.alone
 def test_killed_anywhere_the_next_up_finishes_and_down_still_leaves_nothing(small, moment):
     name, file = small
     before = leak_check.read()
@@ -140,6 +144,7 @@ def test_killed_anywhere_the_next_up_finishes_and_down_still_leaves_nothing(smal
     assert what_changed(name, before) == []
 
 
+@pytest.mark.alone
 def test_a_node_whose_start_was_not_noted_any_more_ends_with_its_lab(small):
     """An `up` may be killed between the start of a node and the note of its process."""
     name, file = small
@@ -154,6 +159,7 @@ def test_a_node_whose_start_was_not_noted_any_more_ends_with_its_lab(small):
     assert what_changed(name, before) == []
 
 
+@pytest.mark.alone
 def test_a_lab_half_made_can_be_taken_down(small):
     name, file = small
     before = leak_check.read()
