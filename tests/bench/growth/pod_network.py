@@ -168,7 +168,8 @@ async def _policies(api: FakeApi, measure: Measure) -> None:
         pod["status"]["podIPs"] = [{"ip": pod["status"]["podIP"]}]
     local = [api.read(PODS, f"logs-{number}") for number in range(10)]
     attached = [
-        SimpleNamespace(key="eth0", pod=f"d/{pod['metadata']['name']}", pod_uid="", addresses=(pod["status"]["podIP"],)) for pod in local
+        SimpleNamespace(key="eth0", pod=f"d/{pod['metadata']['name']}", pod_uid="", addresses=(pod["status"]["podIP"],), index=index)
+        for index, pod in enumerate(local, start=2)
     ]
     kernel = no_kernel.Nftables()
     with (
