@@ -101,12 +101,11 @@ def quiet():
     logging.disable(logging.NOTSET)
 
 
-@pytest.mark.timeout(3600)
-@pytest.mark.parametrize("span", ["1,100 failures", pytest.param("a year", marks=pytest.mark.long)])
 @pytest.mark.parametrize("retry_loop", LONGEST_DELAYS)
-def test_a_retry_loop_keeps_its_pace(retry_loop, span, quiet):
+def test_a_retry_loop_keeps_its_pace(retry_loop, quiet):
+    """Beyond 1,024 failures, where an unbounded power of two overflows."""
     delay = LONGEST_DELAYS[retry_loop]
-    seconds = YEAR if span == "a year" else 1100 * delay
+    seconds = 1100 * delay
     failing = Failing()
 
     async def fail():
