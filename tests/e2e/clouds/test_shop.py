@@ -28,9 +28,23 @@ class Shop:
 
     def order(self, source=CLIENT):
         """Return the client and the pod of an order that was kept, ("", "") where it was not."""
+        answer = self._answer(source)
+        return (answer["client"], answer["pod"]) if answer else ("", "")
+
+    def wait_for_all_paths(self):
+        """Wait until each front end has reached each keeper: the cloud's routes and the proxies follow the pods' readiness."""
+        paths = set()
+
+        def has_all():
+            if answer := self._answer(CLIENT):
+                paths.add((answer["pod"], answer["keeper"]))
+            return len(paths) == len(NODES) ** 2
+
+        self.lab.wait_for("an order on each path", has_all, timeout=60)
+
+    def _answer(self, source):
         text = self.lab.fetch(self.address, "/cgi-bin/order?apples", source=source, timeout=6)
-        answer = re.fullmatch(r"(\S+) asked (\S+)\norders-\d keeps \d+\n", text)
-        return (answer[1], answer[2]) if answer else ("", "")
+        return re.fullmatch(r"(?P<client>\S+) asked (?P<pod>\S+)\n(?P<keeper>orders-\d) keeps \d+\n", text)
 
     def pods(self):
         """Return the nodes of the front end's pods, by name."""
@@ -76,6 +90,7 @@ def test_every_pod_sees_the_addresses_of_clients_outside(shop):
     shop.lab.wait_for("an order", lambda: shop.order()[0], timeout=60)
     if shop.like != "metal":
         shop.lab.wait_for("two healthy nodes", lambda: len(shop.lab.cloud()["healthy"]) == 2)
+        shop.wait_for_all_paths()
         orders = [shop.order() for _ in range(20)]
         assert {pod for _, pod in orders} == set(shop.pods())
     else:
