@@ -8,6 +8,8 @@ import shutil
 import subprocess
 from pathlib import Path
 
+from moorings_labs import file_lock
+
 ROOT = Path(__file__).parents[2]
 COMMIT = "94d2a0b"
 SECOND = "06c70b10"
@@ -22,18 +24,24 @@ FOR_LINUX_7 = {
 def install(commit: str = COMMIT) -> Path:
     """Return its virtual environment."""
     tree = (ROOT / "build").resolve() / f"release-{commit}"
-    if not (tree / "installed").exists():
-        shutil.rmtree(tree, ignore_errors=True)
-        tree.mkdir(parents=True)
-        archive = subprocess.run(["git", "archive", commit], cwd=ROOT, stdout=subprocess.PIPE, check=True).stdout
-        subprocess.run(["tar", "-x", "-C", tree], input=archive, check=True)
-        for name, rule in FOR_LINUX_7.items() if commit == COMMIT and int(platform.release().partition(".")[0]) >= 7 else ():
-            (tree / name).write_text((tree / name).read_text().replace(rule, rule.replace("meta l4proto", "ct protocol")))
-        environment = {name: value for name, value in os.environ.items() if name != "VIRTUAL_ENV"}
-        uv = shutil.which("uv") or ROOT / "build/uv/bin/uv"
-        subprocess.run([uv, "sync", "-q", "--frozen", "--python", "/usr/bin/python3"], cwd=tree, env=environment, check=True)
-        (tree / "installed").touch()
+    tree.parent.mkdir(exist_ok=True)
+    with file_lock.exclusive(tree.with_suffix(".lock"), create=True):  # several jobs of the queue may need it at once
+        if not (tree / "installed").exists():
+            _unpack_and_sync(commit, tree)
     return tree / ".venv"
+
+
+def _unpack_and_sync(commit: str, tree: Path) -> None:
+    shutil.rmtree(tree, ignore_errors=True)
+    tree.mkdir(parents=True)
+    archive = subprocess.run(["git", "archive", commit], cwd=ROOT, stdout=subprocess.PIPE, check=True).stdout
+    subprocess.run(["tar", "-x", "-C", tree], input=archive, check=True)
+    for name, rule in FOR_LINUX_7.items() if commit == COMMIT and int(platform.release().partition(".")[0]) >= 7 else ():
+        (tree / name).write_text((tree / name).read_text().replace(rule, rule.replace("meta l4proto", "ct protocol")))
+    environment = {name: value for name, value in os.environ.items() if name != "VIRTUAL_ENV"}
+    uv = shutil.which("uv") or ROOT / "build/uv/bin/uv"
+    subprocess.run([uv, "sync", "-q", "--frozen", "--python", "/usr/bin/python3"], cwd=tree, env=environment, check=True)
+    (tree / "installed").touch()
 
 
 def is_in_history() -> bool:
