@@ -93,6 +93,7 @@ def test_a_node_keeps_its_volume_until_its_fence_is_confirmed(lab, namespace, ou
 
 
 @pytest.mark.timeout(900)
+@pytest.mark.alone  # the agent has to be back within the four seconds after which its node is lost
 def test_writes_go_on_without_the_agent_and_wait_for_ceph(lab, namespace, outside):
     writer = Writer(lab, namespace, outside)
     node = writer.node_after(0)
