@@ -17,6 +17,7 @@ pytestmark = pytest.mark.lab
 FILE = """
 gateway: {backend: haproxy}
 lab:
+  profile: default  # with `fast`, an agent that takes six seconds to restart loses its pods
   nodes: [{name: server, roles: [server]}, {name: node-1, labels: {edge: "yes"}}, {name: node-2}]
 """
 SHOP = """
