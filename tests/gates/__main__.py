@@ -11,7 +11,7 @@ import time
 from collections.abc import Callable, Sequence
 
 from . import changes, ci, durations, job_queue, jobs, quarantine, quick
-from .catalog import OWN, RELEASE, SAMPLES, SUITES
+from .catalog import OWN, RELEASE, SAMPLES, SUITES, TURNS
 from .job_queue import Job, Result, State
 from .progress import Progress
 from .suite import ROOT, Suite, all_files
@@ -125,7 +125,8 @@ def _ci(options: argparse.Namespace) -> list[Result]:
     if failures := _set_up(OWN):
         return failures
     budget = ci.budget(options.started)
-    stages = ci.stages({suite: _machine_seconds(suite) for suite in OWN}, covering, ci.turn(), budget.last_start - time.time())
+    seconds = {suite: _machine_seconds(suite) for suite in OWN}
+    stages = ci.stages(TURNS, ci.turn(), covering, seconds, budget.last_start - time.time())
     return job_queue.run([job for stage in stages for job in jobs.longest_first(stage)], WORKERS, budget)
 
 

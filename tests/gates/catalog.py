@@ -114,6 +114,16 @@ OWN = (
 )
 """The suites of `make test-own`: all that need neither QEMU nor a program that scripts/upstream.sh builds"""
 
+_TURNS = (
+    """e2e/netlab e2e/clusters e2e/egress e2e/upgrades netns/others ceph/drivers ceph/labs install/all samples/faults samples/upgrades""",
+    """unit/all e2e/lab e2e/api e2e/hosts e2e/check e2e/moves e2e/clients e2e/others e2e/tutorials contracts/store
+    samples/move-crashes samples/swap-crashes""",
+    """e2e/swaps e2e/backups e2e/storage e2e/cli clouds/labs netns/cni contracts/cloud contracts/gateway contracts/storage contracts/node
+    samples/cloud-crashes""",
+)
+TURNS = [[suite for suite in OWN if str(suite) in names.split()] for names in _TURNS]
+"""CI's rotation, in thirds of about the same time. Computed thirds would change with every new test, and could skip a suite."""
+
 RELEASE = (
     Suite("upgrades", "lab", command="python -m tests.upgrades", minutes=45, setup="quick"),
     Suite("faults", "matrix", command=FAULTS, parts=10),

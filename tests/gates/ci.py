@@ -11,7 +11,6 @@ from .job_queue import Budget
 from .suite import ROOT, Suite
 
 LAST_START_MINUTES, END_MINUTES = 55, 75
-TURNS = 3
 TURN_FILE = ".ci/turn"
 
 
@@ -36,23 +35,15 @@ def changed_files() -> list[str] | None:
     return changes.since(previous)
 
 
-def turns(seconds: Mapping[Suite, float]) -> list[list[Suite]]:
-    """Divide suites into turns of about the same time."""
-    groups: list[list[Suite]] = [[] for _ in range(TURNS)]
-    for suite in sorted(seconds, key=lambda suite: -seconds[suite]):
-        shortest = min(groups, key=lambda group: sum(seconds[member] for member in group))
-        shortest.append(suite)
-    return groups
-
-
-def stages(seconds: Mapping[Suite, float], covering: Collection[Suite], number: int, available: float) -> list[list[Suite]]:
+def stages(
+    turns: Sequence[Sequence[Suite]], number: int, covering: Collection[Suite], seconds: Mapping[Suite, float], available: float
+) -> list[list[Suite]]:
     """Return all suites in groups that run one after another. seconds: the time for which each occupies the machine.
 
     The suites that cover the change come first, as far as they leave time for this turn's suites. Those come next, so that
     consecutive turns cover everything. The remaining time goes to the other covering suites, and then to the following turns.
     """
-    groups = turns(seconds)
-    due, *later = (groups[(number + step) % TURNS] for step in range(TURNS))
+    due, *later = (turns[(number + step) % len(turns)] for step in range(len(turns)))
     others = [suite for group in later for suite in group]
     spare = available - sum(seconds[suite] for suite in due)
     first = [suite for suite in due if suite in covering]
@@ -60,7 +51,8 @@ def stages(seconds: Mapping[Suite, float], covering: Collection[Suite], number: 
         if suite in covering and seconds[suite] <= spare:
             first.append(suite)
             spare -= seconds[suite]
-    return _without_repeats([first, due, [suite for suite in others if suite in covering], *later])
+    postponed = [[suite for suite in group if suite in covering] for group in later]
+    return _without_repeats([first, due, *postponed, *later])
 
 
 def _without_repeats(groups: Sequence[Sequence[Suite]]) -> list[list[Suite]]:

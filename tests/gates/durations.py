@@ -1,4 +1,4 @@
-"""The recorded seconds of each test file, from which the queue makes its batches and CI its turns."""
+"""The recorded seconds of each test file, from which the queue makes its batches and CI its plan."""
 
 from __future__ import annotations
 

@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from tests.gates import changes, ci, progress
-from tests.gates.catalog import OWN
+from tests.gates.catalog import OWN, TURNS
 from tests.gates.suite import Suite
 
 
@@ -16,7 +16,11 @@ def covering(*files):
 
 
 def order(seconds, changed, turn, available):
-    return list(itertools.chain.from_iterable(ci.stages(seconds, changed, turn, available)))
+    return list(itertools.chain.from_iterable(ci.stages(thirds(seconds), turn, changed, seconds, available)))
+
+
+def thirds(suites):
+    return [list(suites)[start::3] for start in range(3)]
 
 
 @pytest.fixture
@@ -72,19 +76,24 @@ def test_every_edit_gives_the_source_another_identity(commit, tmp_path):
     assert progress.source_identity() == identities[-1]
 
 
+def test_each_own_suite_has_one_of_three_turns():
+    assert len(TURNS) == 3
+    assert sorted(str(suite) for turn in TURNS for suite in turn) == sorted(map(str, OWN)), "add it to TURNS in tests/gates/catalog.py"
+
+
 def test_the_covering_suites_come_first():
     seconds = {Suite("area", str(number)): 100 for number in range(9)}
     changed = set(list(seconds)[3:6])
-    for turn in range(ci.TURNS):
+    for turn in range(3):
         assert set(order(seconds, changed, turn, available=600)[:3]) == changed
 
 
 @given(st.lists(st.integers(1, 300), min_size=1, max_size=30), st.integers(0, 100), st.data())
 def test_three_turns_in_a_row_run_everything_whatever_changes(costs, first_turn, data):
     seconds = {Suite("area", str(number)): cost for number, cost in enumerate(costs)}
-    available = sum(costs) / ci.TURNS + max(costs)
+    available = max(sum(seconds[suite] for suite in third) for third in thirds(seconds))
     finished = set()
-    for turn in range(first_turn, first_turn + ci.TURNS):
+    for turn in range(first_turn, first_turn + 3):
         suites = order(seconds, data.draw(st.sets(st.sampled_from(list(seconds)))), turn, available)
         assert sorted(suites, key=str) == sorted(seconds, key=str)
         ends = itertools.accumulate(seconds[suite] for suite in suites)
