@@ -19,7 +19,7 @@ from moorings_labs.pytest_plugin import temporary_lab
 from . import places
 from .pods_support import IMAGE, container, pod, room
 
-pytestmark = [pytest.mark.lab, pytest.mark.timeout(180)]
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(180), pytest.mark.alone]
 CLUSTER = f"lab: {{profile: default, nodes: [{{name: server, roles: [server]}}, {{count: {UNCROWDED_NODES + 1}}}]}}"
 
 

@@ -10,7 +10,7 @@ import pytest
 from . import places
 from .load_parts import TCP_SECONDS
 
-pytestmark = pytest.mark.lab
+pytestmark = [pytest.mark.lab, pytest.mark.alone]
 RATE, LATE_SECONDS = 300, 0.8
 TIMEOUT = "15s"
 """A proxy that is later than this loses requests, and the late one is held up for as long as kubectl takes on this machine"""
