@@ -32,7 +32,7 @@ test:  ## set up, then run lint, type checks and every package's quick tests; ne
 	@scripts/setup.sh quick
 	@python -m tests.gates quick
 
-test-own: python $(if $(AREA),,lint)  ## run every test that needs neither QEMU nor a foreign build, in about an hour; or only AREA=e2e/lab
+test-own: python $(if $(AREA),,lint)  ## run every test that needs neither QEMU nor a foreign build; or only AREA=e2e/lab
 	@python -m tests.gates own $(if $(RECORD),--record) $(AREA)
 
 test-release: python  ## run all other tests, which takes most of a day; a second call resumes; or only AREA=vm

@@ -9,7 +9,7 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 TABLE = Path(__file__).with_name("durations.txt")
-HEADER = "# Seconds of each file, or suite without files, beside two other jobs on two cores. `make test-own RECORD=1` writes this."
+HEADER = "# Seconds of each file, or suite without files, beside other jobs on two cores. `make test-own RECORD=1` writes this."
 UNKNOWN_SECONDS = 20.0
 WORKERS = 3
 """The jobs that ran side by side when the table was recorded"""
