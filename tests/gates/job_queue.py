@@ -157,7 +157,7 @@ class _Process:
     def _result(self) -> Result:
         output = self.job.log.read_text(errors="replace")
         state = self._interruption or (State.PASSED if self._process.returncode in self.job.passing_codes else State.FAILED)
-        if state == State.LEFT_OUT and re.search(r"^FAILED tests/", output, re.MULTILINE):
+        if state == State.LEFT_OUT and re.search(r"^(FAILED|ERROR) tests/", output, re.MULTILINE):
             state = State.FAILED  # pytest had seen a failure before the budget ended
         seconds = time.monotonic() - self._start
         print(f"{output}== {self.job.name}: {state} after {seconds:.0f} s", flush=True)

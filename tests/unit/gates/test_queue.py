@@ -77,7 +77,10 @@ def test_jobs_after_the_last_start_are_left_out(tmp_path):
     assert (result.state, result.is_failure, (tmp_path / "ran").exists()) == (State.LEFT_OUT, False, False)
 
 
-@pytest.mark.parametrize(("output", "state"), [("3 passed", State.LEFT_OUT), ("FAILED tests/test_a.py::test", State.FAILED)])
+@pytest.mark.parametrize(
+    ("output", "state"),
+    [("3 passed", State.LEFT_OUT), ("FAILED tests/test_a.py::test", State.FAILED), ("ERROR tests/test_a.py::test", State.FAILED)],
+)
 def test_a_job_is_cut_at_the_end_of_the_budget_but_keeps_its_failures(tmp_path, monkeypatch, output, state):
     started = tmp_path / "started"
     clock = type("Clock", (), {"time": lambda: 1000 * started.exists(), "monotonic": time.monotonic, "sleep": time.sleep})
