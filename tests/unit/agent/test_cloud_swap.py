@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import asyncio
 import json
-from contextlib import suppress
+import sys
+from contextlib import asynccontextmanager, suppress
 
 from tests.packages import importable, install
 
 from moorings_core.api.config_passwords import secret_of
-from moorings_core.config.cloud_choice import IN_USE
+from moorings_core.client.cloud_view import ADDRESSES, ingress_of
+from moorings_core.client.resources import CONFIG_MAPS, SERVICES
+from moorings_core.config.cloud_choice import IN_USE, LEAVING
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.node import NodeContext
 from moorings_core.swaps.cloud.node import NodeClouds
@@ -46,3 +49,109 @@ async def test_a_cloud_that_was_swapped_in_has_its_passwords_which_the_configmap
             with suppress(asyncio.CancelledError):
                 await running
     assert found == [{"peers": [{"address": "192.0.2.1", "password": "tide"}]}]
+
+
+WATCHING_PACKAGE = """
+from moorings_core.client.informer import Informer
+from moorings_core.client.resources import SERVICES
+
+STARTED = {"old": [], "new": []}
+
+def creator(name):
+    def create(context, parameters):
+        STARTED[name].append(Informer(context.client, SERVICES))
+        return STARTED[name][-1]
+    return create
+"""
+ADDRESS = {"ip": "192.0.2.7", "ipMode": "VIP"}
+
+
+class TwoClouds:
+    """A node with the clouds `old` and `new`, whose components only watch Services."""
+
+    def __init__(self, client, started):
+        self.client = client
+        self.started = started
+
+    async def choose(self, in_use, leaving):
+        annotations = {IN_USE: json.dumps({"backend": in_use}), LEAVING: json.dumps([{"backend": leaving}])}
+        await self.client.patch(CONFIG_MAPS, "moorings", "kube-system", {"metadata": {"annotations": annotations}})
+        await until(lambda: self.started[in_use] and self.started[leaving], "both components run")
+
+    async def serve(self, marked_for=None):
+        spec = {"type": "LoadBalancer", "ports": [{"port": 80}]}
+        await self.client.create(SERVICES, {"metadata": {"name": "shop", "namespace": "default"}, "spec": spec})
+        marks = {ADDRESSES: json.dumps({marked_for: [ADDRESS]})} if marked_for else {}
+        patch = {"metadata": {"annotations": marks | {"served": "yes"}}, "status": {"loadBalancer": {"ingress": [ADDRESS]}}}
+        await self.client.patch(SERVICES, "shop", "default", patch, subresource="status")
+
+    async def unmark(self):
+        await self.client.patch(SERVICES, "shop", "default", {"metadata": {"annotations": {ADDRESSES: None}}})
+
+    def addresses(self, cloud):
+        return ingress_of(self.started[cloud][-1].get("shop", "default") or {})
+
+    async def settle(self):
+        version = (await self.client.get(SERVICES, "shop", "default"))["metadata"]["resourceVersion"]
+
+        def has_arrived(informers):
+            service = informers[-1].get("shop", "default")
+            return service and service["metadata"]["resourceVersion"] == version
+
+        await until(lambda: all(map(has_arrived, self.started.values())), "both components have seen the Service")
+
+
+@asynccontextmanager
+async def two_clouds(folder, leaving=None):
+    """`old` is in use, unless it is being left already when the agent starts."""
+    install(folder, "watchers", WATCHING_PACKAGE, "")
+    for name in ("old", "new"):
+        source = f"from watchers import creator\ncreate = creator({name!r})\n"
+        install(folder, f"{name}_cloud", source, f"[moorings.cloud]\n{name} = {name}_cloud\n")
+    config = config_map("moorings", "kube-system", data={"cluster.yaml": "{}"})
+    config["metadata"]["annotations"] = {IN_USE: json.dumps({"backend": "old"})}
+    if leaving:
+        config["metadata"]["annotations"] = {IN_USE: json.dumps({"backend": "new"}), LEAVING: json.dumps([{"backend": leaving}])}
+    async with in_memory_api() as api:
+        await api.create(config)
+        with importable(folder):
+            import watchers
+
+            running = asyncio.create_task(NodeClouds(NodeContext("n1", (), api.client, ClusterConfig(), folder, folder)).run())
+            try:
+                await until(lambda: watchers.STARTED["old"], "the first component runs")
+                yield TwoClouds(api.client, watchers.STARTED)
+            finally:
+                running.cancel()
+                await asyncio.gather(running, return_exceptions=True)
+                for module in ("watchers", "old_cloud", "new_cloud"):
+                    sys.modules.pop(module, None)
+
+
+async def test_the_cloud_that_is_left_does_not_take_its_successors_address_when_the_marks_go(tmp_path):
+    async with two_clouds(tmp_path) as node:
+        await node.choose("new", leaving="old")
+        await node.serve(marked_for="new")
+        await node.unmark()
+        await node.settle()
+        assert node.addresses("new") == [ADDRESS]
+        assert node.addresses("old") == []
+
+
+async def test_the_cloud_that_is_left_keeps_its_component_and_its_addresses(tmp_path):
+    async with two_clouds(tmp_path) as node:
+        await node.serve(marked_for="old")
+        await node.choose("new", leaving="old")
+        await node.settle()
+        assert node.addresses("old") == [ADDRESS]
+        assert len(node.started["old"]) == 1
+
+
+async def test_a_cloud_that_comes_back_sees_addresses_without_a_mark(tmp_path):
+    async with two_clouds(tmp_path, leaving="old") as node:
+        await node.serve()
+        await until(lambda: node.started["new"], "both components run")
+        await node.settle()
+        assert node.addresses("old") == []
+        await node.choose("old", leaving="new")
+        await until(lambda: node.addresses("old") == [ADDRESS], "the cloud in use has the address")

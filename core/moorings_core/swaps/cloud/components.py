@@ -20,9 +20,12 @@ from moorings_core.swaps.follower import Assignment
 
 async def component_of(context: NodeContext | ServerContext, cloud: CloudConfig, *, leaving: bool = False) -> Component | None:
     """Return a new component, which touches nothing before it runs. Raises what the backend raises."""
+    return await _component_with(CloudView(context.client, cloud.backend, leaving=leaving), context, cloud)
+
+
+async def _component_with(view: CloudView, context: NodeContext | ServerContext, cloud: CloudConfig) -> Component | None:
     await asyncio.to_thread(load, "cloud", cloud.backend)  # an import may take long
-    client = CloudView(context.client, cloud.backend, leaving=leaving)
-    return create("cloud", cloud.backend, replace(context, client=client, config=replace(context.config, cloud=cloud)), cloud.parameters)
+    return create("cloud", cloud.backend, replace(context, client=view, config=replace(context.config, cloud=cloud)), cloud.parameters)
 
 
 async def run_cloud(
@@ -31,6 +34,12 @@ async def run_cloud(
     """Run a cloud's component until cancelled; where it has none, do nothing until then."""
     component = await component_of(context, cloud, leaving=leaving)
     await (asyncio.Event().wait() if component is None else elect(component.run)())
+
+
+async def run_on_node(context: NodeContext, cloud: CloudConfig, view: CloudView) -> None:
+    """Like `run_cloud`, with a view that the caller keeps up to date."""
+    component = await _component_with(view, context, cloud)
+    await (asyncio.Event().wait() if component is None else component.run())
 
 
 def cloud_of(choice: Choice) -> CloudConfig:

@@ -6,13 +6,15 @@ from collections.abc import Hashable
 from functools import partial
 
 from moorings_core.config.cloud_choice import CloudChoice, read_choice
+from moorings_core.ports.cluster import CloudConfig
 from moorings_core.ports.errors import reason_of
 from moorings_core.ports.node import NodeContext
 from moorings_core.supervise import ChangingComponents, Run
 from moorings_core.swaps.directives import Stage
 from moorings_core.swaps.follower import Assignment, SwapFollower
 
-from .components import cloud_of, component_of, identity, run_cloud, with_passwords
+from .components import cloud_of, component_of, identity, run_on_node, with_passwords
+from .node_view import NodeCloudView
 
 
 class NodeClouds:
@@ -20,6 +22,7 @@ class NodeClouds:
 
     def __init__(self, context: NodeContext) -> None:
         self._context = context
+        self._views: dict[str, NodeCloudView] = {}
 
     async def run(self) -> None:
         """Serve until cancelled."""
@@ -39,7 +42,22 @@ class NodeClouds:
         """A component keeps running when its cloud begins to be left, so that its addresses stay announced."""
         in_use = with_passwords(choice.in_use, assignment) if choice.in_use else self._context.config.cloud
         clouds = [*(with_passwords(cloud, assignment) for cloud in choice.leaving), in_use]
-        return {identity(cloud): partial(run_cloud, self._context, cloud, leaving=cloud is not in_use) for cloud in clouds}
+        self._views = {identity(cloud): self._view(cloud, is_in_use=cloud is in_use) for cloud in clouds}
+        work: dict[Hashable, Run] = {}
+        for cloud in clouds:
+            view = self._views[identity(cloud)]
+            work[view] = partial(run_on_node, self._context, cloud, view)
+        return work
+
+    def _view(self, cloud: CloudConfig, *, is_in_use: bool) -> NodeCloudView:
+        """Return the view of a cloud's running component, or a new one, with which the component starts again."""
+        if view := self._views.get(identity(cloud)):
+            view.is_in_use = is_in_use
+            if not view.is_outdated:
+                return view
+        view = NodeCloudView(self._context.client, cloud.backend)
+        view.is_in_use = is_in_use
+        return view
 
     async def _refusal(self, assignment: Assignment) -> str:
         if assignment.directive and assignment.stage is Stage.CHECK:
