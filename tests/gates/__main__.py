@@ -12,12 +12,13 @@ from collections.abc import Callable, Sequence
 
 from . import changes, ci, durations, job_queue, jobs, quarantine, quick, report
 from .catalog import OWN, RELEASE, SAMPLES, SUITES, TURNS
-from .job_queue import Job, Result, State
+from .idle_cores import IdleCores
+from .job_queue import UNLIMITED, Budget, Job, Result, State
 from .progress import Progress, saved
 from .suite import ROOT, Suite, all_files
 
-WORKERS = min(len(os.sched_getaffinity(0)) + 1, 8)
-"""One more than cores keeps them busy. Further ones only add the cost of idle labs and of their traffic."""
+WORKERS = min(len(os.sched_getaffinity(0)) + 2, 8)
+"""Labs often wait, so it takes two more than cores to keep these busy."""
 
 
 def main() -> None:
@@ -145,7 +146,7 @@ def _ci(options: argparse.Namespace) -> list[Result]:
     stages = ci.stages(TURNS, ci.turn(), covering, seconds, budget.last_start - time.time())
     round_number = ci.turn() // len(TURNS)
     ordered = (jobs.longest_first(stage) for stage in stages)
-    return job_queue.run([job for stage in ordered for job in ci.alternated(stage, round_number)], WORKERS, budget)
+    return _run_side_by_side([job for stage in ordered for job in ci.alternated(stage, round_number)], budget)
 
 
 def _machine_seconds(suite: Suite) -> float:
@@ -153,7 +154,11 @@ def _machine_seconds(suite: Suite) -> float:
 
 
 def _run_own(suites: Sequence[Suite], arguments: str = "") -> list[Result]:
-    return _set_up(suites) or job_queue.run(jobs.longest_first(suites, arguments), WORKERS)
+    return _set_up(suites) or _run_side_by_side(jobs.longest_first(suites, arguments))
+
+
+def _run_side_by_side(batches: Sequence[Job], budget: Budget = UNLIMITED) -> list[Result]:
+    return job_queue.run(batches, WORKERS, budget, has_spare_worker=IdleCores().have_room)
 
 
 def _set_up(suites: Sequence[Suite]) -> list[Result]:

@@ -84,7 +84,11 @@ UNLIMITED = Budget()
 
 
 def run(
-    jobs: Sequence[Job], workers: int, budget: Budget = UNLIMITED, on_result: Callable[[Result], None] = lambda _: None
+    jobs: Sequence[Job],
+    workers: int,
+    budget: Budget = UNLIMITED,
+    on_result: Callable[[Result], None] = lambda _: None,
+    has_spare_worker: Callable[[], bool] = lambda: False,
 ) -> list[Result]:
     """Start jobs in their order as workers become free. A single worker prints output as it comes, several when a job ends."""
     RESULTS.mkdir(parents=True, exist_ok=True)
@@ -96,7 +100,8 @@ def run(
             if time.time() >= budget.last_start:
                 results += [Result(job, State.LEFT_OUT) for job in waiting]
                 waiting = []
-            while waiting and _has_room(waiting[0], running, workers):
+            limit = workers + 1 if has_spare_worker() else workers
+            while waiting and _has_room(waiting[0], running, limit):
                 running.append(_Process(waiting.pop(0), is_live=workers == 1))
             time.sleep(POLL_SECONDS)
             for process in list(running):
