@@ -41,11 +41,16 @@ async def until(event: asyncio.Event, work: Coroutine[Any, Any, T]) -> T | None:
         await asyncio.gather(working, waiting, return_exceptions=True)
 
 
+def set_on_stop_signal(event: asyncio.Event) -> None:
+    """From now on, have SIGTERM and SIGINT set an event instead of ending the process."""
+    for number in (signal.SIGTERM, signal.SIGINT):
+        asyncio.get_running_loop().add_signal_handler(number, event.set)
+
+
 async def until_stopped(work: Coroutine[Any, Any, None]) -> None:
     """Do the work of a process until SIGTERM or SIGINT. Raises as `until`."""
     stopped = asyncio.Event()
-    for number in (signal.SIGTERM, signal.SIGINT):
-        asyncio.get_running_loop().add_signal_handler(number, stopped.set)
+    set_on_stop_signal(stopped)
     await until(stopped, work)
 
 

@@ -6,7 +6,6 @@ import asyncio
 import csv
 import gc
 import os
-import signal
 import sys
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
@@ -50,7 +49,7 @@ from moorings_core.ports.store import Store, StoreContext
 from moorings_core.restarts.reexec import RestartDue, reap_inherited_children, reexec
 from moorings_core.store.encryption import EncryptedStore
 from moorings_core.store.swap import SwappableStore
-from moorings_core.supervise import Run, run_all, until
+from moorings_core.supervise import Run, run_all, set_on_stop_signal, until
 from moorings_core.swaps.cloud.server import ServerClouds
 from moorings_core.swaps.cloud.steps import CloudSteps
 from moorings_core.swaps.controller import SwapController
@@ -119,16 +118,18 @@ def run_server(config_file: Path | None, data: Path, advertise: str, bind: str, 
     core_dumps.disable()
     reap_inherited_children()
     settings = AppliedSettings(config_file, data)
+    stop = asyncio.Event()
     try:
         config = configuration(settings.text, str(config_file or "cluster.yaml"), is_new=not (data / "pki" / "ca.crt").exists())
-        uvloop.run(serve(config, settings.text, Paths(data), advertise, bind, settings, flags))
+        uvloop.run(serve(config, settings.text, Paths(data), advertise, bind, settings, flags, stop))
     except RestartDue:
         reexec()
     except Exception as error:  # whatever new settings cause, the server has to come back
         if not settings.is_trial:
             raise
         settings.reject(reason_of(error))
-        reexec()
+        if not stop.is_set():
+            reexec()
 
 
 def configuration(text: str, source: str, *, is_new: bool) -> ClusterConfig:
@@ -154,8 +155,9 @@ async def serve(
     bind: str,
     settings: AppliedSettings | None = None,
     flags: Identity = NO_FLAGS,
+    stop: asyncio.Event | None = None,
 ) -> None:
-    """Serve until SIGTERM. Raises RestartDue, if it is given the settings of its process."""
+    """Serve until SIGTERM, which sets `stop`. Raises RestartDue, if it is given the settings of its process."""
     choice = server_store.choose(paths.data, config.server.store)
     _prepare_certificates(config, paths, advertise, flags)
     exchangeable = SwappableStore(await open_store(choice.backend, paths.data / choice.directory, choice.parameters))
@@ -172,6 +174,8 @@ async def serve(
     options = ServerOptions(config, text, signer, advertise, certificates.serving, certificates.to_agents, tokens, audit, front_proxy)
     server = ApiServer(replace(options, cluster_uid=flags.cluster_uid), store)
     server.register_metrics(certificates)
+    stop = stop or asyncio.Event()
+    set_on_stop_signal(stop)  # before the API accepts requests, and /readyz says so
     port = await server.start(bind or None, config.server.port)
     choice = await server_store.record(paths.data, choice, store)
     await asyncio.to_thread(import_components, config)
@@ -217,7 +221,7 @@ async def serve(
         restarts = ServerRestarts(server.client("system:apiserver"), own_lease, config, settings)
         background["restarts"] = restarts.run
         restart_due = restarts.due
-    await _run_until_stopped(server, background, restart_due)
+    await _run_until_stopped(server, background, restart_due, stop)
 
 
 def _prepare_certificates(config: ClusterConfig, paths: Paths, advertise: str, flags: Identity) -> None:
@@ -229,12 +233,9 @@ def _prepare_certificates(config: ClusterConfig, paths: Paths, advertise: str, f
         log.warning("pods cannot reach the API: --advertise has to be of the family of the first Services range", advertise=advertise)
 
 
-async def _run_until_stopped(server: ApiServer, background: dict[str, Run], restart_due: asyncio.Event) -> None:
+async def _run_until_stopped(server: ApiServer, background: dict[str, Run], restart_due: asyncio.Event, stop: asyncio.Event) -> None:
     """Run the background tasks until a signal arrives or a restart is due, then close the server. Raises RestartDue."""
     running = asyncio.create_task(run_all(background, server.components.note))
-    stop = asyncio.Event()
-    for number in (signal.SIGTERM, signal.SIGINT):
-        asyncio.get_running_loop().add_signal_handler(number, stop.set)
     await until(restart_due, stop.wait())
     running.cancel()
     await asyncio.gather(running, return_exceptions=True)
