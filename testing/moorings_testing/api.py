@@ -23,7 +23,7 @@ from moorings_core.scheme.custom_resources import served_kinds
 from moorings_core.scheme.kinds import Kind
 from moorings_core.store.memory import MemoryStore
 
-from .client import UserClient
+from .client import UserClient, wait_for_definition
 
 AUTHENTICATED = "system:authenticated"
 ADMINISTRATOR = User("admin", (MASTERS, AUTHENTICATED))
@@ -93,7 +93,7 @@ class InMemoryApi:
             context = Context(ADMINISTRATOR, STRICT)
             made = await self.core.writer.patch(kind, Key(namespace, name), {"status": status}, "merge", context, "status")
         if kind.resource == CUSTOM_RESOURCE_DEFINITIONS:
-            await self._definitions.wait_until_served(name)
+            await wait_for_definition(self._definitions, name)
             return await self.client.get(CUSTOM_RESOURCE_DEFINITIONS, name)
         return deep_copy(made)  # what the server returns is its own
 

@@ -6,6 +6,7 @@ from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import aclosing
 from typing import Any, cast
 
+from moorings_core import patience
 from moorings_core.api.access.attributes import Attributes
 from moorings_core.api.access.authorizer import UnionAuthorizer
 from moorings_core.api.apiextensions.crd_controller import CrdController
@@ -20,6 +21,15 @@ from moorings_core.ports.objects import Object, Resource, key_of
 
 REVIEWS = ("authentication.k8s.io", "authorization.k8s.io")
 CREATED = ("", "binding", "eviction")
+DEFINITION_SECONDS = 30.0
+
+
+async def wait_for_definition(definitions: CrdController, name: str) -> None:
+    """Wait until a CustomResourceDefinition is served or rejected, for longer on an overloaded machine. Raises TimeoutError."""
+    try:
+        await patience.wait_for(definitions.settled(name), DEFINITION_SECONDS)
+    except TimeoutError:
+        raise TimeoutError(f"the CustomResourceDefinition {name} is not served within {DEFINITION_SECONDS:g} s") from None
 
 
 class UserClient:
@@ -56,11 +66,11 @@ class UserClient:
                 yield event._replace(object=_own(event.object))
 
     async def create(self, resource: Resource, obj: Object, *, subresource: str = "", name: str = "") -> Object:
-        """Create an object. As over HTTPS, a CustomResourceDefinition is served on return."""
+        """Create an object. A CustomResourceDefinition is served on return."""
         self._check_write(Create(resource, obj, subresource, name))
         created = _own(await self._client.create(resource, obj, subresource=subresource, name=name))
         if self._definitions and resource == CUSTOM_RESOURCE_DEFINITIONS:
-            await self._definitions.wait_until_served(key_of(created).name)
+            await wait_for_definition(self._definitions, key_of(created).name)
         return created
 
     async def update(self, resource: Resource, obj: Object, *, subresource: str = "") -> Object:

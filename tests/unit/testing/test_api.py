@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 from moorings_core import patience
+from moorings_core.api.apiextensions import crd_controller
 from moorings_core.client.resources import CONFIG_MAPS, CUSTOM_RESOURCE_DEFINITIONS, NAMESPACES, PODS, SERVICE_ACCOUNTS, TOKEN_REVIEWS
 from moorings_core.ports.client import Create
 from moorings_core.ports.errors import BadRequest, Forbidden, Invalid, NotFound
@@ -70,6 +71,21 @@ async def test_a_custom_kind_is_served_as_soon_as_its_definition_is_created(api)
     assert made["spec"] == {"size": 1}
     with pytest.raises(Invalid, match=r"spec.size"):
         await api.client.patch(WIDGETS, "w", "default", {"spec": {"size": 10}})
+
+
+@pytest.mark.parametrize("by_client", [False, True])
+async def test_a_definition_is_awaited_for_longer_than_a_server_would_hold_its_answer(api, monkeypatch, by_client):
+    judge = crd_controller.CrdController._judge
+
+    async def judge_late(controller, definition):
+        for _ in range(100):  # turns of the event loop, in which a limit of 0 s ends
+            await asyncio.sleep(0)
+        await judge(controller, definition)
+
+    monkeypatch.setattr(crd_controller, "SETTLE_SECONDS", 0)
+    monkeypatch.setattr(crd_controller.CrdController, "_judge", judge_late)
+    await (api.client.create(CUSTOM_RESOURCE_DEFINITIONS, DEFINITION) if by_client else api.create(DEFINITION))
+    assert (await api.client.list(WIDGETS, "default")).items == []
 
 
 async def test_an_api_knows_nothing_of_the_one_before():

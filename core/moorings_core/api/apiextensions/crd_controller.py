@@ -61,14 +61,21 @@ class CrdController:
                 task.cancel()
 
     async def wait_until_served(self, name: str) -> None:
-        """Wait up to 2 s until a definition is served or rejected, so that a client can create an instance at once."""
+        """Wait up to 2 s until a definition is served or rejected, so that a client can usually create an instance at once.
+
+        Clients can't rely on it: upstream answers without waiting, and they have to await the condition Established.
+        """
         try:
             async with asyncio.timeout(SETTLE_SECONDS):
-                while (crd := self._crd(name)) is not None and not _is_settled(crd):
-                    self._changed.clear()
-                    await self._changed.wait()
+                await self.settled(name)
         except TimeoutError:
             log.warning("timeout waiting for a CustomResourceDefinition to be served", definition=name)
+
+    async def settled(self, name: str) -> None:
+        """Wait until a definition is served, rejected or gone. The caller sets the time limit."""
+        while (crd := self._crd(name)) is not None and not _is_settled(crd):
+            self._changed.clear()
+            await self._changed.wait()
 
     def _observe(self, change: Change) -> None:
         newest = change.new or change.old
