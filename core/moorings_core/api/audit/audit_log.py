@@ -11,6 +11,7 @@ import re
 import threading
 import time
 from collections import deque
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -105,13 +106,14 @@ class AuditLog:
         while self._waiting:
             batch = [self._waiting.popleft() for _ in range(min(BATCH, len(self._waiting)))]
             self._bytes_taken += sum(map(_size, batch))
-            try:
-                lines = b"".join(entry if isinstance(entry, bytes) else _line(entry) for entry in batch)
-                self._write(lines)
-            except Exception as error:  # if this thread ended, events would be lost silently
-                self._failed(error, len(batch))
-            else:
-                self._succeeded(len(batch))
+            lines = (entry if isinstance(entry, bytes) else _line(entry) for entry in batch)
+            for part in _parts(lines, self._file.bytes_most):
+                try:
+                    self._write(b"".join(part))
+                except Exception as error:  # if this thread ended, events would be lost silently
+                    self._failed(error, len(part))
+                else:
+                    self._succeeded(len(part))
 
     def _write(self, lines: bytes) -> None:
         """Append lines whole or not at all. Raises OSError."""
@@ -154,6 +156,20 @@ class AuditLog:
         if self._failing:
             log.warning("audit events are written again", lost=self.lost)
         self._failing = False
+
+
+def _parts(lines: Iterable[bytes], bytes_most: int) -> Iterator[list[bytes]]:
+    """Yield the lines in groups that each fit into a file. A line that is longer than that is a group of its own."""
+    part: list[bytes] = []
+    size = 0
+    for text in lines:
+        if part and size + len(text) > bytes_most:
+            yield part
+            part, size = [], 0
+        part.append(text)
+        size += len(text)
+    if part:
+        yield part
 
 
 def _size(entry: Entry | bytes) -> int:
