@@ -37,12 +37,15 @@ class Layer2:
         netns: str | None = None,
         predecessor: Callable[[str, str], Sequence[str]] = lambda address, node: (),
         link: Link | None = None,
+        left: Callable[[str], None] = lambda address: None,
     ) -> None:
         """addresses: the node's own; taken: called with each address that this node begins to answer for; neighbours: returns some other
         nodes' addresses, which are asked when all are silent; predecessor(address, node): returns the addresses of the node that had an
         address; its name is "" where no heartbeat of it was heard. link: a secondary link, on which the node has `addresses`.
+        left: called with each address that this node stops answering for.
         """
         self._secondary = link
+        self._left = left
         self._node, self._addresses, self._taken, self._neighbours, self._netns = node, addresses, taken, neighbours, netns
         self._predecessor, self._handover = predecessor, Handover(addresses, netns)
         self._asked = self._heard = float("-inf")
@@ -164,6 +167,7 @@ class Layer2:
             else:
                 log.info("stopped announcing a load balancer address", address=address)
                 self._announcements.stop(address)
+                self._left(address)
 
     def _beat(self, beats: HeartbeatSocket, parts: Sequence[int] | None = None) -> bool:
         self._count += 1

@@ -2,6 +2,11 @@
 
 It is a record: nodes agree by heartbeats, and nobody renews it. Agents of an earlier release did renew it every second, and know nothing of
 heartbeats: as long as one of them does, the address is left to it.
+
+Two nodes can take an address at once, and the loser may write last. Only the loser is sure to learn of that, and it may not write another
+node's name: so it releases the Lease, and a holder takes it. A holder does not correct a Lease that names another node, because during a
+partition, or with several links, both are holders and would never stop.
+
 Source: coordination.k8s.io/v1 Lease.
 """
 
@@ -9,13 +14,14 @@ from __future__ import annotations
 
 import datetime
 from collections.abc import Callable
+from contextlib import suppress
 
 from moorings_core.client.informer import Informer
 from moorings_core.client.keyed_worker import KeyedWorker
 from moorings_core.client.resources import LEASES
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import AlreadyExists, Conflict
+from moorings_core.ports.errors import AlreadyExists, Conflict, NotFound
 from moorings_core.ports.objects import Key, Object
 
 from .lease_cleaner import NAMESPACE, PREFIX, SERVICE, lease_name
@@ -31,8 +37,19 @@ AT_ONCE = 4
 class LeaseRecords:
     """Writes the Leases of the Services that this node answers for, and watches for agents that renew theirs."""
 
-    def __init__(self, client: Client, node: str, held: Callable[[Key], Object | None], renewed: Callable[[Key], None]) -> None:
-        """held: returns a Service if this node answers for it; renewed: called with a Service whose Lease another agent renews."""
+    def __init__(
+        self,
+        client: Client,
+        node: str,
+        held: Callable[[Key], Object | None],
+        renewed: Callable[[Key], None],
+        claimed: Callable[[Key], Object | None] = lambda service: None,
+    ) -> None:
+        """held: returns a Service if this node answers for it; renewed: called with a Service whose Lease another agent renews.
+
+        claimed: returns a Service if another node's heartbeats say that it answers for it.
+        """
+        self._claimed = claimed
         self._client, self._node, self._held, self._renewed = client, node, held, renewed
         self.leases = Informer(client, LEASES, NAMESPACE)
         self._worker = KeyedWorker[Key]("load balancer leases", self._write, at_once=AT_ONCE)
@@ -46,6 +63,11 @@ class LeaseRecords:
         """Write down that this node answers for a Service."""
         self._worker.add(service)
 
+    def left(self, service: Key) -> None:
+        """Release a Service's Lease if it names this node, and only others answer for the Service."""
+        if self._held(service) is None:
+            self._worker.add(service)
+
     def holder(self, service: Object) -> str:
         """Return the node that a Service's Lease names, "" without one."""
         return str(((self.leases.get(lease_name(service), NAMESPACE) or {}).get("spec") or {}).get("holderIdentity") or "")
@@ -55,15 +77,28 @@ class LeaseRecords:
             return
         spec = new.get("spec") or {}
         is_renewed = old is None or (old.get("spec") or {}).get("renewTime") != spec.get("renewTime")
-        if is_renewed and spec.get("leaseDurationSeconds") == RENEWED_SECONDS and spec.get("holderIdentity") not in (None, "", self._node):
-            namespace, _, name = (new["metadata"].get("annotations") or {}).get(SERVICE, "").partition("/")
-            self._renewed(Key(namespace, name))
+        holder, seconds = spec.get("holderIdentity"), spec.get("leaseDurationSeconds")
+        if holder == self._node:
+            self.left(_service_of(new))
+        elif not holder and seconds == RECORD_SECONDS:
+            self._worker.add(_service_of(new))
+        elif holder and is_renewed and seconds == RENEWED_SECONDS:
+            self._renewed(_service_of(new))
 
     async def _write(self, key: Key) -> None:
         """Raises ApiError."""
-        service = self._held(key)
-        if service is None:
-            return
+        if service := self._held(key):
+            await self._take(key, service)
+        elif service := self._claimed(key):
+            await self._release(service)
+
+    async def _release(self, service: Object) -> None:
+        known = self.leases.get(lease_name(service), NAMESPACE)
+        if known is not None and self.holder(service) == self._node:
+            with suppress(Conflict, NotFound):  # the watch brings the newer Lease, and with it another look
+                await self._client.update(LEASES, {**known, "spec": {**known["spec"], "holderIdentity": ""}})
+
+    async def _take(self, key: Key, service: Object) -> None:
         name = lease_name(service)
         known = self.leases.get(name, NAMESPACE)
         if known is not None and (known.get("spec") or {}).get("holderIdentity") == self._node:
@@ -77,6 +112,11 @@ class LeaseRecords:
         except (AlreadyExists, Conflict):
             log.debug("Lease was written by another node", service=key)
             self._worker.add(key)
+
+
+def _service_of(lease: Object) -> Key:
+    namespace, _, name = (lease["metadata"].get("annotations") or {}).get(SERVICE, "").partition("/")
+    return Key(namespace, name)
 
 
 def new_lease(name: str, service: Key, spec: Object) -> Object:

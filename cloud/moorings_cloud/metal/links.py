@@ -76,11 +76,20 @@ def choose_links(address: str, interfaces: Collection[str], links: Mapping[str, 
 class Links:
     """The node's part on all its links."""
 
-    def __init__(self, primary: Layer2, node: str, own: Sequence[str], taken: Callable[[str], None], netns: str | None) -> None:
+    def __init__(
+        self,
+        primary: Layer2,
+        node: str,
+        own: Sequence[str],
+        taken: Callable[[str], None],
+        netns: str | None,
+        left: Callable[[str], None] = lambda address: None,
+    ) -> None:
         """The other arguments are those of `primary`."""
         self._node = node
         self._own = own
         self._taken = taken
+        self._left = left
         self._netns = netns
         self._layers = {PRIMARY: primary}
         self._tasks: dict[str, asyncio.Task[None]] = {}
@@ -118,6 +127,10 @@ class Links:
     def holds(self, address: str) -> bool:
         """Whether this node answers for an address on any link."""
         return any(address in layer.ownership.mine for layer in self._layers.values())
+
+    def is_claimed(self, address: str) -> bool:
+        """Whether another node's heartbeats claim an address on any link."""
+        return any(layer.ownership.is_claimed(address) for layer in self._layers.values())
 
     def follows(self, address: str, node: str) -> bool:
         """Whether a node is the last other one whose heartbeats claimed an address."""
@@ -173,7 +186,7 @@ class Links:
         for name in needed - self._layers.keys():
             own = [str(address.ip) for address in current[name].addresses]
             # Two links of a node may be on one segment, where they have to count as two candidates.
-            layer = Layer2(f"{self._node[:200]}/{name}", own, self._taken, netns=self._netns, link=current[name].link)
+            layer = Layer2(f"{self._node[:200]}/{name}", own, self._taken, netns=self._netns, link=current[name].link, left=self._left)
             layer.saw(self._layers[PRIMARY].ownership.seen)
             self._layers[name] = layer
             self._tasks[name] = group.create_task(_serve(name, layer, key))

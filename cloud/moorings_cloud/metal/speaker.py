@@ -55,9 +55,9 @@ class Speaker:
         self._nodes = Nodes()
         self._at: dict[str, dict[Key, None]] = {}
         """The Services at each address: those that share one are announced together, from where the oldest may be"""
-        self._leases = LeaseRecords(context.client, context.name, self._held, self._renewed_elsewhere)
-        self._layer2 = Layer2(context.name, context.addresses, self._took, self._neighbours, netns, self._predecessor)
-        self._links = Links(self._layer2, context.name, context.addresses, self._took, netns)
+        self._leases = LeaseRecords(context.client, context.name, self._held, self._renewed_elsewhere, self._claimed)
+        self._layer2 = Layer2(context.name, context.addresses, self._took, self._neighbours, netns, self._predecessor, left=self._left)
+        self._links = Links(self._layer2, context.name, context.addresses, self._took, netns, self._left)
         egress = egress or EgressSettings()
         self._egress = EgressAddresses(context.client, context.name, egress, self._links, self._leases.leases, self._node_objects)
         self._has_egress_ranges = bool(egress.ranges)
@@ -234,9 +234,18 @@ class Speaker:
         if leader is not None:
             self._leases.took(key_of(leader))
 
+    def _left(self, address: str) -> None:
+        leader = self._leader(address)
+        if leader is not None:
+            self._leases.left(key_of(leader))
+
     def _held(self, key: Key) -> Object | None:
         service = self._services.get(key.name, key.namespace)
         return service if service is not None and any(map(self._links.holds, _announced(service))) else None
+
+    def _claimed(self, key: Key) -> Object | None:
+        service = self._services.get(key.name, key.namespace)
+        return service if service is not None and any(map(self._links.is_claimed, _announced(service))) else None
 
     def _renewed_elsewhere(self, key: Key) -> None:
         """Leave the addresses of a Service to an agent of an earlier release."""
