@@ -1,16 +1,13 @@
 """`swap`, `apply`, `diff` and `up -f` on a lab: interrupted, repeated, refused, and with nodes that are off or do not come back."""
 
-import os
 import signal
 import subprocess
 import sys
-from contextlib import contextmanager
 
 import pytest
 import yaml
 
-from moorings_labs.lab import find_lab
-from moorings_labs.node import node_processes
+from .freezing import frozen
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(300)]
 NODES = "lab: {nodes: [{name: server, roles: [server]}, {name: node-1, labels: {zone: a}}, {name: node-2}]}\n"
@@ -46,21 +43,11 @@ def hang_up_at(lab, mark, *words):
     return rest
 
 
-@contextmanager
-def frozen(lab, node, program):
-    pid = node_processes.program_of(find_lab(lab.name).layout, node, program)
-    assert pid
-    os.kill(pid, signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        os.kill(pid, signal.SIGCONT)
-
-
 def test_parameters_change_one_by_one_and_the_file_takes_them_back(own, file):
     assert "network.parameters.vni: nothing -> 7" in own.moorings("swap", "network", "vxlan", "-p", "vni=7", "--dry-run").stdout
     assert "network" not in stored(own)
-    assert "the swap continues in the cluster" in hang_up_at(own, "created", "swap", "network", "vxlan", "-p", "vni=7")
+    with frozen(own, "node-1", "agent"):  # the swap must not end before the signal
+        assert "the swap continues in the cluster" in hang_up_at(own, "created", "swap", "network", "vxlan", "-p", "vni=7")
     own.moorings("swap", "network", "vxlan", "-p", "port=4790", "--mtu", "1300")
     assert stored(own)["network"] == {"backend": "vxlan", "mtu": 1300, "parameters": {"vni": 7, "port": 4790}}
     swap = own.moorings("swap", "network", "vxlan", "-p", "vni-", "--mtu", "auto", "--no-wait").stdout.strip()

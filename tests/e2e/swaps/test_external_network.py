@@ -14,6 +14,7 @@ from tests.e2e.check.running import check, not_ok
 from tests.e2e.lab.load_parts import TCP_SECONDS
 
 from . import reference_cni
+from .freezing import frozen
 from .reference_cni import nodes_of
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(900)]
@@ -126,9 +127,10 @@ def test_to_the_reference_plugins_and_back_with_kills(cluster):
     kill(cluster, "node-1", "agent")
     assert_daemons_connected(cluster, FOREIGN_MTU, OWN_MTU, OWN_MTU)
     assert "deletionTimestamp" not in cluster.get("pod", guarded["metadata"]["name"])["metadata"]
-    cluster.kubectl("scale", "deployment/web", "--replicas=2")
-    until(cluster, "out", waiting_for="to prepare")
-    kill(cluster, "node-2", "agent")
+    with frozen(cluster, "node-3", "agent"):  # holds the swap in the stage that rewires node-2
+        cluster.kubectl("scale", "deployment/web", "--replicas=2")
+        until(cluster, "out", waiting_for="to prepare")
+        kill(cluster, "node-2", "agent")
     until(cluster, "out", phase="Completed")
     assert cordoned(cluster) == ["node-3"]
     cluster.kubectl("uncordon", "node-3")

@@ -17,6 +17,7 @@ from tests.e2e.lab import places
 from tests.e2e.lab.load_parts import bulk
 from tests.traffic import ask_tcp
 
+from .freezing import frozen
 from .network_lab import NetworkLab, inside
 from .swapper import swapper_kubeconfig
 
@@ -30,6 +31,25 @@ lab:
 """
 POD_SOURCES = "ip saddr 10.201.0.0/16"
 ALL_PASSED = ["probes passed on 6 paths between nodes"]
+HOLD_IN_SWITCH = """
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: hold-in-switch}
+spec:
+  matchConstraints:
+    resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [UPDATE], resources: [nodes]}]
+  validations:
+  - expression: >-
+      object.metadata.name != 'node-3' || !('moorings.dev/swap-network' in object.metadata.annotations) ||
+      !object.metadata.annotations['moorings.dev/swap-network'].contains('switch-')
+    message: the swap has to wait for node-3
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: {name: hold-in-switch}
+spec: {policyName: hold-in-switch, validationActions: [Deny]}
+"""
+"""Refuses node-3's report that it has switched, so a swap stays in that stage while the node is Ready"""
 
 
 @pytest.fixture(scope="module")
@@ -205,7 +225,8 @@ def kill_agent(net):
 def test_an_agent_is_killed_in_each_stage(net, spec):
     progress, stages = in_each_stage(lambda stage: kill_agent(net))
     with net.lossless():
-        net.swap(progress=progress, settings={"mtu": 1400}, **spec)
+        with frozen(net.lab, "node-2", "agent"):  # until the first kill: no stage passes before the swap is watched
+            net.swap(progress=progress, settings={"mtu": 1400}, **spec)
         net.lab.wait_for("the agent", lambda: net.swap()["nodes"] == "3/3", 60)
     assert {"prepare", "switch", "verify", "retire"} <= set(stages)
     assert "8472" not in "".join(net.tunnels("node-2"))
@@ -238,11 +259,11 @@ def test_a_node_that_loses_power_during_a_swap_catches_up(net):
     """The last test: the third pod gets another namespace."""
     with ExitStack() as outage, net.lossless():
         outage.callback(net.lab.moorings, "node", "start", "node-3")
-        agent = places.agent_pid(net.lab, "node-3")
+        net.lab.kubectl("create", "-f", "-", stdin=HOLD_IN_SWITCH)
+        outage.callback(net.lab.kubectl, "delete", "-f", "-", stdin=HOLD_IN_SWITCH)
 
         def power_off(stage):
             if stage == "switch":
-                os.kill(agent, signal.SIGSTOP)  # the swap would end before the command has started
                 net.lab.moorings("node", "poweroff", "node-3")
 
         assert net.swap(progress=in_each_stage(power_off)[0], parameters={"vni": 9})["nodes"] == "2/3"
