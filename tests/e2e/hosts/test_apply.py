@@ -2,15 +2,16 @@
 
 import asyncio
 import json
+import os
 import signal
 import socket
+from contextlib import ExitStack, closing, suppress
 from pathlib import Path
 
 import pytest
 import yaml
 
 from moorings_core.restarts.messages import CHECK, RESTART
-from moorings_core.server.applied_settings import FILE
 from moorings_labs.cluster import CommandFailed, run
 from moorings_testing import until
 from tests.e2e.check.running import not_ok, report_of, start_check
@@ -57,6 +58,32 @@ def is_listening(host):
         return probe.connect_ex((SERVERS[host], 6443)) == 0
 
 
+class HeldStart:
+    """A server's next start waits at a pipe in place of its token key, which it reads before its audit policy and before it listens."""
+
+    def __init__(self, cluster, host):
+        self._key = cluster.data(host) / "pki/sa.key"
+        self._real_key = self._key.rename(cluster.directory / host / "sa.key")
+        self._pipe = None
+        os.mkfifo(self._key)
+
+    def is_waiting(self):
+        if self._pipe is None and self._real_key.exists():
+            with suppress(OSError):  # ENXIO while the pipe has no reader
+                self._pipe = os.open(self._key, os.O_WRONLY | os.O_NONBLOCK)
+        return self._pipe is not None
+
+    def close(self):
+        """Put the key back and let the server continue. May be called again."""
+        is_waiting = self.is_waiting()
+        if self._real_key.exists():
+            self._real_key.replace(self._key)
+        if is_waiting:
+            with open(self._pipe, "wb") as pipe:
+                self._pipe = None
+                pipe.write(self._key.read_bytes())
+
+
 def admits_privileged_pods(cluster, host):
     try:
         cluster.hosts.kubectl("--server", f"https://{SERVERS[host]}:6443", "run", "x", "--image=x", "--privileged", "--dry-run=server")
@@ -77,11 +104,16 @@ async def test_processes_restart_one_at_a_time_and_keep_their_settings(cluster):
     wanted = {"server": {"podSecurity": {"enforce": "privileged"}}, "kubelet": {"seccompDefault": True}}
     filters = int(seccomp_of_a_new_pod(cluster.hosts, "before"))
     assert not admits_privileged_pods(cluster, "s2")
-    applying = asyncio.create_task(asyncio.to_thread(moorings, cluster, "apply", **wanted))
     outages = set()
-    while not applying.done():
-        outages.add(tuple(host for host in SERVERS if not is_listening(host)))
-        await asyncio.wait([applying], timeout=0.2)
+    with ExitStack() as stack:
+        starts = [stack.enter_context(closing(HeldStart(cluster, host))) for host in SERVERS]
+        applying = asyncio.create_task(asyncio.to_thread(moorings, cluster, "apply", **wanted))
+        while not applying.done():
+            waiting = [start for start in starts if start.is_waiting()]
+            outages.add(tuple(host for host in SERVERS if not is_listening(host)))
+            for start in waiting:
+                start.close()
+            await asyncio.wait([applying], timeout=0.2)
     result = applying.result()
     assert result.returncode == 0, result.stderr
     assert outages == {(), ("s1",), ("s2",), ("s3",)}
@@ -128,10 +160,10 @@ async def test_a_server_that_cannot_start_falls_back_and_no_other_is_restarted(c
     policy = cluster.directory / "policy.yaml"
     policy.write_text(POLICY)
     wanted = {"audit": {"policy": str(policy)}}
-    applying = asyncio.create_task(asyncio.to_thread(moorings, cluster, "apply", server=wanted))
-    record = cluster.data("s1") / FILE
-    await until(lambda: record.exists() and policy.name in record.read_text(), "the server has passed its last check", timeout=90)
-    policy.unlink()
+    with closing(HeldStart(cluster, "s1")) as start:
+        applying = asyncio.create_task(asyncio.to_thread(moorings, cluster, "apply", server=wanted))
+        await until(start.is_waiting, "the server has passed its last check and starts again", timeout=90)
+        policy.unlink()
     result = await applying
     assert (result.returncode, restarts(result)) == (1, [f"server {SERVERS['s1']}: restarting"])
     assert "No such file or directory; it runs with its previous settings again" in result.stderr
