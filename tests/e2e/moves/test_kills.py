@@ -64,7 +64,12 @@ def killer(lab, victim):
 def test_a_move_goes_on_and_loses_nothing_whatever_is_killed(db, victim, phase):
     db.start(node="node-1", ending=500_000)
     assert db.get("pod", "db-0")["spec"]["nodeName"] == "node-1"
-    asyncio.run(reached(db, phase, killer(db.lab, victim)))
+    if phase == "Holding":
+        db.stay.touch()  # the phase lasts until the pod has ended
+    try:
+        asyncio.run(reached(db, phase, killer(db.lab, victim)))
+    finally:
+        db.stay.unlink(missing_ok=True)
     if victim.endswith("node"):
         node = NODES[victim.split()[0]]
         db.lab.moorings("node", "poweroff", node)

@@ -9,7 +9,7 @@ from moorings_labs.cluster import Cluster
 
 IMAGE = "moorings.dev/busybox:1"
 FILE = """
-trap 'usleep {ending}; exit 0' TERM
+trap 'usleep {ending}; while [ -e /acks/stay ]; do usleep 30000; done; exit 0' TERM
 touch /data/log; n=$(wc -l < /data/log)
 while n=$((n + 1)); do echo $n >> /data/log && sync /data/log && echo $n >> /acks/$HOSTNAME || exit 1; usleep 30000; done
 """
@@ -32,6 +32,11 @@ class Writers:
     def acks(self) -> Path:
         """In the lab's directory, which the machine and all nodes share, whatever the cluster file and the release."""
         return self.lab.kubeconfig.parent / "acks" / self.namespace
+
+    @property
+    def stay(self) -> Path:
+        """While this file exists, a writer of a file that is told to end uses its grace period."""
+        return self.acks / "stay"
 
     def start(self, storage_class="local", *, replicas=1, mode="ReadWriteOnce", block=False, node="", ending=0, size="32Mi"):
         self.manifest = self._manifest(storage_class, replicas, mode, block, node, ending, size)
