@@ -4,6 +4,8 @@ import json
 
 import pytest
 
+from .raw_client import Client
+
 LEVEL = {
     "apiVersion": "flowcontrol.apiserver.k8s.io/v1",
     "kind": "PriorityLevelConfiguration",
@@ -46,9 +48,9 @@ async def test_responses_name_schema_and_level_and_requests_without_a_seat_get_4
     assert uid in (await ask()).stderr
     await api.kubectl("apply", "-f", "-", stdin=json.dumps(LEVEL))
     await api.kubectl("apply", "-f", "-", stdin=json.dumps(SCHEMA))
-    command = (*robot, "get", "--raw", "/api/v1/namespaces/kube-system/configmaps/moorings", "--request-timeout=2s", "-v=6")
-    refused = await api.kubectl(*command, check=False)
-    assert refused.returncode and "429" in refused.stderr, refused.stderr
+    async with Client(api, anonymous=True) as send:  # kubectl would retry for ten seconds
+        code, answer = await send("GET", "/api/v1/namespaces/kube-system/configmaps/moorings", headers={"Authorization": f"Bearer {token}"})
+    assert code == 429, answer
     metrics = (await api.kubectl("get", "--raw", "/metrics")).stdout
     rejected = 'apiserver_flowcontrol_rejected_requests_total{flow_schema="slow",priority_level="none",reason="concurrency-limit"}'
     assert rejected in metrics
