@@ -57,7 +57,7 @@ SERVICE = {
 def pods(lab):
     with room(lab) as made:
         made.apply(SERVICE, config_map("settings", COLOUR="green"), secret("hidden", PASSWORD="s3cret"))
-        eater = "exec tail -n 1 /dev/zero"
+        eater = "mkfifo /tmp/go; read word < /tmp/go; exec tail -n 1 /dev/zero"
         greeting = [{"name": "GREETING", "value": "hi"}]
         missing = [key("X", "configMap", "comes-later", "a")]
         made.apply(
@@ -118,6 +118,8 @@ def test_a_pod_waits_for_a_config_map_that_comes_later(pods):
 
 
 def test_a_container_over_its_memory_limit_is_reported_as_oomkilled(pods):
+    pods.ready("eater")  # containerd's shim watches for OOM kills only after it has started the process
+    pods.sh("eater", "echo > /tmp/go", check=False)  # the kill may end this command, too
     found = pods.phase("eater", "Failed")
     ended = found["status"]["containerStatuses"][0]["state"]["terminated"]
     assert (ended["reason"], ended["exitCode"]) == ("OOMKilled", 137)
