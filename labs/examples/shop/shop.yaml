@@ -6,9 +6,13 @@ metadata: {name: shop}
 data:
   order: |
     #!/bin/sh
+    if ! receipt=$(timeout 5 wget -qO- "http://orders:8080/cgi-bin/keep?$QUERY_STRING"); then
+      printf 'Status: 502 Bad Gateway\r\n\r\n'
+      exit
+    fi
     printf 'Content-Type: text/plain\r\n\r\n'
     echo "$REMOTE_ADDR asked $(hostname)"
-    timeout 5 wget -qO- "http://orders:8080/cgi-bin/keep?$QUERY_STRING"
+    echo "$receipt"
   keep: |
     #!/bin/sh
     printf 'Content-Type: text/plain\r\n\r\n'
