@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import socket
+import ssl
 from collections.abc import AsyncIterator, Iterable, Sequence
 from contextlib import asynccontextmanager, suppress
 from datetime import UTC, datetime
@@ -12,10 +14,13 @@ from moorings_core.client import problem_reports
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import LEASES, NODES
 from moorings_core.component_helpers.node_conditions import is_ready
+from moorings_core.config.cidr_checks import AGENT_PORT
+from moorings_core.kernel.namespaces import call_in
 from moorings_core.operations.status.cluster_findings import version_of
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Object
 from moorings_labs.lab import Lab, LabTimeout
+from moorings_labs.node import node_processes
 
 from . import api_readiness
 
@@ -23,6 +28,7 @@ NODE_LEASES = "kube-node-lease"
 POLL_SECONDS = 0.1
 SETTLING_SECONDS = 2 * problem_reports.PERIOD_SECONDS
 """An agent reports only failures, and only periodically. Until then its Node shows the state of the previous process."""
+ANSWER_SECONDS = 5.0
 UNANSWERED = (ApiError, OSError, TimeoutError)
 
 
@@ -34,7 +40,7 @@ async def supervised(lab: Lab, node: str, timeout: float) -> AsyncIterator[None]
         renewal = asyncio.create_task(_renew_lease(client, node, lab.config.timing.lease_renew))
         try:
             yield
-            await _wait_until_well(client, node, before, timeout)
+            await _wait_until_well(lab, client, node, before, timeout)
         finally:
             renewal.cancel()
             await asyncio.wait([renewal])
@@ -47,8 +53,9 @@ async def require_no_worse(lab: Lab, upgraded: Sequence[str], others: Sequence[s
     async with _client(lab, timeout) as client:
         baseline = await _nodes(client, others)
         for node in await _nodes(client, upgraded):
-            if _complaint(node, baseline):
-                await _wait_until_well(client, node["metadata"]["name"], baseline, timeout)
+            name = node["metadata"]["name"]
+            if await _current_complaint(lab, client, name, baseline):
+                await _wait_until_well(lab, client, name, baseline, timeout)
 
 
 @asynccontextmanager
@@ -75,14 +82,11 @@ async def _renew_lease(client: HttpClient, node: str, period: float) -> None:
         await asyncio.sleep(period)
 
 
-async def _wait_until_well(client: HttpClient, name: str, baseline: Sequence[Object], timeout: float) -> None:
+async def _wait_until_well(lab: Lab, client: HttpClient, name: str, baseline: Sequence[Object], timeout: float) -> None:
     settling = patience.Deadline(SETTLING_SECONDS)
     deadline = patience.Deadline(max(timeout, SETTLING_SECONDS))
     while True:
-        try:
-            complaint = _complaint(await client.get(NODES, name), baseline)
-        except UNANSWERED as error:
-            complaint = f"can't be read ({error})"
+        complaint = await _current_complaint(lab, client, name, baseline)
         if complaint and deadline.has_passed:
             raise LabTimeout(
                 f"with the installed code, node {name} {complaint}\nNo further agent was restarted. Next: moorings logs {name}"
@@ -90,6 +94,33 @@ async def _wait_until_well(client: HttpClient, name: str, baseline: Sequence[Obj
         if not complaint and settling.has_passed:
             return
         await asyncio.sleep(POLL_SECONDS)
+
+
+async def _current_complaint(lab: Lab, client: HttpClient, name: str, baseline: Sequence[Object]) -> str:
+    """An agent that hangs reports nothing, and its Node stays Ready for as long as the stand-in renews its Lease."""
+    try:
+        node = await client.get(NODES, name)
+    except UNANSWERED as error:
+        return f"can't be read ({error})"
+    if complaint := _complaint(node, baseline):
+        return complaint
+    if not await asyncio.to_thread(_is_answering, lab, name):
+        return "has an agent that does not answer"
+    return ""
+
+
+def _is_answering(lab: Lab, node: str) -> bool:
+    """The kernel accepts connections for a process that hangs, but only the agent's event loop completes a TLS handshake."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname = False
+    context.verify_mode = ssl.CERT_NONE  # nothing is sent
+    netns = f"/proc/{node_processes.program_of(lab.layout, node, 'agent')}/ns/net"
+    try:
+        connection = call_in(netns, lambda: socket.create_connection(("127.0.0.1", AGENT_PORT), ANSWER_SECONDS))
+        with connection, context.wrap_socket(connection):
+            return True
+    except OSError:
+        return False
 
 
 def _complaint(node: Object, baseline: Sequence[Object]) -> str:

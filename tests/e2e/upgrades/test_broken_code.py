@@ -26,6 +26,13 @@ async def fail(self):
     raise RuntimeError("a new bug")
 ProxyComponent.run = fail
 """
+HANGING_PROXY = """
+async def hang(self):
+    import signal
+    while True:
+        signal.pause()
+ProxyComponent.run = hang
+"""
 
 
 class Installation:
@@ -102,3 +109,14 @@ def test_an_agent_whose_proxy_fails_leaves_the_other_agents_running(installation
             assert (plan.returncode, "components are failing on node-1" in plan.stdout) == (0, True)
         repaired = installation.up(lab)
         assert repaired.returncode == 0, repaired.stderr
+
+
+def test_an_agent_that_hangs_leaves_the_other_agents_running(installation):
+    with installation.lab(TWO_NODES) as lab:
+        other = pids(lab, "agent", "node-2")
+        with installation.with_code("moorings_proxy/component.py", HANGING_PROXY):
+            for seconds in ("10", "2"):
+                failed = installation.up(lab, "--wait", seconds)
+                assert failed.returncode != 0
+                assert "with the installed code, node node-1" in failed.stderr
+                assert pids(lab, "agent", "node-2") == other
