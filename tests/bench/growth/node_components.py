@@ -38,7 +38,7 @@ from .running import rest, running
 class _Silent:
     """Announces nothing."""
 
-    def __init__(self, *_: object) -> None:
+    def __init__(self, *_: object, **__: object) -> None:
         pass
 
     saw = want = unwant = announce = withdraw = __init__
