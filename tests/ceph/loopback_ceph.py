@@ -35,13 +35,16 @@ class LoopbackCeph:
     def start(self):
         assert not daemons.missing(), daemons.missing()
         self.daemons.make()
-        for name, command in self.daemons.commands().items():
-            with (self.daemons.directory / f"{name}.log").open("w") as log:
-                words = [*self.daemons.prefix, "setpriv", "--pdeathsig", "KILL", *command]
-                # If Ctrl-C reached the daemons, a test that uses a mount would wait for them, and no signal could end it.
-                self.processes[name] = subprocess.Popen(words, stdout=log, stderr=log, process_group=0)
+        for name in self.daemons.commands():
+            self.start_daemon(name)
         self.secrets["ceph"] = setup.provide_pools(self.daemons, [POOL])
         self.secrets["cephfs"] = setup.provide_filesystem(self.daemons, FILESYSTEM, DIRECTORY)
+
+    def start_daemon(self, name):
+        with (self.daemons.directory / f"{name}.log").open("w") as log:
+            words = [*self.daemons.prefix, "setpriv", "--pdeathsig", "KILL", *self.daemons.commands()[name]]
+            # If Ctrl-C reached the daemons, a test that uses a mount would wait for them, and no signal could end it.
+            self.processes[name] = subprocess.Popen(words, stdout=log, stderr=log, process_group=0)
 
     def stop(self):
         for process in self.processes.values():

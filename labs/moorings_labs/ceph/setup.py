@@ -2,14 +2,20 @@
 
 from __future__ import annotations
 
+import json
+import time
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 
-from .daemons import Daemons
+from moorings_core import patience
+
+from .daemons import Daemons, LabCephError
 
 PLACEMENT_GROUPS = "4"
 RBD_USER = "moorings"
 CEPHFS_USER = "moorings-fs"
+MDS_SECONDS = 60.0
+POLL_SECONDS = 0.2
 MAKE_DIRECTORY = """
 directory=$1
 shift
@@ -53,11 +59,27 @@ def provide_filesystem(ceph: Daemons, name: str, directory: str) -> dict[str, st
         for pool in pools:
             ceph.administer("ceph", "osd", "pool", "create", pool, PLACEMENT_GROUPS)
         ceph.administer("ceph", "fs", "new", name, *pools)
+    _wait_for_mds(ceph, name)
     place = ceph.directory / "mount"
     place.mkdir(exist_ok=True)
     script = ("unshare", "--mount", "sh", "-c", MAKE_DIRECTORY, str(place), directory)
     replace(ceph, prefix=(*ceph.prefix, *script)).administer("ceph-fuse", "--client_fs", name)
     return _user(ceph, CEPHFS_USER, cephfs_caps(name, directory))
+
+
+def _wait_for_mds(ceph: Daemons, filesystem: str) -> None:
+    """A mount fails at once while the file system has no rank. Source: `is_cluster_available` in Ceph's src/mds/MDSMap.cc."""
+    deadline = patience.Deadline(MDS_SECONDS)
+    while "up:active" not in (states := _mds_states(ceph, filesystem)):
+        if deadline.has_passed:
+            found = ", ".join(states) or "none has joined it"
+            raise LabCephError(f"the lab's Ceph: the file system {filesystem} has no active MDS ({found}); see the log of ceph-mds")
+        time.sleep(POLL_SECONDS)
+
+
+def _mds_states(ceph: Daemons, filesystem: str) -> list[str]:
+    mds_map = json.loads(ceph.administer("ceph", "fs", "get", filesystem, "--format", "json"))["mdsmap"]
+    return [daemon["state"] for daemon in mds_map["info"].values()]
 
 
 def _user(ceph: Daemons, name: str, caps: Mapping[str, str]) -> dict[str, str]:
