@@ -75,7 +75,9 @@ class CloudView:
     async def list(self, resource: Resource, namespace: str = "", **selection: Any) -> ObjectList:
         """Return a page of a collection."""
         found = await self._client.list(resource, namespace, **selection)
-        return found._replace(items=[self._seen(resource, obj) for obj in found.items]) if resource == SERVICES else found
+        if resource != SERVICES:
+            return found
+        return found._replace(items=[await self._delivered(service) for service in found.items])
 
     async def watch(
         self, resource: Resource, namespace: str = "", *, since: str, labels: str = "", fields: str = ""
@@ -84,7 +86,10 @@ class CloudView:
         events = self._client.watch(resource, namespace, since=since, labels=labels, fields=fields)
         async with aclosing(cast("Any", events)):
             async for event in events:
-                yield event if event.type == "BOOKMARK" else event._replace(object=self._seen(resource, event.object))
+                if resource != SERVICES or event.type == "BOOKMARK":
+                    yield event
+                else:
+                    yield event._replace(object=await self._delivered(event.object, is_deleted=event.type == "DELETED"))
 
     async def create(self, resource: Resource, obj: Object, *, subresource: str = "", name: str = "") -> Object:
         """Create an object."""
@@ -159,6 +164,10 @@ class CloudView:
                 return error
         (result,) = await self._client.commit([write])
         return result
+
+    async def _delivered(self, service: Object, *, is_deleted: bool = False) -> Object:
+        """Return a Service of a list or a watch as the cloud sees it."""
+        return self._seen(SERVICES, service)
 
     def _seen(self, resource: Resource, obj: Object) -> Object:
         return seen_by(obj, self._cloud, leaving=self._leaving) if resource == SERVICES else obj

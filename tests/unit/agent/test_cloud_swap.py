@@ -5,17 +5,20 @@ from __future__ import annotations
 import asyncio
 import json
 import sys
-from contextlib import asynccontextmanager, suppress
+from contextlib import aclosing, asynccontextmanager, suppress
 
+import pytest
 from tests.packages import importable, install
 
 from moorings_core.api.config_passwords import secret_of
 from moorings_core.client.cloud_view import ADDRESSES, ingress_of
 from moorings_core.client.resources import CONFIG_MAPS, SERVICES
-from moorings_core.config.cloud_choice import IN_USE, LEAVING
+from moorings_core.config.cloud_choice import IN_USE, LEAVING, read_choice
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.node import NodeContext
+from moorings_core.swaps.cloud import node_view
 from moorings_core.swaps.cloud.node import NodeClouds
+from moorings_core.swaps.cloud.node_view import NodeCloudView
 from moorings_testing import config_map, in_memory_api, until
 
 PACKAGE = """
@@ -60,6 +63,7 @@ STARTED = {"old": [], "new": []}
 def creator(name):
     def create(context, parameters):
         STARTED[name].append(Informer(context.client, SERVICES))
+        STARTED[name][-1].view = context.client
         return STARTED[name][-1]
     return create
 """
@@ -155,3 +159,51 @@ async def test_a_cloud_that_comes_back_sees_addresses_without_a_mark(tmp_path):
         assert node.addresses("old") == []
         await node.choose("old", leaving="new")
         await until(lambda: node.addresses("old") == [ADDRESS], "the cloud in use has the address")
+
+
+async def test_a_service_that_came_and_went_during_a_swap_does_not_restart_the_cloud_that_comes_back(tmp_path):
+    async with two_clouds(tmp_path) as node:
+        await node.choose("new", leaving="old")
+        await node.serve()
+        await node.settle()
+        await node.client.delete(SERVICES, "shop", "default")
+        await until(lambda: node.started["old"][-1].get("shop", "default") is None, "the component has seen the deletion")
+        await node.choose("old", leaving="new")
+        await until(lambda: not node.started["new"][-1].view.is_in_use, "the node has taken the swap back")
+        await node.serve()
+        await node.settle()
+        assert node.addresses("old") == [ADDRESS]
+        assert len(node.started["old"]) == 1
+
+
+async def listed(view):
+    return (await view.list(SERVICES)).items[0]
+
+
+async def watched(view):
+    since = (await view.get(CONFIG_MAPS, "moorings", "kube-system"))["metadata"]["resourceVersion"]
+    async with aclosing(view.watch(SERVICES, since=since)) as events:
+        async for event in events:
+            if event.object["metadata"].get("annotations", {}).get("served"):
+                return event.object
+
+
+@pytest.mark.parametrize("read", [listed, watched])
+async def test_a_node_that_missed_a_whole_swap_does_not_take_the_new_clouds_address(read, monkeypatch):
+    config = config_map("moorings", "kube-system", data={"cluster.yaml": "{}"})
+    config["metadata"]["annotations"] = {IN_USE: json.dumps({"backend": "new"})}
+    async with in_memory_api() as api:
+        await api.create(config)
+        await TwoClouds(api.client, {}).serve()
+        view = NodeCloudView(api.client, "old")
+        answers = []
+
+        def record(found):
+            answers.append(found)
+            return read_choice(found)
+
+        monkeypatch.setattr(node_view, "read_choice", record)
+        reading = asyncio.create_task(read(view))
+        await until(lambda: reading.done() or len(answers) > 1, "the view has answered, or waits for its node")
+        view.is_in_use = False
+        assert ingress_of(await reading) == []
