@@ -120,3 +120,7 @@ def test_an_agent_that_hangs_leaves_the_other_agents_running(installation):
                 assert failed.returncode != 0
                 assert "with the installed code, node node-1" in failed.stderr
                 assert pids(lab, "agent", "node-2") == other
+        (hung,) = pids(lab, "agent", "node-1")
+        repaired = installation.up(lab)
+        assert repaired.returncode == 0, repaired.stderr
+        assert pids(lab, "agent", "node-1") != [hung]
