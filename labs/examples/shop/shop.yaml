@@ -15,8 +15,11 @@ data:
     echo "$receipt"
   keep: |
     #!/bin/sh
+    if ! echo "$QUERY_STRING" >> /data/orders; then
+      printf 'Status: 500 Internal Server Error\r\n\r\n'
+      exit
+    fi
     printf 'Content-Type: text/plain\r\n\r\n'
-    echo "$QUERY_STRING" >> /data/orders
     echo "$(hostname) keeps $(wc -l < /data/orders)"
 ---
 apiVersion: apps/v1
