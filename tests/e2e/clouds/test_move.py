@@ -81,6 +81,10 @@ def gce_around(lab):
         cloud.double.__exit__()
 
 
+def is_proxied(lab, node, address):
+    return address in lab.node(node, "nft", "list", "set", "ip", "moorings_proxy", "lb_ips")
+
+
 def test_a_running_shop_moves_to_another_cloud_and_back(make_lab):
     lab = make_lab({"lab": TWO_NODES}, like="metal")
     lab.kubectl("apply", "-f", str(SHOP))
@@ -95,8 +99,10 @@ def test_a_running_shop_moves_to_another_cloud_and_back(make_lab):
         before = gce.resources()
         parameters = cluster_file.PARAMETERS["gce"] | {"endpoint": gce.double.url}
         given = [word for name, value in parameters.items() for word in ("-p", f"{name}={value}")]
-        swap = background.submit(lab.moorings, "swap", "cloud", "gce", *given, "--drain", "3", timeout=SWAP_SECONDS)
+        swap = background.submit(lab.moorings, "swap", "cloud", "gce", *given, "--drain", "10", timeout=SWAP_SECONDS)
         (new,) = lab.wait_for("a new address", lambda: set(addresses()) - {old}, timeout=90)
+        # The double forwards at once, so one node can answer before the other knows the address.
+        lab.wait_for("the address on each node", lambda: all(is_proxied(lab, node, new) for node in ("node-1", "node-2")))
         with calling(lab, new) as (new_answered, new_failed):
             swap.result()
         assert old_answered[0] < new_answered[0] < old_answered[-1], "both serve for a while"
