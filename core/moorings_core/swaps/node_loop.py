@@ -6,6 +6,7 @@ import asyncio
 import time
 from collections.abc import Collection, Mapping
 from typing import NoReturn, Protocol
+from weakref import WeakSet
 
 from moorings_core import problems
 from moorings_core.backoff import Backoff
@@ -18,6 +19,7 @@ from .follower import Assignment, SwapFollower
 log = get_logger(__name__)
 RETRY_FIRST = 0.2
 RETRY_MOST = 10.0
+_cancelled: WeakSet[asyncio.Task[None]] = WeakSet()
 
 
 class NodeBackends(Protocol):
@@ -46,9 +48,19 @@ async def follow_assignments(follower: SwapFollower, port: NodeBackends, compone
 async def cancel_tasks(tasks: Collection[asyncio.Task[None]]) -> None:
     """Cancel tasks and wait for their end. If the caller is cancelled meanwhile, their clean-up goes on undisturbed."""
     for task in tasks:
-        if not task.cancelling():
+        if not is_ending(task):
+            _cancelled.add(task)
             task.cancel()
     await asyncio.shield(asyncio.gather(*tasks, return_exceptions=True))
+
+
+def is_ending(task: asyncio.Task[None]) -> bool:
+    """Whether a task has ended, or `cancel_tasks` has told it to.
+
+    `Task.cancelling` does not tell: it also counts a task's own `asyncio.timeout` that has just expired, after which the task goes on.
+    Source: CPython, Lib/asyncio/timeouts.py.
+    """
+    return task.done() or task in _cancelled
 
 
 async def _next_assignment(follower: SwapFollower, present: Assignment) -> Assignment:

@@ -24,7 +24,7 @@ from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Choice
 from moorings_core.swaps.directives import Directive, Stage
 from moorings_core.swaps.follower import Assignment, SwapFollower
-from moorings_core.swaps.node_loop import cancel_tasks, follow_assignments
+from moorings_core.swaps.node_loop import cancel_tasks, follow_assignments, is_ending
 from moorings_core.swaps.probing import has_route
 
 from .probe import configured_upstreams, probe_server, probe_upstreams
@@ -47,7 +47,7 @@ class _Server:
 
     @property
     def is_running(self) -> bool:
-        return not self.task.done() and not self.task.cancelling()
+        return not is_ending(self.task)
 
     def configure(self, context: NodeContext, role: EndpointRole) -> bool:
         """Return whether the server now has these settings."""

@@ -21,7 +21,7 @@ from moorings_core.ports.proxy import BACKEND, ERROR, DrainingProxy, ProxyCompon
 from moorings_core.swaps.choice import Choice
 from moorings_core.swaps.directives import Stage
 from moorings_core.swaps.follower import Assignment, SwapFollower
-from moorings_core.swaps.node_loop import cancel_tasks, follow_assignments
+from moorings_core.swaps.node_loop import cancel_tasks, follow_assignments, is_ending
 
 from .probe import probe_addresses
 
@@ -108,7 +108,7 @@ class ProxySwap:
         name = choice.backend
         proxy = self._running.get(name)
         try:
-            if proxy is None or proxy.choice != choice or proxy.task.done() or proxy.task.cancelling():
+            if proxy is None or proxy.choice != choice or is_ending(proxy.task):
                 component = self._create(choice)
                 self._on_start(component)
                 await cancel_tasks([other.task for other in (proxy, self._leaving.get(name)) if other])
