@@ -71,14 +71,7 @@ async def _restart_forever(name: str, run: Run, failed: Callable[[str], None] | 
             failed("")
         recovery = asyncio.get_running_loop().call_later(RECOVERED_SECONDS, report, "")
         try:
-            await run()
-            reason = "it exited unexpectedly"
-        except asyncio.CancelledError:
-            raise
-        except BaseException as error:
-            cause = first_cause(error)
-            reason = f"{type(cause).__name__}: {cause}"
-            log.exception("component failed", component=name, error=reason)
+            reason = await _run_in_own_task(name, run)
         finally:
             recovery.cancel()
         report(reason)
@@ -86,6 +79,35 @@ async def _restart_forever(name: str, run: Run, failed: Callable[[str], None] | 
             failed(reason)
         delay = RESTART_FIRST if time.monotonic() - started > STABLE_SECONDS else Backoff(RESTART_FIRST, RESTART_MOST).after(delay)
         await asyncio.sleep(delay)
+
+
+async def _run_in_own_task(name: str, run: Run) -> str:
+    """Return why a component has ended.
+
+    Before Python 3.13 a TaskGroup that fails can leave its task marked as cancelled, and in 3.11.2 the next `asyncio.timeout` in such a
+    task raises CancelledError. So no run inherits a task, and only the supervisor's count tells whether it has to end.
+    Source: CPython, Lib/asyncio/taskgroups.py and timeouts.py.
+    """
+    supervisor = asyncio.current_task()
+    assert supervisor is not None
+    cancellations = supervisor.cancelling()
+    reason = await asyncio.create_task(_run_once(name, run), name=name)
+    if supervisor.cancelling() > cancellations:  # an error of the clean-up has replaced the cancellation
+        raise asyncio.CancelledError
+    return reason
+
+
+async def _run_once(name: str, run: Run) -> str:
+    try:
+        await run()
+    except asyncio.CancelledError:
+        raise
+    except BaseException as error:
+        cause = first_cause(error)
+        reason = f"{type(cause).__name__}: {cause}"
+        log.exception("component failed", component=name, error=reason)
+        return reason
+    return "it exited unexpectedly"
 
 
 async def run_all(components: dict[str, Run], failed: Callable[[str, str], None] | None = None) -> None:

@@ -1,10 +1,11 @@
-"""Work that ends where something else happens."""
+"""Supervised components, and work that ends where something else happens."""
 
 import asyncio
+from contextlib import suppress
 
 import pytest
 
-from moorings_core.supervise import until
+from moorings_core.supervise import supervise, until
 
 
 async def test_work_gives_its_result_unless_the_event_comes_first():
@@ -33,3 +34,46 @@ async def test_what_tasks_of_the_work_fail_with_is_raised_alone():
 
     with pytest.raises(LookupError, match="first"):
         await until(asyncio.Event(), work())
+
+
+async def test_timeouts_work_in_a_component_that_was_restarted_after_a_task_group_failed():
+    runs, expired = [], asyncio.Event()
+
+    async def fail():
+        raise LookupError("first")
+
+    async def run():
+        runs.append(None)
+        if len(runs) == 1:
+            async with asyncio.TaskGroup() as tasks:
+                tasks.create_task(fail())
+        with suppress(TimeoutError):
+            async with asyncio.timeout(0):
+                await asyncio.Event().wait()
+        expired.set()
+        await asyncio.Event().wait()
+
+    await until(expired, supervise("component", run))
+    assert len(runs) == 2
+
+
+async def test_a_component_whose_clean_up_fails_is_not_restarted_after_its_cancellation():
+    runs, started, restarted = [], asyncio.Event(), asyncio.Event()
+
+    async def run():
+        runs.append(None)
+        if started.is_set():
+            restarted.set()
+            await asyncio.Event().wait()
+        started.set()
+        try:
+            await asyncio.Event().wait()
+        finally:
+            raise OSError("the clean-up fails")
+
+    supervisor = asyncio.create_task(supervise("component", run))
+    await started.wait()
+    supervisor.cancel()
+    await until(restarted, asyncio.wait([supervisor]))
+    assert len(runs) == 1
+    assert supervisor.cancelled()
