@@ -118,6 +118,21 @@ def volumes():
     yield {"apiVersion": api, "kind": "VolumeSnapshot", "metadata": {"name": "copy"}, "spec": spec}
 
 
+def is_late_refresh(refusal, events):
+    """Whether an agent has read a volume's source after its pod was deleted, which it learns a moment later."""
+    source = refusal.get("objectRef", {})
+    if refusal["verb"] != "get" or source.get("resource") not in ("secrets", "configmaps"):
+        return False
+    return any(is_pod_deletion(event, source["namespace"], before=refusal["stageTimestamp"]) for event in events)
+
+
+def is_pod_deletion(event, namespace, before):
+    if event["verb"] not in ("delete", "deletecollection") or event["requestReceivedTimestamp"] > before:
+        return False
+    target = event.get("objectRef", {})
+    return target.get("resource") in ("pods", "namespaces") and target.get("namespace") == namespace
+
+
 def test_agents_are_refused_nothing_that_they_do_by_themselves(lab, namespace):
     lab.apply(yaml.safe_dump_all(volumes()), namespace)
     lab.wait_ready("writer", namespace=namespace)
@@ -134,4 +149,5 @@ def test_agents_are_refused_nothing_that_they_do_by_themselves(lab, namespace):
     own = [event for event in events if event.get("userAgent", "").startswith("kubelet/") and "responseStatus" in event]
     written = {event["objectRef"]["resource"] for event in own}
     assert written >= {"persistentvolumes", "volumeattachments", "volumesnapshotcontents", "endpointslices"}
-    assert [(event["requestURI"], event["responseStatus"]) for event in own if event["responseStatus"]["code"] == 403] == []
+    refusals = [event for event in own if event["responseStatus"]["code"] == 403]
+    assert [(event["requestURI"], event["responseStatus"]) for event in refusals if not is_late_refresh(event, events)] == []
