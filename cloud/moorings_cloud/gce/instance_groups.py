@@ -35,7 +35,7 @@ class InstanceGroups:
         ours = [
             each for each in found if mark_of(each).cluster == self._cluster and last(each.get("zone", "")).startswith(f"{self._region}-")
         ]
-        return [self._observed(each) for each in ours]
+        return [group for group in map(self._observed, ours) if group is not None]
 
     def find(self, name: str) -> Observed | None:
         """Return a group."""
@@ -110,8 +110,12 @@ class InstanceGroups:
         outputs = {"id": f"projects/{self._project}/zones/{zone}/instanceGroups/{name}"}
         return Observed(resource.type, resource.name, resource.stack, dict(resource.spec), outputs)
 
-    def _observed(self, found: Json) -> Observed:
+    def _observed(self, found: Json) -> Observed | None:
+        """Return None for a group that was deleted before its instances were read."""
         mark, name = mark_of(found), f"{last(found['zone'])}/{found['name']}"
         owned = mark.cluster == self._cluster
-        spec = {"instances": sorted(self._instances(name)) if owned else []}
+        try:
+            spec = {"instances": sorted(self._instances(name)) if owned else []}
+        except ResourceNotFound:
+            return None
         return Observed("instance-group", name, mark.stack, spec, {"id": path_of(found["selfLink"])}, owned, created(found))

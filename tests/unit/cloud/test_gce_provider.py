@@ -547,3 +547,24 @@ async def test_single_members_change_without_a_read_of_the_group(double, cluster
     assert not count(double, "instanceGroups.listInstances")
     assert cluster.provider.types[group.type].find(group.name).spec == {"instances": ["n3"]}
     assert count(double, "instanceGroups.listInstances")
+
+
+@pytest.mark.parametrize("is_listed", [True, False], ids=["list", "find"])
+async def test_a_group_that_is_deleted_while_it_is_read_counts_as_absent(double, is_listed):
+    cluster = await Cluster(double).start()
+    await cluster.apply(service())
+    groups, api = cluster.provider.types["instance-group"], cluster.provider._api
+    gone, kept = sorted(groups.list(), key=lambda group: group.name)
+    list_all = api.list_all
+
+    def after_deletion(kind, method="list", **fields):
+        if method == "list_instances" and fields["zone"] == ZONE:
+            fields["instance_group"] = "deleted"
+        return list_all(kind, method, **fields)
+
+    api.list_all = after_deletion
+    if is_listed:
+        assert [group.name for group in groups.list()] == [kept.name]
+    else:
+        assert groups.find(gone.name) is None
+    cluster.stacks.close()
