@@ -10,19 +10,17 @@ import os
 import signal
 import socket
 import subprocess
-import time
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
-from pathlib import Path
 
-from moorings_core import patience
 from moorings_core.kernel.namespaces import call_in
 from moorings_labs import endpoints
 from moorings_labs import layout as layouts
 from moorings_labs.cluster import Cluster
 from moorings_labs.lab import find_lab
 from moorings_labs.layout import Layout
+from moorings_labs.node import node_processes
 from tests.traffic import Echo
 
 numbers = itertools.count()
@@ -140,22 +138,20 @@ def _ip(*words: str) -> None:
 
 def kill_agent(lab, node: str) -> None:
     """Kill -9 the agent of a node and wait until another has taken its place."""
-    pid = agent_pid(lab, node)
-    os.kill(pid, signal.SIGKILL)
-    deadline = patience.Deadline(60)
-    while agent_pid(lab, node) in (0, pid) and not deadline.has_passed:
-        time.sleep(0.02)
-    assert agent_pid(lab, node) not in (0, pid)
+    killed = agent_pid(lab, node)
+    os.kill(killed, signal.SIGKILL)
+    lab.wait_for(f"a new agent on {node}", lambda: agent_pid(lab, node) != killed, timeout=60)
 
 
 def agent_pid(lab, node: str) -> int:
-    """Return the machine's id of a node's agent, 0 when there is none."""
-    root = str(layout(lab).node_root(node) / "agent").encode()
-    for entry in Path("/proc").glob("[0-9]*"):
-        try:
-            words = (entry / "cmdline").read_bytes().split(b"\0")
-        except OSError:
-            continue
-        if b"agent" in words and root in words:
-            return int(entry.name)
-    return 0
+    """Return the machine's id of a node's agent, once it runs."""
+    return program_pid(lab, node, "agent")
+
+
+def program_pid(lab, node: str, program: str) -> int:
+    """Return the machine's id of a node's server, agent or containerd, once it runs.
+
+    A search of all command lines won't do: the shell that starts a program, and each child until its exec, show the same words.
+    """
+    place = layout(lab)
+    return lab.wait_for(f"the {program} of {node}", lambda: node_processes.program_of(place, node, program), timeout=60)

@@ -10,9 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from moorings_labs import layout
 from moorings_labs.cluster import run
-from moorings_labs.host import leak_check
 
 from . import places
 
@@ -169,7 +167,7 @@ def test_every_node_answers_from_its_own_server(lab, namespace):
 @contextmanager
 def without_server(lab) -> Iterator[None]:
     """Kill the server, and keep its node from starting it again while the block runs."""
-    (server,) = leak_check.processes_of(layout.find(lab.name).id, "moorings_core.cli server")
+    server = places.program_pid(lab, "server", "server")
     init = int(Path(f"/proc/{server}/stat").read_text().rpartition(") ")[2].split()[1])
     os.kill(init, signal.SIGSTOP)
     try:

@@ -70,7 +70,6 @@ def settle(lab, replicas):
 def late_proxy(lab):
     """Have the proxy of the client's node learn late of what happens in the block."""
     agent = places.agent_pid(lab, "node-1")
-    assert agent
     os.kill(agent, signal.SIGSTOP)
     try:
         yield

@@ -10,8 +10,7 @@ import subprocess
 import pytest
 import yaml
 
-from moorings_labs import layout
-from moorings_labs.host import leak_check
+from . import places
 
 pytestmark = pytest.mark.lab
 IMAGE = "moorings.dev/busybox:1"
@@ -20,8 +19,7 @@ WRITERS, EACH = 4, 300
 
 def server_process(lab):
     """Return the machine's id of the server's process."""
-    (server,) = leak_check.processes_of(layout.find(lab.name).id, "moorings_core.cli server")
-    return server
+    return places.program_pid(lab, "server", "server")
 
 
 def kill_server(lab):

@@ -13,7 +13,6 @@ import pytest
 
 from moorings_core.kubelet.cgroup_drivers import ROOT, is_unified
 from moorings_labs.cluster import run
-from moorings_labs.host import leak_check
 from moorings_labs.image.image_archive import Image, write_archive
 from moorings_labs.pytest_plugin import MOORINGS, temporary_lab
 from moorings_testing.builders import deployment
@@ -238,7 +237,7 @@ def test_a_node_that_shuts_down_ends_its_pods_in_order_of_priority(small, pods, 
 def small_disk(small, directory):
     """containerd has a disk of 160 MiB from now on."""
     disk, place = directory / "disk", places.layout(small).node_root(NODE) / "containerd"
-    (containerd,) = leak_check.processes_of(places.layout(small).id, "containerd --config")
+    containerd = places.program_pid(small, NODE, "containerd")
     os.kill(containerd, signal.SIGSTOP)  # it deletes snapshots in the background
     run(["truncate", "-s", "160M", str(disk)])
     run(["mkfs.ext4", "-q", "-m", "0", "-N", "6000", "-d", str(place), str(disk)])

@@ -218,7 +218,7 @@ def in_each_stage(action):
 
 
 def kill_agent(net):
-    os.kill(net.lab.wait_for("the agent", lambda: places.agent_pid(net.lab, "node-2")), signal.SIGKILL)
+    os.kill(places.agent_pid(net.lab, "node-2"), signal.SIGKILL)
 
 
 @pytest.mark.parametrize("spec", [{"backend": "routed"}, {"parameters": {"port": 4789}}], ids=["backend", "port"])

@@ -14,7 +14,7 @@ import pytest
 from moorings_core.client.http import HttpClient
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.swaps.requests import SwapRefused, SwapTimeout, run_swap
-from moorings_labs import leak_check
+from moorings_labs.node import node_processes
 from tests.e2e.gateway.test_lab import may_read_fragments
 from tests.e2e.lab import places
 from tests.packages import install
@@ -140,11 +140,12 @@ def test_a_bad_choice_is_refused_or_rolled_back(shop):
 @pytest.mark.parametrize("victim", ["agent", "server"])
 def test_a_kill_in_each_phase_fails_no_request(shop, victim):
     phases = ["Checking", "Preparing", "Switching", "Verifying", "Retiring"]
+    nodes = NODES if victim == "agent" else ["server"]
     killed = []
 
     def kill(status):
         if status.get("phase") in phases and status["phase"] not in killed:
-            pids = [places.agent_pid(shop, node) for node in NODES] if victim == "agent" else server_pids(shop)
+            pids = [node_processes.program_of(places.layout(shop), node, victim) for node in nodes]
             for pid in filter(None, pids):
                 os.kill(pid, signal.SIGKILL)
                 killed.append(status["phase"])
@@ -159,7 +160,3 @@ def test_a_kill_in_each_phase_fails_no_request(shop, victim):
             # The last kill may come after the swap has ended.
             shop.wait_for("the server answers", lambda: shop.kubectl("get", "--raw", "/readyz", check=False).stdout == "ok", 120)
         print(shop.kubectl("events", "--all-namespaces", "--types=Warning").stdout)
-
-
-def server_pids(lab):
-    return [int(pid) for pid in leak_check.processes_of(places.layout(lab).id, " server --")]
