@@ -27,6 +27,29 @@ T = TypeVar("T")
 Run = Callable[[], Awaitable[None]]
 
 
+class StrayCancellation(RuntimeError):
+    """Work has ended with a CancelledError, although nobody cancelled the task that awaits it."""
+
+
+async def in_own_task(work: Coroutine[Any, Any, T], name: str | None = None) -> T:
+    """Await one attempt of a loop that goes on after failures. Raises CancelledError if, and only if, the caller was cancelled.
+
+    A TaskGroup whose child fails drops a cancellation that arrives at the same time. Before Python 3.13 it can also leave its task marked
+    as cancelled, and in 3.11.2 the next `asyncio.timeout` in such a task raises CancelledError. So no attempt shares the loop's task.
+    Source: CPython, Lib/asyncio/taskgroups.py and timeouts.py.
+    """
+    caller = asyncio.current_task()
+    assert caller is not None
+    cancellations = caller.cancelling()
+    try:
+        return await asyncio.create_task(work, name=name)
+    except asyncio.CancelledError as error:
+        raise StrayCancellation("it was cancelled unexpectedly") from error
+    finally:
+        if caller.cancelling() > cancellations:  # whatever the work has made of it
+            raise asyncio.CancelledError
+
+
 async def until(event: asyncio.Event, work: Coroutine[Any, Any, T]) -> T | None:
     """Return what work returns, or None as soon as an event is set: that ends the work. Raises what it failed with, no group of that."""
     working, waiting = asyncio.create_task(work), asyncio.create_task(event.wait())
@@ -71,7 +94,10 @@ async def _restart_forever(name: str, run: Run, failed: Callable[[str], None] | 
             failed("")
         recovery = asyncio.get_running_loop().call_later(RECOVERED_SECONDS, report, "")
         try:
-            reason = await _run_in_own_task(name, run)
+            reason = await in_own_task(_run_once(name, run), name)
+        except StrayCancellation as error:
+            reason = str(error)
+            log.exception("component failed", component=name, error=reason)
         finally:
             recovery.cancel()
         report(reason)
@@ -79,22 +105,6 @@ async def _restart_forever(name: str, run: Run, failed: Callable[[str], None] | 
             failed(reason)
         delay = RESTART_FIRST if time.monotonic() - started > STABLE_SECONDS else Backoff(RESTART_FIRST, RESTART_MOST).after(delay)
         await asyncio.sleep(delay)
-
-
-async def _run_in_own_task(name: str, run: Run) -> str:
-    """Return why a component has ended.
-
-    Before Python 3.13 a TaskGroup that fails can leave its task marked as cancelled, and in 3.11.2 the next `asyncio.timeout` in such a
-    task raises CancelledError. So no run inherits a task, and only the supervisor's count tells whether it has to end.
-    Source: CPython, Lib/asyncio/taskgroups.py and timeouts.py.
-    """
-    supervisor = asyncio.current_task()
-    assert supervisor is not None
-    cancellations = supervisor.cancelling()
-    reason = await asyncio.create_task(_run_once(name, run), name=name)
-    if supervisor.cancelling() > cancellations:  # an error of the clean-up has replaced the cancellation
-        raise asyncio.CancelledError
-    return reason
 
 
 async def _run_once(name: str, run: Run) -> str:

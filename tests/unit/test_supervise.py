@@ -5,7 +5,7 @@ from contextlib import suppress
 
 import pytest
 
-from moorings_core.supervise import supervise, until
+from moorings_core.supervise import in_own_task, supervise, until
 
 
 async def test_work_gives_its_result_unless_the_event_comes_first():
@@ -77,3 +77,39 @@ async def test_a_component_whose_clean_up_fails_is_not_restarted_after_its_cance
     await until(restarted, asyncio.wait([supervisor]))
     assert len(runs) == 1
     assert supervisor.cancelled()
+
+
+async def test_a_component_that_awaits_something_cancelled_is_reported_and_restarted():
+    reasons, restarted = [], asyncio.Event()
+
+    async def run():
+        if any(reasons):
+            restarted.set()
+            await asyncio.Event().wait()
+        answer = asyncio.get_running_loop().create_future()
+        answer.cancel()
+        await answer
+
+    await until(restarted, supervise("component", run, reasons.append))
+    assert reasons == ["", "it was cancelled unexpectedly", ""]
+
+
+async def test_a_cancellation_ends_an_attempt_whose_task_group_fails_at_the_same_time():
+    started = asyncio.Event()
+
+    async def fail_when_cancelled():
+        started.set()
+        try:
+            await asyncio.Event().wait()
+        finally:
+            raise OSError("the link is down")
+
+    async def attempt():
+        async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(fail_when_cancelled())
+
+    caller = asyncio.create_task(in_own_task(attempt()))
+    await started.wait()
+    caller.cancel()
+    await asyncio.wait([caller])
+    assert caller.cancelled()

@@ -16,6 +16,7 @@ from moorings_core import problems
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.rtnetlink import Link
 from moorings_core.log import RepeatFilter, get_logger
+from moorings_core.supervise import in_own_task
 
 from .layer2 import Layer2
 from .pools import parsed
@@ -202,7 +203,7 @@ async def _serve(name: str, layer: Layer2, key: bytes) -> None:
         while True:
             recovered = asyncio.get_running_loop().call_later(SCAN_SECONDS, problems.clear, "cloud", topic)
             try:
-                await layer.run(key)
+                await in_own_task(layer.run(key))
             except* OSError as errors:
                 warn("announcing load balancer addresses on a link failed, retrying", link=name, error=str(errors.exceptions[0]))
                 problems.report("cloud", f"load balancer addresses are not announced on {name}: {errors.exceptions[0]}", topic=topic)

@@ -15,6 +15,7 @@ from moorings_core.client.flows.selection import Selection
 from moorings_core.log import get_logger
 from moorings_core.ports.flows import HEARTBEAT_SECONDS, Flow, LeftOut
 from moorings_core.ports.node import NodeContext
+from moorings_core.supervise import in_own_task
 
 log = get_logger(__name__)
 LINGER_SECONDS = 30.0
@@ -74,7 +75,7 @@ class FlowLog:
                 while True:
                     await self._wanted.wait()
                     try:
-                        await self._record()
+                        await in_own_task(self._record())
                     except* Exception as failures:
                         self._fail(failures)
                     self._is_recording = False

@@ -16,6 +16,7 @@ from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound, first_cause, reason_of
 from moorings_core.ports.simulation import REAL_NODES
+from moorings_core.supervise import in_own_task
 
 from . import passwords, stored_file
 from .backend_swap import CANCELLED, STEP_FAILED, TIMED_OUT, Phase, Status, section_of, target_of
@@ -175,7 +176,7 @@ class SwapLeader:
 async def _outcome(step: Step, run: SwapRun) -> Failure | None:
     while True:
         try:
-            await step(run)
+            await in_own_task(step(run))
             return None
         except Exception as error:  # steps call backends of any package, and no error may leave a swap half done
             cause = first_cause(error)

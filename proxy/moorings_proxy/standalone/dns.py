@@ -16,6 +16,7 @@ from moorings_core.ports import dns
 from moorings_core.ports.cluster import ServicesConfig
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.node import NodeContext
+from moorings_core.supervise import in_own_task
 from moorings_proxy.dns.component import DnsComponent, create
 
 log = get_logger(__name__)
@@ -44,7 +45,7 @@ class StandaloneDns:
             tasks.create_task(self._follow(component, context))
             while True:
                 try:
-                    await component.run()
+                    await in_own_task(component.run())
                 except* OSError as errors:
                     log.warning("serving DNS failed, retrying", error=str(errors.exceptions[0]), retry=RETRY_SECONDS)
                 await asyncio.sleep(RETRY_SECONDS)

@@ -22,7 +22,7 @@ from moorings_core.ports.cluster import GatewayConfig
 from moorings_core.ports.errors import ApiError, MooringsError, first_cause, reason_of
 from moorings_core.ports.gateway import RUN_DIRECTORY, SERVED_PORTS, SwappableNode, selects
 from moorings_core.ports.node import NodeContext
-from moorings_core.supervise import supervise, until
+from moorings_core.supervise import in_own_task, supervise, until
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Choice
 from moorings_core.swaps.directives import Stage
@@ -77,7 +77,7 @@ class GatewaySwap:
         while True:
             error = ""
             try:
-                await self._do_stage(assignment)
+                await in_own_task(self._do_stage(assignment))
             except Exception as failure:  # a backend of any package
                 error = reason_of(first_cause(failure))
                 log.warning("following the choice of gateway failed", stage=assignment.stage, error=error)
