@@ -11,6 +11,7 @@ from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.swaps.network import pod_probes
 from moorings_core.swaps.network.dispatch import AnyNetworkSteps
 from moorings_core.swaps.requests import SwapRefused, run_swap
+from moorings_core.swaps.run import SwapRun
 from moorings_testing import pod, until
 
 from .world import swap_world
@@ -101,6 +102,42 @@ async def test_a_node_that_is_deleted_during_its_drain_is_left_out(world):
     await world.client.delete(NODES, "n1")
     await world.client.delete(PODS, "web", "default", grace=0)
     assert (await swapping)["phase"] == "Completed"
+
+
+async def test_a_node_that_is_deleted_during_its_probe_is_left_out(world, monkeypatch):
+    read_again = pod_probes._read_again
+
+    async def without_n1(run, probe):
+        if probe["spec"]["nodeName"] != "n1":
+            return await read_again(run, probe)
+        await world.stop("n1")
+        await world.client.delete(NODES, "n1")
+        await until(lambda: not run.nodes.get("n1"), "the swap sees the deletion")
+        raise NotFound("the pod went with its node")
+
+    monkeypatch.setattr(pod_probes, "_read_again", without_n1)
+    assert "n1 was deleted during the swap" in (await swap(world))["notes"]
+
+
+async def test_a_step_whose_probe_could_not_be_read_is_repeated_and_can_still_wait(world, monkeypatch):
+    get, waiting_for = world.client.get, SwapRun.waiting_for
+    errors = [ApiError("the store is unavailable")]
+
+    async def failing_once(resource, *arguments, **options):
+        if resource == PODS and errors:
+            raise errors.pop()
+        return await get(resource, *arguments, **options)
+
+    async def after_a_timeout(run, *arguments):
+        with suppress(TimeoutError):
+            async with asyncio.timeout(0):
+                await asyncio.Event().wait()
+        await waiting_for(run, *arguments)
+
+    monkeypatch.setattr(world.client, "get", failing_once)
+    monkeypatch.setattr(SwapRun, "waiting_for", after_a_timeout)
+    assert (await swap(world))["phase"] == "Completed"
+    assert not errors
 
 
 async def test_the_cluster_is_split_only_by_force(world):

@@ -13,7 +13,7 @@ from moorings_core.client.warning_events import last_warning
 from moorings_core.component_helpers.node_conditions import is_ready
 from moorings_core.component_helpers.probe_pods import SERVE, STAY, addresses_of, default_image, last_words, probe_spec, url_of
 from moorings_core.config.cluster_map import NAMESPACE
-from moorings_core.ports.errors import ApiError, Conflict, NotFound
+from moorings_core.ports.errors import ApiError, Conflict, NotFound, first_cause
 from moorings_core.ports.objects import Object
 from moorings_core.swaps import stored_file
 from moorings_core.swaps.backend_swap import SwapFailed
@@ -41,9 +41,12 @@ async def probe(run: SwapRun, pairs: Mapping[str, str], network: str, advice: st
     image = run.target.parameters.get("probeImage") or default_image(await stored_file.read_file(run.client))
     await run.waiting_for(f"probe pods on {', '.join(pairs)}")
     await run.extend(2 * (START_SECONDS + TRAFFIC_SECONDS))
-    async with asyncio.TaskGroup() as tasks:
-        for node, partner in pairs.items():
-            tasks.create_task(_probe_pair(run, image, node, partner, network, advice))
+    try:
+        async with asyncio.TaskGroup() as tasks:
+            for node, partner in pairs.items():
+                tasks.create_task(_probe_pair(run, image, node, partner, network, advice))
+    except ExceptionGroup as errors:
+        raise first_cause(errors) from None
     await remove_probes(run)
 
 
