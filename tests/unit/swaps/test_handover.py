@@ -10,6 +10,7 @@ from moorings_core.client.resources import NODES, PODS
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.swaps.network import pod_probes
 from moorings_core.swaps.network.dispatch import AnyNetworkSteps
+from moorings_core.swaps.network.handover import ALL_NODES, UP_TO
 from moorings_core.swaps.requests import SwapRefused, run_swap
 from moorings_core.swaps.run import SwapRun
 from moorings_testing import pod, until
@@ -104,29 +105,10 @@ async def test_a_node_that_is_deleted_during_its_drain_is_left_out(world):
     assert (await swapping)["phase"] == "Completed"
 
 
-async def test_a_node_that_is_deleted_during_its_probe_is_left_out(world, monkeypatch):
-    read_again = pod_probes._read_again
-
-    async def without_n1(run, probe):
-        if probe["spec"]["nodeName"] != "n1":
-            return await read_again(run, probe)
-        await world.stop("n1")
-        await world.client.delete(NODES, "n1")
-        await until(lambda: not run.nodes.get("n1"), "the swap sees the deletion")
-        raise NotFound("the pod went with its node")
-
-    monkeypatch.setattr(pod_probes, "_read_again", without_n1)
-    assert "n1 was deleted during the swap" in (await swap(world))["notes"]
-
-
-async def test_a_step_whose_probe_could_not_be_read_is_repeated_and_can_still_wait(world, monkeypatch):
-    get, waiting_for = world.client.get, SwapRun.waiting_for
-    errors = [ApiError("the store is unavailable")]
-
-    async def failing_once(resource, *arguments, **options):
-        if resource == PODS and errors:
-            raise errors.pop()
-        return await get(resource, *arguments, **options)
+@pytest.fixture
+def expiring_timeouts(monkeypatch):
+    """A timeout expires before each wait of a step, as one does while a node is slow."""
+    waiting_for = SwapRun.waiting_for
 
     async def after_a_timeout(run, *arguments):
         with suppress(TimeoutError):
@@ -134,8 +116,47 @@ async def test_a_step_whose_probe_could_not_be_read_is_repeated_and_can_still_wa
                 await asyncio.Event().wait()
         await waiting_for(run, *arguments)
 
-    monkeypatch.setattr(world.client, "get", failing_once)
     monkeypatch.setattr(SwapRun, "waiting_for", after_a_timeout)
+
+
+@pytest.mark.usefixtures("expiring_timeouts")
+@pytest.mark.parametrize(
+    ("victim", "up_to", "note"),
+    [
+        ("n1", "n1", "n1 was deleted during the swap"),
+        ("n2", "n1", "n1 uses external; a new pod there reached one on n1"),
+        ("n1", "n2", "n2 uses external; a new pod there reached one on n2"),
+        ("n1", ALL_NODES, "new pods reached each other on n2"),
+    ],
+    ids=["the moved node", "an unmoved node", "its partner", "a node of the ring"],
+)
+async def test_a_node_that_is_deleted_during_a_probe_is_left_out(world, monkeypatch, victim, up_to, note):
+    read_again = pod_probes._read_again
+
+    async def without_victim(run, probe):
+        if probe["spec"]["nodeName"] != victim or run.state[UP_TO] != up_to:
+            return await read_again(run, probe)
+        await world.stop(victim)
+        await world.client.delete(NODES, victim)
+        await until(lambda: not run.nodes.get(victim), "the swap sees the deletion")
+        raise NotFound("the pod went with its node")
+
+    monkeypatch.setattr(pod_probes, "_read_again", without_victim)
+    assert note in (await swap(world))["notes"]
+    assert victim not in world.tasks
+
+
+@pytest.mark.usefixtures("expiring_timeouts")
+async def test_a_step_whose_probe_could_not_be_read_is_repeated_and_can_still_wait(world, monkeypatch):
+    get = world.client.get
+    errors = [ApiError("the store is unavailable")]
+
+    async def failing_once(resource, *arguments, **options):
+        if resource == PODS and errors:
+            raise errors.pop()
+        return await get(resource, *arguments, **options)
+
+    monkeypatch.setattr(world.client, "get", failing_once)
     assert (await swap(world))["phase"] == "Completed"
     assert not errors
 

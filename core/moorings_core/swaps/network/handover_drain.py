@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+
 from moorings_core.client import drain
 from moorings_core.client.paging import pages_of
 from moorings_core.client.resources import NODES, PODS
@@ -56,7 +58,8 @@ async def uncordon(run: SwapRun, name: str) -> None:
     """Lift this swap's cordon of a node, if it has one."""
     for node in (await run.client.list(NODES, fields=f"metadata.name={name}")).items:
         if (node["metadata"].get("annotations") or {}).get(CORDONED_BY) == run.uid:
-            await _set_cordon(run, node, None)
+            with suppress(NotFound):
+                await _set_cordon(run, node, None)
 
 
 async def _set_cordon(run: SwapRun, node: Object, mark: str | None) -> None:

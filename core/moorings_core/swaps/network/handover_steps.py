@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Awaitable, Callable
+from functools import partial
+from typing import TypeVar
 
 from moorings_core.component_helpers.node_conditions import is_ready
 from moorings_core.ports.backend import EXTERNAL_NAMES
@@ -18,6 +21,7 @@ from . import handover_drain
 from .handover import ALL_NODES, MISSING, UP_TO
 from .pod_probes import POLL_SECONDS, probe, remove_probes
 
+T = TypeVar("T")
 RING_NODES = 8
 SPLIT_ADVICE = (
     "Have the other plugin take addresses from each node's spec.podCIDRs, "
@@ -108,11 +112,7 @@ class HandoverSteps(Steps):
                 raise SwapFailed(f"{name} was deleted")
             await run.waiting_for(f"{name} to be Ready")
             await asyncio.sleep(1)
-        partner = max((other for other in ready_nodes(run) if other < name), default=name)
-        await probe(run, {name: partner}, run.target.backend)
-        unmoved = [other for other in ready_nodes(run) if other > name]
-        if partner == name and unmoved and not run.options.get("force"):
-            await probe(run, {unmoved[0]: name}, "both networks", SPLIT_ADVICE)
+        partner = await _among_ready_nodes(run, partial(_probe_moved_node, run, name))
         await handover_drain.uncordon(run, name)
         await run.note(f"{name} uses {run.target.backend}; a new pod there reached one on {partner}")
 
@@ -132,10 +132,36 @@ class HandoverSteps(Steps):
 
 async def probe_ring(run: SwapRun, network: str) -> None:
     """Probe from node to node, around a sample of the Ready ones. Raises SwapFailed."""
-    names = ready_nodes(run)
-    if not names:
+    await _among_ready_nodes(run, partial(_probe_sample, run, network))
+
+
+async def _among_ready_nodes(run: SwapRun, attempt: Callable[[list[str]], Awaitable[T]]) -> T:
+    """Probe again if a node was deleted during a probe that failed: an autoscaler deletes the nodes that drains have emptied."""
+    while True:
+        names = ready_nodes(run)
+        try:
+            return await attempt(names)
+        except (SwapFailed, NotFound):
+            if all(map(run.nodes.get, names)):
+                raise
+
+
+async def _probe_moved_node(run: SwapRun, name: str, ready: list[str]) -> str:
+    """Return the node on which a new pod of a moved node has reached another."""
+    if not run.nodes.get(name):
+        raise SwapFailed(f"{name} was deleted")
+    partner = max((other for other in ready if other < name), default=name)
+    await probe(run, {name: partner}, run.target.backend)
+    unmoved = [other for other in ready if other > name]
+    if partner == name and unmoved and not run.options.get("force"):
+        await probe(run, {unmoved[0]: name}, "both networks", SPLIT_ADVICE)
+    return partner
+
+
+async def _probe_sample(run: SwapRun, network: str, ready: list[str]) -> None:
+    if not ready:
         raise SwapFailed(f"no node is Ready with {network}: see `kubectl describe nodes`")
-    sample = names[:: max(len(names) // RING_NODES, 1)][:RING_NODES]
+    sample = ready[:: max(len(ready) // RING_NODES, 1)][:RING_NODES]
     await probe(run, {name: sample[position - 1] for position, name in enumerate(sample)}, network)
     await run.note(f"new pods reached each other on {some(sample)}")
 

@@ -15,6 +15,7 @@ from moorings_core.component_helpers.probe_pods import SERVE, STAY, addresses_of
 from moorings_core.config.cluster_map import NAMESPACE
 from moorings_core.ports.errors import ApiError, Conflict, NotFound, first_cause
 from moorings_core.ports.objects import Object
+from moorings_core.supervise import in_own_task
 from moorings_core.swaps import stored_file
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.run import SwapRun
@@ -42,9 +43,7 @@ async def probe(run: SwapRun, pairs: Mapping[str, str], network: str, advice: st
     await run.waiting_for(f"probe pods on {', '.join(pairs)}")
     await run.extend(2 * (START_SECONDS + TRAFFIC_SECONDS))
     try:
-        async with asyncio.TaskGroup() as tasks:
-            for node, partner in pairs.items():
-                tasks.create_task(_probe_pair(run, image, node, partner, network, advice))
+        await in_own_task(_probe_pairs(run, image, pairs, network, advice))
     except ExceptionGroup as errors:
         raise first_cause(errors) from None
     await remove_probes(run)
@@ -61,6 +60,12 @@ async def remove_probes(run: SwapRun) -> None:
         if not any(is_ready(run.nodes.get(pod["spec"]["nodeName"]) or {}) for pod in pods):
             return
         await asyncio.sleep(POLL_SECONDS)
+
+
+async def _probe_pairs(run: SwapRun, image: str, pairs: Mapping[str, str], network: str, advice: str) -> None:
+    async with asyncio.TaskGroup() as tasks:
+        for node, partner in pairs.items():
+            tasks.create_task(_probe_pair(run, image, node, partner, network, advice))
 
 
 async def _probe_pair(run: SwapRun, image: str, node: str, partner: str, network: str, advice: str) -> None:
