@@ -132,8 +132,7 @@ async def _refused(client: Client, pod: Object) -> str:
         return " ".join(cause["message"] for cause in causes) or str(error)
     except ApiError as error:
         # 500: the pod has several budgets, or a webhook is down. A pod of a terminating namespace goes without an eviction.
-        is_terminating = any(cause.get("reason") == "NamespaceTerminating" for cause in (error.details or {}).get("causes", ()))
-        if error.code < 500 and not is_terminating:
+        if error.code < 500 and not error.is_namespace_terminating:
             raise
         return "" if await _is_gone(client, pod) else str(error)
     return ""

@@ -52,6 +52,11 @@ class ApiError(MooringsError):
         if reason is not None:
             self.reason = reason
 
+    @property
+    def is_namespace_terminating(self) -> bool:
+        """Whether a create was refused because its namespace is being deleted."""
+        return any(cause.get("reason") == "NamespaceTerminating" for cause in self.details.get("causes") or ())
+
     def status(self) -> Object:
         """Return the error as the `Status` object that goes over the wire."""
         status: Object = {"kind": "Status", "apiVersion": "v1", "metadata": self.metadata, "status": "Failure"}

@@ -214,7 +214,7 @@ class ControllerLoop:
         time_slice = TimeSlice()
         for (key, intent), answer in zip(flat, answers, strict=True):
             await time_slice.maybe_yield()
-            if isinstance(answer, ApiError) and _is_home_going(answer):
+            if isinstance(answer, ApiError) and answer.is_namespace_terminating:
                 continue  # nothing is made there any more; the namespace's deletion takes the rest
             if isinstance(answer, ApiError) and not isinstance(answer, intent.ignored_errors):
                 failed.setdefault(key, []).append(answer)
@@ -274,8 +274,3 @@ def _distinct(asking: Sequence[tuple[WorkKey, Result]]) -> list[Read]:
 
 def _take_in(known: dict[Read, Answer], result: Result, answers: Mapping[Read, Answer]) -> None:
     known |= {question: answers[question] for question in result.reads}
-
-
-def _is_home_going(error: ApiError) -> bool:
-    """Whether a create was refused because its namespace is being deleted."""
-    return any(cause.get("reason") == "NamespaceTerminating" for cause in error.details.get("causes") or ())
