@@ -8,14 +8,24 @@ from tests.unit.volumes.move_scenes import Scene
 from tests.unit.volumes.move_world import storage_class
 
 from moorings_core.api.bootstrap import create_missing, with_stored_storage
-from moorings_core.client.resources import CONFIG_MAPS, CSI_DRIVERS, CSI_STORAGE_CAPACITIES, STORAGE_CLASSES
+from moorings_core.client.resources import (
+    CONFIG_MAPS,
+    CSI_DRIVERS,
+    CSI_STORAGE_CAPACITIES,
+    NAMESPACES,
+    PERSISTENT_VOLUME_CLAIMS,
+    STORAGE_CLASSES,
+    VOLUME_MOVES,
+)
 from moorings_core.component_helpers.csi_names import CAPACITY_DRIVER, CAPACITY_MANAGER
 from moorings_core.component_helpers.storage_class import MADE_WITH, is_default
 from moorings_core.config.storage_choice import kept_drivers
 from moorings_core.ports.cluster import StorageConfig
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.requests import SwapRefused, run_swap
+from moorings_core.swaps.storage import trial
 from moorings_core.swaps.storage.class_objects import as_manifest
+from moorings_core.swaps.storage.cluster_view import read_view
 from moorings_core.swaps.storage.drift import differences, made_with
 from moorings_core.swaps.storage.new_drivers import has_capacities
 from moorings_core.swaps.storage.steps import StorageSteps
@@ -152,6 +162,25 @@ async def test_a_capacity_that_a_killed_agent_left_of_a_trial_is_deleted(world):
         await world.client.create(CSI_STORAGE_CAPACITIES, {"metadata": metadata, "storageClassName": name})
     await swap(world, "local")
     assert [capacity["storageClassName"] for capacity in (await world.client.list(CSI_STORAGE_CAPACITIES)).items] == ["local"]
+
+
+async def test_a_claim_that_is_deleted_before_its_move_is_planned_is_left_out(world, monkeypatch):
+    await world.scene.bound("data", driver=IMAGE)
+
+    async def view_without_the_claim(run, trial_class):
+        await world.client.delete(PERSISTENT_VOLUME_CLAIMS, "data", "default")
+        return await read_view(world.client)
+
+    monkeypatch.setattr(trial, "_view_with_capacities", view_without_the_claim)
+    assert (await swap(world, "slow", backend="hostpath"))["phase"] == "Completed"
+    assert "deletionTimestamp" in (await world.client.get(PERSISTENT_VOLUME_CLAIMS, "data", "default"))["metadata"]
+
+
+async def test_a_claim_whose_namespace_is_deleted_after_the_trial_is_left_out(world, monkeypatch):
+    await world.scene.bound("data", "other", driver=IMAGE)
+    monkeypatch.setattr(trial, "try_class", lambda run, plan: world.client.delete(NAMESPACES, "other"))
+    assert (await swap(world, "slow", backend="hostpath"))["phase"] == "Completed"
+    assert (await world.client.list(VOLUME_MOVES)).items == []
 
 
 class Killed(BaseException):

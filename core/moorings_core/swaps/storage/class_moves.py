@@ -11,6 +11,7 @@ from moorings_core.client.resources import VOLUME_MOVES
 from moorings_core.component_helpers.volume_moves import COPYING, FAILED, PENDING, RESUMING, SWAP, annotation, phase_of
 from moorings_core.controllers import timestamps
 from moorings_core.controllers.volumes.moves.start import is_over
+from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.objects import Key, Object, key_of
 from moorings_core.swaps.run import SwapRun
 
@@ -45,6 +46,7 @@ class ClassMoves:
         self._run = run
         self._client = run.client
         self._mark = mark
+        self._ending_namespaces: set[str] = set()
 
     async def complete(self, find_claims: FindClaims, former: Mapping[str, str]) -> list[str]:
         """Move claims until none is found, and return what is wrong with the rest. former: volumes to return to, by claim UID."""
@@ -58,7 +60,8 @@ class ClassMoves:
                 return [f"{claim_of(move)} makes no progress: {_message(move)}" for move in stalled]
         failures = {claim_of(move): _message(move) for move in await self._own() if phase_of(move) == FAILED}
         keys = [key_of(bound.claim) for bound in await find_claims()]
-        return [f"{key} keeps its old volume: {failures.get(key, 'the move was cancelled')}" for key in keys]
+        staying = [key for key in keys if key.namespace not in self._ending_namespaces]
+        return [f"{key} keeps its old volume: {failures.get(key, 'the move was cancelled')}" for key in staying]
 
     async def cancel(self) -> None:
         """End the unfinished moves; those that wait go first, so that they never begin."""
@@ -90,7 +93,13 @@ class ClassMoves:
                 if claim["metadata"]["uid"] in former:
                     del spec["storageClassName"]
                     spec["volumeName"] = former[claim["metadata"]["uid"]]
-                running[key] = await moves.create_one(self._client, claim, spec, last, {"labels": {SWAP: self._mark}})
+                try:
+                    running[key] = await moves.create_one(self._client, claim, spec, last, {"labels": {SWAP: self._mark}})
+                except ApiError as error:
+                    if not (error.is_namespace_terminating or _is_namespace_gone(error)):
+                        raise
+                    self._ending_namespaces.add(key.namespace)
+                    continue
             if self._is_own(running[key]):
                 last = running[key]
                 await annotate_volume(self._client, volume, {SWAP: self._mark})
@@ -120,6 +129,10 @@ class ClassMoves:
         finally:
             following.cancel()
             await asyncio.gather(following, return_exceptions=True)
+
+
+def _is_namespace_gone(error: ApiError) -> bool:
+    return isinstance(error, NotFound) and error.details.get("kind") == "namespaces"
 
 
 def _progress(move: Object) -> object:

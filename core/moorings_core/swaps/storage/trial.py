@@ -78,7 +78,8 @@ async def _plan_moves(run: SwapRun, plan: SwapPlan, claims: Sequence[Key]) -> li
     await run.waiting_for(f"{plan.provisioner} to publish its capacity")
     view = await _view_with_capacities(run, trial)
     try:
-        idle = [key for key in claims if not moves.unfinished(view, key)]
+        present = {key_of(claim) for claim in view.all(PERSISTENT_VOLUME_CLAIMS) if "deletionTimestamp" not in claim["metadata"]}
+        idle = [key for key in claims if key in present and not moves.unfinished(view, key)]
         planned = await asyncio.to_thread(moves.plan, view, idle, move_spec(run) | {"storageClassName": name})
         await moves.require_schedulable(run.client, planned)
     except Refused as refusal:
