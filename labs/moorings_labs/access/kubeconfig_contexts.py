@@ -121,8 +121,11 @@ def _change_all(places: list[KubeconfigTarget], edit: Edit) -> dict[str, str]:
 
 def recorded(layout: Layout) -> list[KubeconfigTarget]:
     """Return the kubeconfigs to which a lab's context was added."""
-    file = layout.root / "contexts.json"
-    return [KubeconfigTarget(**raw) for raw in json.loads(file.read_text())] if file.exists() else []
+    try:
+        text = (layout.root / "contexts.json").read_text()
+    except (FileNotFoundError, NotADirectoryError):
+        return []
+    return [KubeconfigTarget(**raw) for raw in json.loads(text)]
 
 
 def _behind_sudo(environment: Mapping[str, str]) -> KubeconfigTarget | None:

@@ -22,7 +22,9 @@ def verify(output: str) -> None:
     from moorings_core.terminal.progress import say
     from moorings_labs.host import leak_check
 
-    found = [*_half_made(), *leak_check.leftovers(leak_check.read(), leak_check.living())]
+    earlier_labs = leak_check.living()  # a lab may be taken down while the machine is read
+    resources = leak_check.read()
+    found = [*_half_made(), *leak_check.leftovers(resources, earlier_labs | leak_check.living())]
     rows: list[Row] = [{"kind": r.kind, "lab": r.lab, "name": r.name} for r in found]
     show(output, {"leftovers": rows}, rows, ["kind", "lab", "name"])
     say(f"{len(found) or 'nothing'} left behind by deleted labs")

@@ -50,8 +50,11 @@ def machine_variables(recorded: Mapping[str, str]) -> dict[str, str]:
 
 def load(layout: Layout) -> Settings:
     """Return the settings of a lab; one without any is closed."""
-    file = _file(layout)
-    return Settings(**json.loads(file.read_text())) if file.exists() else Settings(variables=machine_variables({}))
+    try:
+        text = _file(layout).read_text()
+    except (FileNotFoundError, NotADirectoryError):
+        return Settings(variables=machine_variables({}))
+    return Settings(**json.loads(text))
 
 
 def save(layout: Layout, settings: Settings) -> None:

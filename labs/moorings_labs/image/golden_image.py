@@ -10,6 +10,7 @@ import shutil
 import subprocess
 import tempfile
 import time
+from contextlib import suppress
 from pathlib import Path
 
 from moorings_core.ports.errors import MooringsError
@@ -126,8 +127,9 @@ def directory() -> Path:
 def _remove_abandoned(place: Path) -> None:
     """Remove what an `up` that was killed has left half made."""
     for directory in place.glob("making-*"):
-        if time.time() - directory.stat().st_mtime > ABANDONED_SECONDS:
-            shutil.rmtree(directory, ignore_errors=True)
+        with suppress(FileNotFoundError):  # another `up` has just finished it
+            if time.time() - directory.stat().st_mtime > ABANDONED_SECONDS:
+                shutil.rmtree(directory, ignore_errors=True)
 
 
 def copy(source: Path, target: Path) -> None:

@@ -56,10 +56,10 @@ def write_pid(layout: Layout, node: str, pid: int) -> None:
 
 def pid_of(layout: Layout, node: str) -> int:
     """Return the process that holds a running node, 0 when it is off. Ids that were given to another process do not count."""
-    file = _pid_file(layout, node)
-    if not file.exists():
+    try:
+        pid, _, started = _pid_file(layout, node).read_text().partition(" ")
+    except (FileNotFoundError, NotADirectoryError):
         return 0
-    pid, _, started = file.read_text().partition(" ")
     return int(pid) if _start_time(int(pid)) == started.strip() != "" else 0
 
 
@@ -80,8 +80,7 @@ def first_process(layout: Layout, node: str) -> int:
     holder = pid_of(layout, node)
     if not holder:
         return 0
-    children = Path(f"/proc/{holder}/task/{holder}/children")
-    listed = children.read_text().split() if children.exists() else []
+    listed = _read(f"/proc/{holder}/task/{holder}/children").split()
     return int(listed[0]) if listed else 0
 
 

@@ -12,6 +12,7 @@ from moorings_core.controllers.volumes.moves.preflight import Refused
 from moorings_core.controllers.volumes.stranded_volumes import StrandedVolumeController
 from moorings_core.operations.status.volume_findings import stranded_volumes
 from moorings_core.operations.volumes import following, verbs
+from moorings_core.operations.volumes.former_volumes import forget, former_volumes
 from moorings_core.swaps.requests import SwapTimeout
 from moorings_core.swaps.storage.cluster_view import read_view
 
@@ -38,6 +39,14 @@ async def test_forget_stays_with_its_claim_or_namespace_and_a_dry_run_changes_no
     assert await kept(scene) == {"namesake", "elsewhere"}
     await verbs.forget(scene.client, None, 1, namespace="default")
     assert await kept(scene) == {"elsewhere"}
+
+
+async def test_forget_passes_over_a_volume_that_has_gone_since_it_was_listed(scene):
+    await scene.former("expired", await scene.bound("data"))
+    (listed,) = await former_volumes(scene.client)
+    await scene.client.patch(PERSISTENT_VOLUMES, "expired", "", {"metadata": {"finalizers": None}})
+    await scene.client.delete(PERSISTENT_VOLUMES, "expired")
+    assert await forget(scene.client, listed, 1) == "expired of default/data no longer exists"
 
 
 @pytest.mark.parametrize(

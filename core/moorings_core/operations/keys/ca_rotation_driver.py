@@ -115,7 +115,8 @@ class CaRotationDriver:
             found = [each async for each in pages_of(client, SECRETS, fields="type=kubernetes.io/service-account-token")]
             keys = [key_of(each) for each in found if old.has_signed(base64.b64decode((each.get("data") or {}).get("token", "")))]
             for key in keys:
-                await client.patch(SECRETS, key.name, key.namespace, {"data": {"token": None}})
+                with suppress(NotFound):
+                    await client.patch(SECRETS, key.name, key.namespace, {"data": {"token": None}})
             return list(map(str, keys))
 
         return await self._ask(clear)

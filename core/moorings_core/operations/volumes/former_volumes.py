@@ -44,7 +44,10 @@ async def forget(client: Client, volume: Object, timeout: float, *, dry_run: boo
         raise Refused(f"{name} of {claim} can't be deleted, because its node no longer exists: {stranded_advice(name)}")
     if dry_run:
         return f"{name} of {claim} would be {'deleted' if deletes else 'forgotten, and stay with its data (Retain)'}"
-    volume = await client.patch(PERSISTENT_VOLUMES, name, "", forgetting(volume))
+    try:
+        volume = await client.patch(PERSISTENT_VOLUMES, name, "", forgetting(volume))
+    except NotFound:  # its time has run out since it was listed
+        return f"{name} of {claim} no longer exists"
     for move in moves:
         if is_over(move) and (move["status"].get("source") or {}).get("volume") == name:
             with suppress(NotFound):
