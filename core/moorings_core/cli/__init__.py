@@ -165,7 +165,8 @@ def main() -> None:
         try:
             group(standalone_mode=False)
         except BaseExceptionGroup as errors:  # what a verb's tasks raise together
-            raise first_cause(errors) from None
+            first = first_cause(errors)
+            raise first from first.__cause__  # which decides the advice
     except click.exceptions.Exit as stop:
         sys.exit(stop.exit_code)
     except click.ClickException as error:

@@ -10,6 +10,7 @@ import yaml
 from moorings_core import cli
 from moorings_core.cli import overview
 from moorings_core.client import kubeconfig
+from moorings_core.ports.errors import ServiceUnavailable
 from moorings_labs import layout
 
 
@@ -81,6 +82,19 @@ def test_a_server_that_is_down_is_explained_also_with_a_list_of_kubeconfigs(fail
         file = write_kubeconfig(tmp_path / "config", "a", f"https://127.0.0.1:{closed.getsockname()[1]}", "a")
         monkeypatch.setenv("KUBECONFIG", f"{tmp_path / 'missing'}:{file}")
         exit_code, message = fail("what-if", "--drain", "node-1")
+    assert exit_code == 1
+    assert "check that the API server is running" in message
+
+
+def test_a_server_that_is_lost_during_parallel_requests_is_explained(fail, monkeypatch):
+    error = ServiceUnavailable("no connection")
+    error.__cause__ = ConnectionRefusedError()
+
+    def command(**_):
+        raise ExceptionGroup("requests", [error])
+
+    monkeypatch.setattr(cli, "group", command)
+    exit_code, message = fail("what-if")
     assert exit_code == 1
     assert "check that the API server is running" in message
 
