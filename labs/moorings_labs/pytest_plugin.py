@@ -233,8 +233,14 @@ def temporary_lab(
             _release(request, name, watchdog)
 
 
-def _new_name() -> str:
-    return f"t{os.getpid()}-{next(counter)}"
+def _new_name(*preferred: str) -> str:
+    """A lab's id is a short hash of its name, and `up` refuses a name whose id another lab has."""
+    from .host import leak_check
+    from .layout import Layout
+
+    taken = leak_check.living()
+    names = itertools.chain(preferred, (f"t{os.getpid()}-{number}" for number in counter))
+    return next(name for name in names if Layout(name, 0).id not in taken)
 
 
 @contextmanager
@@ -292,7 +298,7 @@ def lab(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
     file = cluster_files.find(str(given)) if given else tmp_path_factory.mktemp("lab") / "cluster.yaml"
     if not given:
         file.write_text(DEFAULT)
-    with temporary_lab(file, request, name=f"t{os.getpid()}") as cluster:
+    with temporary_lab(file, request, name=_new_name(f"t{os.getpid()}")) as cluster:
         yield cluster
 
 

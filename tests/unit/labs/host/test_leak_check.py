@@ -3,8 +3,11 @@
 from ipaddress import IPv4Network
 
 import pytest
+from click.testing import CliRunner
 
-from moorings_labs import layout
+from moorings_labs import layout, pytest_plugin
+from moorings_labs.cli.verify import verify
+from moorings_labs.host import leak_check
 from moorings_labs.host.leak_check import Owner, Resource, difference, leftovers
 from moorings_labs.layout import Layout, State
 
@@ -47,6 +50,27 @@ def test_difference_lists_added_and_removed_resources_except_those_of_existing_l
     after = {Resource("link", "eth0"), Resource("mount", "new", "2222"), Resource("link", "busy", "1111")}
     assert difference(before, after, {"1111"}) == ["+ mount new", "- link gone"]
     assert difference(before, before) == []
+
+
+def test_verify_does_not_report_a_lab_that_is_taken_down_while_it_looks(monkeypatch):
+    existing = {DEMO.id}
+
+    def read_and_take_down():
+        existing.clear()
+        return {Resource("link", DEMO.access_link, DEMO.id)}
+
+    monkeypatch.setattr(leak_check, "living", existing.copy)
+    monkeypatch.setattr(leak_check, "read", read_and_take_down)
+    assert CliRunner().invoke(verify).exit_code == 0
+    assert CliRunner().invoke(verify).exit_code == 1
+
+
+def test_a_temporary_lab_does_not_get_a_name_whose_id_is_taken():
+    assert Layout("lab-156", 0).id == Layout("lab-498", 0).id
+    lab = Layout("lab-156", 7)
+    lab.root.mkdir(parents=True)
+    State(lab.name, 7, ()).save(lab)
+    assert pytest_plugin._new_name("lab-498", "free") == "free"
 
 
 def test_a_subnet_that_the_machine_uses_otherwise_is_left_alone():
