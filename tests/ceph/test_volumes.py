@@ -285,10 +285,16 @@ async def test_uninstall_unmaps_what_the_agent_has_left(nodes, tmp_path):
 
 
 def _client_of(volume):
-    """ceph-fuse runs `mount -o remount PATH` now and then, whose command line has the path, too."""
+    """ceph-fuse runs `mount -o remount PATH` now and then, whose command line has the path, too, and ceph-fuse's before its exec."""
     commands = {int(entry.name): _read(entry / "cmdline") for entry in Path("/proc").glob("[0-9]*")}
-    (pid,) = (pid for pid, command in commands.items() if os.fsencode(volume.staging) in command and b"remount" not in command)
+    found = {pid for pid, command in commands.items() if os.fsencode(volume.staging) in command and b"remount" not in command}
+    (pid,) = (pid for pid in found if _parent_of(pid) not in (None, *found))
     return pid
+
+
+def _parent_of(pid):
+    fields = _read(Path(f"/proc/{pid}/stat")).rpartition(b") ")[2].split()
+    return int(fields[1]) if fields else None
 
 
 def _read(file):

@@ -41,7 +41,7 @@ def point_at(directory: Path, environment: Path) -> None:
 def restart(lab: Cluster, directory: Path, node: str, environment: Path) -> None:
     """Restart the server or agent of a node in an environment, and wait until it answers."""
     point_at(directory, environment)
-    before = pid_of(lab, node)
+    before = lab.wait_for(f"{node} runs", lambda: pid_of(lab, node))
     os.kill(before, signal.SIGTERM)
     lab.wait_for(f"{node} has restarted", lambda: pid_of(lab, node) not in (0, before), 60)
     path = "/readyz" if node == "server" else f"/api/v1/nodes/{node}/proxy/healthz"

@@ -14,6 +14,7 @@ from moorings_core.ports.gateway import INGRESS_SERVICE, LOCAL_CA, NAMESPACE
 from moorings_gateway.haproxy.access_log import AccessLog
 from moorings_gateway.resources import INGRESSES, PREFIX
 from moorings_testing.waiting import until
+from tests.json_lines import written_records
 
 from .world import backend, ingress, rule, secret
 
@@ -166,7 +167,7 @@ async def test_the_access_log_is_json(world):
         await world.request(f"http://{host}{path}?token=secret")
 
     def lines():
-        found = [json.loads(line) for line in (world.directory / "gateway" / "access.log").read_text().splitlines()]
+        found = written_records(world.directory / "gateway" / "access.log")
         return len(found := {each["status"]: each for each in found if each["path"] == path}) == 3 and found
 
     found = await until(lines, timeout=5)

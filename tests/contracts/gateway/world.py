@@ -222,9 +222,10 @@ async def _cancel(task: asyncio.Task) -> None:
 def _processes(directory: Path) -> list[int]:
     """Return the HAProxy processes with their configuration in a directory: replaced ones may still drain."""
     found = []
-    for each in Path("/proc").glob("[0-9]*/cmdline"):
+    for process in Path("/proc").glob("[0-9]*"):
         with suppress(OSError):
-            found += [int(each.parent.name)] * (b"\0-f\0" + bytes(directory) + b"/" in each.read_bytes())
+            if b"\0-f\0" + bytes(directory) + b"/" in (process / "cmdline").read_bytes():
+                found.append(int(process.name))
     return found
 
 

@@ -13,6 +13,7 @@ import yaml
 
 from moorings_core import patience
 from moorings_core.client.http import HttpClient
+from tests.json_lines import written_records
 
 from .server_process import KUBECTL
 
@@ -20,8 +21,10 @@ CLEAR = "harbour-lights-at-dusk"
 
 
 def events(server, directory=None):
-    path = (directory or server.data / "audit") / "audit.log"
-    return [json.loads(line) for line in path.read_text().splitlines()] if path.exists() else []
+    try:
+        return written_records((directory or server.data / "audit") / "audit.log")
+    except FileNotFoundError:  # before the first event, and during a rotation
+        return []
 
 
 def about(server, **wanted):

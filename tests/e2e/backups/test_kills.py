@@ -22,9 +22,10 @@ def stop_copiers(tenant, kind, attempt):
     """Freeze the copier of an attempt while it is at work, and return its node and processes."""
 
     def copiers():
-        return task(tenant, kind).get("mover", {}).get("attempt") == attempt and leak_check.processes_of(
-            lab_id, "moorings_core.volume_copy"
-        )
+        if task(tenant, kind).get("mover", {}).get("attempt") != attempt:
+            return []
+        found = leak_check.processes_of(lab_id, "moorings_core.volume_copy")
+        return found if len(found) == 1 else []  # until its exec, a child shows the same words
 
     lab_id = places.layout(tenant.lab).id
     pids = tenant.lab.wait_for(f"attempt {attempt}", copiers, timeout=120)

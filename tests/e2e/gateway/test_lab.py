@@ -1,6 +1,5 @@
 """One line in the cluster file, an Ingress, and curl from the machine; then everything that may fail beside HAProxy does."""
 
-import json
 import os
 import re
 import signal
@@ -12,6 +11,7 @@ from moorings_labs import layout
 from moorings_labs.cluster import run
 from moorings_labs.host import leak_check
 from tests.e2e.lab import places
+from tests.json_lines import written_records
 
 pytestmark = pytest.mark.lab
 FILE = """
@@ -70,7 +70,7 @@ def test_an_ingress_is_served_as_up_says_until_the_gateway_is_taken_out(make_lab
     assert missed.returncode == 1 and "404" in missed.stdout
 
     logs = (layout.find(lab.name).node_root(node) / "agent/gateway/access.log" for node in ("node-1", "node-2"))
-    last = [entry for log in logs for line in log.read_text().splitlines() if (entry := json.loads(line))["status"] == 200][-1]
+    last = [entry for log in logs for entry in written_records(log) if entry["status"] == 200][-1]
     assert last["client"] == layout.find(lab.name).address(254), "the gateway sees the client's own address"
 
     before = haproxies(lab)

@@ -8,6 +8,7 @@ import pytest
 import yaml
 
 from moorings_labs import layout
+from tests.json_lines import written_records
 
 from .pods_support import sleeping_pod
 
@@ -144,8 +145,7 @@ def test_agents_are_refused_nothing_that_they_do_by_themselves(lab, namespace):
     lab.kubectl("delete", "volumesnapshot/copy", "pod/writer", *(f"pvc/{name}" for name in CLASSES), "-n", namespace, "--timeout=60s")
     lab.kubectl("delete", "volumesnapshotclass", "access")
     lab.kubectl("wait", "--for=delete", *(f"pv/{name}" for name in claimed), "--timeout=60s")
-    (log,) = layout.find(lab.name).root.glob("**/audit/audit.log")
-    events = [json.loads(line) for line in log.read_text().splitlines()]
+    events = written_records(layout.find(lab.name).node_root("server") / "server/audit/audit.log")
     own = [event for event in events if event.get("userAgent", "").startswith("kubelet/") and "responseStatus" in event]
     written = {event["objectRef"]["resource"] for event in own}
     assert written >= {"persistentvolumes", "volumeattachments", "volumesnapshotcontents", "endpointslices"}

@@ -10,6 +10,7 @@ import pytest
 import yaml
 
 from moorings_labs.cluster import run
+from tests.json_lines import written_records
 
 from . import places
 from .test_policy import ALLOW, DENY, SERVICE, fetches
@@ -48,8 +49,7 @@ def watching(lab, directory, kubeconfig, *words):
 
 
 def flows_in(out):
-    records = [json.loads(line) for line in out.read_text().split("\n")[:-1]]
-    return [record for record in records if record["kind"] == "Flow"]
+    return [record for record in written_records(out) if record["kind"] == "Flow"]
 
 
 def wait_for_flow(lab, out, **fields):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import glob
 import json
 
 import pytest
@@ -220,6 +221,7 @@ def test_a_volume_has_one_writing_node_and_moves_when_that_node_is_out_of_servic
     lab.kubectl("wait", "--for=condition=Ready", f"node/{victim}", "--timeout=60s")
     made = lab.get("pvc", "data", "-n", namespace)["spec"]["volumeName"]
     kept = layout.root() / lab.name / "nodes" / victim / "agent/pods"
-    lab.wait_for("the node that is back lets go of the volume", lambda: not list(kept.glob(f"*/volumes/*/{made}")))
+    # Unlike Path.glob, this one bears a directory that is removed while it looks.
+    lab.wait_for("the node that is back lets go of the volume", lambda: not glob.glob(f"*/volumes/*/{made}", root_dir=kept))
     assert made not in lab.node(victim, "cat", "/proc/mounts"), "it is another node's now"
     assert set(attachments(lab, namespace, "data")) == {other}

@@ -11,6 +11,7 @@ import pytest
 
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.swaps.requests import SwapRefused
+from moorings_labs.node import node_processes
 from moorings_labs.pytest_plugin import temporary_lab
 from tests.e2e.access.test_backend_swaps import MANIFESTS
 from tests.e2e.lab import places
@@ -218,7 +219,7 @@ def in_each_stage(action):
 
 
 def kill_agent(net):
-    os.kill(places.agent_pid(net.lab, "node-2"), signal.SIGKILL)
+    node_processes.send(places.agent_pid(net.lab, "node-2"))  # the victim of the last stage may be just ending
 
 
 @pytest.mark.parametrize("spec", [{"backend": "routed"}, {"parameters": {"port": 4789}}], ids=["backend", "port"])

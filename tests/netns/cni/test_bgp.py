@@ -148,9 +148,10 @@ def test_a_route_reflector_with_the_nodes_own_number_leads_to_their_pods_and_a_k
     try:
         until(lambda: shows_a_change(one, lost.stdout), what="the monitor listens")
         control = one.run_dir / "bgp"
-        os.kill(int((control / "bird.pid").read_text()), signal.SIGKILL)
-        until(lambda: not bird_answers(control), what="bird is dead")
-        until(lambda: bird_answers(control), what="the agent starts bird")
+        killed = (control / "bird.pid").read_text()
+        os.kill(int(killed), signal.SIGKILL)
+        until(lambda: (control / "bird.pid").read_text() != killed, what="the agent starts bird")
+        until(lambda: bird_answers(control), what="the new bird answers")
         until(lambda: "Established" in birdc(control, "show", "protocols"), what="the session is back")
         until(lambda: "recovery" not in birdc(control, "show", "status").lower(), 30, what="bird has its routes again")
         assert ask_udp(a.path, b.ip) == a.ip

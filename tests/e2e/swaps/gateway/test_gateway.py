@@ -1,8 +1,6 @@
 """The gateway's backend and parameters change in a running lab, also when its processes are killed."""
 
 import asyncio
-import os
-import signal
 import socket
 import time
 from contextlib import closing, suppress
@@ -147,7 +145,7 @@ def test_a_kill_in_each_phase_fails_no_request(shop, victim):
         if status.get("phase") in phases and status["phase"] not in killed:
             pids = [node_processes.program_of(places.layout(shop), node, victim) for node in nodes]
             for pid in filter(None, pids):
-                os.kill(pid, signal.SIGKILL)
+                node_processes.send(pid)
                 killed.append(status["phase"])
 
     with traffic.without_failure(address(shop)):
