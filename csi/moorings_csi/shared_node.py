@@ -79,11 +79,13 @@ class SharedNode:
         if mount is None:
             raise NoSuchVolume(f"{request.volume_path} is not a mount of {request.volume_id}")
         try:
-            usage = usage_from(await remote_mounts.statvfs(request.volume_path))
+            space = await remote_mounts.statvfs(request.volume_path)
+            if not space.f_blocks:  # as from an evicted ceph-fuse
+                await remote_mounts.require_answer(request.volume_path)
         except RemoteMountError as error:
             return csi.NodeGetVolumeStatsResponse(volume_condition=csi.VolumeCondition(abnormal=True, message=f"{mount.source}: {error}"))
         healthy = csi.VolumeCondition(abnormal=False, message="healthy")
-        return csi.NodeGetVolumeStatsResponse(usage=target_path.usage_message(usage), volume_condition=healthy)
+        return csi.NodeGetVolumeStatsResponse(usage=target_path.usage_message(usage_from(space)), volume_condition=healthy)
 
     async def _stage(self, request: csi.NodeStageVolumeRequest) -> None:
         staging = request.staging_target_path

@@ -75,10 +75,11 @@ class LoopbackCeph:
 class Node:
     """`moorings csi` on a node."""
 
-    def __init__(self, ceph, backend, root, name, **parameters):
+    def __init__(self, ceph, backend, root, name, uptime=0, **parameters):
         self.root = root
         self.secrets = ceph.secrets[backend]
         self.process = DriverProcess(root, backend)
+        self.process.uptime = uptime
         given = {"monitors": ceph.daemons.monitor, **parameters}
         self.process.more = ["--node-id", name, *(f"--parameter={key}={value}" for key, value in given.items())]
         self.client = self.driver = None

@@ -22,6 +22,8 @@ from .loopback_ceph import MIB, free_port, write
 pytestmark = [pytest.mark.full_setup, pytest.mark.timeout(600)]
 BOTH = pytest.mark.parametrize("backend", ["ceph", "cephfs"])
 Source = csi.VolumeContentSource
+RECONNECT_SECONDS = 1800
+"""An evicted ceph-fuse does not reconnect before its machine has been up for so long"""
 
 
 def clone_of(volume):
@@ -169,11 +171,10 @@ async def test_a_new_pod_gets_a_new_mount_after_ceph_fuse_was_killed(nodes):
     assert node.leftovers() == []
 
 
-async def test_a_frozen_node_loses_its_locks_and_works_again_when_it_returns(nodes):
-    a, b = await nodes("cephfs", "a", client="userspace"), await nodes("cephfs", "b", client="userspace")
-    on_a, on_b = await a.volume("locked"), await b.volume("locked")
-    await on_b.publish()
-    with (await on_a.publish() / "file").open("wb", buffering=0) as held:
+@contextlib.contextmanager
+def evicted(on_a, on_b):
+    """Freeze a's client with a lock until the MDS has given that to b; yield the file that a has open."""
+    with (on_a.target / "file").open("wb", buffering=0) as held:
         fcntl.flock(held, fcntl.LOCK_EX)
         held.write(b"from a")
         os.fsync(held.fileno())
@@ -185,6 +186,41 @@ async def test_a_frozen_node_loses_its_locks_and_works_again_when_it_returns(nod
                 fcntl.flock(other, fcntl.LOCK_EX)
         finally:
             os.kill(client, signal.SIGCONT)
+        yield held
+        with contextlib.suppress(OSError):
+            held.close()
+
+
+async def test_a_new_pod_gets_a_new_mount_while_an_evicted_ceph_fuse_does_not_reconnect(nodes):
+    a = await nodes("cephfs", "a", client="userspace", uptime=60)
+    b = await nodes("cephfs", "b", client="userspace")
+    on_a, on_b = await a.volume("evicted"), await b.volume("evicted")
+    for volume in (on_a, on_b):
+        await volume.publish()
+
+    async def is_abnormal():
+        statistics = await a.client.call("NodeGetVolumeStats", volume_id=on_a.id, volume_path=str(on_a.target))
+        return statistics.volume_condition.abnormal
+
+    assert not await is_abnormal()
+    with evicted(on_a, on_b):
+        await until(is_abnormal, "the volume is reported")
+    of_old_pod, on_a.target = on_a.target, a.root / "of the new pod"
+    assert (await on_a.publish() / "file").read_text() == "from a"
+    assert not await is_abnormal()
+    await a.client.call("NodeUnpublishVolume", volume_id=on_a.id, target_path=str(of_old_pod))
+    for volume in (on_a, on_b):
+        await volume.unpublish()
+    assert a.leftovers() == []
+
+
+async def test_a_frozen_node_loses_its_locks_and_works_again_when_it_returns(nodes):
+    a = await nodes("cephfs", "a", client="userspace", uptime=2 * RECONNECT_SECONDS)
+    b = await nodes("cephfs", "b", client="userspace")
+    on_a, on_b = await a.volume("locked"), await b.volume("locked")
+    for volume in (on_a, on_b):
+        await volume.publish()
+    with evicted(on_a, on_b) as held:
 
         def writes_again():
             with contextlib.suppress(OSError):
@@ -194,8 +230,6 @@ async def test_a_frozen_node_loses_its_locks_and_works_again_when_it_returns(nod
         await until(writes_again, "the evicted client has reconnected", timeout=60)
         with pytest.raises(OSError, match=r"Bad file|Input/output"):
             held.write(b"without the lock")
-        with contextlib.suppress(OSError):
-            held.close()
     assert (on_b.target / "new").read_text() == "returned"
     for volume in (on_a, on_b):
         await volume.unpublish()

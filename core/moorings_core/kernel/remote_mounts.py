@@ -22,8 +22,8 @@ HELPERS = "/sbin:/usr/sbin:/usr/local/sbin"
 """Where mount(8) looks for the programs that mount a type of file system"""
 KINDS = ("nfs", "nfs4")
 ANSWER_SECONDS = 10.0
-DISCONNECTED = ("Transport endpoint is not connected", "Stale file handle")
-"""ENOTCONN and ESTALE, as stat(1) prints it"""
+DISCONNECTED = ("Transport endpoint is not connected", "Stale file handle", "No such file or directory")
+"""ENOTCONN, ESTALE and ENOENT, as stat(1) prints them. Ceph 16's ceph-fuse gives the last for its root once it is evicted."""
 
 
 class RemoteMountError(Exception):
@@ -35,7 +35,7 @@ class NoAnswer(RemoteMountError):
 
 
 class ClientEnded(RemoteMountError):
-    """Only a new mount can work: the process that served a FUSE mount is gone, or an NFS server no longer knows the directory."""
+    """Only a new mount can work: the process of a FUSE mount is gone or evicted, or an NFS server no longer knows the directory."""
 
 
 async def mount(source: str, target: Path, fs_type: str, options: Sequence[str], seconds: float) -> None:
@@ -69,6 +69,7 @@ async def require_answer(path: str) -> None:
     """Return once the server of a mounted file system has answered. Raises NoAnswer, ClientEnded, RemoteMountError."""
     try:
         await _run(ANSWER_SECONDS, "stat", "--file-system", "--", path)
+        await _run(ANSWER_SECONDS, "stat", "--format", "%i", "--", path)  # an evicted ceph-fuse answers the first with zeros
     except RemoteMountError as error:
         if str(error).endswith(DISCONNECTED):
             raise ClientEnded(str(error)) from error

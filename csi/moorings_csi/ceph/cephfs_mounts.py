@@ -84,6 +84,7 @@ class Filesystem:
         if shlex.quote(place) != place:  # it runs `mount -o remount PATH` in a shell, unquoted, and aborts seconds after that has failed
             raise FailedPrecondition(f"{PROGRAM} can't serve {place!r}: use a directory without spaces or special characters in its path")
         # Reconnecting: a client that the MDS has evicted during a partition would otherwise fail until it is mounted again.
+        # ceph-fuse does so at most once in 30 minutes, and counts the machine's boot as the first time.
         flags = ["--client_fs", self.name, "--client_reconnect_stale=true", "-r", path, *(["-o", ",".join(options)] if options else [])]
         ceph.start_daemon(lambda file: [PROGRAM, "-c", file, "--id", ceph.user, *flags, str(target)])
 

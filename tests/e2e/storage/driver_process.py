@@ -47,6 +47,7 @@ class DriverProcess:
         self.root, self.pool, self.more = root, pool, list[str]()
         self.socket = root / "csi.sock"
         self.timeout = 30
+        self.uptime = 0
         self._pid = 0
         self._exit_code: int | None = None
         self._channel: grpc.aio.Channel | None = None
@@ -56,7 +57,7 @@ class DriverProcess:
         self.socket.unlink(missing_ok=True)
         place = ["--parameter", f"root={self.root / 'pool'}"] if self.pool == "files" else []
         where = ["--endpoint", f"unix://{self.socket}", "--root", str(self.root / "pool"), "--node-id", "node-a"]
-        self._pid = await asyncio.to_thread(zygote.run, [*where, *POOLS[self.pool], *place, *self.more], crash_at)
+        self._pid = await asyncio.to_thread(zygote.run, [*where, *POOLS[self.pool], *place, *self.more], crash_at, self.uptime)
         self._exit_code = None
         self._channel = grpc.aio.insecure_channel(f"unix://{self.socket}", options=EMULATED_RECONNECT if machine.is_inside() else RECONNECT)
         probe = asyncio.ensure_future(self.call("Probe", wait=True))

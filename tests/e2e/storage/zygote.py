@@ -1,6 +1,6 @@
 """Drivers by fork: a process that has imported everything makes each one in a few milliseconds, so that it can be killed often.
 
-Lines of JSON: {"run": [arguments of moorings csi], "crash_at": point} answers the pid, {"wait": pid} the exit code.
+Lines of JSON: {"run": [arguments of moorings csi], "crash_at": point, "uptime": seconds} answers the pid, {"wait": pid} the exit code.
 """
 
 from __future__ import annotations
@@ -12,21 +12,24 @@ import os
 import subprocess
 import sys
 import tempfile
+import time
 import traceback
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 from typing import Any
 
+from moorings_core.kernel import namespaces
 from tests import file_disks
 from tests.packages import importable, install
 
+CLONE_NEWTIME = 0x80
 _running: list[subprocess.Popen[str]] = []
 
 
-def run(arguments: list[str], crash_at: str) -> int:
-    """Start a driver and return its pid."""
-    return _ask({"run": arguments, "crash_at": crash_at})
+def run(arguments: list[str], crash_at: str, uptime: int = 0) -> int:
+    """Start a driver and return its pid. uptime: for how long its children take the machine to be up, unless 0."""
+    return _ask({"run": arguments, "crash_at": crash_at, "uptime": uptime})
 
 
 def wait(pid: int) -> int:
@@ -74,8 +77,16 @@ def _run() -> None:
             if answer == 0:
                 os.environ["MOORINGS_CSI_CRASH_AT"] = question["crash_at"]
                 os.dup2(2, 1)
+                if question["uptime"]:
+                    _set_uptime_of_children(question["uptime"])
                 _end_with(partial(csi.main, question["run"], "moorings csi"))
         print(answer, flush=True)
+
+
+def _set_uptime_of_children(seconds: int) -> None:
+    """Source: time_namespaces(7)."""
+    namespaces.unshare(CLONE_NEWTIME)
+    Path("/proc/self/timens_offsets").write_text(f"monotonic {seconds - int(time.monotonic())} 0")
 
 
 def _end_with(work: Callable[[], object]) -> None:
