@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from functools import partial
 from typing import TypeVar
 
@@ -19,7 +20,7 @@ from moorings_core.swaps.steps import Steps
 
 from . import handover_drain
 from .handover import ALL_NODES, MISSING, UP_TO
-from .pod_probes import POLL_SECONDS, probe, remove_probes
+from .pod_probes import POLL_SECONDS, NodeDeleted, probe, remove_probes
 
 T = TypeVar("T")
 RING_NODES = 8
@@ -136,14 +137,10 @@ async def probe_ring(run: SwapRun, network: str) -> None:
 
 
 async def _among_ready_nodes(run: SwapRun, attempt: Callable[[list[str]], Awaitable[T]]) -> T:
-    """Probe again if a node was deleted during a probe that failed: an autoscaler deletes the nodes that drains have emptied."""
+    """Probe again without a node that was deleted meanwhile: an autoscaler deletes the nodes that drains have emptied."""
     while True:
-        names = ready_nodes(run)
-        try:
-            return await attempt(names)
-        except (SwapFailed, NotFound):
-            if all(map(run.nodes.get, names)):
-                raise
+        with suppress(NodeDeleted):
+            return await attempt(ready_nodes(run))
 
 
 async def _probe_moved_node(run: SwapRun, name: str, ready: list[str]) -> str:

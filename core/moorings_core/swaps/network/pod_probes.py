@@ -37,6 +37,10 @@ done
 """
 
 
+class NodeDeleted(SwapFailed):
+    """A probe has failed that says nothing about the network, because one of its nodes no longer exists."""
+
+
 async def probe(run: SwapRun, pairs: Mapping[str, str], network: str, advice: str = ADVICE) -> None:
     """Have a new pod on each node download from a new pod on its partner. Raises SwapFailed, which names the pair and the network."""
     image = run.target.parameters.get("probeImage") or default_image(await stored_file.read_file(run.client))
@@ -45,6 +49,8 @@ async def probe(run: SwapRun, pairs: Mapping[str, str], network: str, advice: st
     try:
         await in_own_task(_probe_pairs(run, image, pairs, network, advice))
     except ExceptionGroup as errors:
+        if deleted := [name for name in (*pairs, *pairs.values()) if not run.nodes.get(name)]:
+            raise NodeDeleted(f"{deleted[0]} was deleted during its probe") from errors
         raise first_cause(errors) from None
     await remove_probes(run)
 
