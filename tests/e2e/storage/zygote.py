@@ -6,6 +6,7 @@ Lines of JSON: {"run": [arguments of moorings csi], "crash_at": point, "uptime":
 from __future__ import annotations
 
 import atexit
+import ctypes
 import inspect
 import json
 import os
@@ -28,7 +29,7 @@ _running: list[subprocess.Popen[str]] = []
 
 
 def run(arguments: list[str], crash_at: str, uptime: int = 0) -> int:
-    """Start a driver and return its pid. uptime: for how long its children take the machine to be up, unless 0."""
+    """Start a driver and return its pid. uptime: for how long it and its children take the machine to be up, unless 0."""
     return _ask({"run": arguments, "crash_at": crash_at, "uptime": uptime})
 
 
@@ -78,15 +79,17 @@ def _run() -> None:
                 os.environ["MOORINGS_CSI_CRASH_AT"] = question["crash_at"]
                 os.dup2(2, 1)
                 if question["uptime"]:
-                    _set_uptime_of_children(question["uptime"])
+                    _set_uptime(question["uptime"])
                 _end_with(partial(csi.main, question["run"], "moorings csi"))
         print(answer, flush=True)
 
 
-def _set_uptime_of_children(seconds: int) -> None:
+def _set_uptime(seconds: int) -> None:
     """Source: time_namespaces(7)."""
     namespaces.unshare(CLONE_NEWTIME)
     Path("/proc/self/timens_offsets").write_text(f"monotonic {seconds - int(time.monotonic())} 0")
+    with open("/proc/self/ns/time_for_children") as namespace:  # older kernels give no thread to a process that stays outside
+        assert ctypes.CDLL(None).setns(namespace.fileno(), CLONE_NEWTIME) == 0
 
 
 def _end_with(work: Callable[[], object]) -> None:
