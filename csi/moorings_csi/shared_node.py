@@ -118,6 +118,9 @@ async def _publish(request: csi.NodePublishVolumeRequest) -> None:
         raise FailedPrecondition(f"{request.volume_id} is not staged at {request.staging_target_path!r}")
     read_only = request.readonly or request.volume_capability.access_mode.mode in target_path.READERS or staged.read_only
     bound = await in_thread(partial(remote_mounts.mount_at, target))
+    if bound and _is_earlier_mount(bound, staged):  # the kubelet publishes again before it restarts a container
+        await _unmount(target)
+        bound = None
     if bound is None:
         if request.volume_capability.access_mode.mode == capabilities.Mode.SINGLE_NODE_SINGLE_WRITER:
             await in_thread(partial(_refuse_second, staged))
@@ -132,6 +135,11 @@ async def _publish(request: csi.NodePublishVolumeRequest) -> None:
 def _is_same_volume(one: mounts.Mount, other: mounts.Mount) -> bool:
     """The directories of an NFS export share a device, and differ in their source."""
     return (one.device, one.root, one.source) == (other.device, other.root, other.source)
+
+
+def _is_earlier_mount(bound: mounts.Mount, staged: mounts.Mount) -> bool:
+    """Whether a pod has the volume from a mount that staging has since replaced."""
+    return bound.device != staged.device and (bound.fs_type, bound.root, bound.source) == (staged.fs_type, staged.root, staged.source)
 
 
 def _refuse_second(staged: mounts.Mount) -> None:

@@ -171,6 +171,19 @@ async def test_a_new_pod_gets_a_new_mount_after_ceph_fuse_was_killed(nodes):
     assert node.leftovers() == []
 
 
+async def test_a_volume_does_not_replace_another_of_ceph_fuse_at_its_target(nodes):
+    node = await nodes("cephfs", client="userspace")
+    first, second = await node.volume("first at a target"), await node.volume("second at a target")
+    write(await first.publish() / "file", "first")
+    own_target, second.target = second.target, first.target
+    with pytest.raises(CsiError, match="published with another volume"):
+        await second.publish()
+    assert (first.target / "file").read_text() == "first"
+    second.target = own_target
+    for volume in (first, second):
+        await volume.unpublish()
+
+
 @contextlib.contextmanager
 def evicted(on_a, on_b):
     """Freeze a's client with a lock until the MDS has given that to b; yield the file that a has open."""
@@ -191,7 +204,7 @@ def evicted(on_a, on_b):
             held.close()
 
 
-async def test_a_new_pod_gets_a_new_mount_while_an_evicted_ceph_fuse_does_not_reconnect(nodes):
+async def test_a_restarted_container_gets_a_new_mount_while_an_evicted_ceph_fuse_does_not_reconnect(nodes):
     a = await nodes("cephfs", "a", client="userspace", uptime=60)
     b = await nodes("cephfs", "b", client="userspace")
     on_a, on_b = await a.volume("evicted"), await b.volume("evicted")
@@ -205,10 +218,8 @@ async def test_a_new_pod_gets_a_new_mount_while_an_evicted_ceph_fuse_does_not_re
     assert not await is_abnormal()
     with evicted(on_a, on_b):
         await until(is_abnormal, "the volume is reported")
-    of_old_pod, on_a.target = on_a.target, a.root / "of the new pod"
     assert (await on_a.publish() / "file").read_text() == "from a"
     assert not await is_abnormal()
-    await a.client.call("NodeUnpublishVolume", volume_id=on_a.id, target_path=str(of_old_pod))
     for volume in (on_a, on_b):
         await volume.unpublish()
     assert a.leftovers() == []

@@ -1,6 +1,6 @@
 """Mounts directories of a CephFS by the kernel's client, or by a ceph-fuse that detaches from the agent and outlives it.
 
-Source: ceph-fuse(8), mount.ceph(8), Documentation/filesystems/ceph.rst.
+Source: ceph-fuse(8), mount.fuse(8), mount.ceph(8), Documentation/filesystems/ceph.rst.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
+from urllib.parse import quote
 
 from moorings_core import programs
 from moorings_core.kernel import filesystems, mounts, remote_mounts
@@ -83,9 +84,11 @@ class Filesystem:
         place = remote_mounts.table_path(target)
         if shlex.quote(place) != place:  # it runs `mount -o remount PATH` in a shell, unquoted, and aborts seconds after that has failed
             raise FailedPrecondition(f"{PROGRAM} can't serve {place!r}: use a directory without spaces or special characters in its path")
+        # Without a name of its own in the mount table, one volume could not be told from another.
+        names = [f"fsname={quote(self.name)}:{quote(path)}", f"subtype={PROGRAM}"]
         # Reconnecting: a client that the MDS has evicted during a partition would otherwise fail until it is mounted again.
         # ceph-fuse does so at most once in 30 minutes, and counts the machine's boot as the first time.
-        flags = ["--client_fs", self.name, "--client_reconnect_stale=true", "-r", path, *(["-o", ",".join(options)] if options else [])]
+        flags = ["--client_fs", self.name, "--client_reconnect_stale=true", "-r", path, "-o", ",".join([*options, *names])]
         ceph.start_daemon(lambda file: [PROGRAM, "-c", file, "--id", ceph.user, *flags, str(target)])
 
     def _mount_in_kernel(self, ceph: Ceph, path: str, target: Path, options: Sequence[str]) -> None:
