@@ -23,8 +23,9 @@ from . import routes
 
 METRICS = {4: 512, 6: 2048}
 """Of bird's routes: above those of ours, which have the kernel's default (0, and 1024 for IPv6)."""
-STANDBY = "function standby() { preference = 90; return true; }"
+STANDBY_PREFERENCE = 90
 """Ranks a route below those of other BGP sessions, which have 100"""
+STANDBY = f"function standby() {{ preference = {STANDBY_PREFERENCE}; return true; }}"
 FIELD = "network.parameters.bgp"
 
 
@@ -80,6 +81,19 @@ def part(
 def has_route(bird: daemon.Bird, pods: Network) -> bool:
     """Whether bird has given the kernel a route to a range. The kernel itself shows one behind ours only in a dump of all. Blocks."""
     return bird.has_exported(str(pods), f"kernel{pods.version}")
+
+
+def require_ranked(bird: daemon.Bird, speaker: BgpConfig, standby: BgpConfig) -> None:
+    """Raise NetworkError while routes still have the ranks from before speaker and standby changed places. Blocks.
+
+    A changed filter takes effect only when the router has sent its routes again. Source: BIRD 2 user guide, `configure`; RFC 2918.
+    """
+    preferred = [router.address for router in speaker.routers]
+    further = [router.address for router in standby.routers if router.address not in preferred]
+    late = [router for router in preferred if bird.has_routes(router, f"where preference = {STANDBY_PREFERENCE}")]
+    late += [router for router in further if bird.has_routes(router, f"primary where preference != {STANDBY_PREFERENCE}")]
+    if late:
+        raise NetworkError(f"waiting for {' and '.join(late)} to advertise routes again, after a request for a BGP route refresh")
 
 
 def advertised(bird: daemon.Bird, speaker: BgpConfig, ranges: Iterable[Network]) -> list[Route]:

@@ -145,6 +145,9 @@ class Routed:
             connection.apply(requests)
         if requests:
             log.info("routes to peers changed", peers=len(peers), requests=len(requests))
+        speaker, standby = bgp.config_of(own, self._parameters), bgp.config_of(own, self._standby)
+        if speaker and standby:
+            bgp.require_ranked(self._bird, speaker, standby)
         self._problems.check()
 
 

@@ -91,6 +91,10 @@ class Bird:
         match = re.search(r"via (\S+) on (\S+)", self._ask_about(router, f"show route {cidr} protocol"))
         return (match[1], match[2]) if match else None
 
+    def has_routes(self, router: str, selection: str) -> bool:
+        """Whether any route from a router matches some options of `show route`."""
+        return re.search(r"\[router\d+ ", self._ask_about(router, f"show route {selection} protocol")) is not None
+
     def _ask_about(self, router: str, command: str) -> str:
         name = self._read()["names"].get(router)
         return (name and self._ask(f"{command} {name}")) or ""

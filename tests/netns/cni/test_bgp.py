@@ -1,5 +1,6 @@
 """Transport `routed` with BGP: nodes on different segments, a real router (bird2 in a namespace of its own) between them."""
 
+import asyncio
 import itertools
 import os
 import select
@@ -13,14 +14,14 @@ from cni_support import Fabric, sh, until
 from tests.traffic import Echo, ask_tcp, ask_udp
 
 from moorings_cni import bgp
-from moorings_cni.transports.routed import learned
+from moorings_cni.transports.routed import Routed, learned
 from moorings_core.bird.configuration import router_id
 from moorings_core.bird.daemon import PODS, Bird
 from moorings_core.bird.sessions import Part
 from moorings_core.client.resources import NODES
 from moorings_core.kernel import rtnetlink, sysctl
 from moorings_core.kernel.namespaces import call_in
-from moorings_core.ports.network import NetworkError
+from moorings_core.ports.network import NetworkError, Peer
 from moorings_core.programs import SEARCH
 
 pytestmark = pytest.mark.netns
@@ -48,10 +49,11 @@ metrics = itertools.count(1)
 class Router:
     """A namespace with an address on both segments, and bird."""
 
-    def __init__(self, fabric: Fabric, configuration: str) -> None:
-        self.path = fabric._plug("rt", "192.168.77.254/24", "")
-        self.directory = fabric.directory
-        sh("ip", "-n", self.path.rsplit("/", 1)[1], "address", "add", "192.168.78.254/24", "dev", "eth0")
+    def __init__(self, fabric: Fabric, configuration: str, number: int = 254) -> None:
+        self.path = fabric._plug(f"r{number}", f"192.168.77.{number}/24", "")
+        self.directory = fabric.directory / f"router{number}"
+        self.directory.mkdir()
+        sh("ip", "-n", self.path.rsplit("/", 1)[1], "address", "add", f"192.168.78.{number}/24", "dev", "eth0")
         call_in(self.path, lambda: sysctl.ensure("net/ipv4/ip_forward", 1))
         call_in(self.path, lambda: sysctl.ensure("net/ipv4/conf/eth0/send_redirects", 0))
         (self.directory / "router.conf").write_text(configuration)
@@ -236,6 +238,52 @@ def birdc(directory: Path, *words: str) -> str:
         ["birdc", "-s", str(directory / "bird.ctl"), *words], env={"PATH": SEARCH}, capture_output=True, text=True, check=False
     )
     return done.stdout if done.returncode == 0 else ""
+
+
+WITH_SECOND_NODE = """
+protocol device {}
+protocol static { ipv4; route 10.64.2.0/24 unreachable; }
+protocol bgp { local as 64513; neighbor range 192.168.77.0/24 as 64512; passive; ipv4 { import none; export all; next hop self; }; }
+"""
+
+
+def test_a_switch_of_routers_is_not_done_before_the_routes_have_changed(fabric):
+    made = fabric(backend="vxlan", start=False)
+    node, directory = made.nodes[0], made.directory / "bgp"
+    old, new = "192.168.77.253", "192.168.77.254"
+    own = Peer("node1", (node.address,), ("10.64.1.0/24",))
+    peer = Peer("node2", ("192.168.78.2",), ("10.64.2.0/24",))
+
+    def carry(active, standby):
+        """Return what keeps the transport from sending by the active router."""
+        parameters = [{"bgp": {"peers": [{"address": address, "asn": 64513}]}} for address in (active, standby)]
+        transport = Routed(parameters[0], directory, ["10.64.0.0/16"])
+        transport.accept_also(parameters[1])
+        try:
+            call_in(node.path, lambda: asyncio.run(transport.carry(own, [peer])))
+        except NetworkError as error:
+            return str(error)
+        return ""
+
+    routers = [Router(made, WITH_SECOND_NODE, number) for number in (253, 254)]
+    try:
+        for router in routers:
+            router.start()
+        carry(old, new)
+        until(lambda: all(Bird(directory).next_hop("10.64.2.0/24", each) for each in (old, new)), what="both advertise")
+        assert carry(old, new) == ""
+        for router in routers:
+            router.process.send_signal(signal.SIGSTOP)
+        assert carry(new, old).startswith(f"waiting for {new} and {old} to advertise")
+        assert f"via {old} " in node.sh("ip", "route", "get", "10.64.2.1")
+        for router in routers:
+            router.process.send_signal(signal.SIGCONT)
+        until(lambda: carry(new, old) == "", what="the routes are ranked again")
+        assert f"via {new} " in node.sh("ip", "route", "get", "10.64.2.1")
+    finally:
+        for router in routers:
+            router.stop()
+        Bird(directory).withdraw(PODS)
 
 
 def bird_answers(directory: Path) -> bool:
