@@ -8,6 +8,7 @@ import pytest
 from moorings_core import patience
 from moorings_core.client.resources import NODES, PODS
 from moorings_core.ports.errors import ApiError, NotFound
+from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.network import pod_probes
 from moorings_core.swaps.network.dispatch import AnyNetworkSteps
 from moorings_core.swaps.network.handover import ALL_NODES, UP_TO
@@ -144,6 +145,19 @@ async def test_a_node_that_is_deleted_during_a_probe_is_left_out(world, monkeypa
     monkeypatch.setattr(pod_probes, "_read_again", without_victim)
     assert note in (await swap(world))["notes"]
     assert victim not in world.tasks
+
+
+async def test_a_probe_that_fails_while_another_node_is_deleted_ends_the_swap(world, monkeypatch):
+    async def failing_once(run, probe):
+        monkeypatch.undo()
+        await world.stop("n2")
+        await world.client.delete(NODES, "n2")
+        await until(lambda: not run.nodes.get("n2"), "the swap sees the deletion")
+        raise SwapFailed("the network is broken")
+
+    monkeypatch.setattr(pod_probes, "_read_again", failing_once)
+    with pytest.raises(SwapRefused, match="the network is broken"):
+        await swap(world)
 
 
 @pytest.mark.usefixtures("expiring_timeouts")
