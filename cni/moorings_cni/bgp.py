@@ -92,8 +92,9 @@ def require_ranked(bird: daemon.Bird, speaker: BgpConfig, standby: BgpConfig) ->
     further = [router.address for router in standby.routers if router.address not in preferred]
     late = [router for router in preferred if bird.has_routes(router, f"where preference = {STANDBY_PREFERENCE}")]
     late += [router for router in further if bird.has_routes(router, f"primary where preference != {STANDBY_PREFERENCE}")]
-    if late:
-        raise NetworkError(f"waiting for {' and '.join(late)} to advertise routes again, after a request for a BGP route refresh")
+    # The routes of a router that has died stay for its graceful restart, and a swap may be the way out.
+    if awaited := [router for router in late if bird.is_established(router)]:
+        raise NetworkError(f"waiting for {' and '.join(awaited)} to advertise routes again, after a request for a BGP route refresh")
 
 
 def advertised(bird: daemon.Bird, speaker: BgpConfig, ranges: Iterable[Network]) -> list[Route]:

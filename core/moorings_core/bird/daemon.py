@@ -92,8 +92,13 @@ class Bird:
         return (match[1], match[2]) if match else None
 
     def has_routes(self, router: str, selection: str) -> bool:
-        """Whether any route from a router matches some options of `show route`."""
-        return re.search(r"\[router\d+ ", self._ask_about(router, f"show route {selection} protocol")) is not None
+        """Whether any route from a router matches some options of `show route`. Raises NetworkError if bird does not answer."""
+        with self._locked():  # a reconfiguration would cut the answer short
+            name = self._read()["names"].get(router)
+            answer = self._ask(f"show route {selection} protocol {name}") if name else ""
+        if answer is None:
+            raise NetworkError("bird does not answer")
+        return f"[{name} " in answer
 
     def _ask_about(self, router: str, command: str) -> str:
         name = self._read()["names"].get(router)

@@ -243,14 +243,15 @@ def birdc(directory: Path, *words: str) -> str:
 WITH_SECOND_NODE = """
 protocol device {}
 protocol static { ipv4; route 10.64.2.0/24 unreachable; }
-protocol bgp { local as 64513; neighbor range 192.168.77.0/24 as 64512; passive; ipv4 { import none; export all; next hop self; }; }
+protocol bgp { local as 64513; neighbor range 192.168.77.0/24 as 64512; passive; graceful restart;
+    ipv4 { import none; export all; next hop self; }; }
 """
 
 
 def test_a_switch_of_routers_is_not_done_before_the_routes_have_changed(fabric):
     made = fabric(backend="vxlan", start=False)
     node, directory = made.nodes[0], made.directory / "bgp"
-    old, new = "192.168.77.253", "192.168.77.254"
+    old, new = "192.168.77.254", "192.168.77.253"  # the lower address wins a tie
     own = Peer("node1", (node.address,), ("10.64.1.0/24",))
     peer = Peer("node2", ("192.168.78.2",), ("10.64.2.0/24",))
 
@@ -265,7 +266,7 @@ def test_a_switch_of_routers_is_not_done_before_the_routes_have_changed(fabric):
             return str(error)
         return ""
 
-    routers = [Router(made, WITH_SECOND_NODE, number) for number in (253, 254)]
+    routers = [Router(made, WITH_SECOND_NODE, number) for number in (254, 253)]
     try:
         for router in routers:
             router.start()
@@ -280,6 +281,10 @@ def test_a_switch_of_routers_is_not_done_before_the_routes_have_changed(fabric):
             router.process.send_signal(signal.SIGCONT)
         until(lambda: carry(new, old) == "", what="the routes are ranked again")
         assert f"via {new} " in node.sh("ip", "route", "get", "10.64.2.1")
+        routers[1].stop()
+        until(lambda: not Bird(directory).is_established(new), what="the session has ended")
+        until(lambda: carry(old, new) == "", what="a dead router does not hold up the switch")
+        assert Bird(directory).has_routes(new, "primary"), "its routes still stay for a graceful restart"
     finally:
         for router in routers:
             router.stop()
