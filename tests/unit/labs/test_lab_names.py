@@ -71,7 +71,7 @@ def test_a_lab_of_the_first_release_without_a_directory_of_its_own_goes_and_leav
 
 
 def test_a_lab_goes_whole(place):
-    lab = made("demo")
+    lab = made("goes-whole")  # not "demo": that one may be running, and the removal would rightly be refused
     (lab.root / "notes").write_text("written by a user")
     (lab.root / "away").symlink_to(place.parent)
     removal.check(lab)
