@@ -12,6 +12,7 @@ from moorings_core.client import kubeconfig
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import CONFIG_MAPS, SECRETS
 from moorings_core.ports.errors import Forbidden
+from tests.json_lines import written_records
 
 
 def curl(*words):
@@ -67,7 +68,7 @@ async def test_lists_and_watches_are_authorized_and_audited(server):
         await asyncio.gather(admin.close(), ann.close())
 
     def audited():
-        events = [json.loads(line) for file in (server.data / "audit").glob("*.log") for line in file.read_text().split("\n")[:-1]]
+        events = [event for file in (server.data / "audit").glob("*.log") for event in written_records(file)]
         return [event for event in events if event["user"]["username"] == "ann"]
 
     last = server.wait_for("the refusal is in the audit log", audited)[-1]
