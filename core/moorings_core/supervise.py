@@ -28,7 +28,7 @@ Run = Callable[[], Awaitable[None]]
 
 
 class StrayCancellation(RuntimeError):
-    """Work has ended with a CancelledError, although nobody cancelled the task that awaits it."""
+    """Work has ended with a CancelledError, although the task that awaits it was not cancelled."""
 
 
 async def in_own_task(work: Coroutine[Any, Any, T], name: str | None = None) -> T:

@@ -113,7 +113,7 @@ class HandoverSteps(Steps):
                 raise SwapFailed(f"{name} was deleted")
             await run.waiting_for(f"{name} to be Ready")
             await asyncio.sleep(1)
-        partner = await _among_ready_nodes(run, partial(_probe_moved_node, run, name))
+        partner = await _despite_deleted_nodes(partial(_probe_moved_node, run, name))
         await handover_drain.uncordon(run, name)
         await run.note(f"{name} uses {run.target.backend}; a new pod there reached one on {partner}")
 
@@ -133,20 +133,21 @@ class HandoverSteps(Steps):
 
 async def probe_ring(run: SwapRun, network: str) -> None:
     """Probe from node to node, around a sample of the Ready ones. Raises SwapFailed."""
-    await _among_ready_nodes(run, partial(_probe_sample, run, network))
+    await _despite_deleted_nodes(partial(_probe_sample, run, network))
 
 
-async def _among_ready_nodes(run: SwapRun, attempt: Callable[[list[str]], Awaitable[T]]) -> T:
+async def _despite_deleted_nodes(attempt: Callable[[], Awaitable[T]]) -> T:
     """Probe again without a node that was deleted meanwhile: an autoscaler deletes the nodes that drains have emptied."""
     while True:
         with suppress(NodeDeleted):
-            return await attempt(ready_nodes(run))
+            return await attempt()
 
 
-async def _probe_moved_node(run: SwapRun, name: str, ready: list[str]) -> str:
+async def _probe_moved_node(run: SwapRun, name: str) -> str:
     """Return the node on which a new pod of a moved node has reached another."""
     if not run.nodes.get(name):
         raise SwapFailed(f"{name} was deleted")
+    ready = ready_nodes(run)
     partner = max((other for other in ready if other < name), default=name)
     await probe(run, {name: partner}, run.target.backend)
     unmoved = [other for other in ready if other > name]
@@ -155,7 +156,8 @@ async def _probe_moved_node(run: SwapRun, name: str, ready: list[str]) -> str:
     return partner
 
 
-async def _probe_sample(run: SwapRun, network: str, ready: list[str]) -> None:
+async def _probe_sample(run: SwapRun, network: str) -> None:
+    ready = ready_nodes(run)
     if not ready:
         raise SwapFailed(f"no node is Ready with {network}: see `kubectl describe nodes`")
     sample = ready[:: max(len(ready) // RING_NODES, 1)][:RING_NODES]
