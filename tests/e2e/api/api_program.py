@@ -19,18 +19,17 @@ from moorings_core.store.sqlite import SqliteStore
 async def measure(file):
     # the longest turn of the event loop, in processor time: other processes of the machine do not count
     longest = 0.0
-
-    def report():
-        nonlocal longest
-        file.with_suffix(".new").write_text(str(longest))
-        file.with_suffix(".new").rename(file)
-        longest = 0.0
-
-    asyncio.get_running_loop().add_signal_handler(signal.SIGUSR1, report)
+    asked = asyncio.Event()
+    asyncio.get_running_loop().add_signal_handler(signal.SIGUSR1, asked.set)
     while True:
         before = time.process_time()
         await asyncio.sleep(0.001)
         longest = max(longest, time.process_time() - before)
+        if asked.is_set():  # not in the signal's handler, which can run before the last turn is counted
+            asked.clear()
+            file.with_suffix(".new").write_text(str(longest))
+            file.with_suffix(".new").rename(file)
+            longest = 0.0
 
 
 def components(server):
