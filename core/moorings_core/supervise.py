@@ -57,7 +57,8 @@ async def until(event: asyncio.Event, work: Coroutine[Any, Any, T]) -> T | None:
         await asyncio.wait((working, waiting), return_when=asyncio.FIRST_COMPLETED)
         return await working if working.done() else None
     except BaseExceptionGroup as errors:
-        raise first_cause(errors) from None
+        first = first_cause(errors)
+        raise first from first.__cause__  # which decides a command's advice
     finally:
         for task in (working, waiting):
             task.cancel()

@@ -24,16 +24,19 @@ async def test_work_gives_its_result_unless_the_event_comes_first():
     assert ended == ["done", ""]
 
 
-async def test_what_tasks_of_the_work_fail_with_is_raised_alone():
+async def test_what_tasks_of_the_work_fail_with_is_raised_alone_with_its_cause():
+    cause = OSError()
+
     async def fail():
-        raise LookupError("first")
+        raise LookupError("first") from cause
 
     async def work():
         async with asyncio.TaskGroup() as tasks:
             tasks.create_task(fail())
 
-    with pytest.raises(LookupError, match="first"):
+    with pytest.raises(LookupError, match="first") as raised:
         await until(asyncio.Event(), work())
+    assert raised.value.__cause__ is cause
 
 
 async def test_timeouts_work_in_a_component_that_was_restarted_after_a_task_group_failed():
