@@ -43,7 +43,8 @@ def relayed(monkeypatch):
 
 
 def shortest_trip(hosts, address=RIGHT):
-    return min(hosts.ping(address).values())
+    """Spread the pings over more than a round trip, so that one pause of the machine does not delay them all."""
+    return min(hosts.ping(address, count=20).values())
 
 
 def relay_of(hosts):
@@ -73,7 +74,7 @@ def test_a_delay_is_set_twice_changed_and_removed(hosts):
         assert 40 <= shortest_trip(hosts, address) < 55
     hosts.shaper.apply(hosts.port, hosts.host, LinkProperties(delay=0.05))
     assert 70 <= shortest_trip(hosts) < 85
-    assert hosts.shaper.counters(hosts.port, hosts.host).packets >= 15
+    assert hosts.shaper.counters(hosts.port, hosts.host).packets >= 60
     assert not hosts.shaper.problems()
     hosts.shape()
     assert shortest_trip(hosts) < 15 and shortest_trip(hosts, RIGHT6) < 15

@@ -48,8 +48,8 @@ async def world():
             of_api("Gateway", "public", {"gatewayClassName": "moorings", "listeners": listeners}),
             route("none", backendRefs=FLAKY),
             route("twice", backendRefs=FLAKY, retry={"attempts": 2, "codes": [503]}),
-            route("timed", backendRefs=FLAKY, retry={"attempts": 2}, timeouts={"backendRequest": "300ms"}),
-            route("whole", backendRefs=FLAKY, retry={"attempts": 2}, timeouts={"request": "300ms"}),
+            route("timed", backendRefs=FLAKY, retry={"attempts": 2}, timeouts={"backendRequest": "1s"}),
+            route("whole", backendRefs=FLAKY, retry={"attempts": 2}, timeouts={"request": "1s"}),
         )
         yield made
 

@@ -207,7 +207,7 @@ async def test_reads_during_a_swap_are_answered_by_the_new_store(fresh):
 
 
 async def test_a_swap_waits_until_its_record_is_written(fresh, monkeypatch):
-    monkeypatch.setattr(swap, "HANDOVER_SECONDS", 0.2)
+    monkeypatch.setattr(swap, "HANDOVER_SECONDS", 1)
     store, target = SwappableStore(await fresh("memory")), await fresh("memory")  # a sync of a busy disk would exceed the limit
     noting = threading.Event()
 
@@ -215,7 +215,7 @@ async def test_a_swap_waits_until_its_record_is_written(fresh, monkeypatch):
         await asyncio.to_thread(noting.wait, 20)  # a slow disk: the choice stands once this returns, whoever waits for it
 
     exchanging = asyncio.create_task(store.swap(target, chosen))
-    await asyncio.wait((exchanging,), timeout=0.5)  # longer than a handover may take
+    await asyncio.wait((exchanging,), timeout=1.5)  # longer than a handover may take
     writing = asyncio.create_task(store.commit([PutRecord("late", b"1")]))
     noting.set()
     await exchanging

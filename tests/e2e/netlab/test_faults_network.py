@@ -126,14 +126,14 @@ def test_links_lose_their_carrier_and_all_routes_return(lab):
 @pytest.mark.alone
 def test_a_delay_adds_to_that_of_the_link(lab):
     def seconds(source, destination):
-        return min(arrivals(lab, source, destination, silence=5)[0] for _ in range(2))
+        return min(arrivals(lab, source, destination, silence=5)[0] for _ in range(5))
 
     with lab.fault("delay", "branch-router:border", delay="300ms", jitter="10ms", one_way=True) as fault:
         with lab.fault("delay", "branch-router:border", delay="100ms"):
             assert 0.2 <= seconds("far", "a") < 0.39
         assert seconds("far", "a") >= 0.39
     assert 0.1 <= seconds("far", "a") < 0.2
-    assert fault.hits >= 2
+    assert fault.hits >= 5
 
 
 def test_rate_and_mtu_hold_together_and_end_alone(lab):

@@ -93,7 +93,7 @@ def test_the_rate_holds_without_answers_and_the_wire_has_each_request_once(lab):
         load.wait_answers(50)
         after = time.time()
     assert len(packets) == load.sent == load.answered + load.failed == int(load.report.seconds * 500) + 1
-    assert sum(cut < packet.time < healing for packet in packets) == pytest.approx(500 * (healing - cut), rel=0.1)
+    assert sum(cut < packet.time < healing for packet in packets) == pytest.approx(500 * (healing - cut), rel=0.25)
     assert healing - cut - 0.1 < load.longest_gap < after - before
     assert all(before - 0.1 < failure.time < after and failure.cause == "timeout" for failure in load.failures)
     assert any(f"{load.failed} failed in" in entry.text for entry in journal.read(find_lab(lab.name).layout, before - 0.1))

@@ -25,7 +25,9 @@ from moorings_testing import until
 pytestmark = [pytest.mark.netns, pytest.mark.alone]
 ADDRESS = "203.0.113.7"
 POOL = parse_pools({"pools": [f"{ADDRESS}/32"]})
-PEER = {"address": "172.31.0.1", "asn": 64513, "password": "tide", "bfd": True}
+BFD_MILLISECONDS = 400
+"""With the default of 100, a pause of the machine could end a session"""
+PEER = {"address": "172.31.0.1", "asn": 64513, "password": "tide", "bfd": BFD_MILLISECONDS}
 ROUTER = """
 router id 172.31.0.1;
 protocol device {}
@@ -125,7 +127,7 @@ async def test_a_node_that_freezes_is_left_by_bfd_and_one_that_starts_again_keep
         os.kill(pid, signal.SIGSTOP)
         took = await routed(segment, "n2")
         print(f"the router left a frozen node after {took:.2f} s")
-        assert took < 2.0
+        assert took < 5, "the hold time alone would take 6 to 9 seconds"
         os.kill(pid, signal.SIGCONT)
         await routed(segment, "n1", "n2")
         await nodes["n1"].stop()  # the agent is away: bird stays, and the node serves

@@ -36,6 +36,7 @@ def test_peers_have_their_own_times_and_are_direct_on_the_link() -> None:
     assert "bfd { interval 50 ms; multiplier 3; };" in session
     assert " multihop; " in lines(balancers(on_link=False))[-1]
     assert " multihop; " in lines(balancers(peer={"ebgpMultihop": True}))[-1]
+    assert "bfd { interval 100 ms; multiplier 3; };" in lines(balancers(peer={"bfd": True}))[-1]
     assert not any("bfd" in line for line in lines(balancers()))
 
 

@@ -111,7 +111,7 @@ def test_a_resize_in_the_cool_down_is_tried_again_later_and_a_disk_never_shrinks
 
 
 def test_size_and_type_that_change_together_are_one_modification(behind):
-    disks, proxy = behind(merge=0.3)
+    disks, proxy = behind(merge=2)
     made = disks.create(request())
     at_once([lambda: disks.resize(made.id, 20 * GIB), lambda: disks.modify(made.id, {"type": "io2", "iops": "1000"})])
     assert proxy.calls["ec2.ModifyVolume"] == 1
