@@ -90,11 +90,13 @@ def require_ranked(bird: daemon.Bird, speaker: BgpConfig, standby: BgpConfig) ->
     """
     preferred = [router.address for router in speaker.routers]
     further = [router.address for router in standby.routers if router.address not in preferred]
+    # The routes of a router that has died stay for its graceful restart. It is not waited for, unless it is the only way on.
+    preferred = [router for router in preferred if bird.is_established(router)] or preferred
+    further = [router for router in further if bird.is_established(router)]
     late = [router for router in preferred if bird.has_routes(router, f"where preference = {STANDBY_PREFERENCE}")]
     late += [router for router in further if bird.has_routes(router, f"primary where preference != {STANDBY_PREFERENCE}")]
-    # The routes of a router that has died stay for its graceful restart, and a swap may be the way out.
-    if awaited := [router for router in late if bird.is_established(router)]:
-        raise NetworkError(f"waiting for {' and '.join(awaited)} to advertise routes again, after a request for a BGP route refresh")
+    if late:
+        raise NetworkError(f"waiting for {' and '.join(late)} to advertise routes again, after a request for a BGP route refresh")
 
 
 def advertised(bird: daemon.Bird, speaker: BgpConfig, ranges: Iterable[Network]) -> list[Route]:

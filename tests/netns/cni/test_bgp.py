@@ -248,7 +248,8 @@ protocol bgp { local as 64513; neighbor range 192.168.77.0/24 as 64512; passive;
 """
 
 
-def test_a_switch_of_routers_is_not_done_before_the_routes_have_changed(fabric):
+@pytest.mark.parametrize("dead", ["active", "standby"])
+def test_a_switch_of_routers_is_not_done_before_the_routes_have_changed(fabric, dead):
     made = fabric(backend="vxlan", start=False)
     node, directory = made.nodes[0], made.directory / "bgp"
     old, new = "192.168.77.254", "192.168.77.253"  # the lower address wins a tie
@@ -281,10 +282,16 @@ def test_a_switch_of_routers_is_not_done_before_the_routes_have_changed(fabric):
             router.process.send_signal(signal.SIGCONT)
         until(lambda: carry(new, old) == "", what="the routes are ranked again")
         assert f"via {new} " in node.sh("ip", "route", "get", "10.64.2.1")
-        routers[1].stop()
-        until(lambda: not Bird(directory).is_established(new), what="the session has ended")
-        until(lambda: carry(old, new) == "", what="a dead router does not hold up the switch")
-        assert Bird(directory).has_routes(new, "primary"), "its routes still stay for a graceful restart"
+        if dead == "active":
+            routers[1].stop()
+            until(lambda: not Bird(directory).is_established(new), what="the session has ended")
+            until(lambda: carry(old, new) == "", what="a dead router does not hold up the switch away from it")
+            assert Bird(directory).has_routes(new, "primary"), "its routes still stay for a graceful restart"
+        else:
+            routers[0].stop()
+            until(lambda: not Bird(directory).is_established(old), what="the session has ended")
+            until(lambda: new not in carry(old, new), what="the other has advertised")
+            assert carry(old, new).startswith(f"waiting for {old} to advertise")
     finally:
         for router in routers:
             router.stop()
