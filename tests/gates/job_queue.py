@@ -116,16 +116,24 @@ def run(
 
 def _abort(running: Sequence[_Process]) -> None:
     """End jobs and print their output. Another Ctrl-C does not shorten the wait: their labs would stay."""
-    if running:
-        print(f"== interrupted; these clean up for at most {CLEANUP_SECONDS} s: {', '.join(each.job.name for each in running)}", flush=True)
     for process in running:
         process.interrupt(State.LEFT_OUT)
+    if names := ", ".join(process.job.name for process in running):
+        with suppress(OSError):  # the terminal is closed, or Ctrl-C has also ended `tee`
+            print(f"== interrupted; these clean up for at most {CLEANUP_SECONDS} s: {names}", flush=True)
     for process in running:
         while True:
             with suppress(KeyboardInterrupt):
-                if process.poll(UNLIMITED):
+                if _has_cleaned_up(process):
                     break
                 time.sleep(POLL_SECONDS)
+
+
+def _has_cleaned_up(process: _Process) -> bool:
+    try:
+        return process.poll(UNLIMITED) is not None
+    except OSError:  # its output can't be printed, but is in its log
+        return process.has_ended()
 
 
 def _has_room(job: Job, running: Sequence[_Process], workers: int) -> bool:

@@ -1,5 +1,6 @@
 """The queue's order and limits, and how the tiers end and resume."""
 
+import errno
 import json
 import os
 import sys
@@ -136,6 +137,26 @@ def test_an_interrupted_queue_waits_for_its_jobs_and_shows_their_output(tmp_path
     with pytest.raises(KeyboardInterrupt):
         job_queue.run([tidy, job("other", "cat pipe")], 2, on_result=interrupt)
     assert "cleaned up\n== tidy: left out" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("code", [errno.EPIPE, errno.EIO], ids=["tee has ended", "the terminal is closed"])
+def test_an_interrupted_queue_ends_its_jobs_when_it_cannot_print(tmp_path, monkeypatch, code):
+    script = 'trap "sleep {1}; touch {0}.cleaned; exit" INT; echo > {0}; for i in $(seq 3000); do sleep 0.01; done'
+    for name in "ab":
+        os.mkfifo(tmp_path / name)
+    selection = [job("a", script.format("a", 0)), job("b", script.format("b", 0.1)), job("other", "cat a b")]
+
+    class Closed:
+        def write(self, _):
+            raise OSError(code, os.strerror(code))
+
+    def interrupt(_):
+        patch.setattr(sys, "stdout", Closed())
+        raise KeyboardInterrupt
+
+    with monkeypatch.context() as patch, pytest.raises(KeyboardInterrupt):
+        job_queue.run(selection, 3, on_result=interrupt)
+    assert {file.stem for file in tmp_path.glob("*.cleaned")} == {"a", "b"}
 
 
 @pytest.mark.parametrize(
