@@ -26,7 +26,7 @@ async def restart(layout: Layout, node: str, program: str, timeout: float, is_re
             while node_processes.program_of(layout, node, program) in (0, pid) or not is_ready():
                 await asyncio.sleep(POLL_SECONDS)
     except TimeoutError:
-        raise LabTimeout(f"{node}: its {program} has not restarted after {timeout:g}s. Next: moorings logs {node}") from None
+        raise LabTimeout(f"{node}: its {program} has not restarted after {timeout:g}s. Next: moorings logs {layout.name}/{node}") from None
 
 
 async def _end(layout: Layout, node: str, program: str, pid: int) -> None:

@@ -84,7 +84,8 @@ def shift(lab: Lab, node: str, seconds: int) -> None:
             continue
         environment = Path(f"/proc/{process_of(lab, node, program)}/environ")
         if b"FAKETIME=" not in wait_until(environment.read_bytes, f"{program} of {node} has not started"):  # empty during execve
-            raise LabError(f"{node} was started by an earlier release: `moorings node poweroff {node}`, `moorings node start {node}`")
+            hint = f"`moorings node poweroff {lab.state.name}/{node}`, `moorings node start {lab.state.name}/{node}`"
+            raise LabError(f"{node} was started by an earlier release: {hint}")
 
 
 def heal(lab: Lab, node: str) -> None:

@@ -55,7 +55,7 @@ async def add(name: str, node: LabNode, timeout: float) -> None:
         need_server(lab)
         node = replace(node, name=check_node(node.name or next_name([n.name for n in lab.config.lab.nodes])))
         if any(other.name == node.name for other in lab.config.lab.nodes):
-            raise NodeExists(f"lab {name} already has a node {node.name}; `moorings node start {node.name}` powers it on")
+            raise NodeExists(f"lab {name} already has a node {node.name}; `moorings node start {name}/{node.name}` powers it on")
         if problem := placement_problem(node, lab.config.lab.topology):
             raise LabError(f"can't add {node.name}: {problem}")
         with_address(lab.state, node.name, lab.config.lab.topology.index_of(node.switches[0])).save(lab.layout)

@@ -89,7 +89,8 @@ async def _wait_until_well(lab: Lab, client: HttpClient, name: str, baseline: Se
         complaint = await _current_complaint(lab, client, name, baseline)
         if complaint and deadline.has_passed:
             raise LabTimeout(
-                f"with the installed code, node {name} {complaint}\nNo further agent was restarted. Next: moorings logs {name}"
+                f"with the installed code, node {name} {complaint}\n"
+                f"No further agent was restarted. Next: moorings logs {lab.state.name}/{name}"
             )
         if not complaint and settling.has_passed:
             return

@@ -33,7 +33,8 @@ async def wait(lab: Lab, servers: Sequence[str], timeout: float) -> None:
         if len(lab.servers) == 1:
             await asyncio.to_thread(reachability.require_unfiltered, lab)
         last = node_files.last_lines(lab.layout, server, "server")
-        raise LabTimeout(f"the server does not answer after {timeout:g}s; its last lines:\n{last}\nNext: moorings logs {server}") from None
+        hint = f"moorings logs {lab.state.name}/{server}"
+        raise LabTimeout(f"the server does not answer after {timeout:g}s; its last lines:\n{last}\nNext: {hint}") from None
 
 
 async def _answer(lab: Lab, server: str, credentials: kubeconfig.Credentials) -> None:

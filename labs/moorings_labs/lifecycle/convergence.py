@@ -124,7 +124,7 @@ async def _wait(lab: Lab, expected: Collection[Expected], timeout: float) -> Non
                 via = f" via {' and '.join(sorted(route.gateways))}" if route.gateways else ""
                 raise LabTimeout(
                     f"routing has not converged after {timeout:g}s: {route.device} has no route to {route.destination}{via}\n"
-                    f"Next: moorings logs {route.device}"
+                    f"Next: moorings logs {lab.state.name}/{route.device}"
                 )
             await asyncio.sleep(POLL_SECONDS)
 

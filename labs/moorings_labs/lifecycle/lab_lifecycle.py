@@ -261,7 +261,8 @@ async def shut_down(lab: Lab, node: str, timeout: float) -> None:
                 while node_processes.program_of(lab.layout, name, "agent") == agent:
                     await asyncio.sleep(POLL_SECONDS)
         except TimeoutError:
-            raise LabTimeout(f"{name} is still stopping its pods after {timeout:g}s. Next: moorings node poweroff {name}") from None
+            hint = f"moorings node poweroff {lab.state.name}/{name}"
+            raise LabTimeout(f"{name} is still stopping its pods after {timeout:g}s. Next: {hint}") from None
     await asyncio.to_thread(power.write_out, Disk(lab.layout, name))
     await power_off(lab, node)
 
@@ -325,12 +326,13 @@ async def ready(lab: Lab, wanted: set[str], timeout: float) -> None:
             say("network.backend is external: nodes become Ready once you have installed a CNI plugin")
             return
         elsewhere = {node for node in wanted if SITE in lab.plan(node).node.labels}
-        await wait_for_storage(client, wanted - elsewhere, [each.name for each in lab.config.storage])
-        await wait_for_storage(client, elsewhere, [each.name for each in lab.config.storage if not is_cloud_disks(each.backend)])
+        await wait_for_storage(client, wanted - elsewhere, [each.name for each in lab.config.storage], lab.state.name)
+        without_disks = [each.name for each in lab.config.storage if not is_cloud_disks(each.backend)]
+        await wait_for_storage(client, elsewhere, without_disks, lab.state.name)
     except TimeoutError:
         node = min(missing)
         last = node_files.last_lines(lab.layout, node, "agent")
-        hint = f"moorings logs {node}"
+        hint = f"moorings logs {lab.state.name}/{node}"
         raise LabTimeout(f"node {node} is not Ready after {timeout:g}s; its agent's last lines:\n{last}\nNext: {hint}") from None
     finally:
         await client.close()

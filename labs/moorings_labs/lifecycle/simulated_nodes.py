@@ -40,7 +40,7 @@ async def wait_for_simulated(lab: Lab, timeout: float) -> None:
             await until(done, nodes.run())
     except TimeoutError:
         which = f"{len(missing)} simulated nodes, {min(missing, default='')} for one,"
-        raise LabTimeout(f"{which} are not Ready after {timeout:g}s. Next: moorings logs {lab.server}") from None
+        raise LabTimeout(f"{which} are not Ready after {timeout:g}s. Next: moorings logs {lab.state.name}/{lab.server}") from None
     finally:
         await client.close()
 

@@ -42,7 +42,7 @@ def poll_seconds(missing: int) -> float:
     return max(POLL_SECONDS, POLL_SECONDS_PER_NODE * missing)
 
 
-async def wait_for_storage(client: Client, nodes: Collection[str], classes: Collection[str]) -> None:
+async def wait_for_storage(client: Client, nodes: Collection[str], classes: Collection[str], lab_name: str = "") -> None:
     """Wait until nodes can provision volumes of StorageClasses; print a warning for each node that can't."""
     missing: Mapping[str, str] = {}
     with suppress(TimeoutError):
@@ -55,8 +55,9 @@ async def wait_for_storage(client: Client, nodes: Collection[str], classes: Coll
                     if missing.keys() == failed.keys():
                         break
                 await asyncio.sleep(poll_seconds(len(missing)))
+    prefix = f"{lab_name}/" if lab_name else ""
     for node, problem in sorted(missing.items()):
-        say(f"warning: the storage of {node} is not ready: {problem}. Next: moorings logs {node}")
+        say(f"warning: the storage of {node} is not ready: {problem}. Next: moorings logs {prefix}{node}")
 
 
 async def _read(client: Client) -> StorageState:

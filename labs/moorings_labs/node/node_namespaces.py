@@ -101,7 +101,7 @@ def enter(layout: Layout, node: str) -> list[str]:
     """Return the words before a command that runs it inside a node. Raises NodeError."""
     first = first_process(layout, node)
     if not first:
-        raise NodeError(f"node {node} is not running: `moorings node start {node}`")
+        raise NodeError(f"node {node} is not running: `moorings node start {layout.name}/{node}`")
     if identity.is_booting(layout, node):  # the command would still have the machine's root
         raise NodeError(f"node {node} is starting: try again in a moment")
     _show_new_files(first)

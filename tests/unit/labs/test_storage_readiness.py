@@ -62,8 +62,8 @@ async def test_the_wait_ends_with_the_capacity(client, capsys):
 async def test_a_driver_that_fails_is_reported_at_once(client, capsys):
     await client.create(CSI_STORAGE_CAPACITIES, capacity("a"))
     await client.create(NODES, node("b", **{ERROR: "btrfs: no mkfs.btrfs"}))
-    await patience.wait_for(wait_for_storage(client, ["a", "b"], ["local"]), 10)
-    assert capsys.readouterr().err == "warning: the storage of b is not ready: btrfs: no mkfs.btrfs. Next: moorings logs b\n"
+    await patience.wait_for(wait_for_storage(client, ["a", "b"], ["local"], "tour"), 10)
+    assert capsys.readouterr().err == "warning: the storage of b is not ready: btrfs: no mkfs.btrfs. Next: moorings logs tour/b\n"
 
 
 async def test_a_driver_that_stays_silent_is_reported_after_the_limit(client, capsys, monkeypatch):
