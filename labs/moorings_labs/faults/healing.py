@@ -33,7 +33,8 @@ def heal_named(lab: Lab, text: str, kinds: Collection[str], timeout: float) -> N
         target = _target(lab, text)
         names = {text, *target.devices, *target.links}
         if target.type == "pods" and not any(_names(fault, names) for fault in records.history(lab)):
-            raise NoSuchFault(f"no fault has the target {text!r}: give it as `moorings fault list` shows it, or give the ID")
+            advice = f"give it as `moorings fault list {lab.state.name}` shows it, or give the ID"
+            raise NoSuchFault(f"no fault has the target {text!r}: {advice}")
         faults = injection.heal(lab, lambda fault: _is_of(fault, kinds) and _names(fault, names))
         injection.wait_until_healed(lab, faults, timeout)
         _report_remaining(lab, names, kinds)
@@ -49,7 +50,7 @@ def heal_by_id(lab: Lab, fault_id: str, kinds: Collection[str], timeout: float) 
     """End one fault. If it has just expired, wait for what that has started. Raises LabError."""
     record = records.find(lab, fault_id)
     if record is None:
-        raise NoSuchFault(f"lab {lab.state.name} has no fault {fault_id[:40]!r}: see `moorings fault list --all`")
+        raise NoSuchFault(f"lab {lab.state.name} has no fault {fault_id[:40]!r}: see `moorings fault list {lab.state.name} --all`")
     if _is_of(record, kinds):
         injection.heal(lab, lambda fault: fault.id == fault_id)
         injection.wait_until_healed(lab, [record], timeout)
@@ -92,4 +93,4 @@ def _names(fault: FaultRecord, names: Collection[str]) -> bool:
 def _report_remaining(lab: Lab, names: Collection[str], kinds: Collection[str]) -> None:
     for fault in records.active(lab):
         if _is_of(fault, kinds) and not {*fault.devices, *fault.peer_devices, *fault.links}.isdisjoint(names):
-            say(f"warning: {fault} has a wider target and remains active: `moorings fault heal {fault.id}` heals it")
+            say(f"warning: {fault} has a wider target and remains active: `moorings fault heal {lab.state.name}/{fault.id}` heals it")

@@ -36,7 +36,7 @@ def inject(lab: Lab, request: planning.Request) -> FaultRecord:
     with faults_locked(lab.state.name):
         others = _others(lab, fault)
         if len(others) >= MAX_ACTIVE:
-            raise FaultError(f"a lab has at most {MAX_ACTIVE} active faults: see `moorings fault list`, and heal some")
+            raise FaultError(f"a lab has at most {MAX_ACTIVE} active faults: see `moorings fault list {lab.state.name}`, and heal some")
         fault = kind.prepare(lab, replace(fault, id=records.next_id(lab), started=time.time()), others)
         keeper_process.ensure(lab.layout)
         fault = records.save(lab, replace(fault, counters=kind.counters(lab, fault)))

@@ -35,7 +35,7 @@ BEFORE = f"storage: [{{name: local, default: true}}]\n{NODES}"
         (
             BEFORE.replace("1Gi", "1536Mi"),
             ApplyMethod.NODE,
-            "lab.nodes[node-1].memory: 1Gi -> 1536Mi: from its next start: `moorings node poweroff node-1`",
+            "lab.nodes[node-1].memory: 1Gi -> 1536Mi: from its next start: `moorings node poweroff sea/node-1`",
         ),
         (
             BEFORE.replace("memory: 1Gi", 'memory: 1Gi, ports: ["8080:30080"]'),

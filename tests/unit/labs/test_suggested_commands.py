@@ -11,7 +11,7 @@ from moorings_labs.lab import LabTimeout
 from moorings_labs.layout import Layout
 from moorings_labs.node import node_processes
 
-NODE_WITHOUT_LAB = re.compile(r"moorings (?:logs|node \w+) \{[\w.]+\}(?![/{]| --name)")
+NODE_WITHOUT_LAB = re.compile(r"moorings (?:logs|node \w+|fault heal) \{[\w.]+\}(?![/{]| --name)")
 
 
 async def test_a_failed_restart_points_to_the_logs_of_its_own_lab(monkeypatch):
@@ -20,6 +20,6 @@ async def test_a_failed_restart_points_to_the_logs_of_its_own_lab(monkeypatch):
         await program_restart.restart(Layout("tour", 1), "node-1", "agent", 0.01)
 
 
-def test_no_message_names_a_node_without_its_lab():
+def test_no_message_names_a_node_or_fault_without_its_lab():
     sources = Path(moorings_labs.__file__).parent.rglob("*.py")
     assert [(file.name, command) for file in sources for command in NODE_WITHOUT_LAB.findall(file.read_text())] == []

@@ -72,11 +72,15 @@ RULES: Sequence[tuple[str, ApplyMethod, str]] = (
     (r"lab\.nodes\[[^]]+\]\.ports|lab\.(egress|hostPorts)", ApplyMethod.PORTS, ""),
     (r"lab\.nodes\[[^]]+\]\.link|lab\.links\[[^]]+\]", ApplyMethod.PORTS, "changes the link in place"),
     (r"lab\.manifests", ApplyMethod.OBJECT, "applies the files that are new in the list"),
-    (r"lab\.mounts", ApplyMethod.NODE, "from each node's next start: `moorings node poweroff NODE`, then `moorings node start NODE`"),
+    (
+        r"lab\.mounts",
+        ApplyMethod.NODE,
+        "from each node's next start: `moorings node poweroff {lab}/NODE`, then `moorings node start {lab}/NODE`",
+    ),
     (
         r"lab\.nodes\[([^]]+)\]\.(cpu|memory)",
         ApplyMethod.NODE,
-        "from its next start: `moorings node poweroff {0}`, then `moorings node start {0}`",
+        "from its next start: `moorings node poweroff {lab}/{0}`, then `moorings node start {lab}/{0}`",
     ),
 )
 
@@ -137,7 +141,7 @@ def _step(change: Change, lab: str) -> PlannedChange:
         return PlannedChange(change, ApplyMethod.SWAP)
     for pattern, how, advice in RULES:
         if found := re.fullmatch(pattern, change.path):
-            return PlannedChange(change, how, advice.format(*(group or "" for group in found.groups())))
+            return PlannedChange(change, how, advice.format(*(group or "" for group in found.groups()), lab=lab or "LAB"))
     why = "".join(f" ({reason})" for pattern, reason in FIXED if re.fullmatch(pattern, change.path))
     methods = [method for method, sections in RESTARTS.items() if is_within(change.path, sections)]
     if methods and not why:
