@@ -1,6 +1,7 @@
 """`moorings up` restarts exactly those processes of a running lab that have other code than is installed, and keeps the pods."""
 
 import os
+import re
 import signal
 import socket
 import sys
@@ -28,6 +29,7 @@ pytestmark = [
     pytest.mark.skipif(not release.is_in_history(), reason="needs the repository's history"),
 ]
 NEW = Path(sys.prefix)
+GUIDE = Path(__file__).parents[3] / "docs/guides/upgrading.md"
 NODES = ("server", "node-1")
 LAB = "storage: []\nlab: {nodes: [{name: server, roles: [server]}, {name: node-1}]}\n"
 """With the profile fast, which evicts the pods of a node that is silent for six seconds"""
@@ -51,6 +53,13 @@ def plan(lab):
     return run([*release.command(NEW), "upgrade", "plan", "--kubeconfig", str(lab.kubeconfig)]).stdout
 
 
+def backup_as_in_the_guide(lab):
+    blocks = re.findall(r"```sh\n(.*?)```", GUIDE.read_text(), re.DOTALL)
+    (script,) = (block for block in blocks if "-- moorings backup" in block)
+    run(["sh", "-ec", script.replace("LAB", lab.name)], env={"PATH": f"{NEW / 'bin'}:{os.environ['PATH']}"})
+    return find_lab(lab.name).layout.root / "nodes/server/backup"
+
+
 @pytest.mark.parametrize("released", RELEASES, ids=lambda released: released.version)
 def test_a_lab_of_another_installation_is_upgraded_once(tmp_path, released):
     with lab_of_release(tmp_path, LAB, released.commit) as lab:
@@ -61,6 +70,8 @@ def test_a_lab_of_another_installation_is_upgraded_once(tmp_path, released):
         before = plan(lab)
         assert f"{released.version}, upgrade to {VERSION}: node-1" in before
         assert before.count(f"{released.version}, upgrade to") == len(NODES)
+        assert '"Upgrading a lab"' in before
+        run([*release.command(NEW), "restore", str(backup_as_in_the_guide(lab)), "--data", str(tmp_path / "restored"), "--dry-run"])
 
         said = up(lab)
         assert said.index("server: restarting") < said.index("node-1: restarting")

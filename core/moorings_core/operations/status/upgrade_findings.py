@@ -92,10 +92,14 @@ def steps(servers: Sequence[Object], nodes: Sequence[Object], *, is_lab: bool = 
         "server": [address_of(lease) for lease in servers if status_of(lease)["version"] != VERSION],
         "agent": [node["metadata"]["name"] for node in filter(version_of, nodes) if version_of(node) != VERSION],
     }
-    yield Finding("steps", "read CHANGELOG.md, then: moorings backup FILE" if any(hosts.values()) else f"none: all run {VERSION}")
-    if is_lab and any(hosts.values()):
+    if not any(hosts.values()):
+        yield Finding("steps", f"none: all run {VERSION}")
+        return
+    if is_lab:  # a plain `moorings backup` would save this machine's own server, or fail
+        yield Finding("steps", 'read CHANGELOG.md, then make a backup as the manual shows under "Upgrading a lab"')
         yield Finding("steps", "in a lab: moorings up LAB")
         return
+    yield Finding("steps", "read CHANGELOG.md, then: moorings backup FILE")
     for role, names in hosts.items():
         if names:
             yield Finding("steps", f"one at a time on {some(names)}: install the package, systemctl restart moorings-{role}")
