@@ -86,6 +86,7 @@ def _report() -> None:
 
 
 def _selected(suites: Sequence[Suite], areas: Sequence[str]) -> list[Suite]:
+    areas = [area.removesuffix("/all") for area in areas]
     known_areas = {suite.area for suite in suites}
     if unknown := set(areas) - known_areas - set(map(str, suites)):
         sys.exit(f"no such area in this tier: {', '.join(sorted(unknown))}; the areas are {', '.join(sorted(known_areas))}")

@@ -162,8 +162,11 @@ def test_an_interrupted_queue_ends_its_jobs_when_it_cannot_print(tmp_path, monke
 @pytest.mark.parametrize(
     ("words", "is_failure"),
     [
-        *((words, False) for words in ("own good", "release good", "all good", "all good/own")),
-        *((words, True) for words in ("own", "release", "all", "all bad/own", "all bad/release", "all misspelled", "own good/release")),
+        *((words, False) for words in ("own good", "release good", "all good", "all good/own", "all good/all")),
+        *(
+            (words, True)
+            for words in ("own", "release", "all", "all bad/all", "all bad/own", "all bad/release", "all misspelled", "own good/release")
+        ),
     ],
 )
 def test_tiers_and_areas(monkeypatch, words, is_failure):
