@@ -13,6 +13,7 @@ from .load_parts import TCP_SECONDS, pages, queries, stream
 
 pytestmark = pytest.mark.lab
 RATE = 100
+"""Only for tests that run alone: beside other labs, httpd can't fork that fast, and its listen queue overflows"""
 SERVICES = """
 apiVersion: v1
 kind: Service
@@ -279,6 +280,7 @@ def test_flushed_service_rules_are_repaired(shared):
         assert ask_tcp(one.netns, outside.address) == f"{node.address}/outside"
 
 
+@pytest.mark.alone
 def test_services_and_pods_are_served_without_a_gap_while_agents_are_killed_and_start_again(shared):
     lab, namespace, (one, *_), _ = shared
     address = spec(lab, namespace, "plain")["clusterIP"]
@@ -293,6 +295,7 @@ def test_services_and_pods_are_served_without_a_gap_while_agents_are_killed_and_
     assert load.failures == [], "each question is asked once, and waits until the node's own server is there again"
 
 
+@pytest.mark.alone
 def test_a_rolling_update_under_load_fails_no_request(lab, namespace):
     lab.apply(ROLLING + "---" + places.web("client", client="node-1"), namespace)
     (client,) = places.pods(lab, namespace, "client")
