@@ -1,4 +1,4 @@
-"""A lab from `moorings up` to an answer across nodes, then a pod's start, memory and `moorings down`, against release 06c70b10.
+"""A lab from `moorings up` to an answer across nodes, then a pod's start, memory and `moorings down`, against release 700cb9c1.
 
 CPU time is that of the commands and of the lab's cgroup. Each side's first lab is a warm-up: it fills the caches of images and bytecode.
 """
@@ -26,11 +26,11 @@ from . import bench_pods
 from .bench_lab_start import cpu_of_cgroup, cpu_of_commands
 from .rounds import alternate, compare
 
-PEER = f"release {release.SECOND}"
+PEER = f"release {release.THIRD}"
 SERVE = "echo here > /index.html; exec httpd -f -p 80 -h /"
 SERIAL_PODS = 5
 FIGURES = (
-    ("answer", "`moorings up` to an answer across nodes", "s", "<= 0.7 x"),
+    ("answer", "`moorings up` to an answer across nodes", "s", "<= 1.1 x"),
     ("cpu", "CPU time until that answer", "s", ""),
     ("pod", "One pod, from creation to Ready", "s", "<= 0.25 s"),
     ("agent", "Memory of an agent (PSS)", "MB", "<= 60 MB"),
@@ -53,7 +53,7 @@ class Round:
 
 def main() -> None:
     """Measure and print."""
-    environments = {"moorings": Path(sys.prefix), PEER: release.install(release.SECOND)}
+    environments = {"moorings": Path(sys.prefix), PEER: release.install(release.THIRD)}
     sides = {side: partial(measure, release.command(environment)) for side, environment in environments.items()}
     alternate(sides, rounds=1)
     own, other = alternate(sides).values()

@@ -1,4 +1,4 @@
-"""From `kubectl apply` until all replicas are Ready: on simulated nodes, or on kwok's nodes against release 06c70b10.
+"""From `kubectl apply` until all replicas are Ready: on simulated nodes, or on kwok's nodes against release 700cb9c1.
 
 kwok writes over HTTPS, as real agents do. Every round starts a new server and registers the nodes before the clock starts.
 """
@@ -23,7 +23,7 @@ from .bench_replicas import control_plane, kwok_node
 from .replica_load import User
 from .rounds import alternate, compare
 
-PEER = f"release {release.SECOND}"
+PEER = f"release {release.THIRD}"
 LIMIT_SECONDS = 1800
 
 
@@ -43,13 +43,13 @@ def main() -> None:
     given = parser.parse_args()
     pythons = {"moorings": sys.executable}
     if given.case == "kwok":
-        pythons[PEER] = release.command(release.install(release.SECOND))[0]
+        pythons[PEER] = release.command(release.install(release.THIRD))[0]
     rounds = alternate({side: partial(measure, given.case, python, given.nodes, given.replicas) for side, python in pythons.items()})
     own = rounds["moorings"]
     other = rounds.get(PEER, [])
     peer = PEER if other else ""
     name = f"{given.replicas:,} replicas on {given.nodes:,} {given.case} nodes"
-    time_budget, cpu_budget = ("", "<= 0.5 x") if other else ("<= 10 s for 10,000", "")
+    time_budget, cpu_budget = ("", "<= 1.1 x") if other else ("<= 10 s for 10,000", "")
     compare(f"{name}, all Ready", "s", [each.elapsed for each in own], peer, [each.elapsed for each in other], budget=time_budget)
     compare(f"{name}, CPU time of the server", "s", [each.cpu for each in own], peer, [each.cpu for each in other], budget=cpu_budget)
 
